@@ -1,0 +1,8 @@
+//go:build !linux
+
+package s3test
+
+import "os/exec"
+
+// endWithParent does nothing here: only the test's cleanup ends the process.
+func endWithParent(*exec.Cmd) {}
