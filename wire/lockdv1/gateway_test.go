@@ -154,11 +154,13 @@ func TestARefusalCanBeReadInJSON(t *testing.T) {
 
 func TestTheOpenAPIDocumentNamesEveryPath(t *testing.T) {
 	var document struct {
-		Swagger string
-		Paths   map[string]map[string]struct{ Responses map[string]any }
+		Swagger     string
+		Definitions map[string]any
+		Paths       map[string]map[string]struct{ Responses map[string]any }
 	}
 	require.NoError(t, json.Unmarshal([]byte(lockdv1.OpenAPI), &document))
 	require.Equal(t, "2.0", document.Swagger)
+	require.Contains(t, document.Definitions, "v1Refusal")
 	for _, path := range []string{
 		"/v1/sessions", "/v1/sessions/{session}", "/v1/sessions/{session}/renew", "/v1/sessions/{session}/cancel",
 		"/v1/locks", "/v1/locks/{name}", "/v1/locks/{name}/acquire", "/v1/locks/{name}/release", "/v1/locks/{name}/check",
