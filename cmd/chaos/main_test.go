@@ -29,6 +29,17 @@ func TestRunAndReplay(t *testing.T) {
 	require.Equal(t, exitcode.Pass, execute([]string{"profiles"}))
 }
 
+func TestCommandsKnowTheProfileOfObjects(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "schedule.json")
+	require.Equal(t, exitcode.Pass, execute([]string{"run", "--profile", "objects", "--seeds", "3", "--twice", "--judge", "late-write"}))
+	require.Equal(t, exitcode.Pass, execute([]string{"replay", "--profile", "objects", "--seed", "2", "--record", file}))
+	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--trace", "--until", "50"}))
+	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--output", "-"}), "a world that passes")
+	require.Equal(t, exitcode.Usage, execute([]string{"replay", file, "--history", "-"}))
+	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects", "--nodes", "3"}))
+	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects,default", "--judge", "late-write"}))
+}
+
 // A pipeline needs both, the exit code and the summary's file. Leases break beyond the bound of clocks: in the profile
 // beyond-leases, one world in a hundred or so is unsafe.
 func TestAFailingCampaignWritesItsExitCode(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/sim"
+	"lockd/internal/campaign"
 )
 
 func profilesCommand() *cobra.Command {
@@ -17,7 +17,7 @@ func profilesCommand() *cobra.Command {
 		RunE: func(command *cobra.Command, _ []string) error {
 			table := tabwriter.NewWriter(command.OutOrStdout(), 0, 0, 2, ' ', 0)
 			fmt.Fprintln(table, "profile\tnodes\tclients\tduration\twhat it is")
-			for _, p := range sim.Profiles() {
+			for _, p := range campaign.Profiles() {
 				fmt.Fprintf(table, "%s\t%d\t%d\t%v\t%s\n", p.Name, p.Members, p.Clients, p.Duration, p.Summary)
 			}
 			return table.Flush()

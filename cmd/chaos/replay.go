@@ -56,10 +56,13 @@ oracle still fires. The exit code is that of the run.
 func (p *replayFlags) replay(world sim.Config, out io.Writer) error {
 	out = messagesBeside(out, p.record, p.history)
 	world.Until, world.Record, world.History = p.until, p.record != "", p.history != ""
+	if err := campaign.CheckWorld(world); err != nil {
+		return err
+	}
 	if p.trace {
 		world.Tell = func(at time.Duration, sentence string) { fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), sentence) }
 	}
-	report := sim.Run(world)
+	report := campaign.RunWorld(world)
 	printRun(out, report)
 	if err := p.write(world, report); err != nil {
 		return harnessError{err}

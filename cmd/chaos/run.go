@@ -13,7 +13,7 @@ import (
 )
 
 func runCommand() *cobra.Command {
-	c := campaign.Campaign{RunWorld: sim.Run, Calibrate: sim.Calibrate}
+	c := campaign.Campaign{RunWorld: campaign.RunWorld, Calibrate: campaign.Calibrate}
 	var files resultFiles
 	command := &cobra.Command{
 		Use:   "run",

@@ -24,7 +24,7 @@ type shrinking struct {
 }
 
 func shrinkCommand() *cobra.Command {
-	s := shrinking{Shrinker: campaign.Shrinker{RunWorld: sim.Run, Progress: printSmaller}}
+	s := shrinking{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, Progress: printSmaller}}
 	command := &cobra.Command{
 		Use:   "shrink [FILE]",
 		Short: "Find the fewest faults with which a run still fails, and write them to a schedule file",

@@ -69,7 +69,11 @@ func fileWorld(name string) (sim.Config, error) {
 	if _, err := campaign.ProfileNamed(s.Profile); err != nil {
 		return sim.Config{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return campaign.WorldOf(s), nil
+	world := campaign.WorldOf(s)
+	if err := campaign.CheckWorld(world); err != nil {
+		return sim.Config{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return world, nil
 }
 
 func writeSchedule(name string, s schedule.Schedule) error {

@@ -8,6 +8,7 @@ import (
 	"lockd/internal/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
+	"lockd/sim/objectstore"
 )
 
 // A fault must have made a difference once it was injected minInjections times in minSeeds worlds of a profile or more.
@@ -90,6 +91,8 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = []string{staleTokenRefused}
 	case p.Name == sim.Versions:
 		needed = upgradeProbes
+	case p.Name == objectstore.Profile.Name:
+		needed = objectstore.EssentialProbes
 	case slices.Contains(thoroughProfiles, p.Name):
 		needed = essentialProbes
 	}

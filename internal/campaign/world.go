@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -36,8 +35,6 @@ func (o WorldOptions) World(seed uint64) (sim.Config, error) {
 		world.Duration = o.Duration
 	}
 	switch {
-	case world.Judge != "" && !slices.Contains(sim.Judges, world.Judge):
-		return world, fmt.Errorf("there is no judge %q, only %v", world.Judge, sim.Judges)
 	case world.Members < 1 || world.Members > schedule.MaxNodes:
 		return world, fmt.Errorf("--nodes is 1 to %d, not %d", schedule.MaxNodes, world.Members)
 	case world.Clients < 1 || world.Clients > schedule.MaxClients:
@@ -45,13 +42,13 @@ func (o WorldOptions) World(seed uint64) (sim.Config, error) {
 	case world.Duration <= 0 || world.Duration > time.Duration(schedule.MaxDuration):
 		return world, fmt.Errorf("--duration is up to %v, not %v", time.Duration(schedule.MaxDuration), world.Duration)
 	}
-	return world, nil
+	return world, CheckWorld(world)
 }
 
-// ProfileNamed finds a profile of the simulator.
+// ProfileNamed finds one of Profiles.
 func ProfileNamed(name string) (sim.Profile, error) {
 	var names []string
-	for _, p := range sim.Profiles() {
+	for _, p := range Profiles() {
 		if p.Name == name {
 			return p, nil
 		}

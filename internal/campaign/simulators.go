@@ -1,0 +1,37 @@
+package campaign
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/sim"
+	"lockd/sim/objectstore"
+)
+
+// There are two simulators: that of a cluster, and that of an object store. A world's profile says which one runs it.
+
+// Profiles lists the profiles of both simulators, the default first.
+func Profiles() []sim.Profile { return append(sim.Profiles(), objectstore.Profile) }
+
+// Calibrate tests the judges of both simulators.
+func Calibrate() error { return errors.Join(sim.Calibrate(), objectstore.Calibrate()) }
+
+// CheckWorld returns an error if a world asks for something that its simulator does not have.
+func CheckWorld(world sim.Config) error {
+	if world.Profile == objectstore.Profile.Name {
+		return objectstore.Check(world)
+	}
+	if world.Judge != "" && !slices.Contains(sim.Judges, world.Judge) {
+		return fmt.Errorf("there is no judge %q in the profile %s, only %v", world.Judge, world.Profile, sim.Judges)
+	}
+	return nil
+}
+
+// RunWorld runs a world that has passed CheckWorld, and judges it.
+func RunWorld(world sim.Config) sim.Report {
+	if world.Profile == objectstore.Profile.Name {
+		return objectstore.Run(world)
+	}
+	return sim.Run(world)
+}

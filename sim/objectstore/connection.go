@@ -1,0 +1,101 @@
+package objectstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockd/fence/objectfence"
+	"lockd/sim/draw"
+)
+
+const (
+	requestTimeout = time.Second
+	writeLasts     = 10 * time.Millisecond // a write that arrives within this time of another one meets it
+)
+
+var (
+	errNoAnswer  = errors.New("no answer")
+	errDeadline  = fmt.Errorf("%w: the deadline had passed", objectfence.ErrNotWritten)
+	errThrottled = fmt.Errorf("%w: too many requests", objectfence.ErrNotWritten)
+	errBusy      = fmt.Errorf("%w, or another write is under way", objectfence.ErrPreconditionFailed)
+)
+
+// answer is what the store says to a request.
+type answer struct {
+	body    []byte
+	version string
+	err     error
+}
+
+// Get implements objectfence.Store.
+func (c *client) Get(ctx context.Context, key string) ([]byte, string, error) {
+	a := c.request("GET", func() (a answer) {
+		a.body, a.version, a.err = c.world.bucket.Get(ctx, key)
+		return a
+	})
+	return a.body, a.version, a.err
+}
+
+// Put implements objectfence.Store.
+func (c *client) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
+	w, sender, sent, throttled := c.world, c.call, c.world.now, c.draws.Chance(draw.Million/30)
+	a := c.request("PUT", func() (a answer) {
+		if a.err = w.admit(key, throttled); a.err == nil {
+			a.version, a.err = w.bucket.Put(ctx, key, body, version)
+		}
+		result, probe := "written as "+a.version, lateAccepted
+		if a.err != nil {
+			result, probe = a.err.Error(), lateRefused
+		}
+		if w.now-sent > time.Minute {
+			w.hits[probe]++
+		}
+		w.tell("the store gets client %d's PUT of %s if it is %s: %s", c.number, key, cmp.Or(version, "absent"), result)
+		if a.err == nil && sender != nil {
+			w.judge.stored(sender, w.bucket.Document(sender.key))
+		}
+		return a
+	})
+	return a.version, a.err
+}
+
+// admit returns the error with which the store turns a write away, whatever its condition is; or nil.
+func (w *world) admit(key string, throttled bool) error {
+	switch {
+	case w.healed():
+		return nil
+	case throttled:
+		return errThrottled
+	case w.now < w.busy[key]:
+		return errBusy
+	}
+	w.busy[key] = w.now + writeLasts
+	return nil
+}
+
+// request waits for the store's answer, or for a timeout. Serve runs at the store, even if the client has given up or
+// was killed.
+func (c *client) request(method string, serve func() answer) answer {
+	left := c.deadline - c.world.now
+	if left <= 0 {
+		return answer{err: errDeadline}
+	}
+	received := answer{err: errNoAnswer}
+	c.wait(func(wake func()) {
+		c.world.after(min(left, requestTimeout), wake)
+		c.requests.send("a "+method, func() {
+			a := serve()
+			c.answers.send("the answer to a "+method, func() {
+				received = a
+				wake()
+			})
+		})
+	})
+	if received.err == errNoAnswer {
+		c.timeouts++
+	}
+	return received
+}

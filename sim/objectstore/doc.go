@@ -1,0 +1,34 @@
+// Package objectstore runs the production code of fence/objectfence against a simulated store like S3. It is the
+// profile "objects" of chaos, with the Config, the Report and the schedules of package sim.
+//
+// # The world
+//
+// Clients (client.go) take a lock, and read, write and delete a document through a guard. They never look at their
+// lease, and now and then two of them use one grant. The lock (lock.go) is a counter with a time limit: that lockd's
+// tokens rise is for the other profiles to check. After some grants the work moves to a new key. So objects are created
+// all the time, and old ones are left alone for long enough that a very late request still finds its version.
+//
+// The store (bucket.go) is the server s1. As on S3, equal bytes have equal versions, and a write may be turned away
+// because of load or because it meets another one (connection.go). The seed draws how often each fault comes
+// (faults.go):
+//
+//	loss           a request or an answer disappears
+//	straggler      a request or an answer takes seconds, and later ones overtake it
+//	late-demand    a request arrives after its sender has given up, by as much as five minutes
+//	client-pause   a client stands still, often for longer than its lease
+//	client-crash   a client is killed and starts again; its requests stay on their way
+//
+// When the last request has arrived, one more holder must be able to read and write each object.
+//
+// # Judges
+//
+// The judge (judge.go) sees each call of a guard begin and return, and the document after each request that the store
+// carries out. It knows which call sent the request, and nothing of marks or nonces.
+//
+// The guard draws its nonces from the operating system, and only their equality matters. The store numbers versions in
+// the order in which their bytes first appear, and the hash of a run covers these numbers. So one seed gives one run.
+//
+// # What is absent
+//
+// Whatever breaks the contract of objectfence.Store: stale reads, requests that arrive twice, writers without a guard.
+package objectstore

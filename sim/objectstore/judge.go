@@ -1,0 +1,149 @@
+package objectstore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/fence"
+	"lockd/fence/objectfence"
+	"lockd/sim"
+)
+
+// The oracles of safety.
+const (
+	// An acknowledged write has taken effect, once, and only a write that was made from its document replaces it.
+	lostUpdate sim.Oracle = "lost-update"
+	// A read returns a document that the object held during the call, and nothing after a read under a higher token.
+	staleRead sim.Oracle = "stale-read"
+	// Once a read has returned, no write takes effect that has a lower token, or that had returned before it began.
+	lateWrite sim.Oracle = "late-write"
+	// A write that fails with any error but ErrUnknownOutcome has not taken effect, and never does.
+	refusedWrite sim.Oracle = "refused-write"
+)
+
+var judges = []sim.Oracle{lostUpdate, staleRead, lateWrite, refusedWrite}
+
+// call is a Read, a Write or a Delete. An absent document is an empty one here.
+type call struct {
+	key      string
+	token    fence.Token
+	writes   bool
+	document string // that is to be written, or that was read
+	base     string // the document that a write was made from
+
+	// What the judge notes.
+	began, returned int     // on the judge's clock; zero: not yet
+	before          history // of the object when the call began
+	effective       bool
+	refusal         error
+}
+
+func (c *call) String() string {
+	switch {
+	case !c.writes:
+		return fmt.Sprintf("the read of %s under token %d", c.key, c.token)
+	case c.document == "":
+		return fmt.Sprintf("the deletion of %s under token %d", c.key, c.token)
+	}
+	return fmt.Sprintf("the write of %q to %s under token %d", c.document, c.key, c.token)
+}
+
+// history is what the judge knows of an object.
+type history struct {
+	documents []string    // all that it has held, the present one last
+	shown     fence.Token // the highest token of any call
+	readToken fence.Token // the highest token of a read that has succeeded
+	readBegan int         // the latest beginning of such a read
+}
+
+// judge checks the guarantees of package objectfence. It keeps the first violation.
+type judge struct {
+	only    sim.Oracle // if not empty, no other oracle of safety fires
+	clock   int        // counts the beginnings and returns of calls
+	objects map[string]*history
+
+	fired   sim.Oracle
+	message string
+}
+
+func newJudge(only sim.Oracle) *judge { return &judge{only: only, objects: map[string]*history{}} }
+
+func (j *judge) fail(oracle sim.Oracle, format string, arguments ...any) {
+	muted := j.only != "" && oracle != j.only && slices.Contains(judges, oracle)
+	if j.fired == "" && !muted {
+		j.fired, j.message = oracle, fmt.Sprintf(format, arguments...)
+	}
+}
+
+func (j *judge) object(key string) *history {
+	if j.objects[key] == nil {
+		j.objects[key] = &history{documents: []string{""}}
+	}
+	return j.objects[key]
+}
+
+func (j *judge) began(c *call) {
+	h := j.object(c.key)
+	j.clock++
+	c.began, c.before, h.shown = j.clock, *h, max(h.shown, c.token)
+}
+
+// stored looks at the document after the store has carried out a request of a call.
+func (j *judge) stored(c *call, document string) {
+	h := j.object(c.key)
+	old := h.documents[len(h.documents)-1]
+	if document == old {
+		return
+	}
+	switch {
+	case !c.writes || document != c.document:
+		j.fail(lostUpdate, "%v replaces %q by %q", c, old, document)
+	case c.effective:
+		j.fail(lostUpdate, "%v takes effect a second time, and replaces %q", c, old)
+	case c.base != old:
+		j.fail(lostUpdate, "%v was made from %q, and replaces %q", c, c.base, old)
+	}
+	if c.token < h.readToken {
+		j.fail(lateWrite, "%v takes effect after a read under token %d", c, h.readToken)
+	} else if c.returned != 0 && c.returned < h.readBegan {
+		j.fail(lateWrite, "%v takes effect after a later read has not found it", c)
+	}
+	c.effective, h.documents = true, append(h.documents, document)
+	j.checkRefusal(c)
+}
+
+// returned looks at what the guard tells its caller.
+func (j *judge) returned(c *call, err error) {
+	j.clock++
+	c.returned = j.clock
+	switch {
+	case err == nil && !c.writes:
+		j.checkRead(c)
+	case err == nil && !c.effective:
+		j.fail(lostUpdate, "%v is acknowledged, and has not taken effect", c)
+	case err != nil && c.writes && !errors.Is(err, objectfence.ErrUnknownOutcome):
+		c.refusal = err
+		j.checkRefusal(c)
+	}
+	if errors.Is(err, fence.ErrStale) && c.token == j.object(c.key).shown {
+		j.fail(sim.Liveness, "%v is refused as stale, and there is no higher token", c)
+	}
+}
+
+func (j *judge) checkRead(c *call) {
+	h := j.object(c.key)
+	if held := h.documents[len(c.before.documents)-1:]; !slices.Contains(held, c.document) {
+		j.fail(staleRead, "%v returns %q, and during the call the object held %q", c, c.document, held)
+	}
+	if c.token < c.before.readToken {
+		j.fail(staleRead, "%v succeeds after a read under token %d", c, c.before.readToken)
+	}
+	h.readToken, h.readBegan = max(h.readToken, c.token), max(h.readBegan, c.began)
+}
+
+func (j *judge) checkRefusal(c *call) {
+	if c.effective && c.refusal != nil {
+		j.fail(refusedWrite, "%v has taken effect, and its caller was told: %v", c, c.refusal)
+	}
+}

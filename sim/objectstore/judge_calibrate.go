@@ -1,0 +1,79 @@
+package objectstore
+
+import (
+	"fmt"
+
+	"lockd/fence"
+	"lockd/fence/objectfence"
+	"lockd/sim"
+)
+
+// Calibrate shows the judge cases that are known to be right or wrong, and returns its first mistake.
+func Calibrate() error {
+	for _, c := range calibrationCases {
+		if fired := c.show(""); fired != c.oracle {
+			return fmt.Errorf("calibration: %s: %q should fire, and %q does", c.what, c.oracle, fired)
+		}
+	}
+	return nil
+}
+
+// calibrationCase is what follows after a write of "a" to an absent document has begun under token 34.
+type calibrationCase struct {
+	what   string
+	oracle sim.Oracle // empty: none may fire
+	steps  []step
+}
+
+// step tells the judge of something. Write is the write of "a".
+type step func(j *judge, write *call)
+
+var calibrationCases = []calibrationCase{
+	{"a write is read and replaced", "", []step{stores("a"), returns(nil), reads(35, "a"), replaces("a", "b")}},
+	{"a stale write is refused", "", []step{reads(35, ""), returns(fence.ErrStale)}},
+	{"a write of unknown outcome arrives", "", []step{returns(objectfence.ErrUnknownOutcome), stores("a")}},
+	{"an acknowledged write never arrived", lostUpdate, []step{returns(nil)}},
+	{"another document is stored", lostUpdate, []step{stores("b")}},
+	{"a write is replaced unseen", lostUpdate, []step{stores("a"), returns(nil), replaces("", "b")}},
+	{"a write undoes its deletion", lostUpdate, []step{stores("a"), replaces("a", ""), stores("a")}},
+	{"a read misses a write", staleRead, []step{stores("a"), returns(nil), reads(35, "")}},
+	{"an earlier holder reads", staleRead, []step{reads(35, ""), reads(34, "")}},
+	{"an earlier holder writes", lateWrite, []step{reads(35, ""), stores("a")}},
+	{"a read decides nothing", lateWrite, []step{returns(objectfence.ErrUnknownOutcome), reads(34, ""), stores("a")}},
+	{"a refused write had arrived", refusedWrite, []step{stores("a"), returns(objectfence.ErrConflict)}},
+	{"a refused write arrives", refusedWrite, []step{returns(objectfence.ErrNotWritten), stores("a")}},
+	{"the latest holder is called stale", sim.Liveness, []step{returns(fence.ErrStale)}},
+}
+
+// show returns the oracle that fires for the case. Only is as Config.Judge.
+func (c calibrationCase) show(only sim.Oracle) sim.Oracle {
+	j, write := newJudge(only), &call{token: 34, writes: true, document: "a"}
+	j.began(write)
+	for _, step := range c.steps {
+		step(j, write)
+	}
+	return j.fired
+}
+
+func stores(document string) step { return func(j *judge, write *call) { j.stored(write, document) } }
+
+func returns(err error) step { return func(j *judge, write *call) { j.returned(write, err) } }
+
+// reads is a whole read that succeeds.
+func reads(token fence.Token, document string) step {
+	return func(j *judge, _ *call) {
+		read := &call{token: token, document: document}
+		j.began(read)
+		j.returned(read, nil)
+	}
+}
+
+// replaces is a whole write of the next holder.
+func replaces(base, document string) step {
+	return func(j *judge, _ *call) {
+		write := &call{token: 35, writes: true, base: base, document: document}
+		j.began(write)
+		j.stored(write, document)
+		j.returned(write, nil)
+	}
+}

@@ -1,0 +1,57 @@
+package objectstore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockd/sim"
+)
+
+// Profile names this world among the profiles of chaos.
+var Profile = sim.Profile{
+	Name:    "objects",
+	Summary: "no cluster: the guard of fence/objectfence, on a store whose requests are lost, overtaken, or late by minutes",
+	Members: 1, Clients: 4, Duration: 3 * time.Minute,
+}
+
+// Check returns an error if a Config asks for something that only the worlds of package sim have.
+func Check(c sim.Config) error {
+	switch {
+	case c.Members != 1:
+		return fmt.Errorf("the profile objects has 1 node, the store, not %d", c.Members)
+	case c.Judge != "" && !slices.Contains(judges, c.Judge):
+		return fmt.Errorf("the profile objects has no judge %q, only %v", c.Judge, judges)
+	case c.History:
+		return errors.New("the profile objects has no lock service, and so no history")
+	case c.Schedule == nil:
+		return nil
+	}
+	for i, strike := range c.Schedule.Faults {
+		if err := checkStrike(strike); err != nil {
+			return fmt.Errorf("fault %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+// The probes. Other programs look for these names, so they never change.
+const (
+	writeAcknowledged = "a write of an object is acknowledged"
+	writeRecognized   = "a write of an object is acknowledged after a request without an answer"
+	writeStale        = "a write of an object is refused as stale"
+	writeConflicts    = "a write of an object conflicts with another user of its grant"
+	writeTurnedAway   = "a write of an object is turned away by the store"
+	writeUnknown      = "a write of an object has an unknown outcome"
+	readStale         = "a read of an object is refused as stale"
+	lateAccepted      = "the store accepts a write that is over a minute old"
+	lateRefused       = "the store refuses a write that is over a minute old"
+)
+
+// EssentialProbes are reached many times over in an hour of simulated time, if there are several clients.
+var EssentialProbes = []string{
+	writeAcknowledged, writeRecognized, writeStale, writeConflicts, writeTurnedAway, writeUnknown, readStale, lateRefused,
+}
+
+var probes = slices.Concat(EssentialProbes, []string{lateAccepted})

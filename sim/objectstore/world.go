@@ -1,0 +1,148 @@
+package objectstore
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"lockd/schedule"
+	"lockd/sim"
+	"lockd/sim/agenda"
+	"lockd/sim/draw"
+)
+
+// world is one run: the store, the lock, their clients, and the judge.
+type world struct {
+	config sim.Config
+	report sim.Report
+	now    time.Duration
+	agenda agenda.Agenda[func()]
+	hash   draw.Digest
+	hits   map[string]uint64 // by probe
+
+	bucket  *Bucket
+	busy    map[string]time.Duration // by key: until when its last write is under way
+	lock    lock
+	clients []*client
+	judge   *judge
+
+	chances   [schedule.Faults]int // of accidents, in a million messages
+	scheduled map[accident]bool
+}
+
+// Run runs a world from its seed, and judges it. It panics if the Config does not pass Check.
+func Run(config sim.Config) (report sim.Report) {
+	if err := Check(config); err != nil {
+		panic(err)
+	}
+	w := newWorld(config)
+	defer func() {
+		if cause := recover(); cause != nil {
+			w.judge.fail(sim.Harness, "%v", cause)
+		}
+		report = w.finish()
+	}()
+	for range config.Clients {
+		c := w.addClient()
+		c.start(0, c.work)
+	}
+	w.planFaults()
+	if !w.drain() {
+		return
+	}
+	if w.hits[writeAcknowledged] == 0 {
+		w.judge.fail(sim.Exercise, "no write was acknowledged while there were faults")
+	}
+	last := w.addClient()
+	last.start(max(w.now, config.Duration)-w.now+lease, last.rewriteAll)
+	w.drain()
+	return
+}
+
+func newWorld(config sim.Config) *world {
+	return &world{
+		config: config, agenda: agenda.New[func()](draw.New(config.Seed, "order")), hash: draw.NewDigest().Word(config.Seed),
+		hits: map[string]uint64{}, bucket: NewBucket(), busy: map[string]time.Duration{}, judge: newJudge(config.Judge),
+		lock: lock{draws: draw.New(config.Seed, "lock")},
+	}
+}
+
+// drain handles events until there are none. It returns false if a judge or Config.Until ends the run before.
+func (w *world) drain() bool {
+	for w.judge.fired == "" && (w.config.Until == 0 || w.report.Events < w.config.Until) {
+		at, more := w.agenda.Next()
+		if !more {
+			return true
+		}
+		w.now, w.hash = at, w.hash.Word(uint64(at))
+		w.report.Events++
+		w.agenda.Take()()
+	}
+	return false
+}
+
+func (w *world) after(wait time.Duration, event func()) { w.agenda.Add(w.now+wait, event) }
+
+// healed reports whether the phase with faults is over.
+func (w *world) healed() bool { return w.now >= w.config.Duration }
+
+// tell adds a sentence to the trace, and to the hash.
+func (w *world) tell(format string, arguments ...any) {
+	sentence := fmt.Sprintf(format, arguments...)
+	w.hash = w.hash.Text(sentence)
+	if w.config.Tell != nil {
+		w.config.Tell(w.now, sentence)
+	}
+}
+
+// finish ends the clients, and completes the report.
+func (w *world) finish() sim.Report {
+	for _, c := range w.clients {
+		c.process.Stop()
+	}
+	r := w.report
+	r.Seed, r.Hash, r.Simulated = w.config.Seed, uint64(w.hash), w.now
+	r.Verdict, r.Oracle, r.Message = verdict(w.judge.fired), w.judge.fired, w.judge.message
+	r.Grants, r.Releases = uint64(w.lock.token), w.lock.releases
+	if w.config.Clients > 1 {
+		r.Contended = r.Grants
+	}
+	for _, name := range probes {
+		r.Probes = append(r.Probes, sim.Probe{Name: name, Hits: w.hits[name]})
+	}
+	if w.config.Until != 0 {
+		r.State = w.state()
+	}
+	if r.Oracle != "" {
+		w.tell("%s: %s", r.Oracle, r.Message)
+	}
+	return r
+}
+
+func verdict(fired sim.Oracle) sim.Verdict {
+	switch fired {
+	case "":
+		return sim.Pass
+	case sim.Liveness:
+		return sim.Stuck
+	case sim.Exercise:
+		return sim.Vacuous
+	case sim.Harness:
+		return sim.Broken
+	}
+	return sim.Unsafe
+}
+
+// state describes the objects, and the calls that are under way.
+func (w *world) state() string {
+	var text strings.Builder
+	for _, key := range w.lock.keys() {
+		fmt.Fprintf(&text, "%s holds %q, and was read under token %d\n", key, w.bucket.Document(key), w.judge.object(key).readToken)
+	}
+	for _, c := range w.clients {
+		if c.call != nil {
+			fmt.Fprintf(&text, "client %d waits for %v\n", c.number, c.call)
+		}
+	}
+	return text.String()
+}
