@@ -13,6 +13,7 @@
 //	redlock                     three stores of five suffice; a store's clock is set
 //	video-queue                 a queue that hands work out again; the first worker was not dead
 //	release-without-token       a release that frees whatever lock there is; it arrives late
+//	s3-document                 a correct lock, and a plain PUT; the holder is paused as it uploads
 //
 // # The stage
 //
@@ -20,7 +21,8 @@
 // correct monotonic clock and a wall clock that may be wrong; they pause, die, and send messages that take a while. A
 // process (stage_process.go) is written as sequential code, and waits where a real one does. The file (stage_file.go)
 // is the resource that the locks protect: a worker reads it, changes what it read, and writes the whole file back. With
-// a guard it compares fencing tokens.
+// a guard it compares fencing tokens. The bucket (stage_bucket.go) compares none, like S3: video-queue and s3-document
+// are run a second time with the production code of fence/objectfence in front of it.
 //
 // The judges know what no machine on the stage does: the true time, which worker believes that it holds the lock, and
 // which version a write was made from. They detect the harm where it happens:

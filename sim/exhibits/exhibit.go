@@ -44,7 +44,7 @@ type Exhibit struct {
 func All() []Exhibit {
 	return []Exhibit{
 		ttlWithoutFencing, heartbeatsWithoutFencing, timestampsAsTokens, quorumWithoutConsensus,
-		redlockWithClockJump, videoQueue, releaseWithoutToken,
+		redlockWithClockJump, videoQueue, releaseWithoutToken, s3Document,
 	}
 }
 

@@ -59,19 +59,29 @@ func TestHowOftenDesignsBreak(t *testing.T) {
 	})
 }
 
-// With locks, and a bucket that compares tokens, each chunk has one result, whichever worker pauses.
-func TestMendedVideoQueue(t *testing.T) {
-	for seed := range uint64(1000) {
-		outcome := videoQueue.perform(newStage(seed, true, true, nil))
-		require.Equal(t, None, outcome.Harm, "seed %d: %s", seed, outcome.Message)
-		require.LessOrEqual(t, outcome.Work, chunks)
+// With locks and the guard no seed ends in harm, and the story that is shown is about an upload that comes too late.
+func TestTheGuardMendsBothStories(t *testing.T) {
+	for _, e := range []Exhibit{s3Document, videoQueue} {
+		for seed := range uint64(1000) {
+			outcome := e.perform(newStage(seed, true, true, nil))
+			require.Equal(t, None, outcome.Harm, "%s, seed %d: %s", e.Name, seed, outcome.Message)
+		}
+		refused := false
+		e.Mended(func(_ time.Duration, sentence string) {
+			refused = refused || strings.HasPrefix(sentence, "the guard refuses")
+		})
+		require.True(t, refused, e.Name)
 	}
-	refused := false
-	outcome := videoQueue.Mended(func(_ time.Duration, sentence string) {
-		refused = refused || strings.HasPrefix(sentence, "the bucket refuses")
-	})
-	require.Equal(t, chunks, outcome.Work, "all chunks are encoded")
-	require.True(t, refused, "the story is about an upload that comes too late")
+}
+
+// No chunk is reported without a result: given time, each one has exactly one, whichever worker pauses.
+func TestMendedVideoQueue(t *testing.T) {
+	require.Equal(t, chunks, videoQueue.Mended(nil).Work)
+	patient := videoQueue
+	patient.lasts = 20 * time.Minute
+	for seed := range uint64(30) {
+		require.Equal(t, chunks, patient.perform(newStage(seed, true, true, nil)).Work, "seed %d", seed)
+	}
 }
 
 // A run is a function of its seed.

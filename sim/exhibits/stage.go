@@ -54,7 +54,7 @@ func (s *stage) perform(end time.Duration) {
 func (s *stage) stopProcesses() {
 	for _, m := range s.machines {
 		for _, p := range m.processes {
-			p.stop()
+			p.Stop()
 		}
 	}
 }

@@ -1,62 +1,34 @@
 package exhibits
 
 import (
-	"iter"
 	"time"
+
+	"lockd/sim/coroutine"
 )
 
 // process is a program on a machine. It is sequential code that waits where a real program does.
 type process struct {
 	*machine
-	next func() (struct{}, bool)
-	stop func()
-	rest func(struct{}) bool // returns control to the stage
-	turn int                 // counts the waits, so that a late wake-up for an earlier wait is ignored
+	*coroutine.Coroutine
 }
-
-// processStopped is the panic that ends a program when the run is over.
-type processStopped struct{}
 
 // start runs a program on the machine.
 func (m *machine) start(program func(*process)) {
 	p := &process{machine: m}
-	p.next, p.stop = iter.Pull(func(rest func(struct{}) bool) {
-		defer func() {
-			if cause := recover(); cause != nil && cause != (processStopped{}) {
-				panic(cause)
-			}
-		}()
-		p.rest = rest
-		program(p)
-	})
+	p.Coroutine = coroutine.New(func() { program(p) })
 	m.processes = append(m.processes, p)
-	m.later(0, func() { p.next() })
-}
-
-// wait stops the program until the wake function that spread receives is called.
-func (p *process) wait(spread func(wake func())) {
-	p.turn++
-	turn := p.turn
-	spread(func() {
-		if turn == p.turn {
-			p.turn++
-			p.next()
-		}
-	})
-	if !p.rest(struct{}{}) {
-		panic(processStopped{})
-	}
+	m.later(0, p.Start)
 }
 
 // pass lets time go by, as thinking and working do.
-func (p *process) pass(lasts time.Duration) { p.wait(func(wake func()) { p.later(lasts, wake) }) }
+func (p *process) pass(lasts time.Duration) { p.Wait(func(wake func()) { p.later(lasts, wake) }) }
 
 // ask sends a request to several machines, and waits until enough of them have answered or the timeout is over. A
 // machine that has not answered may have carried out the request, or may still do so. The requests leave one after the
 // other.
 func ask[R any](p *process, whom []*machine, enough int, timeout time.Duration, do func(*machine) R) []R {
 	var answers []R
-	p.wait(func(wake func()) {
+	p.Wait(func(wake func()) {
 		p.later(timeout, wake)
 		leaves := time.Duration(0)
 		for _, to := range whom {
