@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
+	"time"
 )
 
-// Directory is a Store in a directory of a local file system, for the processes of one machine. Each object is a file;
-// in its name, characters that a file's name can't have are escaped as in URLs.
+// Directory is a Store and a BlobStore in a directory of a local Unix file system, for the processes of one machine.
+// Each object is a file, whose name is the key, escaped as in URLs. Writers take no lock, so a process that is stopped
+// in the middle of a write holds up no other.
 type Directory struct {
 	path   string
 	broken atomic.Pointer[error] // a sync failed: what the files say may not be on disk
@@ -24,70 +27,70 @@ type Directory struct {
 func NewDirectory(path string) *Directory { return &Directory{path: path} }
 
 // Get implements Store. The version is a hash of the object.
-func (d *Directory) Get(_ context.Context, key string) (body []byte, version string, err error) {
-	if broken := d.broken.Load(); broken != nil {
-		return nil, "", *broken
+func (d *Directory) Get(ctx context.Context, key string) (body []byte, version string, err error) {
+	if err := d.check(ctx, key); err != nil {
+		return nil, "", err
 	}
 	body, err = os.ReadFile(d.file(key))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, "", nil
+		_, err = os.Stat(d.path) // a missing directory must not look like an empty one
+		return nil, "", err
 	}
 	if err != nil {
+		return nil, "", err
+	}
+	if err := checkCase(os.DirFS(d.path), fileName(key)); err != nil {
 		return nil, "", err
 	}
 	return body, hash(body), nil
 }
 
-// Put implements Store. The object is on disk when Put returns.
+// Put implements Store. The object is on disk when Put returns. A file that is replaced keeps its permissions, and its
+// owner and group as far as the process may set them.
 func (d *Directory) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
-	directory, err := os.Open(d.path)
-	if err != nil {
+	err := d.replace(ctx, key, body, version)
+	for errors.Is(err, errAborted) {
+		time.Sleep(rand.N(time.Millisecond)) // two writers may have aborted each other
+		err = d.replace(ctx, key, body, version)
+	}
+	if err != nil && !errors.Is(err, ErrPreconditionFailed) {
 		return "", notWritten(err)
 	}
-	defer directory.Close() // which unlocks it
-	if err := lockExclusively(directory); err != nil {
-		return "", notWritten(err)
-	}
-	_, now, err := d.Get(ctx, key)
-	if err != nil {
-		return "", notWritten(err)
-	}
-	if now != version {
-		return "", ErrPreconditionFailed
-	}
-	temporary := filepath.Join(d.path, "%new") // no key has this name, and only one process at a time writes it
-	if err := writeSynced(temporary, body); err != nil {
-		return "", notWritten(err)
-	}
-	if err := os.Rename(temporary, d.file(key)); err != nil {
-		return "", notWritten(err)
-	}
-	if err := directory.Sync(); err != nil {
-		d.broken.Store(&err)
+	// A refusal syncs, too. The caller of Create relies on the other writer's file, which may not be on disk yet.
+	if err := errors.Join(err, d.sync(d.path)); err != nil {
 		return "", err
 	}
 	return hash(body), nil
 }
 
-func (d *Directory) file(key string) string {
-	name := url.PathEscape(key)
-	if name == "." || name == ".." {
-		name = "%" + name
+// check returns the reason for which an operation on the key must not begin.
+func (d *Directory) check(ctx context.Context, key string) error {
+	switch broken := d.broken.Load(); {
+	case runtime.GOOS == "windows":
+		return fmt.Errorf("a directory as a store needs a Unix file system: %w", errors.ErrUnsupported)
+	case broken != nil:
+		return *broken
+	case d.path == "":
+		return errors.New("the directory's path is empty")
+	case key == "":
+		return errors.New("the key is empty")
 	}
-	return filepath.Join(d.path, name)
+	return ctx.Err()
 }
 
-func writeSynced(name string, body []byte) error {
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(body)
+// sync makes the entries of a directory durable. After a failure the store refuses all work.
+func (d *Directory) sync(path string) error {
+	directory, err := os.Open(path)
 	if err == nil {
-		err = file.Sync()
+		err = errors.Join(directory.Sync(), directory.Close())
 	}
-	return errors.Join(err, file.Close())
+	if err != nil {
+		d.broken.Store(&err)
+	}
+	return err
 }
+
+func (d *Directory) file(key string) string { return filepath.Join(d.path, fileName(key)) }
 
 func notWritten(reason error) error { return fmt.Errorf("%w: %w", ErrNotWritten, reason) }
 
