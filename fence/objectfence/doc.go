@@ -38,7 +38,6 @@
 // An object that is deleted or restored by hand loses its mark, and old holders can write again. Use [Object.Delete],
 // which keeps the mark.
 //
-// Metadata and tags of an object are not kept when it is written. Each read under a token writes the whole object, and
-// causes the store's notifications; so keep objects below about a megabyte, and let no notification start the program
-// that reads the object.
+// Each read under a token writes the whole object, and causes the store's notifications. So let no notification start
+// the program that reads the object, and use a [LargeGuard] for documents above about a megabyte.
 package objectfence

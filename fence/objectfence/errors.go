@@ -17,6 +17,21 @@ var (
 
 	// ErrUnconditional: the store ignores the conditions of writes, so nothing on it can be guarded.
 	ErrUnconditional = errors.New("objectfence: the store ignores the condition of a write")
+
+	// ErrExists: Create has found another document, and left it as it is.
+	ErrExists = errors.New("objectfence: the document exists already")
+)
+
+// Errors of a LargeGuard, besides those of any guard.
+var (
+	// ErrNoDocument: the document was deleted, or never written.
+	ErrNoDocument = errors.New("objectfence: there is no document")
+
+	// ErrNotLarge: a Guard has written the object, so it holds a document and not the name of a blob.
+	ErrNotLarge = errors.New("objectfence: the object is not the head of a large one")
+
+	// ErrBlobMissing: the current blob was deleted without a guard, so the document is lost.
+	ErrBlobMissing = errors.New("objectfence: the blob that the head names is missing")
 )
 
 // Errors of a Store. Any other error of Put means that the write may have taken effect, or may do so later.

@@ -9,7 +9,9 @@ import (
 // Store is what a guard needs of an object store. Its methods may be called from many goroutines. Reads must see every
 // write that was acknowledged before. The package storetest checks an implementation.
 type Store interface {
-	// Get returns an object and its version. If there is none, the version is empty, and the error nil.
+	// Get returns an object and its version. If there is none, the version is empty, and the error nil. If writes
+	// overlap the call, the version may be that of an earlier body than the one returned: a write on it just fails. It
+	// must never be that of a later body.
 	Get(ctx context.Context, key string) (body []byte, version string, err error)
 
 	// Put writes an object if it still has this version. An empty version means that there must be none yet. Put
@@ -24,14 +26,8 @@ const probeKey = "fence-probe"
 
 // probe proves that the store refuses a write whose condition does not hold. Several guards may probe at the same time.
 func probe(ctx context.Context, store Store) error {
-	if _, err := writeProbe(ctx, store, ""); err != nil {
-		return err
-	}
-	_, version, err := store.Get(ctx, probeKey)
+	version, err := replaceProbe(ctx, store)
 	if err != nil {
-		return err
-	}
-	if _, err := writeProbe(ctx, store, version); err != nil {
 		return err
 	}
 	for _, gone := range []string{"", version} {
@@ -44,6 +40,23 @@ func probe(ctx context.Context, store Store) error {
 		}
 	}
 	return nil
+}
+
+// replaceProbe returns a version that the probe object has had, and has no more. A refusal does not prove that: S3 also
+// refuses a write while that of another guard is under way.
+func replaceProbe(ctx context.Context, store Store) (version string, err error) {
+	for range attempts {
+		refused, err := writeProbe(ctx, store, version)
+		if err != nil || version != "" && !refused {
+			return version, err
+		}
+		_, now, err := store.Get(ctx, probeKey)
+		if err != nil || version != "" && now != version {
+			return version, err
+		}
+		version = now
+	}
+	return "", errors.New("the store refuses writes whose condition holds, or its reads don't show them")
 }
 
 // writeProbe reports whether the store refused the write because of its condition.

@@ -1,0 +1,64 @@
+package objectfence
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+
+	"lockd/fence"
+)
+
+// Create writes a document that is never changed or deleted afterwards, like the result of a job. It usually costs one
+// request. Of all calls for a key, at most one returns nil, also if answers are lost. The error is
+//
+//   - an ErrExists: the document of another call is there,
+//   - a *fence.StaleError: there is none, but a later holder has called Read,
+//   - an ErrNotWritten or ErrConflict: this call wrote nothing,
+//   - an ErrUnknownOutcome: the document may be written, even later. It is safe to call Create again.
+//
+// The first document stays, even that of a holder that has lost its lock. A holder that must shut out earlier ones
+// before it begins its work calls Read first.
+func (g *Guard) Create(ctx context.Context, key string, token fence.Token, document []byte) error {
+	if token == 0 {
+		return fence.ErrNoToken
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("create %q: %w", key, notWritten(context.Cause(ctx)))
+	}
+	next := content{head: head{mark: token, documentNonce: rand.Text(), present: true}, document: document}
+	if err := g.create(ctx, key, next); err != nil {
+		return fmt.Errorf("create %q: %w", key, err)
+	}
+	return nil
+}
+
+func (g *Guard) create(ctx context.Context, key string, next content) error {
+	var unanswered, failure error
+	for range attempts {
+		next.markNonce = rand.Text()
+		_, failure = g.store.Put(ctx, key, next.encode(), next.version)
+		if failure == nil || errors.Is(failure, ErrNotWritten) && unanswered == nil {
+			return failure
+		}
+		if !errors.Is(failure, ErrPreconditionFailed) && !errors.Is(failure, ErrNotWritten) {
+			unanswered = failure
+		}
+		switch now, err := load(ctx, g.store, key); {
+		case err != nil && !errors.Is(err, ErrNoMark):
+			failure = err
+		case now.documentNonce == next.documentNonce:
+			return nil
+		case now.present:
+			return ErrExists
+		case now.mark > next.mark:
+			return &fence.StaleError{Resource: key, Token: next.mark, Highest: now.mark}
+		default:
+			next.version = now.version // a read may have left a mark without a document
+		}
+	}
+	if unanswered != nil {
+		return fmt.Errorf("%w: %w", ErrUnknownOutcome, unanswered)
+	}
+	return fmt.Errorf("%w: %w", ErrConflict, failure)
+}

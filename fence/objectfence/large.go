@@ -1,0 +1,75 @@
+package objectfence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"lockd/fence"
+)
+
+// LargeGuard is a guard for documents that are too large to be sent with each raise of the mark, or to be held in
+// memory. Each write goes to a new blob. A small guarded object, the head, names the current one. The methods may be
+// called from many goroutines.
+type LargeGuard struct {
+	heads *Guard
+	store BlobStore
+}
+
+// OpenLarge is Open for large documents.
+func OpenLarge(ctx context.Context, store BlobStore) (*LargeGuard, error) {
+	heads, err := Open(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	return &LargeGuard{heads, store}, nil
+}
+
+// Read raises the mark as Guard.Read does, without moving the document. It has the same errors, and ErrNotLarge.
+func (g *LargeGuard) Read(ctx context.Context, key string, token fence.Token) (*LargeObject, error) {
+	head, err := g.heads.Read(ctx, key, token)
+	if err != nil {
+		return nil, err
+	}
+	blob, err := namedBlob(head.Document())
+	if err != nil {
+		return nil, fmt.Errorf("read %q: %w", key, err)
+	}
+	return &LargeObject{g.store, head, blob}, nil
+}
+
+// Peek opens a document for a reader that holds no lock: base no write on it. The caller closes it. If the document
+// does not exist, the error wraps ErrNoDocument.
+func (g *LargeGuard) Peek(ctx context.Context, key string) (io.ReadCloser, error) {
+	data, err := g.openCurrent(ctx, key)
+	if err != nil {
+		return nil, fmt.Errorf("read %q: %w", key, err)
+	}
+	return data, nil
+}
+
+// openCurrent reads the head again whenever a writer has removed the blob in between.
+func (g *LargeGuard) openCurrent(ctx context.Context, key string) (io.ReadCloser, error) {
+	gone := ""
+	for {
+		head, err := load(ctx, g.store, key)
+		if err != nil {
+			return nil, err
+		}
+		blob, err := namedBlob(head.document)
+		switch {
+		case err != nil:
+			return nil, err
+		case blob == "":
+			return nil, ErrNoDocument
+		case blob == gone:
+			return nil, fmt.Errorf("%w: %s", ErrBlobMissing, blob)
+		}
+		if data, err := g.store.GetBlob(ctx, key, blob); !errors.Is(err, fs.ErrNotExist) {
+			return data, err
+		}
+		gone = blob
+	}
+}
