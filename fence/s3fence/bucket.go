@@ -10,77 +10,95 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"lockd/fence/objectfence"
 )
 
-// Bucket is an objectfence.Store. It needs the permissions s3:GetObject, s3:PutObject and s3:ListBucket: without the
-// last one, S3 does not say whether an object is missing.
+// Bucket is an objectfence.Store and an objectfence.BlobStore. It needs the permissions s3:GetObject, s3:PutObject and
+// s3:ListBucket: without the last one, S3 does not say whether an object is missing. Objects with tags also need
+// s3:GetObjectTagging and s3:PutObjectTagging, and blobs s3:DeleteObject.
 type Bucket struct {
 	Client *s3.Client
 	Name   string
 	Prefix string // of the keys of all objects, for example "documents/"; may be empty
 }
 
-// Get implements objectfence.Store.
+// Get implements objectfence.Store. The version is the ETag. An answer without a strong ETag is an error.
 func (b Bucket) Get(ctx context.Context, key string) (body []byte, version string, err error) {
 	object, err := b.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Name, Key: aws.String(b.Prefix + key)})
-	if _, missing := errors.AsType[*types.NoSuchKey](err); missing {
+	if errorCode(err) == noSuchKey {
 		return nil, "", nil
 	}
 	if err != nil {
 		return nil, "", err
 	}
 	defer object.Body.Close()
+	if version, err = versionOf(object.ETag); err != nil {
+		return nil, "", err
+	}
 	body, err = io.ReadAll(object.Body)
-	return body, aws.ToString(object.ETag), err
+	return body, version, err
 }
 
-// Put implements objectfence.Store. Whatever the client's settings are, it sends one request. If the SDK sent another
-// one after a lost answer, S3 would refuse it because the first one has changed the object.
+// Put implements objectfence.Store. Whatever the client's settings are, it sends one PUT. If the SDK sent another one
+// after a lost answer, S3 would refuse it because the first one has changed the object.
+//
+// An object that is replaced keeps its content headers, user metadata, tags, storage class and encryption key. Put asks
+// for them first, with a HEAD, and with one more request if there are tags.
 func (b Bucket) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
-	digest := md5.Sum(body)
-	input := &s3.PutObjectInput{
-		Bucket: &b.Name, Key: aws.String(b.Prefix + key), Body: bytes.NewReader(body),
-		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(digest[:])),
+	input, err := b.putInput(b.Prefix+key, bytes.NewReader(body))
+	if err == nil && version != "" {
+		err = b.keepMetadata(ctx, input)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err)
 	}
 	if version == "" {
 		input.IfNoneMatch = aws.String("*")
 	} else {
 		input.IfMatch = &version
 	}
-	object, err := b.Client.PutObject(ctx, input, func(o *s3.Options) {
-		o.Retryer = aws.NopRetryer{}
-		// Not every server knows the SDK's own checksums. All know Content-MD5.
-		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
-	})
+	object, err := b.Client.PutObject(ctx, input, withoutChecksums, withoutRetries)
 	if err != nil {
 		return "", classify(err)
 	}
-	return aws.ToString(object.ETag), nil
+	return versionOf(object.ETag)
 }
 
-// classify tells refusals from errors after which the object may have been written, or may still be.
-func classify(err error) error {
-	response, answered := errors.AsType[interface {
-		error
-		HTTPStatusCode() int
-	}](err)
-	if !answered {
-		return err
+// putInput returns a request to write the rest of body, with its Content-MD5.
+func (b Bucket) putInput(fullKey string, body io.ReadSeeker) (*s3.PutObjectInput, error) {
+	digest := md5.New()
+	size, err := io.Copy(digest, body)
+	if err != nil {
+		return nil, err
 	}
-	_, missing := errors.AsType[*types.NoSuchKey](err)
-	status := response.HTTPStatusCode()
+	if _, err := body.Seek(-size, io.SeekCurrent); err != nil {
+		return nil, err
+	}
+	sum := base64.StdEncoding.EncodeToString(digest.Sum(nil))
+	return &s3.PutObjectInput{Bucket: &b.Name, Key: &fullKey, Body: body, ContentMD5: &sum}, nil
+}
+
+// withoutChecksums turns off the SDK's own checksums, which not every server knows. All know Content-MD5.
+func withoutChecksums(o *s3.Options) {
+	o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+}
+
+func withoutRetries(o *s3.Options) { o.Retryer = aws.NopRetryer{} }
+
+// versionOf returns an ETag in quotes, whether the server sent them or not, so that equal ETags are equal versions.
+// An empty version would say that there is no object, and a weak ETag never satisfies If-Match.
+func versionOf(etag *string) (string, error) {
+	opaque := strings.Trim(aws.ToString(etag), `"`)
 	switch {
-	case missing, status == http.StatusPreconditionFailed, status == http.StatusConflict:
-		return fmt.Errorf("%w: %w", objectfence.ErrPreconditionFailed, err)
-	case status >= 400 && status < 500 && status != http.StatusRequestTimeout:
-		return fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err)
+	case opaque == "":
+		return "", errors.New("s3fence: the answer has no ETag: was the object written through the S3 server?")
+	case strings.HasPrefix(*etag, "W/"):
+		return "", fmt.Errorf("s3fence: the answer has the weak ETag %s: does a proxy compress answers?", *etag)
 	}
-	return err
+	return `"` + opaque + `"`, nil
 }

@@ -1,130 +1,123 @@
 package s3fence_test
 
 import (
-	"context"
+	"errors"
 	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"lockd/client"
-	"lockd/fence"
 	"lockd/fence/objectfence"
 	"lockd/fence/objectfence/storetest"
 	"lockd/fence/s3fence"
-	"lockd/internal/lockdtest"
+	"lockd/fence/s3fence/s3test"
 )
 
-func TestLineIsAdded(t *testing.T) {
-	s3Client := start(t, nil)
-	c, _ := lockdtest.Start(t).Client()
-	for range 2 {
-		require.NoError(t, addLine(t.Context(), c, s3Client))
-	}
-	documents, err := objectfence.Open(t.Context(), s3fence.Bucket{Client: s3Client, Name: "documents"})
-	require.NoError(t, err)
-	document, err := documents.Peek(t.Context(), "report.doc")
-	require.NoError(t, err)
-	require.Equal(t, "one more line\none more line\n", string(document))
-}
-
-// addLine is the example of docs/fencing.md.
-func addLine(ctx context.Context, c *client.Client, s3Client *s3.Client) error {
-	documents, err := objectfence.Open(ctx, s3fence.Bucket{Client: s3Client, Name: "documents"})
-	if err != nil {
-		return err
-	}
-	return c.Do(ctx, "report.doc", func(ctx context.Context) error {
-		return documents.Update(ctx, "report.doc", fence.Token(client.Token(ctx)), func(old []byte) ([]byte, error) {
-			return append(old, "one more line\n"...), nil
-		})
+func TestBucketIsAStore(t *testing.T) {
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		bucket.Prefix = "a/"
+		storetest.Run(t, bucket)
 	})
 }
 
-func TestBucketIsAStore(t *testing.T) {
-	storetest.Run(t, s3fence.Bucket{Client: start(t, nil), Name: "documents", Prefix: "a/"})
-}
-
 func TestLostAnswerIsFoundOut(t *testing.T) {
-	puts := atomic.Int32{}
-	lossy := func(server http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/report.doc") && puts.Add(1) == 2 {
-				server.ServeHTTP(httptest.NewRecorder(), r)
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		puts := 0
+		documents := open(t, intercept(bucket, func(r *http.Request, send sender) (*http.Response, error) {
+			answer, err := send(r)
+			if err == nil && r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".doc") {
+				if puts++; puts%2 == 0 {
+					return failure(http.StatusServiceUnavailable, "ServiceUnavailable"), answer.Body.Close()
+				}
 			}
-			server.ServeHTTP(w, r)
-		})
-	}
-	documents, err := objectfence.Open(t.Context(), s3fence.Bucket{Client: start(t, lossy), Name: "documents"})
-	require.NoError(t, err)
-	object, err := documents.Read(t.Context(), "report.doc", 34)
-	require.NoError(t, err)
-	require.NoError(t, object.Write(t.Context(), []byte("first")))
-	require.EqualValues(t, 2, puts.Load(), "a write is sent once, and the object then tells that it took effect")
-	require.NoError(t, object.Write(t.Context(), []byte("second")))
+			return answer, err
+		}))
+		object, err := documents.Read(t.Context(), "report.doc", 34)
+		require.NoError(t, err)
+		require.NoError(t, object.Write(t.Context(), []byte("first")))
+		require.Equal(t, 2, puts, "a write is sent once, and the object then tells that it took effect")
+		require.NoError(t, object.Write(t.Context(), []byte("second")))
+		require.NoError(t, documents.Create(t.Context(), "result.doc", 34, []byte("result")))
+		require.Equal(t, 4, puts)
+	})
 }
 
 func TestServerThatIgnoresConditionsIsRefused(t *testing.T) {
 	for _, header := range []string{"If-Match", "If-None-Match"} {
-		ignorant := func(server http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				r.Header.Del(header)
-				server.ServeHTTP(w, r)
-			})
-		}
-		_, err := objectfence.Open(t.Context(), s3fence.Bucket{Client: start(t, ignorant), Name: "documents"})
+		bucket := s3test.Fake(t).Bucket(t, "documents") // a real server would find the signature broken
+		_, err := objectfence.Open(t.Context(), intercept(bucket, func(r *http.Request, send sender) (*http.Response, error) {
+			r.Header.Del(header)
+			return send(r)
+		}))
 		require.ErrorIs(t, err, objectfence.ErrUnconditional, header)
 	}
 }
 
 func TestBodyIsSentInOnePiece(t *testing.T) {
 	observed := 0
-	observing := func(server http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/report.doc") {
-				observed++
-				assert.Empty(t, r.Header.Get("Content-Encoding"), "not every server can take it apart")
-				assert.Empty(t, r.Header.Get("X-Amz-Checksum-Crc32"))
-				assert.NotEmpty(t, r.Header.Get("Content-Md5"), "buckets with an object lock need it")
-			}
-			server.ServeHTTP(w, r)
-		})
-	}
-	_, err := s3fence.Bucket{Client: start(t, observing), Name: "documents"}.Put(t.Context(), "report.doc", []byte("body"), "")
+	bucket := mock(func(r *http.Request) *http.Response {
+		observed++
+		require.Empty(t, r.Header.Get("Content-Encoding"), "not every server can take it apart")
+		require.Empty(t, r.Header.Get("X-Amz-Checksum-Crc32"))
+		require.NotEmpty(t, r.Header.Get("Content-Md5"), "buckets with an object lock need it")
+		return success(`"1"`)
+	})
+	_, err := bucket.Put(t.Context(), "report.doc", []byte("body"), "")
 	require.NoError(t, err)
-	require.Equal(t, 1, observed)
+	require.NoError(t, bucket.PutBlob(t.Context(), "report.doc", "34-A", strings.NewReader("body")))
+	require.Equal(t, 2, observed)
 }
 
 func TestMissingBucketIsNotWritten(t *testing.T) {
-	_, err := objectfence.Open(t.Context(), s3fence.Bucket{Client: start(t, nil), Name: "missing"})
-	require.ErrorIs(t, err, objectfence.ErrNotWritten)
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		bucket.Name = "missing"
+		_, err := objectfence.Open(t.Context(), bucket)
+		require.ErrorIs(t, err, objectfence.ErrNotWritten)
+		_, _, err = bucket.Get(t.Context(), "report.doc")
+		require.ErrorContains(t, err, "NoSuchBucket")
+	})
 }
 
-// start returns a client of an S3 server in this process, with the bucket "documents". Around may wrap the server.
-func start(t *testing.T, around func(http.Handler) http.Handler) *s3.Client {
-	handler := gofakes3.New(s3mem.New()).Server()
-	if around != nil {
-		handler = around(handler)
+func TestKeyThatAFileSystemCannotHaveIsNoConflict(t *testing.T) {
+	documents := open(t, s3test.Versity(t).Bucket(t, "documents"))
+	require.NoError(t, documents.Create(t.Context(), "a/b", 34, nil))
+	for _, key := range []string{"a", "a/b/c"} {
+		_, err := documents.Read(t.Context(), key, 34)
+		require.ErrorIs(t, err, objectfence.ErrNotWritten, key)
 	}
-	server := httptest.NewTLSServer(handler)
-	t.Cleanup(server.Close)
-	s3Client := s3.New(s3.Options{
-		Region: "us-east-1", BaseEndpoint: &server.URL, UsePathStyle: true, HTTPClient: server.Client(),
-		Credentials:                credentials.NewStaticCredentialsProvider("key", "secret", ""),
-		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported, // as config.LoadDefaultConfig does
-	})
-	_, err := s3Client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String("documents")})
+}
+
+func TestOnlyRefusalsSayThatNothingWasWritten(t *testing.T) {
+	for status, want := range map[int]error{
+		403: objectfence.ErrNotWritten, 409: objectfence.ErrPreconditionFailed, 412: objectfence.ErrPreconditionFailed,
+		408: nil, 500: nil, 504: nil,
+	} {
+		_, err := mock(func(*http.Request) *http.Response { return failure(status, "Any") }).Put(t.Context(), "key", nil, "")
+		require.Error(t, err)
+		for _, refusal := range []error{objectfence.ErrNotWritten, objectfence.ErrPreconditionFailed} {
+			require.Equal(t, refusal == want, errors.Is(err, refusal), status)
+		}
+	}
+}
+
+func TestUnusableETagIsAnError(t *testing.T) {
+	for etag, cause := range map[string]string{"": "no ETag", `""`: "no ETag", `W/"1"`: "weak ETag"} {
+		bucket := mock(func(*http.Request) *http.Response { return success(etag) })
+		_, _, err := bucket.Get(t.Context(), "key")
+		require.ErrorContains(t, err, cause)
+		_, err = bucket.Put(t.Context(), "key", nil, "")
+		require.ErrorContains(t, err, cause)
+		require.NotErrorIs(t, err, objectfence.ErrNotWritten)
+	}
+}
+
+func TestQuotesMakeNoOtherVersion(t *testing.T) {
+	etags := map[string]string{http.MethodPut: `1`, http.MethodGet: `"1"`}
+	bucket := mock(func(r *http.Request) *http.Response { return success(etags[r.Method]) })
+	written, err := bucket.Put(t.Context(), "key", nil, "")
 	require.NoError(t, err)
-	return s3Client
+	_, read, err := bucket.Get(t.Context(), "key")
+	require.NoError(t, err)
+	require.Equal(t, written, read)
 }

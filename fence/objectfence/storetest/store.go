@@ -1,4 +1,4 @@
-// Package storetest holds the conformance test of objectfence.Store.
+// Package storetest holds the conformance test of objectfence.Store and objectfence.BlobStore.
 package storetest
 
 import (
@@ -23,9 +23,13 @@ func Run(t *testing.T, store objectfence.Store) {
 		{"a version is replaced once", replacedOnce},
 		{"keys and bodies stay as they are", anyKeyAndBody},
 		{"one of many writers succeeds", oneOfMany},
+		{"reads beside writes are whole and fresh", readsBesideWrites},
 	}
 	for i, story := range stories {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, store, fmt.Sprintf("storetest/%d", i)) })
+	}
+	if store, ok := store.(objectfence.BlobStore); ok {
+		t.Run("blobs", func(t *testing.T) { blobs(t, store, "storetest/a large+é") })
 	}
 	_, err := objectfence.Open(t.Context(), store)
 	require.NoError(t, err)

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"lockd/internal/freeport"
 )
 
 // Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux it also ends if the test is
@@ -19,7 +21,7 @@ func Versity(t testing.TB) Server {
 	t.Helper()
 	program, address := findVersity(t), freeAddress(t)
 	server := Server{URL: "http://" + address, Key: "key", Secret: rand.Text()}
-	process := exec.Command(program, "--port", address, "--quiet", "posix", t.TempDir())
+	process := exec.Command(program, "--port", address, "--quiet", "--keep-alive", "posix", t.TempDir())
 	process.Env = []string{"ROOT_ACCESS_KEY=" + server.Key, "ROOT_SECRET_KEY=" + server.Secret}
 	var output bytes.Buffer
 	process.Stdout, process.Stderr = &output, &output
@@ -61,12 +63,11 @@ func findVersity(t testing.TB) string {
 
 func freeAddress(t testing.TB) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	addresses, err := freeport.Addresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
-	return listener.Addr().String()
+	return addresses[0]
 }
 
 // awaitListener reports whether the address accepts a connection before the server has ended.

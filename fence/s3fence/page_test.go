@@ -1,0 +1,100 @@
+package s3fence_test
+
+// These are the examples of docs/fencing-objects.md.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/stretchr/testify/require"
+
+	"lockd/client"
+	"lockd/fence"
+	"lockd/fence/objectfence"
+	"lockd/fence/s3fence"
+	"lockd/internal/lockdtest"
+)
+
+func TestLineIsAdded(t *testing.T) {
+	c, _ := lockdtest.Start(t).Client()
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		for range 2 {
+			require.NoError(t, addLine(t.Context(), c, bucket.Client))
+		}
+		document, err := open(t, bucket).Peek(t.Context(), "report.doc")
+		require.NoError(t, err)
+		require.Equal(t, "one more line\none more line\n", string(document))
+	})
+}
+
+func addLine(ctx context.Context, c *client.Client, s3Client *s3.Client) error {
+	documents, err := objectfence.Open(ctx, s3fence.Bucket{Client: s3Client, Name: "documents"})
+	if err != nil {
+		return err
+	}
+	return c.Do(ctx, "report.doc", func(ctx context.Context) error {
+		return documents.Update(ctx, "report.doc", fence.Token(client.Token(ctx)), func(old []byte) ([]byte, error) {
+			return append(old, "one more line\n"...), nil
+		})
+	})
+}
+
+func TestResultIsWrittenOnce(t *testing.T) {
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		documents := open(t, bucket)
+		require.NoError(t, saveInvoice(t.Context(), documents, 34, []byte("first")))
+		require.NoError(t, saveInvoice(t.Context(), documents, 35, []byte("second")))
+		document, err := documents.Peek(t.Context(), "invoices/17")
+		require.NoError(t, err)
+		require.Equal(t, "first", string(document))
+	})
+}
+
+func saveInvoice(ctx context.Context, documents *objectfence.Guard, token fence.Token, invoice []byte) error {
+	err := documents.Create(ctx, "invoices/17", token, invoice)
+	if errors.Is(err, objectfence.ErrExists) {
+		return nil // another call was first, and its result stays
+	}
+	return err
+}
+
+func TestLargeDocumentIsReplaced(t *testing.T) {
+	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
+		videos, err := objectfence.OpenLarge(t.Context(), bucket)
+		require.NoError(t, err)
+		late, err := videos.Read(t.Context(), "intro.mp4", 34)
+		require.NoError(t, err)
+		require.NoError(t, saveVideo(t.Context(), bucket, 35, strings.NewReader("first")))
+		require.ErrorIs(t, late.Write(t.Context(), strings.NewReader("late")), fence.ErrStale)
+		require.NoError(t, saveVideo(t.Context(), bucket, 36, strings.NewReader("second")))
+
+		data, err := videos.Peek(t.Context(), "intro.mp4")
+		require.NoError(t, err)
+		defer data.Close()
+		video, err := io.ReadAll(data)
+		require.NoError(t, err)
+		require.Equal(t, "second", string(video))
+		blobs, err := bucket.ListBlobs(t.Context(), "intro.mp4")
+		require.NoError(t, err)
+		require.Len(t, blobs, 1)
+	})
+}
+
+func saveVideo(ctx context.Context, bucket s3fence.Bucket, token fence.Token, file io.ReadSeeker) error {
+	videos, err := objectfence.OpenLarge(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	video, err := videos.Read(ctx, "intro.mp4", token) // raises the mark; video.Open returns the data
+	if err != nil {
+		return err
+	}
+	if err := video.Clean(ctx); err != nil { // removes the blobs that earlier holders have left
+		return err
+	}
+	return video.Write(ctx, file)
+}
