@@ -19,7 +19,7 @@ func TestALostAnswerToACommit(t *testing.T) {
 		}
 		for body, arrives := range map[string]bool{"": false, "written": true} {
 			d.fill(t, d.open(t, ""))
-			guard := sqlfence.Guard{DB: d.openAt(t, cutAtCommit(t, d.server.address, arrives), ""), Dialect: d.dialect}
+			guard := sqlfence.Guard{DB: d.openAt(t, cutAtCommit(t, d.server.Address(t), arrives), ""), Dialect: d.dialect}
 			require.ErrorIs(t, write(t.Context(), guard, 34, "written"), sqlfence.ErrUnknownOutcome)
 
 			guard.DB = d.open(t, "")

@@ -79,11 +79,11 @@ func (d database) open(t testing.TB, options string) *sql.DB {
 	if d.server == nil {
 		return connect(t, "sqlite", "file:"+filepath.Join(t.TempDir(), "database"), d.options, options)
 	}
-	return d.openAt(t, d.server.need(t), options)
+	return d.openAt(t, d.server.Address(t), options)
 }
 
 func (d database) openAt(t testing.TB, address, options string) *sql.DB {
-	return connect(t, d.server.driver, fmt.Sprintf(d.server.source, address), d.options, options)
+	return connect(t, d.server.Driver, d.server.Source(address), d.options, options)
 }
 
 func connect(t testing.TB, driver, source string, options ...string) *sql.DB {
