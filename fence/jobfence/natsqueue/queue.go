@@ -1,0 +1,84 @@
+// Package natsqueue is a jobfence.Queue on a pull consumer of NATS JetStream.
+//
+// The ID of a job is the ID of its message: publish with jetstream.WithMsgID("video/17"). A message without one is a
+// job of its own, named STREAM/SEQUENCE-TIME.
+package natsqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"lockd/fence/jobfence"
+)
+
+// pullTimeout bounds one request for a message. A server that restarts forgets the requests that wait.
+const pullTimeout = 5 * time.Second
+
+// Queue is a jobfence.Queue.
+type Queue struct {
+	consumer jetstream.Consumer
+	timeout  time.Duration
+}
+
+// New returns the queue of a consumer. It refuses a consumer that would drop a job without a result: one whose
+// messages are not acknowledged one by one, or that limits their deliveries.
+func New(consumer jetstream.Consumer) (*Queue, error) {
+	info := consumer.CachedInfo()
+	if info == nil || info.Config.AckPolicy != jetstream.AckExplicitPolicy {
+		return nil, errors.New("natsqueue: the consumer needs AckExplicitPolicy, or it drops jobs that are not done")
+	}
+	if info.Config.MaxDeliver > 0 {
+		return nil, fmt.Errorf("natsqueue: the consumer %s has MaxDeliver %d, and would drop a job whose lock is busy "+
+			"so often: set it to -1", info.Name, info.Config.MaxDeliver)
+	}
+	timeouts := append([]time.Duration{info.Config.AckWait}, info.Config.BackOff...)
+	return &Queue{consumer, slices.Min(timeouts)}, nil
+}
+
+// Next implements jobfence.Queue. It fetches no message ahead, since the timeout of that one would run while it waits.
+func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
+	for ctx.Err() == nil {
+		pulling, cancel := context.WithTimeout(ctx, pullTimeout)
+		message, err := q.consumer.Next(jetstream.FetchContext(pulling))
+		expired := pulling.Err() != nil || errors.Is(err, nats.ErrTimeout)
+		cancel()
+		if err == nil {
+			return q.delivery(message)
+		}
+		if !expired {
+			return jobfence.Delivery{}, fmt.Errorf("natsqueue: fetch a message: %w", err)
+		}
+	}
+	return jobfence.Delivery{}, ctx.Err()
+}
+
+func (q *Queue) delivery(message jetstream.Msg) (jobfence.Delivery, error) {
+	metadata, err := message.Metadata()
+	if err != nil {
+		return jobfence.Delivery{}, fmt.Errorf("natsqueue: a message on %s: %w", message.Subject(), err)
+	}
+	id := message.Headers().Get(jetstream.MsgIDHeader)
+	if id == "" { // with the time, because a stream that is created again repeats its sequence numbers
+		id = fmt.Sprintf("%s/%d-%d", metadata.Stream, metadata.Sequence.Stream, metadata.Timestamp.UnixNano())
+	}
+	return jobfence.Delivery{
+		Job:     jobfence.Job{ID: id, Data: message.Data()},
+		Attempt: int(metadata.NumDelivered), Timeout: q.timeout, Receipt: receipt{message},
+	}, nil
+}
+
+type receipt struct{ message jetstream.Msg }
+
+func (r receipt) Extend(context.Context) error { return r.message.InProgress() }
+
+func (r receipt) Ack(ctx context.Context) error { return r.message.DoubleAck(ctx) }
+
+func (r receipt) Retry(_ context.Context, delay time.Duration) error {
+	return r.message.NakWithDelay(delay)
+}
