@@ -75,7 +75,8 @@ func (f *formation) checkMember(hello wire.Hello) error {
 	switch cluster := wal.ClusterID(hello.Cluster); {
 	case cluster != wal.ClusterID{} && cluster != f.identity.Cluster:
 		return fmt.Errorf("member %d belongs to another cluster: to %v, and member %d to %v. Correct the addresses "+
-			"in the lists of members. After a recovery, start every member from its new data directory",
+			"in the lists of members. After a recovery, start every member from its new data directory. If "+
+			"they were founded with different --above, found the cluster again in empty data directories",
 			hello.From, cluster, f.identity.Member, f.identity.Cluster)
 	case isMember, f.hasNewerMembership(hello):
 		return nil
@@ -147,6 +148,8 @@ func (f *formation) checkClusterToJoin(hello wire.Hello) error {
 		err = fmt.Errorf("the cluster %v knows member %d by another data directory: this one has the incarnation "+
 			"%016x, and the cluster expects %016x. Run lockd member remove %d, then %s",
 			wal.ClusterID(hello.Cluster), self, f.identity.Incarnation, m.Incarnation, self, f.addCommand())
+	default:
+		err = checkAbove(self, f.above, hello.Since)
 	}
 	if err != nil {
 		f.obstacle = err.Error()

@@ -23,7 +23,8 @@ func (d *Daemon) bootstrap() {
 				return
 			}
 			d.formation.promised(m)
-			d.logger.Info("promised to found a cluster", "cluster", clusterOf(m).String(), "members", describeMembers(m))
+			cluster := foundAbove(m, d.config.Above).cluster
+			d.logger.Info("promised to found a cluster", "cluster", cluster.String(), "members", describeMembers(m))
 			d.peers.Reintroduce()
 		case c := <-d.formation.target:
 			d.enterCluster(c)
@@ -34,7 +35,7 @@ func (d *Daemon) bootstrap() {
 
 func (d *Daemon) enterCluster(c targetCluster) {
 	var stored raft.Stored
-	establish := func() (err error) { stored, err = d.log.Form(c.cluster, c.membership); return err }
+	establish := func() (err error) { stored, err = d.log.FormFrom(c.cluster, c.firstSnapshot()); return err }
 	if c.joins() {
 		establish = func() (err error) { stored, err = d.log.Join(c.cluster); return err }
 	}

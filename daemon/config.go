@@ -32,6 +32,10 @@ type Config struct {
 	// Join makes a fresh data directory join an existing cluster instead of founding one. The node waits until the
 	// members of that cluster have added it, by its number and its incarnation.
 	Join bool
+	// Above is a token of an earlier cluster whose marks resources still have. The new cluster's tokens are higher than
+	// all that the earlier one can grant. It must be the same at all founding members, and may stay set afterwards. A
+	// node neither starts in nor joins a cluster that did not begin above it: see ErrNotAbove. Zero: there is none.
+	Above lockfsm.Token
 
 	// Directory holds the node's data, and is created if it does not exist. Files, when not nil, is used instead.
 	Directory string
@@ -139,6 +143,9 @@ func (c *Config) validate() error {
 	}
 	if _, listed := c.Members[c.Member]; !listed {
 		return fmt.Errorf("member %d is not in its own list of members, which are %s", c.Member, joinIDs(c.ids()))
+	}
+	if _, err := lockfsm.NextEpoch(c.Above, 0); err != nil {
+		return fmt.Errorf("above %d: %w", c.Above, err)
 	}
 	return errors.Join(c.validateMembers(), c.validateAddresses())
 }

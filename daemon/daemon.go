@@ -56,7 +56,7 @@ type Daemon struct {
 // Start starts a node, and returns when the node listens. Ready tells whether the cluster is formed and has a leader.
 //
 // Errors name the setting, the address or the file that they are about. Errors of the data directory wrap wal.ErrInUse,
-// wal.ErrWrongMember, wal.ErrNewerFormat or wal.ErrDiskFull, or are one of these:
+// wal.ErrWrongMember, wal.ErrNewerFormat, wal.ErrDiskFull or ErrNotAbove, or are one of these:
 //   - a *wal.DamageError, if the directory's identity is damaged, or if a file holds what no program could have written
 //   - a *server.Outdated, if only a later program can read what the directory holds; a running node ends with the same
 //     error when other members send it such data

@@ -15,9 +15,10 @@ import (
 // formation knows which members belong to this one's cluster. It makes the hellos, judges those of other members
 // (admission.go), and decides when the cluster can be founded (founding.go). It has no goroutine.
 type formation struct {
-	configured  []raft.ID    // the founding members, in rising order; empty: the node joins a cluster
-	peerAddress string       // where this member asks others to dial it; empty: at no address
-	own         wire.Address // where this member serves clients
+	configured  []raft.ID     // the founding members, in rising order; empty: the node joins a cluster
+	above       lockfsm.Token // Config.Above
+	peerAddress string        // where this member asks others to dial it; empty: at no address
+	own         wire.Address  // where this member serves clients
 	// What is to be written into the data directory next. Each channel gets one value at most.
 	promising chan raft.Membership
 	target    chan targetCluster
@@ -40,9 +41,10 @@ type formation struct {
 
 // newFormation begins with what the data directory says. The membership is empty if the directory belongs to no
 // cluster.
-func newFormation(identity wal.Identity, membership raft.Membership, configured []raft.ID, peerAddress string, own wire.Address) *formation {
+func newFormation(identity wal.Identity, membership raft.Membership, configured []raft.ID, above lockfsm.Token,
+	peerAddress string, own wire.Address) *formation {
 	f := &formation{
-		configured: slices.Sorted(slices.Values(configured)), peerAddress: peerAddress, own: own,
+		configured: slices.Sorted(slices.Values(configured)), above: above, peerAddress: peerAddress, own: own,
 		promising:  make(chan raft.Membership, 1),
 		target:     make(chan targetCluster, 1),
 		identity:   identity,
@@ -90,16 +92,16 @@ func (f *formation) setVersion(v lockfsm.Version) {
 func (f *formation) hello(to raft.ID) wire.Hello {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	membership := f.identity.Promised
+	membership, since := f.identity.Promised, raft.Index(f.above)
 	if f.identity.Formed() {
-		membership = f.membership
+		membership, since = f.membership, f.since
 		if f.peerAddress != "" {
 			membership = membership.Relocated(raft.Member{ID: f.identity.Member, Incarnation: f.identity.Incarnation, Address: f.peerAddress})
 		}
 	}
 	return wire.Hello{
 		Cluster: f.identity.Cluster, From: f.identity.Member, To: to, Incarnation: f.identity.Incarnation,
-		Since: f.since, Supports: supported, Version: f.version, Membership: membership, Client: f.own.Client, HTTP: f.own.HTTP,
+		Since: since, Supports: supported, Version: f.version, Membership: membership, Client: f.own.Client, HTTP: f.own.HTTP,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
 	"lockd/wire"
@@ -27,6 +28,7 @@ type modelNode struct {
 	identity   wal.Identity
 	membership raft.Membership
 	dials      map[raft.ID]*modelNode // its list of members
+	above      lockfsm.Token
 	formation  *formation
 }
 
@@ -71,7 +73,7 @@ func (node *modelNode) restart() {
 	for id := range node.dials {
 		configured = append(configured, id)
 	}
-	node.formation = newFormation(node.identity, node.membership, configured, "", wire.Address{})
+	node.formation = newFormation(node.identity, node.membership, configured, node.above, "", wire.Address{})
 }
 
 // greet starts a handshake between two nodes. Each of its two hellos may arrive at any time, or never.
@@ -207,5 +209,34 @@ func TestFormationSucceedsHoweverOftenNodesRestart(t *testing.T) {
 			}
 		}
 		n.check()
+	})
+}
+
+// Founders are restarted with other tokens at any time, while their earlier hellos are still on their way.
+func TestNoFounderBeginsBelowItsToken(t *testing.T) {
+	tokens := rapid.SampledFrom([]lockfsm.Token{0, 35, 1 << 60})
+	rapid.Check(t, func(t *rapid.T) {
+		n := newModel(t, 1, rapid.IntRange(1, 3).Draw(t, "size"), false)
+		w := drawFrequencies(t, false)
+		for range 5 {
+			above := tokens.Draw(t, "above")
+			for _, node := range n.nodes {
+				if !node.identity.Formed() && rapid.IntRange(0, 3).Draw(t, "changed") < 3 {
+					node.above = above
+					node.restart()
+				}
+			}
+			for range 40 {
+				n.step(w)
+			}
+		}
+		n.meetAll()
+		n.check()
+		for _, node := range n.nodes {
+			c := targetCluster{node.identity.Cluster, node.membership}
+			if node.identity.Formed() && c.firstSnapshot().Index <= raft.Index(node.above) {
+				t.Fatalf("member %d begins at %d, not above %d", node.identity.Member, c.firstSnapshot().Index, node.above)
+			}
+		}
 	})
 }

@@ -63,9 +63,12 @@ func (f *formation) checkFounder(hello wire.Hello) error {
 	return nil
 }
 
-// checkPromise says why this member can't found a cluster with another founding member. It always can while it has not
-// chosen its promise.
+// checkPromise says why this member can't found a cluster with another founding member. Any data directory will do
+// while it has not chosen its promise.
 func (f *formation) checkPromise(hello wire.Hello) error {
+	if err := f.checkSameAbove(hello); err != nil {
+		return err
+	}
 	if len(f.chosen.Members) == 0 {
 		return nil
 	}
@@ -92,8 +95,8 @@ func (f *formation) checkFoundedCluster(hello wire.Hello) error {
 	self := f.identity.Member
 	expected, found := incarnationOf(hello.Membership, self)
 	switch {
-	case len(f.identity.Promised.Members) > 0 && clusterOf(f.identity.Promised) == wal.ClusterID(hello.Cluster):
-		return nil // its membership may have changed since
+	case foundedBy(f.identity.Promised, hello.Cluster): // its membership may have changed since
+		return checkAbove(self, f.above, targetCluster{hello.Cluster, f.identity.Promised}.firstSnapshot().Index)
 	case !found:
 		return fmt.Errorf("member %d has formed a cluster of the members %s, to which member %d does not belong. To "+
 			"add it, start it with join: true, and run the command that it logs",
@@ -117,7 +120,7 @@ func (f *formation) advance() {
 		f.promising <- f.chosen
 	}
 	if len(f.identity.Promised.Members) > 0 && len(f.withoutPromise()) == 0 {
-		f.decide(targetCluster{clusterOf(f.chosen), f.chosen})
+		f.decide(foundAbove(f.chosen, f.above))
 	}
 }
 
@@ -175,7 +178,8 @@ func (f *formation) decide(c targetCluster) {
 }
 
 // clusterOf is the ID of the cluster that these members found. It is a hash of their numbers and incarnations. So each
-// member finds the same ID by itself, and a cluster of other directories has another one.
+// member finds the same ID by itself, and a cluster of other directories has another one. A cluster that is
+// founded above a token adds its epoch (above.go).
 func clusterOf(m raft.Membership) (cluster wal.ClusterID) {
 	sum := sha256.Sum256(raft.AppendMembership([]byte("lockd cluster "), m))
 	copy(cluster[:], sum[:])

@@ -22,18 +22,19 @@ func (d *Daemon) open() error {
 	if err != nil {
 		return err
 	}
+	if err := d.config.checkDirectory(recovered); err != nil {
+		return err
+	}
 	if err := d.listen(); err != nil {
 		return err
 	}
 	stored := recovered.Stored
 	membership := stored.Snapshot.Membership
-	if d.config.Join && len(recovered.Identity.Promised.Members) > 0 {
-		return errors.New("the data directory has promised to found a cluster, and can't join another one: empty it, if no cluster was founded with it")
-	}
 	d.peerAddresses = newPeerAddresses(d.config.Member, d.config.Members, d.config.Join)
 	own := d.advertisedAddresses()
 	d.clientAddresses = newClientAddresses(d.config.Member, own)
-	d.formation = newFormation(recovered.Identity, membership, d.founders(), d.advertisedPeerAddress(), own)
+	d.formation = newFormation(recovered.Identity, membership, d.founders(), d.config.Above,
+		d.advertisedPeerAddress(), own)
 	d.disk = newDisk(d.log, d.inbox, d.meters, d.logger)
 	d.saver = newSaver(d.log, d.disk, d.inbox, d.meters, d.logger, d.config.Compute)
 	d.scrubber = &scrubber{log: d.log, inbox: d.inbox, logger: d.logger, interval: d.config.ScrubInterval, stop: make(chan struct{})}
@@ -47,6 +48,17 @@ func (d *Daemon) open() error {
 		"clients", d.ClientAddress(), "peers", d.PeerAddress(), "http", d.HTTPAddress(),
 		"term", uint64(stored.Term), "snapshot", uint64(stored.Snapshot.Index), "entries", len(stored.Entries))
 	d.serve(node)
+	return nil
+}
+
+// checkDirectory finds settings that contradict what the data directory holds.
+func (c *Config) checkDirectory(recovered wal.Recovered) error {
+	if c.Join && len(recovered.Identity.Promised.Members) > 0 {
+		return errors.New("the data directory has promised to found a cluster, and can't join another one: empty it, if no cluster was founded with it")
+	}
+	if entry := recovered.Stored.Snapshot.Index; entry != 0 {
+		return checkAbove(c.Member, c.Above, entry)
+	}
 	return nil
 }
 

@@ -23,7 +23,8 @@ var (
 )
 
 // StaleError refuses a token that is lower than one which the resource has seen. The lock was granted to another client
-// since, and the client with this token must stop.
+// since, and the client with this token must stop. If every holder is refused, the mark is that of an earlier lock
+// cluster: a new one begins with token 1, unless it is founded above the old tokens.
 type StaleError struct {
 	Resource string
 	Token    Token // the one presented
@@ -31,8 +32,9 @@ type StaleError struct {
 }
 
 func (e *StaleError) Error() string {
-	return fmt.Sprintf("%v: resource %q has seen token %d, which is higher than %d",
-		ErrStale, e.Resource, e.Highest, e.Token)
+	return fmt.Sprintf("%v: resource %q has seen token %d, which is higher than %d "+
+		"(the lock was lost; or its cluster is new, and must be founded with --above %d)",
+		ErrStale, e.Resource, e.Highest, e.Token, e.Highest)
 }
 
 // Unwrap lets errors.Is(err, ErrStale) hold.

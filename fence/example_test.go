@@ -31,7 +31,7 @@ func Example() {
 	// Output:
 	// <nil>
 	// <nil>
-	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34
+	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
 	// by B
 }
 
@@ -73,7 +73,7 @@ func ExampleOpen() {
 	fmt.Println(guard.Do(context.Background(), "document", 34, nothing))
 	// Output:
 	// <nil>
-	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34
+	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
 }
 
 // Every document that a server serves is a resource of its own.
@@ -95,5 +95,5 @@ func ExampleGuard_Handler() {
 	}
 	// Output:
 	// 200  the document plan
-	// 412 35 fence: stale fencing token: resource "plan" has seen token 35, which is higher than 34
+	// 412 35 fence: stale fencing token: resource "plan" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
 }

@@ -3,7 +3,8 @@ package lockfsm
 import "errors"
 
 // Epoch is the lower bound of a cluster's tokens: each token lies above it. Its log starts there too, so sessions and
-// places also lie above it. The epoch of a new cluster is zero.
+// places also lie above it. The epoch of a new cluster is zero, unless it is founded above a token: then all that is
+// said here of a recovered cluster holds for it.
 //
 //	 63   62        53   52                       0
 //	+---+-------------+----------------------------+

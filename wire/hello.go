@@ -36,7 +36,7 @@ type Hello struct {
 	Cluster     [16]byte // zero: not formed yet
 	From, To    raft.ID
 	Incarnation uint64          // of From's data directory
-	Since       raft.Index      // the entry that put Membership in force at From
+	Since       raft.Index      // the entry that put Membership in force at From; not formed yet: the token to begin above
 	Supports    lockfsm.Version // the latest that From's program can read
 	Version     lockfsm.Version // in force at From; zero: not formed yet
 	Membership  raft.Membership // as From knows it; empty: not formed yet

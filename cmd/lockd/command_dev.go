@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -40,16 +39,18 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 	printer, logging := newPrinter(command), newLogging(command, "error")
 	data := command.Flags().String("data", "", "`directory` for data (default: a temporary one, removed at the end)")
 	base := command.Flags().Uint16("base-port", devBasePort, "the first port")
+	above := addAboveFlag(command.Flags())
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if *base > 65535-devStride*(devNodes-1)-2 || *base == 0 {
 			return usageError("--base-port %d is out of range: choose a port from 1 to %d", *base, 65535-devStride*(devNodes-1)-2)
 		}
-		return runDev(printer, *data, int(*base), logging.logger(command.ErrOrStderr()))
+		config := daemon.Config{Above: *above, Logger: logging.logger(command.ErrOrStderr())}
+		return runDev(printer, config, *data, int(*base))
 	}
 	return command
 }
 
-func runDev(printer *printer, data string, base int, logger *slog.Logger) (err error) {
+func runDev(printer *printer, config daemon.Config, data string, base int) (err error) {
 	signals, ignore := notifyStops(syscall.SIGHUP) // of the terminal that is closed
 	defer ignore()
 	if data == "" {
@@ -58,7 +59,7 @@ func runDev(printer *printer, data string, base int, logger *slog.Logger) (err e
 		}
 		defer os.RemoveAll(data)
 	}
-	nodes, err := startDev(daemon.Config{Logger: logger}, data, base)
+	nodes, err := startDev(config, data, base)
 	if err != nil {
 		return explainStart(err, "--base-port")
 	}

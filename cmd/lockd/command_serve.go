@@ -16,12 +16,14 @@ import (
 	"lockd/daemon"
 	"lockd/internal/certificates"
 	"lockd/internal/processors"
+	"lockd/lockfsm"
 	"lockd/raft"
 )
 
 // serveFlags are the settings of `lockd serve`.
 type serveFlags struct {
 	id                             memberNumber
+	above                          *lockfsm.Token
 	data, peers                    string
 	listen, peerListen, httpListen string
 	advertise, advertiseHTTP       string
@@ -45,6 +47,8 @@ func newServe() *cobra.Command {
 
 To add a node to a running cluster, start it with --join, an --id that no member has, an empty --data, and --peers with
 itself added. It logs the lockd member add command that adds it. See lockd help member.
+
+A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, give all nodes the same --above.
 
 Without TLS files, a node listens on loopback addresses only, unless --insecure is given.
 
@@ -71,6 +75,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.data, "data", "", "`directory` for data, created if it does not exist")
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `number=host:port,...`")
 	flags.BoolVar(&s.join, "join", false, "join a running cluster instead of forming a new one, if --data is empty")
+	s.above = addAboveFlag(flags)
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:7400", "where to serve clients by gRPC")
 	flags.StringVar(&s.peerListen, "peer-listen", "", "where to listen for other members (default: as in --peers)")
 	flags.StringVar(&s.httpListen, "http-listen", "127.0.0.1:7402", "where to serve HTTP: JSON, metrics, health; or none")
@@ -129,7 +134,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 		return daemon.Config{}, usageError("--heartbeat %v is more than a third of --election-timeout %v: followers would depose a healthy leader", s.heartbeat, s.electionTimeout)
 	}
 	c := daemon.Config{
-		Member: raft.ID(s.id), Members: members, Join: s.join, Directory: s.data,
+		Member: raft.ID(s.id), Members: members, Join: s.join, Above: *s.above, Directory: s.data,
 		PeerAddress: s.peerListen, ClientAddress: s.listen, HTTPAddress: s.httpListen,
 		AdvertiseClient: s.advertise, AdvertiseHTTP: s.advertiseHTTP,
 		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger,

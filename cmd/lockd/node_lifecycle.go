@@ -29,6 +29,8 @@ func explainStart(err error, ports string) error {
 			"help member). If most members are lost for good, use lockd recover", err)
 	}
 	switch {
+	case errors.Is(err, daemon.ErrNotAbove):
+		return usageError("%w", err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fail(exitSystem, "%w: choose another port with %s", err, ports)
 	case errors.Is(err, wal.ErrInUse):

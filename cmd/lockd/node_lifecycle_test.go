@@ -69,6 +69,15 @@ func TestDevKeepsItsDataWhereItIsTold(t *testing.T) {
 	}
 }
 
+func TestDevRefusesAboveForAClusterThatExists(t *testing.T) {
+	t.Parallel()
+	directory := t.TempDir()
+	unpack(t, releasedData, directory)
+	got := lockd(nil, "dev", "--data", filepath.Join(directory, "data"), "--above", "35")
+	require.Equal(t, exitUsage, got.code)
+	require.Contains(t, got.errors, "did not begin above the token 35")
+}
+
 func TestDevSaysWhatToTryNext(t *testing.T) {
 	var out strings.Builder
 	devCluster{

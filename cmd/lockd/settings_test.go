@@ -58,6 +58,22 @@ func TestTimesAreFixedWhenOneIsGiven(t *testing.T) {
 	require.Equal(t, [2]time.Duration{2 * time.Second, 50 * time.Millisecond}, times(nil, "--config", configuration(t, "election-timeout: 2s")))
 }
 
+func TestAboveIsReadExactlyFromEachSource(t *testing.T) {
+	const token = "9007199254740993" // no float64
+	file := configuration(t, "\ufeffAbove : "+token+"\r\n")
+	for _, variable := range []string{"LOCKD_ABOVE= 0" + token, "LOCKD_CONFIG=" + file} {
+		s, err := served(t, []string{variable}, "--id=1", "--data=x", "--peers=1=127.0.0.1:1")
+		require.NoError(t, err)
+		config, err := s.config(slog.New(slog.DiscardHandler))
+		require.NoError(t, err)
+		require.EqualValues(t, uint64(1<<53+1), config.Above)
+	}
+	for text, cause := range map[string]string{"-1": "whole number", "9e15": "decimal digits", "9223372036854775807": "no epoch"} {
+		_, err := served(t, nil, "--above", text)
+		require.ErrorContains(t, err, cause)
+	}
+}
+
 func TestTheFlagConfigWinsOverItsVariable(t *testing.T) {
 	s, err := served(t, []string{"LOCKD_CONFIG=/nowhere"}, "--config", configuration(t, "id: 3\ninsecure: true"))
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/client"
+	"lockd/lockfsm"
 	"lockd/raft"
 )
 
@@ -74,6 +75,30 @@ func (m *memberNumber) Set(text string) error {
 	}
 	*m = memberNumber(number)
 	return nil
+}
+
+// aboveFlag is the token above which a cluster is founded.
+type aboveFlag lockfsm.Token
+
+func (a *aboveFlag) String() string { return strconv.FormatUint(uint64(*a), 10) }
+func (*aboveFlag) Type() string     { return "token" }
+
+func (a *aboveFlag) Set(text string) error {
+	token, err := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
+	if err != nil {
+		return errors.New("a token is a whole number below 2^63, in decimal digits")
+	}
+	if _, err := lockfsm.NextEpoch(lockfsm.Token(token), 0); err != nil {
+		return fmt.Errorf("%w: tokens stay below 2^63", err)
+	}
+	*a = aboveFlag(token)
+	return nil
+}
+
+func addAboveFlag(flags *pflag.FlagSet) *lockfsm.Token {
+	var token lockfsm.Token
+	flags.Var((*aboveFlag)(&token), "above", "found the cluster above this `token` of an earlier one, which resources have seen")
+	return &token
 }
 
 // memberAddresses is a flag's list of members, some of them with addresses.

@@ -1,0 +1,79 @@
+package daemon
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/wal"
+	"lockd/wire"
+)
+
+// A cluster that is founded above a token (Config.Above) begins in an epoch of its own, as a recovered one does.
+//
+// Founders tell each other the token in their hellos, and refuse those with another one. The token is no part of the
+// promise, so a wrong setting is corrected by a restart. For the same reason the hellos alone are not safe: a founder
+// may act on one whose sender has since been restarted with another token, or with a program that knows none.
+//
+// So the cluster's ID contains the epoch. Members that began in different epochs belong to different clusters, and
+// exchange no message. Both clusters have the promised membership, and a directory is formed once. Therefore at most
+// one of them has a majority, and the other never commits an entry.
+
+// ErrNotAbove means that Config.Above was given for an existing cluster that was neither founded nor recovered above
+// that token.
+var ErrNotAbove = errors.New("the cluster exists already, and did not begin above the token")
+
+// foundAbove returns the cluster that these members found above a token, for which an epoch must be left. The members'
+// incarnations are random, so their hash serves as a draw on which all agree.
+func foundAbove(m raft.Membership, above lockfsm.Token) targetCluster {
+	c := targetCluster{cluster: clusterOf(m), membership: m}
+	if above == 0 {
+		return c
+	}
+	draw := binary.BigEndian.Uint64(c.cluster[:8])
+	epoch, err := lockfsm.NextEpoch(above, draw)
+	if err != nil {
+		panic(fmt.Sprintf("daemon: the token %d was not validated: %v", above, err))
+	}
+	binary.BigEndian.PutUint64(c.cluster[:8], draw^uint64(epoch))
+	return c
+}
+
+// foundedBy tells whether these members have founded the cluster, in whatever epoch.
+func foundedBy(m raft.Membership, cluster wal.ClusterID) bool {
+	hash := clusterOf(m)
+	return len(m.Members) > 0 && [8]byte(hash[8:]) == [8]byte(cluster[8:])
+}
+
+// firstSnapshot is what the log of each founder begins with. It follows from the cluster's ID, and from no setting.
+func (c targetCluster) firstSnapshot() raft.Snapshot {
+	hash := clusterOf(c.membership)
+	epoch := lockfsm.Epoch(binary.BigEndian.Uint64(hash[:8]) ^ binary.BigEndian.Uint64(c.cluster[:8]))
+	if epoch == 0 {
+		return raft.Snapshot{Index: 1, Term: 1, Membership: c.membership}
+	}
+	data := lockfsm.NewIn(epoch).Snapshot().Encode()
+	return raft.Snapshot{Index: raft.Index(epoch), Term: 1, Membership: c.membership, Data: data}
+}
+
+// checkSameAbove refuses a founder that was given another token.
+func (f *formation) checkSameAbove(hello wire.Hello) error {
+	if other := lockfsm.Token(hello.Since); other != f.above {
+		return fmt.Errorf("member %d is to found the cluster above the token %d, and member %d above %d. Start all "+
+			"founding members with the same --above, and with a lockd that has this flag",
+			hello.From, other, f.identity.Member, f.above)
+	}
+	return nil
+}
+
+// checkAbove returns an ErrNotAbove unless a cluster began above the token that a member was given. The index of any
+// entry tells, because a log and its tokens stay in one generation.
+func checkAbove(id raft.ID, above lockfsm.Token, entry raft.Index) error {
+	if lowest, err := lockfsm.NextEpoch(above, 0); above == 0 || err == nil && entry >= raft.Index(lowest) {
+		return nil
+	}
+	return fmt.Errorf("%w %d. Start member %d without --above. To raise the tokens, stop all nodes, and found a "+
+		"new cluster in empty data directories or run lockd recover --above %[2]d", ErrNotAbove, above, id)
+}
