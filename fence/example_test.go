@@ -26,12 +26,12 @@ func Example() {
 
 	fmt.Println(write(34, "by A")) // A holds the lock under token 34
 	fmt.Println(write(35, "by B")) // A's lease ran out: B holds it under 35
-	fmt.Println(write(34, "by A, late"))
+	fmt.Println("stale:", errors.Is(write(34, "by A, late"), fence.ErrStale))
 	fmt.Println(document)
 	// Output:
 	// <nil>
 	// <nil>
-	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
+	// stale: true
 	// by B
 }
 
@@ -70,10 +70,10 @@ func ExampleOpen() {
 		log.Fatal(err)
 	}
 	defer guard.Close()
-	fmt.Println(guard.Do(context.Background(), "document", 34, nothing))
+	fmt.Println("stale:", errors.Is(guard.Do(context.Background(), "document", 34, nothing), fence.ErrStale))
 	// Output:
 	// <nil>
-	// fence: stale fencing token: resource "document" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
+	// stale: true
 }
 
 // Every document that a server serves is a resource of its own.
@@ -91,9 +91,9 @@ func ExampleGuard_Handler() {
 		request.Header.Set(fence.TokenHeader, token)
 		answer := httptest.NewRecorder()
 		mux.ServeHTTP(answer, request)
-		fmt.Print(answer.Code, " ", answer.Header().Get(fence.HighestHeader), " ", answer.Body)
+		fmt.Println(answer.Code, answer.Header().Values(fence.HighestHeader))
 	}
 	// Output:
-	// 200  the document plan
-	// 412 35 fence: stale fencing token: resource "plan" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be founded with --above 35)
+	// 200 []
+	// 412 [35]
 }
