@@ -2,7 +2,13 @@ package fence
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // BenchmarkEqualToken measures every operation of a holder but the first.
@@ -45,4 +51,63 @@ func BenchmarkNewResource(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// benchmarkCost measures an operation without a guard (nil), under each guard, and as the first one of each grant.
+func benchmarkCost(b *testing.B, prepare func(*testing.B, *Guard) func(Token) error) {
+	durable, err := Open(b.TempDir())
+	require.NoError(b, err)
+	defer durable.Close()
+	token := Token(1)
+	for _, c := range []struct {
+		name  string
+		guard *Guard
+		rise  Token
+	}{{"plain", nil, 0}, {"New", New(), 0}, {"Open", durable, 0}, {"Open,new-token", durable, 1}} {
+		b.Run(c.name, func(b *testing.B) {
+			for operation := prepare(b, c.guard); b.Loop(); token += c.rise {
+				if err := operation(token); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkCostOfWrite writes 1 KiB into a file, without a sync.
+func BenchmarkCostOfWrite(b *testing.B) {
+	benchmarkCost(b, func(b *testing.B, guard *Guard) func(Token) error {
+		file, err := os.Create(filepath.Join(b.TempDir(), "document"))
+		require.NoError(b, err)
+		b.Cleanup(func() { file.Close() })
+		document := make([]byte, 1<<10)
+		write := func() error { _, err := file.WriteAt(document, 0); return err }
+		if guard == nil {
+			return func(Token) error { return write() }
+		}
+		return func(token Token) error { return guard.Do(b.Context(), "document", token, write) }
+	})
+}
+
+// BenchmarkCostOfHTTP sends an empty request over loopback.
+func BenchmarkCostOfHTTP(b *testing.B) {
+	benchmarkCost(b, func(b *testing.B, guard *Guard) func(Token) error {
+		var handler http.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		if guard != nil {
+			handler = guard.Handler(func(r *http.Request) string { return r.URL.Path }, handler)
+		}
+		server := httptest.NewServer(handler)
+		b.Cleanup(server.Close)
+		request, err := http.NewRequest(http.MethodGet, server.URL, nil)
+		require.NoError(b, err)
+		return func(token Token) error {
+			if guard != nil {
+				request.Header.Set(TokenHeader, fmt.Sprint(token))
+			}
+			response, err := server.Client().Do(request)
+			require.NoError(b, err)
+			require.Equal(b, http.StatusOK, response.StatusCode)
+			return response.Body.Close()
+		}
+	})
 }

@@ -1,0 +1,24 @@
+// Package grpcfence guards the calls of a gRPC server with fencing tokens, as [fence.Guard.Handler] does for HTTP.
+//
+// The server installs [UnaryServerInterceptor] and [StreamServerInterceptor]. A client calls with the context of
+// [WithToken]. With [UnaryClientInterceptor] and [StreamClientInterceptor], a refusal reaches it as a
+// [fence.StaleError].
+//
+// A call is refused with one of these codes, and its handler does not run:
+//
+//	InvalidArgument      no token, two of them, or one that is no decimal number from 1 to 2^64-1
+//	FailedPrecondition   a stale token; the trailer names the highest one and the resource
+//	Unavailable          the guard is closed or cannot keep its marks
+//
+// # Streams
+//
+// A stream is one operation: no other call on its resource is let in until its handler returns, not even one of the
+// same holder. So a client that is paused in the middle of a stream blocks the next holder. Set the server's
+// grpc.KeepaliveParams, which end the streams of a client that does not answer.
+//
+// # Guarding in the handler
+//
+// A handler may compare the token by itself: for each message of a long stream, or with the guard of a database or an
+// object store. Leave its method unguarded, read the token with [Token], and return the guard's error. The interceptors
+// send a [fence.StaleError] for that token as they send their own.
+package grpcfence

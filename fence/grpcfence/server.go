@@ -1,0 +1,87 @@
+package grpcfence
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"lockd/fence"
+)
+
+// ResourceFunc names the resource of a call. A call that is not guarded, such as a health check, needs no token. The
+// method has the form "/package.Service/Method". The request is nil for a stream, which is let in before its first
+// message: name its resource by the method or by metadata.
+type ResourceFunc func(ctx context.Context, method string, request any) (name string, guarded bool)
+
+// UnaryServerInterceptor runs each guarded call as an operation of [fence.Guard.Do], reads and writes alike. Chain it
+// after authentication: a client that invents a high token locks out the true holder.
+func UnaryServerInterceptor(guard *fence.Guard, resource ResourceFunc) grpc.UnaryServerInterceptor {
+	i := interceptor{guard, resource}
+	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		var response any
+		err := i.serve(ctx, info.FullMethod, request, func() (err error) {
+			response, err = handler(ctx, request)
+			return err
+		})
+		return response, encodeStale(ctx, err)
+	}
+}
+
+// StreamServerInterceptor is UnaryServerInterceptor for streams. A whole stream is one operation.
+func StreamServerInterceptor(guard *fence.Guard, resource ResourceFunc) grpc.StreamServerInterceptor {
+	i := interceptor{guard, resource}
+	return func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+		err := i.serve(stream.Context(), info.FullMethod, nil, func() error { return handler(server, stream) })
+		return encodeStale(stream.Context(), err)
+	}
+}
+
+type interceptor struct {
+	guard    *fence.Guard
+	resource ResourceFunc
+}
+
+// serve runs the handler of a call, unless the guard refuses it. Problems of the guard's own disk go to the owner's
+// log, not to clients.
+func (i interceptor) serve(ctx context.Context, method string, request any, handler func() error) error {
+	name, guarded := i.resource(ctx, method, request)
+	if !guarded {
+		return handler()
+	}
+	token, err := Token(ctx)
+	if err != nil {
+		return err
+	}
+	ran := false
+	err = i.guard.Do(ctx, name, token, func() error {
+		ran = true
+		return handler()
+	})
+	switch {
+	case ran || errors.Is(err, fence.ErrStale):
+		return err
+	case ctx.Err() != nil:
+		return status.FromContextError(ctx.Err()).Err()
+	}
+	slog.ErrorContext(ctx, "call refused by its guard", "method", method, "error", err)
+	return status.Error(codes.Unavailable, "the guard of this resource cannot let anybody in now")
+}
+
+// encodeStale turns the refusal of the call's token into a status and a trailer. Other errors stay as they are.
+func encodeStale(ctx context.Context, err error) error {
+	stale, is := errors.AsType[*fence.StaleError](err)
+	if !is {
+		return err
+	}
+	if token, _ := Token(ctx); token != stale.Token { // the handler has lost a lock of its own
+		return err
+	}
+	trailer := metadata.Pairs(HighestKey, formatToken(stale.Highest), ResourceKey, stale.Resource)
+	_ = grpc.SetTrailer(ctx, trailer) // fails only if the call has ended
+	return status.Error(codes.FailedPrecondition, stale.Error())
+}
