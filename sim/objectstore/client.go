@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"lockd/fence"
@@ -13,7 +14,7 @@ import (
 	"lockd/sim/draw"
 )
 
-// client is a machine whose process uses a guard. It is also the guard's Store (connection.go).
+// client is a machine whose process uses a guard. It is also the guard's BlobStore (connection.go).
 type client struct {
 	world             *world
 	number            int // from 1
@@ -22,11 +23,12 @@ type client struct {
 	process           *coroutine.Coroutine
 	pausedUntil       time.Duration
 
-	guard    *objectfence.Guard
-	token    fence.Token   // that the process works with; zero: none
-	call     *call         // the read or write under way
-	deadline time.Duration // of the call of the guard; stands for that of its context
-	timeouts int           // requests of that call without an answer
+	guard      *objectfence.Guard
+	largeGuard *objectfence.LargeGuard
+	token      fence.Token   // that the process works with; zero: none
+	call       *call         // under way
+	deadline   time.Duration // of the call of the guard; stands for that of its context
+	timeouts   int           // requests of that call without an answer
 }
 
 func (w *world) addClient() *client {
@@ -63,7 +65,8 @@ func (c *client) sleep(lasts time.Duration) { c.wait(func(wake func()) { c.world
 // work takes the lock and edits a document, again and again, while there are faults.
 func (c *client) work() {
 	w := c.world
-	for !c.open() && !w.healed() {
+	// A guard has no state, so it may outlive a killed process. That leaves more of the run for reads and writes.
+	for c.largeGuard == nil && !c.open() && !w.healed() {
 		c.sleep(c.draws.Exponential(time.Second))
 	}
 	for !w.healed() {
@@ -87,9 +90,9 @@ func (c *client) rewriteAll() {
 		return
 	}
 	for _, key := range w.lock.keys() {
-		object, err := c.read(key)
+		h, err := c.read(key)
 		if err == nil {
-			err = c.write(key, object)
+			err = c.write(h)
 		}
 		if err != nil {
 			w.judge.fail(sim.Liveness, "after the faults the only holder fails: %v", err)
@@ -100,8 +103,14 @@ func (c *client) rewriteAll() {
 func (c *client) open() bool {
 	c.deadline = c.world.now + time.Minute
 	var err error
-	if c.guard, err = objectfence.Open(context.Background(), c); err != nil {
+	if c.guard, err = objectfence.Open(context.Background(), c); err == nil {
+		c.largeGuard, err = objectfence.OpenLarge(context.Background(), c)
+	}
+	if err != nil {
 		c.world.tell("client %d can't open its guard: %v", c.number, err)
+	}
+	if errors.Is(err, objectfence.ErrUnconditional) {
+		c.world.judge.fail(sim.Liveness, "client %d is told that the store ignores conditions, which it never does", c.number)
 	}
 	return err == nil
 }
@@ -113,79 +122,26 @@ func (c *client) acquire() bool {
 	return c.token != 0
 }
 
-// edit reads a document and writes it up to three times. A careful program would stop at an error. This one goes on,
-// since the guard must not depend on that.
+// edit reads a document and writes it up to three times, or creates a result. A careful program would stop at an error.
+// This one leaves errors to the judge and goes on, since the guard must not depend on its callers' care.
 func (c *client) edit(key string) {
-	object, err := c.read(key)
+	if strings.HasPrefix(key, resultKey) {
+		if c.draws.Chance(draw.Million / 2) {
+			_, _ = c.read(key)
+		}
+		c.sleep(c.draws.Exponential(lease / 3))
+		_ = c.create(key)
+		return
+	}
+	h, err := c.read(key)
 	if err != nil {
 		return
 	}
 	for range c.draws.Below(4) {
 		c.sleep(c.draws.Exponential(200 * time.Millisecond))
-		c.world.hits[c.probeOf(c.write(key, object))]++
+		_ = c.write(h)
 	}
-}
-
-func (c *client) read(key string) (*objectfence.Object, error) {
-	read := c.begin(&call{key: key})
-	object, err := c.guard.Read(context.Background(), key, c.token)
-	if err == nil {
-		read.document = string(object.Document())
-	} else if errors.Is(err, fence.ErrStale) {
-		c.world.hits[readStale]++
+	if h.large != nil {
+		_ = c.do(&call{verb: verbClean, key: key}, h.large.Clean)
 	}
-	c.end(err)
-	return object, err
-}
-
-// write replaces the document by one that no other write has, or deletes it.
-func (c *client) write(key string, object *objectfence.Object) (err error) {
-	write := &call{key: key, writes: true, base: string(object.Document())}
-	if write.base != "" && c.draws.Chance(draw.Million/5) {
-		c.begin(write)
-		err = object.Delete(context.Background())
-	} else {
-		write.document = fmt.Sprint("change-", c.world.report.Operations)
-		c.begin(write)
-		err = object.Write(context.Background(), []byte(write.document))
-	}
-	c.end(err)
-	return err
-}
-
-func (c *client) begin(next *call) *call {
-	w := c.world
-	next.token = c.token
-	c.call, c.timeouts, c.deadline = next, 0, w.now+draw.Pick(c.draws, requestTimeout, 3*requestTimeout, time.Minute)
-	w.report.Operations++
-	w.tell("client %d begins %v", c.number, next)
-	w.judge.began(next)
-	return next
-}
-
-func (c *client) end(err error) {
-	if err != nil {
-		c.world.tell("client %d is told: %v", c.number, err)
-	} else {
-		c.world.tell("client %d is told that %s holds %q", c.number, c.call.key, c.call.document)
-	}
-	c.world.judge.returned(c.call, err)
-	c.call = nil
-}
-
-// probeOf returns the probe that the result of the last write reaches.
-func (c *client) probeOf(err error) string {
-	switch {
-	case err == nil && c.timeouts > 0:
-		return writeRecognized
-	case err == nil:
-		return writeAcknowledged
-	case errors.Is(err, objectfence.ErrUnknownOutcome):
-		return writeUnknown
-	case errors.Is(err, fence.ErrStale):
-		return writeStale
-	case errors.Is(err, objectfence.ErrNotWritten):
-		return writeTurnedAway
-	}
-	return writeConflicts
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"lockd/fence/objectfence"
@@ -27,6 +28,8 @@ var (
 type answer struct {
 	body    []byte
 	version string
+	blob    io.ReadCloser
+	names   []string
 	err     error
 }
 
@@ -55,11 +58,50 @@ func (c *client) Put(ctx context.Context, key string, body []byte, version strin
 		}
 		w.tell("the store gets client %d's PUT of %s if it is %s: %s", c.number, key, cmp.Or(version, "absent"), result)
 		if a.err == nil && sender != nil {
-			w.judge.stored(sender, w.bucket.Document(sender.key))
+			w.judge.stored(sender, w.bucket.document(sender.key))
 		}
 		return a
 	})
 	return a.version, a.err
+}
+
+// PutBlob implements objectfence.BlobStore.
+func (c *client) PutBlob(ctx context.Context, key, name string, data io.ReadSeeker) error {
+	return c.request("PUT of a blob", func() answer { return answer{err: c.world.bucket.PutBlob(ctx, key, name, data)} }).err
+}
+
+// GetBlob implements objectfence.BlobStore.
+func (c *client) GetBlob(ctx context.Context, key, name string) (io.ReadCloser, error) {
+	a := c.request("GET of a blob", func() (a answer) {
+		a.blob, a.err = c.world.bucket.GetBlob(ctx, key, name)
+		return a
+	})
+	return a.blob, a.err
+}
+
+// ListBlobs implements objectfence.BlobStore.
+func (c *client) ListBlobs(ctx context.Context, key string) ([]string, error) {
+	a := c.request("LIST", func() (a answer) {
+		a.names, a.err = c.world.bucket.ListBlobs(ctx, key)
+		return a
+	})
+	return a.names, a.err
+}
+
+// DeleteBlob implements objectfence.BlobStore.
+func (c *client) DeleteBlob(ctx context.Context, key, name string) error {
+	w, sender := c.world, c.call
+	return c.request("DELETE of a blob", func() answer {
+		if data, err := readAll(w.bucket.GetBlob(ctx, key, name)); err == nil {
+			w.tell("the store gets client %d's DELETE of the blob of %s that holds %q", c.number, key, data)
+			if sender.verb == verbClean {
+				w.hits[blobCleaned]++
+			}
+		}
+		err := w.bucket.DeleteBlob(ctx, key, name)
+		w.judge.stored(sender, w.bucket.document(key))
+		return answer{err: err}
+	}).err
 }
 
 // admit returns the error with which the store turns a write away, whatever its condition is; or nil.

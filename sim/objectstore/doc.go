@@ -3,10 +3,11 @@
 //
 // # The world
 //
-// Clients (client.go) take a lock, and read, write and delete a document through a guard. They never look at their
-// lease, and now and then two of them use one grant. The lock (lock.go) is a counter with a time limit: that lockd's
-// tokens rise is for the other profiles to check. After some grants the work moves to a new key. So objects are created
-// all the time, and old ones are left alone for long enough that a very late request still finds its version.
+// Clients (client.go) take a lock, and call a guard (client_calls.go): they read, write and delete small and large
+// documents, clean up blobs, and create results. They never look at their lease, and now and then two of them use one
+// grant. The lock (lock.go) is a counter with a time limit: that lockd's tokens rise is for the other profiles to
+// check. After some grants the work moves to a new key. So objects are created all the time, and old ones are left
+// alone for long enough that a very late request still finds its version.
 //
 // The store (bucket.go) is the server s1. As on S3, equal bytes have equal versions, and a write may be turned away
 // because of load or because it meets another one (connection.go). The seed draws how often each fault comes
@@ -31,4 +32,5 @@
 // # What is absent
 //
 // Whatever breaks the contract of objectfence.Store: stale reads, requests that arrive twice, writers without a guard.
+// A GET happens at one instant. No client calls Adopt or Peek.
 package objectstore

@@ -22,13 +22,23 @@ const (
 	refusedWrite sim.Oracle = "refused-write"
 )
 
-var judges = []sim.Oracle{lostUpdate, staleRead, lateWrite, refusedWrite}
+// judges are the oracles that Config.Judge may name.
+var judges = []sim.Oracle{lostUpdate, staleRead, lateWrite, refusedWrite, sim.Liveness}
 
-// call is a Read, a Write or a Delete. An absent document is an empty one here.
+// verb is what a call does.
+type verb string
+
+const (
+	verbRead  verb = "read"
+	verbWrite verb = "write" // also Delete and Create
+	verbClean verb = "cleaning"
+)
+
+// call is one call of a guard. An absent document is an empty one here.
 type call struct {
 	key      string
 	token    fence.Token
-	writes   bool
+	verb     verb
 	document string // that is to be written, or that was read
 	base     string // the document that a write was made from
 
@@ -41,8 +51,8 @@ type call struct {
 
 func (c *call) String() string {
 	switch {
-	case !c.writes:
-		return fmt.Sprintf("the read of %s under token %d", c.key, c.token)
+	case c.verb != verbWrite:
+		return fmt.Sprintf("the %s of %s under token %d", c.verb, c.key, c.token)
 	case c.document == "":
 		return fmt.Sprintf("the deletion of %s under token %d", c.key, c.token)
 	}
@@ -59,7 +69,7 @@ type history struct {
 
 // judge checks the guarantees of package objectfence. It keeps the first violation.
 type judge struct {
-	only    sim.Oracle // if not empty, no other oracle of safety fires
+	only    sim.Oracle // if not empty, none of the other judges fires
 	clock   int        // counts the beginnings and returns of calls
 	objects map[string]*history
 
@@ -97,7 +107,7 @@ func (j *judge) stored(c *call, document string) {
 		return
 	}
 	switch {
-	case !c.writes || document != c.document:
+	case c.verb != verbWrite || document != c.document:
 		j.fail(lostUpdate, "%v replaces %q by %q", c, old, document)
 	case c.effective:
 		j.fail(lostUpdate, "%v takes effect a second time, and replaces %q", c, old)
@@ -118,11 +128,11 @@ func (j *judge) returned(c *call, err error) {
 	j.clock++
 	c.returned = j.clock
 	switch {
-	case err == nil && !c.writes:
+	case err == nil && c.verb == verbRead:
 		j.checkRead(c)
-	case err == nil && !c.effective:
+	case err == nil && c.verb == verbWrite && !c.effective:
 		j.fail(lostUpdate, "%v is acknowledged, and has not taken effect", c)
-	case err != nil && c.writes && !errors.Is(err, objectfence.ErrUnknownOutcome):
+	case err != nil && c.verb == verbWrite && !errors.Is(err, objectfence.ErrUnknownOutcome):
 		c.refusal = err
 		j.checkRefusal(c)
 	}

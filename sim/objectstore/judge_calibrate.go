@@ -47,7 +47,7 @@ var calibrationCases = []calibrationCase{
 
 // show returns the oracle that fires for the case. Only is as Config.Judge.
 func (c calibrationCase) show(only sim.Oracle) sim.Oracle {
-	j, write := newJudge(only), &call{token: 34, writes: true, document: "a"}
+	j, write := newJudge(only), &call{token: 34, verb: verbWrite, document: "a"}
 	j.began(write)
 	for _, step := range c.steps {
 		step(j, write)
@@ -62,7 +62,7 @@ func returns(err error) step { return func(j *judge, write *call) { j.returned(w
 // reads is a whole read that succeeds.
 func reads(token fence.Token, document string) step {
 	return func(j *judge, _ *call) {
-		read := &call{token: token, document: document}
+		read := &call{token: token, verb: verbRead, document: document}
 		j.began(read)
 		j.returned(read, nil)
 	}
@@ -71,7 +71,7 @@ func reads(token fence.Token, document string) step {
 // replaces is a whole write of the next holder.
 func replaces(base, document string) step {
 	return func(j *judge, _ *call) {
-		write := &call{token: 35, writes: true, base: base, document: document}
+		write := &call{token: 35, verb: verbWrite, base: base, document: document}
 		j.began(write)
 		j.stored(write, document)
 		j.returned(write, nil)

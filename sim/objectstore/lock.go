@@ -2,16 +2,15 @@ package objectstore
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/fence"
 	"lockd/sim/draw"
 )
 
-const (
-	lease        = 3 * time.Second // is never renewed, so a few timeouts make a holder stale
-	grantsPerKey = 6
-)
+// lease is never renewed, so a few timeouts make a holder stale.
+const lease = 3 * time.Second
 
 // lock stands for the lock service.
 type lock struct {
@@ -42,13 +41,28 @@ func (l *lock) release(token fence.Token) {
 	}
 }
 
+// The beginning of a key says how its object is used.
+const (
+	smallKey  = "small-"  // by a Guard
+	largeKey  = "large-"  // by a LargeGuard
+	resultKey = "result-" // by Guard.Create
+)
+
+// workload has the kind of object for each grant of a round. Each round has new objects.
+var workload = slices.Concat(
+	slices.Repeat([]string{smallKey}, 6), slices.Repeat([]string{largeKey}, 4), slices.Repeat([]string{resultKey}, 2),
+)
+
 // keyOf names the object that the holder of a token works on.
-func keyOf(token fence.Token) string { return fmt.Sprint("object-", (token-1)/grantsPerKey+1) }
+func keyOf(token fence.Token) string {
+	grant := int(token - 1)
+	return fmt.Sprint(workload[grant%len(workload)], grant/len(workload)+1)
+}
 
 // keys names the objects of all grants so far.
 func (l *lock) keys() (keys []string) {
-	for token := fence.Token(1); token <= l.token; token += grantsPerKey {
-		keys = append(keys, keyOf(token))
+	for earlier := range l.token {
+		keys = append(keys, keyOf(earlier+1))
 	}
-	return keys
+	return slices.Compact(keys)
 }

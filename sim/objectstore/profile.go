@@ -45,13 +45,16 @@ const (
 	writeTurnedAway   = "a write of an object is turned away by the store"
 	writeUnknown      = "a write of an object has an unknown outcome"
 	readStale         = "a read of an object is refused as stale"
+	resultExists      = "a result is not created, because it exists"
+	blobCleaned       = "a blob that an earlier holder has left is removed"
 	lateAccepted      = "the store accepts a write that is over a minute old"
 	lateRefused       = "the store refuses a write that is over a minute old"
 )
 
 // EssentialProbes are reached many times over in an hour of simulated time, if there are several clients.
 var EssentialProbes = []string{
-	writeAcknowledged, writeRecognized, writeStale, writeConflicts, writeTurnedAway, writeUnknown, readStale, lateRefused,
+	writeAcknowledged, writeRecognized, writeStale, writeConflicts, writeTurnedAway, writeUnknown, readStale,
+	resultExists, blobCleaned, lateRefused,
 }
 
 var probes = slices.Concat(EssentialProbes, []string{lateAccepted})

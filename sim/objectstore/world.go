@@ -20,7 +20,7 @@ type world struct {
 	hash   draw.Digest
 	hits   map[string]uint64 // by probe
 
-	bucket  *Bucket
+	bucket  *blobBucket
 	busy    map[string]time.Duration // by key: until when its last write is under way
 	lock    lock
 	clients []*client
@@ -50,7 +50,7 @@ func Run(config sim.Config) (report sim.Report) {
 	if !w.drain() {
 		return
 	}
-	if w.hits[writeAcknowledged] == 0 {
+	if w.hits[writeAcknowledged]+w.hits[writeRecognized] == 0 {
 		w.judge.fail(sim.Exercise, "no write was acknowledged while there were faults")
 	}
 	last := w.addClient()
@@ -62,8 +62,8 @@ func Run(config sim.Config) (report sim.Report) {
 func newWorld(config sim.Config) *world {
 	return &world{
 		config: config, agenda: agenda.New[func()](draw.New(config.Seed, "order")), hash: draw.NewDigest().Word(config.Seed),
-		hits: map[string]uint64{}, bucket: NewBucket(), busy: map[string]time.Duration{}, judge: newJudge(config.Judge),
-		lock: lock{draws: draw.New(config.Seed, "lock")},
+		hits: map[string]uint64{}, busy: map[string]time.Duration{}, judge: newJudge(config.Judge),
+		lock: lock{draws: draw.New(config.Seed, "lock")}, bucket: &blobBucket{NewBucket(), map[string][]blob{}},
 	}
 }
 
@@ -137,7 +137,7 @@ func verdict(fired sim.Oracle) sim.Verdict {
 func (w *world) state() string {
 	var text strings.Builder
 	for _, key := range w.lock.keys() {
-		fmt.Fprintf(&text, "%s holds %q, and was read under token %d\n", key, w.bucket.Document(key), w.judge.object(key).readToken)
+		fmt.Fprintf(&text, "%s holds %q, and was read under token %d\n", key, w.bucket.document(key), w.judge.object(key).readToken)
 	}
 	for _, c := range w.clients {
 		if c.call != nil {

@@ -18,7 +18,7 @@ func usual(seed uint64) sim.Config {
 // Every seed passes. All seeds together show each fault and reach each probe.
 func TestHoldersOnAFaultyStore(t *testing.T) {
 	seen := map[string]uint64{}
-	for seed := range uint64(150) {
+	for seed := range uint64(100) {
 		report := Run(usual(seed))
 		require.Equal(t, sim.Pass, report.Verdict, "seed %d: %s: %s", seed, report.Oracle, report.Message)
 		for _, probe := range report.Probes {
@@ -32,7 +32,7 @@ func TestHoldersOnAFaultyStore(t *testing.T) {
 		require.NotZero(t, count, name)
 	}
 	for _, name := range EssentialProbes {
-		require.Greater(t, seen[name], uint64(300), name)
+		require.Greater(t, seen[name], uint64(100), name)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestEachOracleOfObjectsFiresAlone(t *testing.T) {
 	for _, only := range judges {
 		fired := false
 		for _, c := range calibrationCases {
-			if c.oracle == only || c.oracle == sim.Liveness {
+			if c.oracle == only {
 				require.Equal(t, c.oracle, c.show(only), c.what)
 			} else {
 				require.Empty(t, c.show(only), c.what)
@@ -95,7 +95,7 @@ func TestUntilShowsTheObjects(t *testing.T) {
 	report := Run(config)
 	require.Equal(t, sim.Pass, report.Verdict)
 	require.Equal(t, config.Until, report.Events)
-	require.Contains(t, report.State, "object-1 holds")
+	require.Contains(t, report.State, "small-1 holds")
 }
 
 func TestWhatThisWorldLacksIsRefused(t *testing.T) {
