@@ -24,10 +24,11 @@ import (
 
 // The highest term, index and cluster time that a message may name. No cluster gets there by counting: with an election
 // each millisecond it takes nine thousand years. Without the limit, all members would adopt a number whose high bit has
-// flipped, and could not count on from there.
+// flipped, and could not count on from there. A log may begin at any index below 2^63, as that of a recovered cluster
+// does.
 const (
 	maxTerm  = Term(1) << 48
-	maxIndex = Index(1) << 56
+	maxIndex = Index(1)<<63 - 1
 	maxTime  = time.Duration(1) << 61
 )
 
