@@ -88,7 +88,7 @@ func (s *Server) Outlast(do func(Work) error, arguments ...string) {
 	listener := httptest.NewServer(http.HandlerFunc(c.receive))
 	defer listener.Close()
 	for number := range 3 {
-		defer c.start(number, arguments, endpointsVariable+"="+strings.Join(s.endpoints(), ","),
+		defer c.start(number, arguments, endpointsVariable+"="+strings.Join(s.Endpoints(), ","),
 			workVariable+"="+listener.URL+"?copy="+strconv.Itoa(number)+"&")()
 	}
 

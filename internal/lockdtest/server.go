@@ -101,7 +101,8 @@ func (s *Server) Outage(lease time.Duration) {
 	_ = witness.Unlock(context.Background())
 }
 
-func (s *Server) endpoints() (addresses []string) {
+// Endpoints are the addresses for clients.
+func (s *Server) Endpoints() (addresses []string) {
 	for _, m := range s.members {
 		addresses = append(addresses, m.config.ClientAddress)
 	}
@@ -111,7 +112,7 @@ func (s *Server) endpoints() (addresses []string) {
 // Client returns a client with a network of its own. It is closed at the end of the test.
 func (s *Server) Client() (*client.Client, *Network) {
 	network := &Network{}
-	c, err := client.New(s.endpoints(), client.WithDialer(network.dial))
+	c, err := client.New(s.Endpoints(), client.WithDialer(network.dial))
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = c.Close() })
 	return c, network

@@ -1,0 +1,94 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// s3Transport uses each connection once, so that no request meets one that the server is closing.
+var s3Transport = &http.Transport{DisableKeepAlives: true}
+
+// forward passes a request on to S3, even if the copy has given up on it or is dead by then.
+func (w *worker) forward(answer http.ResponseWriter, r *http.Request) {
+	w.up.Store(true)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	_, key, _ := strings.Cut(r.URL.Path[1:], "/")
+	underLock := key != "fence-probe"
+	late := underLock && w.pass(moment{r.Method, false})
+
+	request := r.Clone(context.Background()) // with its Host, which is signed
+	request.URL.Scheme, request.URL.Host, _ = strings.Cut(w.fleet.S3.URL, "://")
+	if len(body) > 0 {
+		request.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	response, err := s3Transport.RoundTrip(request)
+	if !assert.NoError(w.fleet.t, err) {
+		panic(http.ErrAbortHandler)
+	}
+	defer response.Body.Close()
+	if underLock && r.Method == http.MethodPut {
+		w.fleet.recordWrite(key, body, response.StatusCode, late)
+	}
+	if underLock {
+		w.pass(moment{r.Method, true})
+	}
+	maps.Copy(answer.Header(), response.Header)
+	answer.WriteHeader(response.StatusCode)
+	_, _ = io.Copy(answer, response.Body)
+}
+
+func (f *fleet) recordWrite(key string, body []byte, status int, late bool) {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	if status == http.StatusOK && f.Written != nil {
+		f.Written(key, body)
+	}
+	if status == http.StatusPreconditionFailed && late {
+		f.report.Refused++
+	}
+}
+
+// proxy returns an address that leads to a server through the worker's network.
+func (w *worker) proxy(server string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(w.fleet.t, err)
+	w.fleet.t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			near, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			if far, err := net.Dial("tcp", server); err != nil {
+				near.Close()
+			} else {
+				go w.relay(near, far)
+				go w.relay(far, near)
+			}
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func (w *worker) relay(from, to net.Conn) {
+	defer to.Close()
+	buffer := make([]byte, 4096)
+	for {
+		n, readErr := from.Read(buffer)
+		w.awaitNetwork()
+		if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
+			return
+		}
+	}
+}

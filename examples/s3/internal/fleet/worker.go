@@ -1,0 +1,95 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// worker is a machine that runs one copy.
+type worker struct {
+	fleet   *fleet
+	process atomic.Pointer[os.Process]
+	up      atomic.Bool  // the copy has reached S3
+	network sync.RWMutex // locked while nothing passes the proxies
+	stop    func()
+}
+
+func (f *fleet) startWorker() *worker {
+	w := &worker{fleet: f}
+	s3 := httptest.NewServer(http.HandlerFunc(w.forward))
+	arguments := append(f.Arguments(w.proxy), "-s3", s3.URL, "-lockd", w.proxy(f.lockd), "-ttl", lease.String())
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctx.Err() == nil && !f.t.Failed() {
+			w.run(ctx, arguments)
+		}
+	})
+	w.stop = func() {
+		cancel()
+		running.Wait()
+		_ = s3.Config.Shutdown(context.Background()) // waits for the requests that are held back
+	}
+	return w
+}
+
+// run runs the program until it is killed, by a fault or by the end of ctx.
+func (w *worker) run(ctx context.Context, arguments []string) {
+	f := w.fleet
+	var output, log bytes.Buffer
+	command := exec.Command(os.Args[0], arguments...)
+	command.Env = []string{copyVariable + "=1", "AWS_ACCESS_KEY_ID=" + f.S3.Key, "AWS_SECRET_ACCESS_KEY=" + f.S3.Secret}
+	command.Stdout, command.Stderr = &output, &log
+	if _, err := command.StdinPipe(); !assert.NoError(f.t, err) || !assert.NoError(f.t, command.Start()) {
+		return
+	}
+	w.process.Store(command.Process)
+	defer context.AfterFunc(ctx, func() { _ = command.Process.Kill() })()
+	assert.EqualError(f.t, command.Wait(), "signal: killed", "a copy has ended by itself:\n%s", &log)
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	f.report.Lines = append(f.report.Lines, strings.Fields(output.String())...)
+}
+
+// pass returns when a request may go on from this moment, and reports whether a fault has struck there.
+func (w *worker) pass(now moment) bool {
+	w.awaitNetwork()
+	w.fleet.mutex.Lock()
+	kind, strikes := w.fleet.nemesis.strikes(now)
+	w.fleet.mutex.Unlock()
+	if strikes {
+		w.suffer(kind)
+	}
+	return strikes
+}
+
+// suffer returns when the fault is over. A signal fails only if the run has just ended the process.
+func (w *worker) suffer(kind faultKind) {
+	switch process := w.process.Load(); kind {
+	case pause:
+		_ = process.Signal(syscall.SIGSTOP)
+		defer process.Signal(syscall.SIGCONT)
+	case kill:
+		_ = process.Kill()
+	case cutOff:
+		w.network.Lock()
+		defer w.network.Unlock()
+	}
+	time.Sleep(faultDuration)
+}
+
+func (w *worker) awaitNetwork() {
+	w.network.RLock()
+	defer w.network.RUnlock()
+}
