@@ -2,6 +2,7 @@ package linearizability
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -14,7 +15,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
-var outcomeNames = [...]string{Unknown: "unknown", Done: "done", Refused: "refused", Rejected: "rejected"}
+var outcomeNames = [...]string{Unknown: "unknown", Done: "done", Refused: "refused", Rejected: "rejected", Inconclusive: "inconclusive"}
 
 func (o Outcome) String() string {
 	if int(o) < len(outcomeNames) {
@@ -27,21 +28,17 @@ func (o Outcome) String() string {
 func (h *History) describe(i int) string {
 	o := &h.Operations[i]
 	var b strings.Builder
-	fmt.Fprintf(&b, "client %d's %v", o.Client, o.Kind)
-	switch o.Kind {
-	case Open, Renew, Close:
+	tokens := h.Rules.Tokens != NoTokens
+	fmt.Fprintf(&b, "%s's %v", o.caller(), o.Kind)
+	switch {
+	case o.Kind == Open, o.Kind == Renew, o.Kind == Close:
 		fmt.Fprintf(&b, " of session %d", o.Session)
-	case Release, Check:
+	case tokens && (o.Kind == Release || o.Kind == Check):
 		fmt.Fprintf(&b, " of token %d", o.Token)
-	case Read, Write:
+	case tokens && (o.Kind == Read || o.Kind == Write):
 		fmt.Fprintf(&b, " under token %d", o.Token)
 	}
-	if o.Return == Never {
-		fmt.Fprintf(&b, " (from event %d on)", o.Call)
-	} else {
-		fmt.Fprintf(&b, " (events %d to %d)", o.Call, o.Return)
-	}
-	b.WriteString(o.outcomeText())
+	fmt.Fprintf(&b, " (%s)%s", o.location(), o.outcomeText(tokens))
 	if o.Tells && (o.Outcome == Done || o.Outcome == Refused) {
 		if o.Current == 0 {
 			b.WriteString(" and told that the lock was free")
@@ -52,11 +49,46 @@ func (h *History) describe(i int) string {
 	return b.String()
 }
 
-// outcomeText is the predicate of that clause.
-func (o *Operation) outcomeText() string {
+// evidence describes operations, each once, to follow a colon: on lines of their own if they were read from files.
+func (h *History) evidence(operations ...int) string {
+	var clauses []string
+	for k, i := range operations {
+		if !slices.Contains(operations[:k], i) {
+			clauses = append(clauses, h.describe(i))
+		}
+	}
+	if h.Operations[operations[0]].source == nil {
+		return " " + strings.Join(clauses, ", and ")
+	}
+	return "\n  " + strings.Join(clauses, "\n  ")
+}
+
+// caller names the client of an operation. In a merged history, one without a number is known by its file.
+func (o *Operation) caller() string {
+	if f := o.file(); o.Client == 0 && f != nil && f.merged {
+		return f.Name
+	}
+	return fmt.Sprint("client ", o.Client)
+}
+
+// location says where in the history an operation is.
+func (o *Operation) location() string {
+	switch {
+	case o.source != nil:
+		return o.source.String()
+	case o.Return == Never:
+		return fmt.Sprintf("from event %d on", o.Call)
+	}
+	return fmt.Sprintf("events %d to %d", o.Call, o.Return)
+}
+
+// outcomeText is the predicate of the clause about an operation.
+func (o *Operation) outcomeText(tokens bool) string {
 	switch {
 	case o.Outcome == Unknown:
 		return " got no answer"
+	case o.Outcome == Inconclusive:
+		return " got an answer that proves nothing"
 	case o.Outcome == Rejected:
 		return " was not carried out"
 	case o.Kind == Check && o.Outcome == Done:
@@ -65,6 +97,8 @@ func (o *Operation) outcomeText() string {
 		return " found it not valid"
 	case o.Outcome == Refused:
 		return " was refused"
+	case o.Kind == Acquire && !tokens:
+		return " was granted"
 	case o.Kind == Acquire && o.AtLeast > 0:
 		return fmt.Sprintf(" was granted token %d for at least %v", o.Token, o.AtLeast)
 	case o.Kind == Acquire:

@@ -1,6 +1,6 @@
 // Package linearizability checks the history of a lock service: what its clients called, and what they were answered.
 // The package knows nothing of the service that it checks, and uses none of its code. It accepts the history of any
-// lock service that issues fencing tokens.
+// lock service; [Rules] say where that promises less than the list below.
 //
 // # What is checked
 //
@@ -49,6 +49,9 @@
 //
 // [Judge] runs both, and fails the history if they disagree. It then compares the tokens of all locks: no two locks
 // share a token, and no token is granted after a higher one.
+//
+// A history without tokens, or from several clocks, is first turned into views that these checkers can take (view.go).
+// A history that passes only if something happened which it does not show is Undecided (open_grants.go).
 //
 // [Calibrate] tests the checkers themselves with one small broken history for each way in which a lock can fail. Run it
 // before you trust a verdict.

@@ -10,7 +10,33 @@ type History struct {
 	Slack time.Duration
 	// Operations may be in any order.
 	Operations []Operation
+	Rules      Rules
+
+	clockError time.Duration // how far the clock of each merged file may be from true time
+	// strict: a session ends only where the history shows that it may have. See findOpenGrants.
+	strict bool
 }
+
+// Rules say what a service promises, and what its history lacks. The zero value fits lockd's own histories.
+type Rules struct {
+	Tokens TokenScope
+	// CloseProvesLife: a Close that is Done shows that the session lived when the Close was called.
+	CloseProvesLife bool
+	// EndsWithConnection: a session may end at any time, whatever its TTL. A refused Renew or Close shows that it did.
+	EndsWithConnection bool
+	// MissingRenewals: there may have been renewals that the history lacks.
+	MissingRenewals bool
+}
+
+// TokenScope says over which grants the tokens of a service rise.
+type TokenScope uint8
+
+// The scopes.
+const (
+	GlobalTokens TokenScope = iota // over all locks
+	LockTokens                     // for each lock alone
+	NoTokens                       // Token and Current are zero; a Release or Check means its caller's last Acquire
+)
 
 // Operation is a call by a client and its answer. Some fields have a meaning only for the kinds named beside them.
 type Operation struct {
@@ -30,7 +56,7 @@ type Operation struct {
 	Revision uint64
 	Value    uint64        // Read: the value read; Write: the value written
 	Base     uint64        // Write: the value that it replaces
-	TTL      time.Duration // Open
+	TTL      time.Duration // Open; Renew, if it was granted a TTL of its own
 	// AtLeast is the minimum time that an Acquire asks for: the lock stays taken until so long after the grant, also if
 	// it is released by a session, or its holder's session ends. Zero: none.
 	AtLeast time.Duration
@@ -41,6 +67,8 @@ type Operation struct {
 	// Called and Returned are the same events in true time. They only serve to compute the earliest time at which a
 	// session may expire.
 	Called, Returned time.Duration
+
+	source *source // nil: no file's lines are known
 }
 
 // Never is the Return of an operation without an answer.
@@ -73,4 +101,6 @@ const (
 	// Refused is final: busy, timed out, stale token or unknown session; Check: the lock is not held under the token.
 	Refused
 	Rejected // not executed: the answer says nothing about the lock
+	// Inconclusive: a Release, Close or Renew is over, and the answer does not tell whether it had an effect.
+	Inconclusive
 )

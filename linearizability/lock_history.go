@@ -90,10 +90,11 @@ func splitByLock(h *History) []lockHistory {
 		}
 		members[number] = append(members[number], i)
 	}
-	sessions, minimums := sessionHistories(h), minimumEnds(h)
+	sessions, minimums, tears := sessionHistories(h), minimumEnds(h), findTears(h)
 	locks := make([]lockHistory, 0, len(members))
 	for _, lock := range slices.Sorted(maps.Keys(numbers)) {
-		b := builder{history: h, sessions: sessions, minimums: minimums, operations: members[numbers[lock]], lockHistory: lockHistory{lock: lock}}
+		b := builder{history: h, sessions: sessions, minimums: minimums, tears: tears, operations: members[numbers[lock]]}
+		b.lock = lock
 		locks = append(locks, b.build())
 	}
 	return locks
@@ -104,6 +105,7 @@ type builder struct {
 	history    *History
 	sessions   map[uint64]*sessionHistory
 	minimums   map[int]*uint64
+	tears      tears
 	operations []int
 	lockHistory
 }
@@ -151,7 +153,7 @@ func (s *builder) addGrants() {
 	})
 	for k := 1; k < len(s.grants); k++ {
 		if first, second := s.grants[k-1], s.grants[k]; first.token == second.token {
-			s.fail(first.operation, second.operation, "%s, and %s", s.history.describe(first.operation), s.history.describe(second.operation))
+			s.fail(first.operation, second.operation, "token %d was granted twice:%s", first.token, s.history.evidence(first.operation, second.operation))
 		}
 	}
 }
@@ -191,6 +193,7 @@ func (s *builder) addOrphans() {
 		seen[k].minimumEnd = minimumEnd
 	}
 	s.grants = s.grants[:known+len(seen)]
+	calls = s.tears.appendLostCalls(calls, len(seen))
 	slices.SortFunc(calls, func(a, b int) int { return cmp.Compare(s.history.Operations[a].Call, s.history.Operations[b].Call) })
 	s.assignOrphans(seen, calls)
 	slices.SortFunc(s.grants, func(a, b grant) int { return cmp.Compare(a.token, b.token) })
@@ -226,6 +229,9 @@ func (o *Operation) tokensSeen() [2]uint64 {
 	}
 	return shown
 }
+
+// mayHaveEffect reports whether the history leaves open if the operation took effect.
+func (o *Operation) mayHaveEffect() bool { return o.Outcome == Unknown || o.Outcome == Inconclusive }
 
 // find returns the index of a token's grant, or -1.
 func find(grants []grant, token uint64) int {
@@ -318,7 +324,7 @@ func (s *builder) addRelease(i int) {
 	default:
 		first := s.points[s.grants[k].end].beforeBy
 		s.add(opEnd, o.Token, i)
-		s.fail(first, i, "%s, and %s", s.history.describe(first), s.history.describe(i))
+		s.fail(first, i, "one grant was released twice:%s", s.history.evidence(first, i))
 	}
 }
 
@@ -345,11 +351,12 @@ func (s *builder) addContradiction(i int) {
 }
 
 // addEnds adds the end of each grant without a known Release, as far as it can have ended. Of all grants of a lock to
-// one session, only the last can end with the session, because a session that has ended is granted nothing.
+// one session, only the last can end with the session, because a session that has ended is granted nothing. Without
+// tokens it is not known which is the last.
 func (s *builder) addEnds() {
 	causes := map[uint64][]int{} // the Releases that may have ended each token's grant
 	for _, i := range s.operations {
-		if o := &s.history.Operations[i]; o.Kind == Release && (o.Outcome == Unknown || o.Outcome == Done && s.mayKeep(i)) {
+		if o := &s.history.Operations[i]; o.Kind == Release && (o.mayHaveEffect() || o.Outcome == Done && s.mayKeep(i)) {
 			causes[o.Token] = append(causes[o.Token], i)
 		}
 	}
@@ -361,7 +368,7 @@ func (s *builder) addEnds() {
 			owner = neverEnds
 		}
 		if t.end < 0 && t.begin >= 0 {
-			s.addEnd(t, causes[t.token], owner, !hasLaterGrant[t.session])
+			s.addEnd(t, causes[t.token], owner, !hasLaterGrant[t.session] || s.history.Rules.Tokens == NoTokens)
 		}
 		switch {
 		case t.minimumEnd != 0 && t.begin >= 0: // the lock may be kept after the session's end
@@ -378,6 +385,9 @@ func (s *builder) addEnd(t *grant, releases []int, owner *sessionHistory, last b
 	open := interval{Never, Never, t.operation, t.operation}
 	for _, i := range releases {
 		t.endsBy(i, position(s.history.Operations[i].Call), &open, !s.mayKeep(i))
+	}
+	if torn := s.tears.of[s.history.Operations[t.operation].file()]; torn != nil {
+		t.endsBy(torn.operation, torn.position, &open, true)
 	}
 	if last {
 		t.endsBy(owner.renewedBy, owner.expiry, &open, false)

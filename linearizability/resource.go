@@ -2,7 +2,6 @@ package linearizability
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 )
@@ -15,7 +14,7 @@ import (
 // within its operation. A read lies between the write of its value and the next write. A write without an answer was
 // applied if its value was read or replaced. No write may be accepted under a lower token than an earlier read or
 // write.
-func judgeResources(h *History) *Violation {
+func (v *Verdict) judgeResources(h *History) {
 	registers := map[string]*register{}
 	for i := range h.Operations {
 		o := &h.Operations[i]
@@ -29,12 +28,15 @@ func judgeResources(h *History) *Violation {
 		}
 		r.add(o, i)
 	}
+	torn := len(findTears(h).of) > 0
 	for _, lock := range slices.Sorted(maps.Keys(registers)) {
-		if v := registers[lock].judge(); v != nil {
-			return v
+		r := registers[lock]
+		if violation := r.judge(); torn && r.unwritten {
+			v.leaveOpen(0, violation.Message+"\nIts write may be in the part that a torn file has lost.")
+		} else {
+			v.fail(violation)
 		}
 	}
-	return nil
 }
 
 // register is what a history says about one resource.
@@ -49,6 +51,7 @@ type register struct {
 	writtenBy        map[uint64]int // the write that wrote a value
 	chain            []int          // the applied writes, in order
 	position         map[uint64]int // the position in chain, from 1, of the write of a value
+	unwritten        bool           // a value was seen that no operation wrote
 }
 
 func (r *register) add(o *Operation, i int) {
@@ -69,7 +72,7 @@ func (r *register) judge() *Violation {
 	byCall := func(a, b int) int { return cmp.Compare(r.at(a).Call, r.at(b).Call) }
 	slices.SortFunc(r.writes, byCall)
 	slices.SortFunc(r.unanswered, byCall)
-	for _, find := range []func() *Violation{r.checkLostUpdates, r.checkOrigins, r.buildChain, r.checkTokens, r.checkIntervals} {
+	for _, find := range []func() *Violation{r.checkLostUpdates, r.checkOrigins, r.buildChain, r.checkTokens, r.checkIntervals, r.checkLineOrder} {
 		if v := find(); v != nil {
 			return v
 		}
@@ -123,6 +126,7 @@ func (r *register) requireWritten(i int, value uint64) *Violation {
 	for value != 0 {
 		source, known := r.writtenBy[value]
 		if !known {
+			r.unwritten = true
 			return r.conflict(i, i, "a value is there that nobody wrote")
 		}
 		base := r.at(source).Base
@@ -211,10 +215,31 @@ func (r *register) checkIntervals() *Violation {
 	return nil
 }
 
-func (r *register) conflict(first, second int, what string) *Violation {
-	clause := r.history.describe(second)
-	if first != second {
-		clause = fmt.Sprintf("%s, and %s", r.history.describe(first), clause)
+// checkLineOrder finds an operation that met an older value than one which was over before it in the same file. The
+// intervals don't show this if the error of the clocks has made them overlap.
+func (r *register) checkLineOrder() *Violation {
+	newest := map[*File]int{} // the operation that has met the newest value
+	for _, i := range slices.Sorted(slices.Values(slices.Concat(r.reads, r.writes))) {
+		o := r.at(i)
+		switch before, known := newest[o.file()]; {
+		case o.source == nil:
+		case !known || r.rank(i) > r.rank(before):
+			newest[o.file()] = i
+		case r.rank(i) < r.rank(before) && r.at(before).source.lines[1] < o.source.lines[0]:
+			return r.conflict(before, i, "values were seen in the wrong order")
+		}
 	}
-	return violation(FencedResource, first, second, "the resource of lock %q: %s: %s", r.lock, what, clause)
+	return nil
+}
+
+// rank orders the applied writes, each followed by the reads of its value.
+func (r *register) rank(i int) int {
+	if o := r.at(i); o.Kind == Read {
+		return 2*r.position[o.Value] + 1
+	}
+	return 2 * r.position[r.at(i).Value]
+}
+
+func (r *register) conflict(first, second int, what string) *Violation {
+	return violation(FencedResource, first, second, "the resource of lock %q: %s:%s", r.lock, what, r.history.evidence(first, second))
 }

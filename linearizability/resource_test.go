@@ -155,3 +155,9 @@ func TestResourceIsBlamedByRule(t *testing.T) {
 		require.Contains(t, judgeResources(&h).Message, message)
 	}
 }
+
+func judgeResources(h *History) *Violation {
+	var verdict Verdict
+	verdict.judgeResources(h)
+	return verdict.Violation
+}

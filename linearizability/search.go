@@ -13,6 +13,10 @@ import (
 // locks together. If it is spent, the result is Undecided, after the same number of steps on every machine. The search
 // skips locks that exceed MaxSearchPoints or MaxSearchOverlaps, and the verdict counts them.
 func Porcupine(h *History, budget int) Verdict {
+	return judgeViews(h, func(h *History) Verdict { return searchLocks(h, budget) })
+}
+
+func searchLocks(h *History, budget int) Verdict {
 	locks := splitByLock(h)
 	verdict := Verdict{Result: Pass, Keys: len(locks)}
 	for i := range locks {

@@ -21,11 +21,17 @@ type sessionHistory struct {
 	// ended is the position by which the session had ended: a Close was answered, or a Renew was refused.
 	ended   uint64
 	endedBy int
+	// lived is a position at which the session is known to have lived; zero: there is none.
+	lived   uint64
+	livedBy int
+	// gone: a Renew or Close was refused.
+	gone bool
 
 	// openedAt is the earliest time at which the session can have been opened.
 	openedAt  time.Duration
 	openedBy  int
 	ttl       time.Duration
+	renewedAt time.Duration // the call of the last answered renewal
 	expiresAt time.Duration // the end of the TTL in true time
 }
 
@@ -55,6 +61,9 @@ func sessionHistories(h *History) map[uint64]*sessionHistory {
 		}
 	}
 	placeExpiries(h, sessions)
+	if h.Rules != (Rules{}) {
+		applyRules(h, sessions)
+	}
 	return sessions
 }
 
@@ -68,6 +77,7 @@ func (s *sessionHistory) add(o *Operation, i int) {
 			s.ttl = o.TTL
 		}
 	case o.Kind == Renew && o.Outcome == Refused, o.Kind == Close && answered:
+		s.gone = s.gone || o.Outcome == Refused
 		if gone := position(o.Return); gone < s.ended {
 			s.ended, s.endedBy = gone, i
 		}
@@ -94,10 +104,10 @@ func findOpenings(h *History, sessions map[uint64]*sessionHistory) {
 		unheard time.Duration // the first Open without an answer
 		heard   uint64        // the last answer
 	}
-	clients := map[int32]client{}
+	clients := map[clientKey]client{}
 	for _, i := range opens {
 		o := &h.Operations[i]
-		c, known := clients[o.Client]
+		c, known := clients[o.clientKey()]
 		if !known {
 			c.unheard = nothing
 		}
@@ -107,10 +117,10 @@ func findOpenings(h *History, sessions map[uint64]*sessionHistory) {
 				sessions[o.Session].openedNoLaterThan(min(o.Called, c.unheard), i)
 			}
 			c = client{nothing, max(c.heard, o.Return)}
-		case o.Call > c.heard:
+		case o.Call > c.heard, h.clockError > 0: // with that error, the order of the two is lost
 			c.unheard = min(c.unheard, o.Called)
 		}
-		clients[o.Client] = c
+		clients[o.clientKey()] = c
 	}
 	for _, i := range opens {
 		if s := sessions[h.Operations[i].Session]; s != nil && s.openedBy == i {
@@ -127,11 +137,13 @@ func (s *sessionHistory) openedNoLaterThan(since time.Duration, i int) {
 
 // extend moves the earliest expiry to one TTL after the call of an answered renewal, on the fastest clock allowed.
 func (s *sessionHistory) extend(called time.Duration, i int, h *History) {
-	if s.ttl == 0 {
-		return
+	ttl := s.ttl
+	if o := &h.Operations[i]; o.Kind == Renew && o.TTL != 0 {
+		ttl = o.TTL
 	}
-	if legal := called + shortestTrueTime(s.ttl, h.Drift) - h.Slack; s.renewedBy < 0 || legal > s.expiresAt {
-		s.expiresAt, s.renewedBy = legal, i
+	if ttl != 0 && (s.renewedBy < 0 || called > s.renewedAt) {
+		s.renewedAt, s.renewedBy = called, i
+		s.expiresAt = called + shortestTrueTime(ttl, h.Drift) - h.Slack
 	}
 }
 

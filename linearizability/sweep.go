@@ -36,7 +36,9 @@ import (
 //
 // Some histories have no order at all, and are found before: a token is granted or released twice, or belongs to no
 // Acquire, or an answer contradicts itself.
-func Sweep(h *History) Verdict {
+func Sweep(h *History) Verdict { return judgeViews(h, sweepLocks) }
+
+func sweepLocks(h *History) Verdict {
 	locks := splitByLock(h)
 	verdict := Verdict{Result: Pass, Keys: len(locks)}
 	for i := range locks {
@@ -128,7 +130,7 @@ func (c *chain) delayGrants() {
 func (c *chain) placeEarliest(h *History, free []int) *Violation {
 	c.moments, c.gap = make([]uint64, len(c.bounds)), make([]int, len(free))
 	waiting, earliest, by := 0, uint64(0), -1
-	for k, t := range c.grants {
+	for k := range c.grants {
 		grant, end := c.bounds[2*k], c.bounds[2*k+1]
 		grant.notBefore(earliest, by)
 		end.notBefore(grant.after, grant.afterBy)
@@ -139,10 +141,10 @@ func (c *chain) placeEarliest(h *History, free []int) *Violation {
 			waiting++
 		}
 		if grant.after >= grant.before {
-			return c.conflict(h, t, "can't have been granted when it was", grant)
+			return c.conflict(h, 2*k, grant)
 		}
 		if end.after >= end.before && end.before != Never {
-			return c.conflict(h, t, "can't have ended when it did", end)
+			return c.conflict(h, 2*k+1, end)
 		}
 		c.moments[2*k], c.moments[2*k+1] = grant.after, end.after
 		earliest, by = end.after, end.afterBy
@@ -151,19 +153,4 @@ func (c *chain) placeEarliest(h *History, free []int) *Violation {
 		c.gap[waiting] = len(c.grants)
 	}
 	return nil
-}
-
-// conflict reports the two operations that leave no room for a moment.
-func (c *chain) conflict(h *History, t grant, what string, bounds interval) *Violation {
-	why := ""
-	switch kind := h.Operations[bounds.afterBy].Kind; {
-	case kind == Open || kind == Renew:
-		why = ", and its TTL was not over"
-	case kind == Acquire && t.minimumEnd != 0 && bounds.afterBy == t.operation:
-		why = ", and its minimum time was not over"
-	case bounds.after == Never:
-		why = ", and nothing can have ended that"
-	}
-	return violation(TokenSweep, bounds.afterBy, bounds.beforeBy, "lock %q, token %d %s: %s, but %s%s", c.lock, t.token, what,
-		h.describe(bounds.beforeBy), h.describe(bounds.afterBy), why)
 }

@@ -1,11 +1,13 @@
 package linearizability
 
+import "cmp"
+
 // Result is a verdict in one word.
 type Result uint8
 
 // The results. Undecided is no pass.
 const (
-	Undecided Result = iota // the budget was spent before the search ended
+	Undecided Result = iota // the history leaves something open, or the search has spent its budget
 	Pass
 	Fail
 )
@@ -21,12 +23,16 @@ type Verdict struct {
 	// Skipped is the number of locks that only the sweep has checked, because they exceed MaxSearchPoints or
 	// MaxSearchOverlaps.
 	Skipped int
+	// Open says what the history leaves open, if the Result is Undecided for that reason, and OpenGrants of how many
+	// grants.
+	Open       string
+	OpenGrants int
 }
 
 // Violation says which rule was broken, and by which operations.
 type Violation struct {
 	Oracle  Oracle
-	Message string // one sentence
+	Message string // one sentence; for a history that Load has read, several lines
 	// Operations are the indexes of two operations that contradict each other. They are equal if one operation
 	// contradicts itself.
 	Operations [2]int
@@ -48,6 +54,10 @@ const (
 // Porcupine also checks each lock within MaxSearchPoints and MaxSearchOverlaps, and must come to the same result. The
 // budget is the number of model steps that it may take for all locks together.
 func Judge(h *History, budget int) Verdict {
+	return judgeViews(h, func(h *History) Verdict { return judgeAll(h, budget) })
+}
+
+func judgeAll(h *History, budget int) Verdict {
 	locks := splitByLock(h)
 	verdict := Verdict{Result: Pass, Keys: len(locks)}
 	var broken []*Violation
@@ -60,18 +70,27 @@ func Judge(h *History, budget int) Verdict {
 		broken = append(broken, s.crossCheck(h, swept, budget-verdict.Steps, &verdict), swept)
 		s.raiseGrantBounds(order)
 	}
-	verdict.fail(tokenOrder(h, locks))
+	if h.Rules.Tokens == GlobalTokens {
+		verdict.fail(tokenOrder(h, locks))
+	}
 	for _, violation := range broken {
 		verdict.fail(violation)
 	}
-	verdict.fail(judgeResources(h))
+	verdict.judgeResources(h)
 	return verdict
 }
 
 // fail keeps the first violation that is found.
 func (v *Verdict) fail(violation *Violation) {
 	if violation != nil && v.Violation == nil {
-		v.Result, v.Violation = Fail, violation
+		v.Result, v.Violation, v.Open, v.OpenGrants = Fail, violation, "", 0
+	}
+}
+
+// leaveOpen turns a pass into no verdict, and keeps the first reason.
+func (v *Verdict) leaveOpen(grants int, reason string) {
+	if v.Result != Fail && reason != "" {
+		v.Result, v.Open, v.OpenGrants = Undecided, cmp.Or(v.Open, reason), v.OpenGrants+grants
 	}
 }
 

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,28 +18,42 @@ import (
 // enoughSteps is how many steps porcupine may take in one file by default: some seconds.
 const enoughSteps = 20_000_000
 
+// checker judges histories and prints the verdicts.
+type checker struct {
+	steps           int
+	merge           bool
+	clockError      time.Duration
+	out, complaints io.Writer
+}
+
 func checkCommand() *cobra.Command {
-	steps := enoughSteps
+	var c checker
 	command := &cobra.Command{
 		Use:   "check FILE...",
 		Short: "Check recorded histories of any lock service",
 		Long: `Check recorded histories from the simulator, from a cluster, or from any other lock service. They are lines of JSON, as
-docs/history.md describes. With - as FILE, standard input is read.
+docs/history.md describes. With - as FILE, standard input is read. Each file is a history of its own, unless --merge is given.
 
-All files are checked, even if one can't be read. The exit code is 1 if a history breaks a rule. Otherwise it is 64 if a
-file can't be read, and 4 if a history could not be decided or has no grant.`,
+All histories are checked, even if one can't be read. The exit code is 1 if a history breaks a rule. Otherwise it is 64 if
+a file can't be read, and 4 if a history could not be decided or has no grant.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(command *cobra.Command, files []string) error {
-			if steps < 1 {
-				return fmt.Errorf("--steps is at least 1, not %d", steps)
+			if c.steps < 1 {
+				return fmt.Errorf("--steps is at least 1, not %d", c.steps)
+			}
+			if c.clockError != 0 && !c.merge {
+				return errors.New("--clock-error is for the files of one history: add --merge")
 			}
 			if err := linearizability.Calibrate(); err != nil {
 				return harnessError{err}
 			}
-			return checkFiles(command.OutOrStdout(), command.ErrOrStderr(), files, steps)
+			c.out, c.complaints = command.OutOrStdout(), command.ErrOrStderr()
+			return exitWith(c.checkAll(files))
 		},
 	}
-	command.Flags().IntVar(&steps, "steps", enoughSteps, "how many steps porcupine's search may take for one file")
+	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "how many steps porcupine's search may take for one history")
+	command.Flags().BoolVar(&c.merge, "merge", false, "the files are one history, written by several clients")
+	command.Flags().DurationVar(&c.clockError, "clock-error", 0, "with --merge: how far each file's clock may be from true time")
 	return command
 }
 
@@ -44,57 +61,96 @@ file can't be read, and 4 if a history could not be decided or has no grant.`,
 // can't be read.
 var worstChecked = []int{exitcode.Unsafe, exitcode.Usage, exitcode.Unknown}
 
-// checkFiles judges files one by one, and returns the worst of their exit codes.
-func checkFiles(out, complaints io.Writer, files []string, steps int) error {
+// checkAll returns the worst exit code of all histories.
+func (c checker) checkAll(names []string) int {
+	if c.merge && len(names) > 1 {
+		return c.check(fmt.Sprintf("%d files", len(names)), names...)
+	}
 	var codes []int
-	for _, name := range files {
-		history, err := readHistory(name)
-		if err != nil {
-			fmt.Fprintf(complaints, "chaos: %s: %v\n", name, err)
-			codes = append(codes, exitcode.Usage)
-			continue
-		}
-		codes = append(codes, printCheck(out, name, history, linearizability.Judge(history, steps)))
+	for _, name := range names {
+		codes = append(codes, c.check(name, name))
+	}
+	if len(names) > 1 {
+		fmt.Fprintln(c.complaints, "Each file was checked by itself. If they are from the clients of one run, add --merge.")
 	}
 	for _, code := range worstChecked {
 		if slices.Contains(codes, code) {
-			return exit(code)
+			return code
 		}
 	}
-	return nil
-}
-
-func readHistory(name string) (*linearizability.History, error) {
-	if name == "-" {
-		return linearizability.Decode(asUTF8(os.Stdin))
-	}
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return linearizability.Decode(asUTF8(file))
-}
-
-// printCheck prints the verdict on a file, and returns its exit code.
-func printCheck(out io.Writer, name string, history *linearizability.History, verdict linearizability.Verdict) int {
-	grants := history.Grants()
-	fmt.Fprintf(out, "%s: %v: %d operations, %d locks, %d grants, %d steps", name, verdict.Result, len(history.Operations), verdict.Keys, grants, verdict.Steps)
-	if verdict.Skipped > 0 {
-		fmt.Fprintf(out, ", %d locks checked by the sweep alone", verdict.Skipped)
-	}
-	fmt.Fprintln(out)
-	switch {
-	case verdict.Result == linearizability.Fail:
-		v := verdict.Violation
-		fmt.Fprintf(out, "    %s: %s\n", v.Oracle, v.Message)
-		return exitcode.Unsafe
-	case verdict.Result == linearizability.Undecided:
-		fmt.Fprintf(out, "    undecided: the search ran out of steps; allow more with --steps\n")
-		return exitcode.Unknown
-	case grants == 0:
-		fmt.Fprintf(out, "    vacuous: no lock was granted, so the history shows nothing\n")
-		return exitcode.Unknown
-	}
 	return exitcode.Pass
+}
+
+// check judges the history in these files, and returns its exit code.
+func (c checker) check(title string, names ...string) int {
+	history, files, err := loadHistory(c.clockError, names)
+	if err != nil {
+		fmt.Fprintf(c.complaints, "chaos: %s: %v\n", title, err)
+		return exitcode.Usage
+	}
+	code := c.print(title, history, linearizability.Judge(history, c.steps))
+	for _, f := range files {
+		if f.TornLine != 0 {
+			c.note("%s breaks off in line %d: from there on, its clients may have given back what they held", f.Name, f.TornLine)
+		}
+	}
+	if code == exitcode.Unsafe && len(files) > 1 && c.clockError == 0 {
+		c.note("This takes the clocks of all files as exact. If they are of several machines, set --clock-error.")
+	}
+	if code == exitcode.Pass && history.Rules.Tokens == linearizability.NoTokens {
+		c.note("There are no tokens: a holder that goes on after it has lost its lock can't be refused by a resource.")
+	}
+	return code
+}
+
+func loadHistory(clockError time.Duration, names []string) (history *linearizability.History, files []*linearizability.File, err error) {
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			return nil, nil, fmt.Errorf("%s is named twice, so its clients would seem to hold each lock twice", name)
+		}
+		file := os.Stdin
+		if name != "-" {
+			if file, err = os.Open(name); err != nil {
+				return nil, nil, err
+			}
+			defer file.Close()
+		}
+		files = append(files, &linearizability.File{Name: name, Content: asUTF8(file)})
+	}
+	history, err = linearizability.Load(clockError, files...)
+	return history, files, err
+}
+
+// print prints the verdict on a history, and returns its exit code.
+func (c checker) print(title string, history *linearizability.History, verdict linearizability.Verdict) int {
+	grants, result := history.Grants(), verdict.Result
+	if grants == 0 && result == linearizability.Pass {
+		result = linearizability.Undecided
+	}
+	fmt.Fprintf(c.out, "%s: %v: %d operations, %d locks, %d grants, %d steps", title, result, len(history.Operations), verdict.Keys, grants, verdict.Steps)
+	if verdict.Skipped > 0 {
+		fmt.Fprintf(c.out, ", %d locks checked by the sweep alone", verdict.Skipped)
+	}
+	fmt.Fprintln(c.out)
+	switch {
+	case result == linearizability.Pass:
+		return exitcode.Pass
+	case result == linearizability.Fail:
+		c.note("%s: %s", verdict.Violation.Oracle, verdict.Violation.Message)
+		return exitcode.Unsafe
+	case verdict.Open != "":
+		c.note("undecided: %d of %d grants could be judged, and break no rule\n%s", max(grants-verdict.OpenGrants, 0), grants, verdict.Open)
+	case verdict.Result == linearizability.Undecided:
+		c.note("undecided: the search ran out of steps; allow more with --steps")
+	default:
+		c.note("vacuous: no lock was granted, so the history shows nothing")
+	}
+	return exitcode.Unknown
+}
+
+// note prints lines below a verdict.
+func (c checker) note(format string, arguments ...any) {
+	for line := range strings.SplitSeq(fmt.Sprintf(format, arguments...), "\n") {
+		fmt.Fprintln(c.out, "   ", line)
+	}
 }

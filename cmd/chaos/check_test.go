@@ -25,10 +25,14 @@ const twoGrants = oneGrant + `{"event":"call","operation":2,"at_ns":2,"client":2
 {"event":"return","operation":2,"at_ns":3,"outcome":"done","token":2}
 `
 
-// check judges texts as files, and returns what is printed and the exit code.
+// check judges texts as files, and returns what is printed and the exit code. A text that begins with -- is a flag.
 func check(t *testing.T, texts ...string) (string, int) {
 	var files []string
 	for i, text := range texts {
+		if strings.HasPrefix(text, "--") {
+			files = append(files, text)
+			continue
+		}
 		file := filepath.Join(t.TempDir(), string(rune('a'+i)))
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		files = append(files, file)
@@ -58,7 +62,10 @@ func TestCheckPassesAndConvicts(t *testing.T) {
 	out, code = check(t, twoGrants)
 	require.Equal(t, exitcode.Unsafe, code)
 	require.Contains(t, out, "token-sweep: lock \"a\"")
-	require.Contains(t, out, "client 2's Acquire (events 3 to 4) was granted token 2, but client 1's Acquire (events 1 to 2) was granted token 1")
+	page, err := os.ReadFile("../../docs/history.md")
+	require.NoError(t, err)
+	_, verdict, _ := strings.Cut(out, ": ")
+	require.Contains(t, string(page), "trial.jsonl: "+verdict+"```")
 }
 
 // A history that shows nothing is no pass, and a violation is worse, whatever the order of the files.
@@ -66,6 +73,7 @@ func TestCheckGivesTheWorst(t *testing.T) {
 	out, code := check(t, historyHeader)
 	require.Equal(t, exitcode.Unknown, code)
 	require.Contains(t, out, "vacuous")
+	require.NotContains(t, out, "pass")
 	_, code = check(t, oneGrant, historyHeader, oneGrant)
 	require.Equal(t, exitcode.Unknown, code)
 	_, code = check(t, twoGrants, historyHeader, oneGrant)
@@ -114,4 +122,26 @@ func TestCheckReadsTheDocumentedExample(t *testing.T) {
 	out, code := check(t, example)
 	require.Equal(t, exitcode.Pass, code, out)
 	require.Contains(t, out, "4 operations, 1 locks, 1 grants")
+}
+
+func TestCheckMergesTheFilesOfClients(t *testing.T) {
+	const first = oneGrant + `{"event":"call","operation":2,"at_ns":9,"client":1,"kind":"release","lock":"a","token":1}`
+	second := historyHeader + strings.TrimPrefix(twoGrants, oneGrant)
+	out, code := check(t, first, second)
+	require.Equal(t, exitcode.Pass, code)
+	require.Contains(t, out, "add --merge")
+	_, code = check(t, "--merge", "--clock-error=2ns", first, second)
+	require.Equal(t, exitcode.Unsafe, code)
+	_, code = check(t, "--merge", "--clock-error=3ns", first, second)
+	require.Equal(t, exitcode.Pass, code)
+	_, code = check(t, "--clock-error=3ns", first, second)
+	require.Equal(t, exitcode.Usage, code)
+}
+
+func TestCheckSaysHowMuchItCouldJudge(t *testing.T) {
+	text := strings.NewReplacer(`"version":1`, `"version":2,"ends_with_connection":true`, `"client":1`, `"session":1`).Replace(twoGrants)
+	out, code := check(t, text+`{"event":"ca`)
+	require.Equal(t, exitcode.Unknown, code, out)
+	require.Contains(t, out, "1 of 2 grants could be judged")
+	require.Contains(t, out, "breaks off in line 6")
 }

@@ -1,0 +1,114 @@
+package linearizability
+
+import "fmt"
+
+// conflict reports the two operations that leave no room for a moment of the chain.
+func (c *chain) conflict(h *History, moment int, bounds interval) *Violation {
+	t := c.grants[moment/2]
+	if h.Operations[t.operation].source != nil || h.Rules.Tokens == NoTokens {
+		return violation(TokenSweep, bounds.afterBy, bounds.beforeBy, "%s", c.explain(h, moment, bounds))
+	}
+	what := [2]string{"can't have been granted when it was", "can't have ended when it did"}[moment%2]
+	return violation(TokenSweep, bounds.afterBy, bounds.beforeBy, "lock %q, token %d %s: %s, but %s%s", c.lock, t.token, what,
+		h.describe(bounds.beforeBy), h.describe(bounds.afterBy), h.whyHeld(t, bounds))
+}
+
+// explain says in the words of a lock's users what a conflict means, and lists the operations that show it.
+func (c *chain) explain(h *History, moment int, bounds interval) string {
+	k := moment / 2
+	t, end := c.grants[k], c.bounds[2*k+1]
+	for earlier := k - 1; earlier >= 0; earlier-- {
+		p := c.grants[earlier]
+		switch calledLater := c.points[p.begin].after >= bounds.before; {
+		case calledLater && h.Rules.Tokens == NoTokens: // the other order is impossible too: see withTokens
+			end.beforeBy = p.operation
+			return c.twoHolders(h, t, p, end)
+		case calledLater:
+			return fmt.Sprintf("the tokens of lock %q fell%s: it went to %s after %s:%s", c.lock, h.when(p.operation),
+				h.holderOf(p), h.holderOf(t), h.evidence(t.operation, bounds.beforeBy, p.operation))
+		case c.bounds[2*earlier+1].after >= bounds.before:
+			return c.twoHolders(h, p, t, bounds)
+		case c.bounds[2*earlier].after >= bounds.before:
+			return c.lostEarly(h, p, bounds.afterBy, c.bounds[2*earlier+1])
+		}
+	}
+	if k+1 < len(c.grants) && c.bounds[2*k+2].before <= end.after {
+		end.before, end.beforeBy = c.bounds[2*k+2].before, c.bounds[2*k+2].beforeBy
+		return c.twoHolders(h, t, c.grants[k+1], end)
+	}
+	if moment%2 == 1 {
+		return c.lostEarly(h, t, bounds.beforeBy, bounds)
+	}
+	if bounds.afterBy != c.points[t.begin].afterBy { // an operation has found the lock free, or not held
+		return c.lostEarly(h, t, bounds.afterBy, end)
+	}
+	return fmt.Sprintf("lock %q can't have gone to %s%s:%s", c.lock, h.holderOf(t), h.when(t.operation),
+		h.evidence(bounds.beforeBy, t.operation, bounds.afterBy))
+}
+
+// twoHolders describes a grant that can't have ended by the time at which another one had begun.
+func (c *chain) twoHolders(h *History, held, other grant, bounds interval) string {
+	both := bounds.beforeBy
+	if h.Operations[held.operation].Return > h.Operations[both].Return {
+		both = held.operation
+	}
+	return fmt.Sprintf("lock %q had two holders%s, %s and %s:%s\n%s", c.lock, h.when(both), h.holderOf(held), h.holderOf(other),
+		h.evidence(held.operation, other.operation, bounds.beforeBy), h.stillHeld(held, bounds))
+}
+
+func (c *chain) lostEarly(h *History, t grant, witness int, end interval) string {
+	return fmt.Sprintf("%s had lost lock %q too early%s:%s\n%s", h.holderOf(t), c.lock, h.when(witness),
+		h.evidence(t.operation, witness), h.stillHeld(t, end))
+}
+
+// stillHeld says why a grant can't have ended before its interval.
+func (h *History) stillHeld(t grant, end interval) string {
+	why := "it was still held when a later call began"
+	torn := findTears(h).of[h.Operations[t.operation].file()]
+	switch kind := h.Operations[end.afterBy].Kind; {
+	case end.after == Never:
+		return fmt.Sprintf("Nothing can have ended the grant of %s: no release, no close, no TTL.", h.holderOf(t))
+	case kind == Acquire && t.minimumEnd == end.after:
+		why = "its minimum time was not over"
+	case torn != nil && torn.position == end.after:
+		why = "its file breaks off only later"
+	case end.after%2 == 1: // a time, not a call
+		why = "its TTL was not over"
+	case kind == Release:
+		why = "it was released only later"
+	case kind == Close:
+		why = "its session lived until a later close"
+	}
+	return fmt.Sprintf("The grant of %s can't have ended by then, since %s:%s", h.holderOf(t), why, h.evidence(end.afterBy))
+}
+
+// whyHeld is the short form of stillHeld.
+func (h *History) whyHeld(t grant, bounds interval) string {
+	switch kind := h.Operations[bounds.afterBy].Kind; {
+	case kind == Open || kind == Renew:
+		return ", and its TTL was not over"
+	case kind == Acquire && t.minimumEnd != 0 && bounds.afterBy == t.operation:
+		return ", and its minimum time was not over"
+	case bounds.after == Never:
+		return ", and nothing can have ended that"
+	}
+	return ""
+}
+
+func (h *History) holderOf(t grant) string {
+	switch o := &h.Operations[t.operation]; {
+	case h.Rules.Tokens == NoTokens:
+		return o.caller()
+	case o.Kind == Acquire && o.Token == t.token:
+		return fmt.Sprintf("%s (token %d)", o.caller(), t.token)
+	}
+	return fmt.Sprintf("a client without an answer (token %d)", t.token)
+}
+
+// when is the time of an operation's answer.
+func (h *History) when(i int) string {
+	if s := h.Operations[i].source; s != nil {
+		return " at " + clock(max(s.at[0], s.at[1]))
+	}
+	return " at " + h.Operations[i].Returned.String()
+}
