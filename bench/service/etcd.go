@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -30,8 +31,24 @@ func Etcd(ctx context.Context, binaries string) (*System, error) {
 	if err := build(ctx, "", server, binary); err != nil {
 		return nil, err
 	}
+	return etcdSystem(binary, module.Version), nil
+}
+
+// InstalledEtcd describes the etcd that is on the PATH.
+func InstalledEtcd() *System {
+	s := etcdSystem("etcd", "")
+	output, err := exec.Command("etcd", "--version").Output()
+	if err != nil {
+		s.Missing = "etcd is not installed: apt-get update && apt-get install -y etcd-server"
+		return s
+	}
+	s.Version, _, _ = strings.Cut(strings.TrimPrefix(string(output), "etcd Version: "), "\n")
+	return s
+}
+
+func etcdSystem(binary, version string) *System {
 	return &System{
-		Name: "etcd", Version: module.Version, Servers: 3, Tunes: true, Shares: true,
+		Name: "etcd", Version: version, Servers: 3, Tunes: true, Shares: true,
 		Settings: "defaults, log level error",
 		Choices: []string{
 			fmt.Sprintf("clientv3/concurrency Mutex, with a client for each session, as on separate machines. Where "+
@@ -49,7 +66,7 @@ func Etcd(ctx context.Context, binaries string) (*System, error) {
 		launch: func(c *Cluster, t Timing) error { return launchEtcd(c, binary, t) },
 		Open:   connectEtcd,
 		status: etcdStatus,
-	}, nil
+	}
 }
 
 func launchEtcd(c *Cluster, binary string, timing Timing) error {

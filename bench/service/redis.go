@@ -35,7 +35,7 @@ func Redis() *System {
 				"ones leave the lock idle.",
 			"No snapshots beside the log, because nothing is lost without them.",
 		},
-		launch: launchRedis,
+		launch: func(c *Cluster, _ Timing) error { return launchRedis(c, "yes") },
 		Open:   connectRedis,
 		status: func(context.Context, *Cluster, int) status { return status{role: leads} },
 	}
@@ -49,7 +49,15 @@ func Redis() *System {
 	return s
 }
 
-func launchRedis(c *Cluster, _ Timing) error {
+// VolatileRedis describes one Redis server that forgets its locks when it restarts. It is not for benchmarks.
+func VolatileRedis() *System {
+	s := Redis()
+	s.Settings, s.Choices = `one node, not replicated; appendonly no, save ""`, nil
+	s.launch = func(c *Cluster, _ Timing) error { return launchRedis(c, "no") }
+	return s
+}
+
+func launchRedis(c *Cluster, appendOnly string) error {
 	addresses, err := trials.FreeAddresses(1)
 	if err != nil {
 		return err
@@ -65,7 +73,7 @@ func launchRedis(c *Cluster, _ Timing) error {
 	}
 	return c.run("redis", func(data string) ([]string, error) {
 		return append([]string{"redis-server", "--bind", "127.0.0.1", "--dir", data, "--daemonize", "no",
-			"--appendonly", "yes", "--appendfsync", "always", "--save", "", "--loglevel", "warning"}, listen...), os.Mkdir(data, 0o700)
+			"--appendonly", appendOnly, "--appendfsync", "always", "--save", "", "--loglevel", "warning"}, listen...), os.Mkdir(data, 0o700)
 	})
 }
 
