@@ -2,10 +2,11 @@
 //
 // A regular file is replaced as a whole: after any crash or error a reader finds the old content or the new one.
 // Devices, named pipes and standard output are written to. A symbolic link stays, and the file that it leads to is
-// replaced.
+// replaced. A file that can't be replaced, such as a mount point, is overwritten, and a crash may tear that one.
 package atomicfile
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
@@ -43,7 +44,7 @@ func Write(name string, permissions fs.FileMode, write func(io.Writer) error) er
 	case err != nil:
 		return err
 	case !old.Mode().IsRegular():
-		return writeInto(name, 0, write)
+		return writeInto(name, write)
 	}
 	target, err := resolveLinks(name)
 	if err != nil {
@@ -52,9 +53,26 @@ func Write(name string, permissions fs.FileMode, write func(io.Writer) error) er
 	return replace(target, old, permissions, write)
 }
 
+// Check returns the error that Write would return for one byte, and changes nothing. Devices and pipes are not tried:
+// their readers would notice.
+func Check(name string) error {
+	if old, err := os.Stat(name); IsStdout(name) || err == nil && !old.Mode().IsRegular() && !old.IsDir() {
+		return nil
+	}
+	tried := errors.New("the file was only tried")
+	err := Write(name, 0o600, func(file io.Writer) error {
+		_, err := file.Write([]byte{0})
+		return cmp.Or(err, tried)
+	})
+	if errors.Is(err, tried) {
+		return nil
+	}
+	return err
+}
+
 // writeInto writes to an existing file, in place.
-func writeInto(name string, flag int, write func(io.Writer) error) error {
-	file, err := os.OpenFile(name, os.O_WRONLY|flag, 0)
+func writeInto(name string, write func(io.Writer) error) error {
+	file, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -113,14 +131,14 @@ func resolveLinks(name string) (string, error) {
 // replace writes a temporary file beside the file, and renames it. Old is nil if the file does not exist yet.
 func replace(name string, old fs.FileInfo, permissions fs.FileMode, write func(io.Writer) error) error {
 	if old != nil { // a writable directory does not mean that the file may be changed
-		if err := writeInto(name, 0, func(io.Writer) error { return nil }); err != nil {
+		if err := writeInto(name, func(io.Writer) error { return nil }); err != nil {
 			return err
 		}
 	}
 	directory := filepath.Dir(name)
 	temporary, err := os.OpenFile(filepath.Join(directory, "."+rand.Text()+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, permissions)
 	if old != nil && isIrreplaceable(err) {
-		return writeInto(name, os.O_TRUNC, write)
+		return overwrite(name, old.Size(), write)
 	}
 	if err != nil {
 		return withName(name, err)
@@ -134,7 +152,7 @@ func replace(name string, old fs.FileInfo, permissions fs.FileMode, write func(i
 	}
 	err = os.Rename(temporary.Name(), name)
 	if old != nil && isIrreplaceable(err) {
-		return overwrite(name, temporary.Name())
+		return overwrite(name, old.Size(), copyOf(temporary.Name()))
 	}
 	if err != nil {
 		return withName(name, err)
@@ -154,17 +172,36 @@ func copyAttributes(temporary *os.File, old fs.FileInfo) {
 	_ = temporary.Chmod(old.Mode().Perm())
 }
 
-// overwrite copies the temporary file into a file that can't be replaced.
-func overwrite(name, temporary string) error {
-	content, err := os.Open(temporary)
+// overwrite changes a file of this size that can't be replaced. The old content stays until all the new one is known,
+// and the file has grown to take it.
+func overwrite(name string, size int64, write func(io.Writer) error) error {
+	var buffer bytes.Buffer
+	if err := write(&buffer); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	defer content.Close()
-	return writeInto(name, os.O_TRUNC, func(file io.Writer) error {
-		_, err := io.Copy(file, content)
+	content, overlap := buffer.Bytes(), min(size, int64(buffer.Len()))
+	if _, err := file.WriteAt(content[overlap:], overlap); err != nil {
+		return finish(file, errors.Join(err, file.Truncate(size)))
+	}
+	if _, err := file.WriteAt(content[:overlap], 0); err != nil {
+		return finish(file, err)
+	}
+	return finish(file, file.Truncate(int64(len(content))))
+}
+
+// copyOf returns a function that writes the content of a file.
+func copyOf(name string) func(io.Writer) error {
+	return func(to io.Writer) error {
+		content, err := os.ReadFile(name)
+		if err == nil {
+			_, err = to.Write(content)
+		}
 		return err
-	})
+	}
 }
 
 // namedWriter writes to a temporary file, and names the real one in its errors.

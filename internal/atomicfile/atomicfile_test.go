@@ -136,3 +136,26 @@ func TestErrorsNameTheRealFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "nowhere", "a")
 	require.EqualError(t, Write(name, 0o600, says("")), "lstat "+filepath.Dir(name)+": no such file or directory")
 }
+
+func TestCheckChangesNothing(t *testing.T) {
+	directory := t.TempDir()
+	old := filepath.Join(directory, "old")
+	require.NoError(t, Write(old, 0o600, says("old")))
+	require.NoError(t, unix.Mkfifo(filepath.Join(directory, "pipe"), 0o600))
+	for name, writable := range map[string]bool{"old": true, "new": true, "pipe": true, ".": false, "none/new": false, "old/new": false} {
+		require.Equal(t, writable, Check(filepath.Join(directory, name)) == nil, name)
+	}
+	require.Equal(t, "old", read(t, old))
+	only(t, directory, "old", "pipe")
+}
+
+func TestAFileIsOverwrittenOnlyWithItsWholeContent(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "mounted")
+	require.NoError(t, Write(name, 0o600, says("old")))
+	require.Error(t, overwrite(name, 3, func(file io.Writer) error { return errors.Join(says("half")(file), io.ErrUnexpectedEOF) }))
+	require.Equal(t, "old", read(t, name))
+	for _, text := range []string{"longer", "less"} {
+		require.NoError(t, overwrite(name, int64(len(read(t, name))), says(text)))
+		require.Equal(t, text, read(t, name))
+	}
+}
