@@ -21,29 +21,29 @@ type occasion struct {
 	number uint64
 }
 
-// Check returns the first mistake in the schedule, with the number of its fault, counted from 1.
+// Check returns the first mistake in the schedule, as an *Error.
 func (s Schedule) Check() error {
 	switch {
 	case s.Profile == "":
-		return fmt.Errorf("schedule: it names no profile")
+		return fieldError("profile", "it names no profile")
 	case s.Nodes < 1 || s.Nodes > MaxNodes:
-		return fmt.Errorf("schedule: nodes is 1 to %d, not %d", MaxNodes, s.Nodes)
+		return fieldError("nodes", "nodes is 1 to %d, not %d", MaxNodes, s.Nodes)
 	case s.Clients < 1 || s.Clients > MaxClients:
-		return fmt.Errorf("schedule: clients is 1 to %d, not %d", MaxClients, s.Clients)
+		return fieldError("clients", "clients is 1 to %d, not %d", MaxClients, s.Clients)
 	case s.Duration <= 0 || s.Duration > MaxDuration:
-		return fmt.Errorf("schedule: duration is up to %v, not %v", time.Duration(MaxDuration), s.Duration)
+		return fieldError("duration", "duration is up to %v, not %v", time.Duration(MaxDuration), s.Duration)
 	}
 	seen := map[occasion]int{}
 	for i, strike := range s.Faults {
 		if err := s.check(strike); err != nil {
-			return fmt.Errorf("schedule: fault %d: %w", i+1, err)
+			return &Error{Fault: i + 1, Err: err}
 		}
 		if strike.Place == "" {
 			continue
 		}
 		this := occasion{strike.Fault, strike.Place, strike.Number}
 		if first := seen[this]; first != 0 {
-			return fmt.Errorf("schedule: fault %d: %v number %d at %s is fault %d already", i+1, this.fault, this.number, this.place, first)
+			return &Error{Fault: i + 1, Err: fmt.Errorf("%v number %d at %s is fault %d already", this.fault, this.number, this.place, first)}
 		}
 		seen[this] = i + 1
 	}

@@ -22,7 +22,7 @@
 // fields of a fault, and fault.go what each kind does.
 //
 // Files are read strictly (read.go, check.go). If a misspelled field or an unknown server were ignored, a replay would
-// be another run than intended, and its pass would look like a fixed bug.
+// be another run than intended, and its pass would look like a fixed bug. A mistake has its line (file.go).
 //
 // Shrink (shrink.go) removes faults for as long as a run of the rest still fails: systematically, the largest parts
 // first (shrink_drop.go), and at random, for failures that are coincidences (shrink_random.go).

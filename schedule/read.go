@@ -10,42 +10,95 @@ import (
 	"unicode/utf8"
 )
 
-// Read reads and checks a schedule. An unknown, missing or impossible value is an error that names its fault, counted
-// from 1 as in the file.
+// Read reads and checks a schedule. An unknown, missing or impossible value is an error that names its line, and its
+// fault, counted from 1 as in the file.
 func Read(r io.Reader) (Schedule, error) {
+	file, err := Parse(r)
+	return file.Schedule, err
+}
+
+// Parse is Read for a program that has more to say about the schedule, and needs its lines.
+func Parse(r io.Reader) (File, error) {
 	text, err := io.ReadAll(r)
 	if err != nil {
-		return Schedule{}, fmt.Errorf("reading a schedule: %w", err)
+		return File{}, fmt.Errorf("reading a schedule: %w", err)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	if !utf8.Valid(text) {
-		return Schedule{}, errors.New("schedule: it is not UTF-8: save the file in that encoding")
+	if line, err := checkSyntax(text); err != nil {
+		return File{}, fmt.Errorf("line %d: schedule: %w", line, err)
 	}
-	var outer struct {
-		Schedule
-		Faults *[]json.RawMessage `json:"faults"`
+	f := File{fieldLines: map[string]int{}}
+	if err := f.decode(text); err != nil {
+		return File{}, f.Locate(err)
 	}
-	if err := strict(text, &outer, "seed", "profile", "nodes", "clients", "duration", "faults"); err != nil {
-		return Schedule{}, fmt.Errorf("schedule: %w", err)
-	}
-	s := outer.Schedule
-	s.Faults = make([]Strike, len(*outer.Faults))
-	for i, text := range *outer.Faults {
-		if err := strict(text, &s.Faults[i], "fault", "number", "at"); err != nil {
-			return Schedule{}, fmt.Errorf("schedule: fault %d: %w", i+1, err)
+	return f, f.Locate(f.Check())
+}
+
+// checkSyntax returns an error and its line, unless the text is one JSON object.
+func checkSyntax(text []byte) (line int, err error) {
+	for each := range bytes.Lines(text) {
+		if line++; !utf8.Valid(each) {
+			return line, errors.New("it is not UTF-8: save the file in that encoding")
 		}
 	}
-	return s, s.Check()
+	var fields map[string]json.RawMessage
+	if syntax, is := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &fields)); is {
+		return 1 + newlines(text[:max(0, syntax.Offset-1)]), syntax
+	}
+	if fields == nil {
+		return 1, errNoObject
+	}
+	return 0, nil
+}
+
+var errNoObject = errors.New("it is no JSON object, in braces")
+
+// decode decodes the fields one by one, so that each mistake has a line.
+func (f *File) decode(text []byte) error {
+	var head struct {
+		Schedule
+		Faults []json.RawMessage `json:"faults"`
+	}
+	var faults []element
+	for _, field := range (element{text: text, line: 1}).children() {
+		name := strings.ToLower(field.name)
+		f.fieldLines[name] = field.line
+		alone, _ := json.Marshal(map[string]json.RawMessage{field.name: field.text}) // the syntax was checked
+		if err := strict(alone, &head); err != nil {
+			return &Error{Field: name, Err: err}
+		}
+		if name == "faults" {
+			faults = field.children()
+		}
+	}
+	if err := strict(text, &head, "seed", "profile", "nodes", "clients", "duration", "faults"); err != nil {
+		return &Error{Err: err}
+	}
+	f.Schedule = head.Schedule
+	f.Faults = make([]Strike, len(faults))
+	for i, fault := range faults {
+		f.faultLines = append(f.faultLines, fault.line)
+		if err := strict(fault.text, &f.Faults[i], "fault", "number", "at"); err != nil {
+			return &Error{Fault: i + 1, Err: err}
+		}
+	}
+	return nil
 }
 
 // strict decodes one JSON object, which must have the required fields, and no unknown ones.
 func strict(text []byte, value any, required ...string) error {
 	var present map[string]json.RawMessage
 	if err := json.Unmarshal(text, &present); err != nil {
-		return plain(err)
+		return errNoObject
+	}
+	given := map[string]bool{}
+	for name, found := range present {
+		if string(found) != "null" {
+			given[strings.ToLower(name)] = true
+		}
 	}
 	for _, field := range required {
-		if found, is := present[field]; !is || string(found) == "null" {
+		if !given[field] {
 			return fmt.Errorf("%q is missing", field)
 		}
 	}

@@ -212,3 +212,19 @@ func TestByteOrderMarkIsAccepted(t *testing.T) {
 	_, err = read(strings.Replace(sample, "default", "\xe4", 1))
 	require.ErrorContains(t, err, "not UTF-8")
 }
+
+func TestMistakesHaveTheirLines(t *testing.T) {
+	for _, c := range []struct {
+		old, edited string
+		line        int
+	}{
+		{`"seed": 18446744073709551615,`, "", 1}, {"default", "\xe4", 3}, {`"default",`, `"default`, 3}, {`"nodes": 5`, `"Nodes": 50`, 4},
+		{`"clients": 8`, `"clients": "8"`, 5}, {"1m0s", "60", 6}, {"oracle", "orakel", 7}, {"loss", "los", 9},
+		{`"server":2`, `"server":6`, 10}, {`"4s",`, `"4s"`, 11}, {`"number":3,`, "\n", 12},
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			_, err := read(strings.ReplaceAll(strings.Replace(sample, c.old, c.edited, 1), "\n", newline))
+			require.ErrorContains(t, err, fmt.Sprintf("line %d: ", c.line), c.old)
+		}
+	}
+}

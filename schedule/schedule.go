@@ -20,6 +20,10 @@ type Schedule struct {
 	// Oracle is the check that failed when the schedule was written; empty: none did. A replay reports whether it fails
 	// again.
 	Oracle string `json:"oracle,omitempty"`
+	// Commit and GoVersion name the build of the program that wrote the schedule. With another build the same faults
+	// may give another run. Older schedules lack these fields.
+	Commit    string `json:"commit,omitempty"`
+	GoVersion string `json:"go_version,omitempty"`
 	// Faults are all faults of the run. A run that follows a schedule has no others.
 	Faults []Strike `json:"faults"`
 }

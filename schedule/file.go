@@ -1,0 +1,56 @@
+package schedule
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// File is a schedule that was read, with the lines at which its parts begin.
+type File struct {
+	Schedule
+	fieldLines map[string]int
+	faultLines []int
+}
+
+// Locate puts the line before an error that is or wraps an *Error. It returns nil and other errors as they are.
+func (f File) Locate(err error) error {
+	mistake, is := errors.AsType[*Error](err)
+	if !is {
+		return err
+	}
+	line := max(1, f.fieldLines[mistake.Field])
+	if mistake.Fault > 0 && mistake.Fault <= len(f.faultLines) {
+		line = f.faultLines[mistake.Fault-1]
+	}
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// element is a value of valid JSON, and the line at which it begins.
+type element struct {
+	name string // if the value is a field of an object
+	text json.RawMessage
+	line int
+}
+
+// children returns the fields of an object, or the items of an array. Decoding valid JSON gives no errors.
+func (e element) children() (children []element) {
+	decoder := json.NewDecoder(bytes.NewReader(e.text))
+	opening, _ := decoder.Token()
+	for line, counted := e.line, 0; decoder.More(); {
+		var child element
+		if opening == json.Delim('{') {
+			name, _ := decoder.Token()
+			child.name = name.(string)
+		}
+		_ = decoder.Decode(&child.text)
+		begins := int(decoder.InputOffset()) - len(child.text)
+		line += newlines(e.text[counted:begins])
+		child.line, counted = line, begins
+		children = append(children, child)
+	}
+	return children
+}
+
+func newlines(text []byte) int { return bytes.Count(text, []byte("\n")) }
