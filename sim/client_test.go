@@ -14,7 +14,7 @@ func TestClientPausesAfterItsNextRenewal(t *testing.T) {
 	w, _ := worldWith(t, schedule.ClientPause)
 	c := w.clients[2]
 	w.runUntil(30*second, func() bool { return c.leaseUntil > 0 })
-	w.nemesis.plans[0] = schedule.Strike{Fault: schedule.ClientPause, Number: 1, Client: 3, Lasts: schedule.Duration(20 * second), Amount: 1}
+	w.nemesis.planNow(schedule.Strike{Fault: schedule.ClientPause, Number: 1, Client: 3, Lasts: schedule.Duration(20 * second), Amount: 1})
 	require.True(t, w.nemesis.attack(0))
 	require.False(t, c.paused, "it has sent nothing yet")
 	w.runUntil(30*second, func() bool { return c.paused })
@@ -31,7 +31,7 @@ func TestClientPausesAtOnce(t *testing.T) {
 	w, _ := worldWith(t, schedule.ClientPause)
 	w.runUntil(30*second, func() bool { return w.clients[2].holdsLock() })
 	for number := range uint64(8) {
-		w.nemesis.plans[0] = schedule.Strike{Fault: schedule.ClientPause, Number: number + 1, Client: 3, Lasts: schedule.Duration(second)}
+		w.nemesis.planNow(schedule.Strike{Fault: schedule.ClientPause, Number: number + 1, Client: 3, Lasts: schedule.Duration(second)})
 		require.True(t, w.nemesis.attack(0))
 		require.True(t, w.clients[2].paused)
 		w.clients[2].resume()

@@ -29,7 +29,13 @@ type Config struct {
 	Until uint64
 	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
 	Tell func(at time.Duration, sentence string)
+	// Cancel, when not nil, is called before each event with its true time. If it returns true, the run ends as
+	// Unknown, by Cancelled. With History, the history so far is judged first.
+	Cancel func(at time.Duration) bool
 }
+
+// Cancelled stands in Report.Oracle of a run that Config.Cancel has ended.
+const Cancelled Oracle = "cancelled"
 
 func (c Config) check() error {
 	switch {
@@ -56,7 +62,7 @@ const (
 	Unsafe          // a safety check failed
 	Stuck           // the healed cluster made no progress
 	Vacuous         // no lock was granted, or the expected damage did not come about
-	Unknown         // a judge ran out of steps
+	Unknown         // a judge ran out of steps, or the run was cancelled
 	Broken          // the simulator itself failed
 )
 

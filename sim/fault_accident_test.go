@@ -64,7 +64,7 @@ func TestStoppedClientIsNotCrashed(t *testing.T) {
 	c := w.clients[0]
 	w.runUntil(w.now+second, c.running)
 	crash := func() bool {
-		w.nemesis.plans[0] = schedule.Strike{Fault: schedule.ClientCrash, Client: 1}
+		w.nemesis.planNow(schedule.Strike{Fault: schedule.ClientCrash, Client: 1})
 		return w.nemesis.attack(0)
 	}
 	require.True(t, crash())

@@ -85,6 +85,12 @@ func TestDelayedLeaderLeadsBesideItsSuccessor(t *testing.T) {
 
 // strikeNow carries out an attack on a member at once.
 func (n *nemesis) strikeNow(m *member, f schedule.Fault) bool {
-	n.plans[0] = schedule.Strike{Fault: f, Server: int(m.id), Number: 1}
+	n.planNow(schedule.Strike{Fault: f, Server: int(m.id), Number: 1})
 	return n.attack(0)
+}
+
+// planNow makes a strike plan number 0, due at once.
+func (n *nemesis) planNow(s schedule.Strike) {
+	s.At = schedule.Duration(n.world.now)
+	n.plans[0] = []schedule.Strike{s}
 }

@@ -96,9 +96,9 @@ func TestClientsAreCutOneWay(t *testing.T) {
 // A flapping link comes and goes, and works when the partition is over.
 func TestFlappingComesAndGoes(t *testing.T) {
 	w, leader := worldWith(t, schedule.Flapping)
-	w.nemesis.plans[0] = schedule.Strike{
+	w.nemesis.planNow(schedule.Strike{
 		Fault: schedule.Flapping, Number: 1, Lasts: schedule.Duration(20 * second), Cut: []string{w.placeText(int32(leader.place), int32((leader.place+1)%5))},
-	}
+	})
 	require.True(t, w.nemesis.attack(0))
 	turns, last, began := 0, uint8(1), w.now
 	w.runUntil(began+21*second, func() bool {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"lockd/schedule"
@@ -12,7 +13,7 @@ import (
 type nemesis struct {
 	world       *world
 	attackDraws [schedule.Faults]draw.Draws
-	plans       map[uint64]schedule.Strike // planned attacks, by the number of their events
+	plans       map[uint64][]schedule.Strike // planned attacks, by the number of their events
 	partitions  []partition
 }
 
@@ -44,7 +45,7 @@ var attacks = [schedule.Faults]func(*nemesis, *attack) bool{
 }
 
 func newNemesis(w *world) *nemesis {
-	n := &nemesis{world: w, plans: map[uint64]schedule.Strike{}}
+	n := &nemesis{world: w, plans: map[uint64][]schedule.Strike{}}
 	if s := w.config.Schedule; s != nil {
 		for _, strike := range s.Faults {
 			if attacks[strike.Fault] != nil && strike.Place == "" {
@@ -70,7 +71,7 @@ func (n *nemesis) planNext(f schedule.Fault, number uint64) {
 
 func (n *nemesis) plan(s schedule.Strike) {
 	key := uint64(s.Fault)<<48 | s.Number
-	n.plans[key] = s
+	n.plans[key] = append(n.plans[key], s)
 	// A run that follows a schedule has all its attacks on the agenda from the start; a run that draws them has the
 	// next one of each kind. Both must be the same run, so adding an attack must not draw from the order of events.
 	n.world.agenda.AddTied(time.Duration(s.At), uint32(draw.NewDigest().Word(key)), event{kind: faultStrikes, number: key})
@@ -82,8 +83,7 @@ func (n *nemesis) attack(plan uint64) bool {
 	if w.healed {
 		return false
 	}
-	s := n.plans[plan]
-	delete(n.plans, plan)
+	s := n.takePlan(plan)
 	done := attacks[s.Fault](n, n.aim(&s))
 	if done {
 		w.countInjected(s.Fault)
@@ -93,6 +93,17 @@ func (n *nemesis) attack(plan uint64) bool {
 		n.planNext(s.Fault, s.Number+1)
 	}
 	return done
+}
+
+// takePlan removes and returns the attack that is due. In an edited schedule several may have one kind and number.
+func (n *nemesis) takePlan(key uint64) schedule.Strike {
+	plans := n.plans[key]
+	i := slices.IndexFunc(plans, func(s schedule.Strike) bool { return time.Duration(s.At) == n.world.now })
+	due := plans[i]
+	if n.plans[key] = slices.Delete(plans, i, i+1); len(plans) == 1 {
+		delete(n.plans, key)
+	}
+	return due
 }
 
 // aim chooses the target and the duration of an attack. It uses up the same draws whether the plan names them or not.

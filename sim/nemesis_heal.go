@@ -69,7 +69,7 @@ func (n *nemesis) drawCore() {
 		case size > 0:
 			m.core = true
 			size--
-		case w.knobs.founders != 0: // the membership changes, and any member may be needed
+		case w.knobs.founders != 0, w.knobs.enabled[schedule.Members]: // after changes any member may be needed
 			m.core = true
 		case w.config.Profile != Calm: // in a calm run no member stays broken
 			n.breakForGood(m, how)

@@ -57,3 +57,14 @@ func TestRemovingAFaultMovesNoOther(t *testing.T) {
 	}
 	require.NotZero(t, compared)
 }
+
+// A change of the membership may be written into a world whose seed has none. The members that are left must heal.
+func TestAnAddedChangeOfMembersHeals(t *testing.T) {
+	change := schedule.Strike{Fault: schedule.Members, Number: 1, At: schedule.Duration(1500 * millisecond)}
+	for seed := range uint64(4) {
+		config := Config{Seed: seed, Profile: Leases, Members: 3, Clients: 2, Duration: 3 * second}
+		config.Schedule = &schedule.Schedule{Faults: []schedule.Strike{change}}
+		report := Run(config)
+		require.Equal(t, Pass, report.Verdict, report.Message)
+	}
+}

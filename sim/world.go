@@ -151,6 +151,9 @@ func (w *world) runUntil(end time.Duration, done func() bool) {
 			w.now = end
 			return
 		}
+		if w.config.Cancel != nil && w.config.Cancel(at) {
+			w.cancel()
+		}
 		w.now = at
 		w.handle(w.agenda.Take())
 	}

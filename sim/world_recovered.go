@@ -27,7 +27,7 @@ func runPredecessor(config Config) predecessorState {
 	luck := draw.New(config.Seed, "succession")
 	w := newWorld(Config{
 		Seed: luck.Uint64(), Profile: Default, Judge: config.Judge, Members: config.Members, Clients: config.Clients,
-		Duration: predecessorTime, Tell: config.Tell,
+		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel,
 	})
 	w.begin()
 	w.runUntil(predecessorTime, func() bool { return false })

@@ -11,6 +11,15 @@ import (
 // runStopped is the panic that ends a run at Config.Until.
 type runStopped struct{}
 
+// cancel ends the run before its time.
+func (w *world) cancel() {
+	if w.config.History {
+		w.judge.checkHistory(&w.history)
+		fail(Cancelled, "no oracle has fired so far, on the run or on its history of %d operations", len(w.history.Operations))
+	}
+	fail(Cancelled, "no oracle has fired so far")
+}
+
 func (w *world) report(r *Report) {
 	r.Hash, r.Events, r.Operations, r.Simulated = uint64(w.hash), w.events, uint64(len(w.history.Operations)), w.now
 	r.Grants, r.Releases, r.Contended = w.grants, w.releases, w.contended
@@ -38,7 +47,7 @@ func (w *world) verdict(cause any, report *Report) {
 		switch c.oracle {
 		case Liveness:
 			report.Verdict = Stuck
-		case Undecided:
+		case Undecided, Cancelled:
 			report.Verdict = Unknown
 		case Exercise:
 			report.Verdict = Vacuous

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/schedule"
 	"lockd/sim"
 )
 
@@ -30,7 +31,7 @@ func Check(c sim.Config) error {
 	}
 	for i, strike := range c.Schedule.Faults {
 		if err := checkStrike(strike); err != nil {
-			return fmt.Errorf("fault %d: %w", i+1, err)
+			return &schedule.Error{Fault: i + 1, Err: err}
 		}
 	}
 	return nil

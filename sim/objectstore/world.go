@@ -67,12 +67,28 @@ func newWorld(config sim.Config) *world {
 	}
 }
 
-// drain handles events until there are none. It returns false if a judge or Config.Until ends the run before.
+// maxIdleEvents bounds, for each client, the events in a row that bring the end of the faults no nearer: those of one
+// instant, and those after that end. More of them mean a call that repeats its requests for ever.
+const maxIdleEvents = 20_000
+
+// drain handles events until there are none. It returns false if a judge or the Config ends the run before.
 func (w *world) drain() bool {
+	idle := 0
 	for w.judge.fired == "" && (w.config.Until == 0 || w.report.Events < w.config.Until) {
 		at, more := w.agenda.Next()
 		if !more {
 			return true
+		}
+		if idle++; at > w.now && !w.healed() {
+			idle = 0
+		}
+		switch {
+		case w.config.Cancel != nil && w.config.Cancel(at):
+			w.judge.fired, w.judge.message = sim.Cancelled, "no oracle has fired so far"
+			return false
+		case idle > maxIdleEvents*len(w.clients):
+			w.judge.fired, w.judge.message = sim.Liveness, fmt.Sprintf("a call has not returned after %d events", idle)
+			return false
 		}
 		w.now, w.hash = at, w.hash.Word(uint64(at))
 		w.report.Events++
@@ -127,6 +143,8 @@ func verdict(fired sim.Oracle) sim.Verdict {
 		return sim.Stuck
 	case sim.Exercise:
 		return sim.Vacuous
+	case sim.Cancelled:
+		return sim.Unknown
 	case sim.Harness:
 		return sim.Broken
 	}

@@ -113,3 +113,15 @@ func TestWhatThisWorldLacksIsRefused(t *testing.T) {
 		require.ErrorContains(t, Check(config), wanted)
 	}
 }
+
+func TestEndlessEventsAreNoProgress(t *testing.T) {
+	for _, pause := range []time.Duration{0, time.Second} {
+		w := newWorld(sim.Config{Duration: time.Minute})
+		w.addClient()
+		var again func()
+		again = func() { w.after(pause, again) }
+		again()
+		require.False(t, w.drain())
+		require.Equal(t, sim.Liveness, w.judge.fired)
+	}
+}
