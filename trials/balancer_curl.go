@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"strings"
 	"time"
 )
@@ -36,7 +35,7 @@ func (c curl) call(ctx context.Context, timeout time.Duration, path, body string
 	if timeout > 0 {
 		arguments = append(arguments, "--max-time", fmt.Sprint(timeout.Seconds()))
 	}
-	command := exec.CommandContext(ctx, "curl", arguments...)
+	command := childCommand(ctx, "curl", arguments...)
 	var output, trouble bytes.Buffer
 	command.Stdout, command.Stderr = &output, &trouble
 	if err := command.Run(); err != nil {

@@ -24,7 +24,7 @@ const (
 // CheckSchedule tells what is wrong with a schedule for real processes.
 func CheckSchedule(s schedule.Schedule) error {
 	if s.Nodes != 3 && s.Nodes != 5 {
-		return fmt.Errorf("a trial has 3 or 5 nodes, not %d", s.Nodes)
+		return &schedule.Error{Field: "nodes", Err: fmt.Errorf("a trial has 3 or 5 nodes, not %d", s.Nodes)}
 	}
 	return s.Check()
 }
@@ -65,8 +65,12 @@ func DrawSchedule(seed uint64, members, clients int, duration time.Duration) sch
 			s.Faults = append(s.Faults, strike)
 		}
 	}
-	slices.SortStableFunc(s.Faults, func(a, b schedule.Strike) int { return cmp.Compare(a.At, b.At) })
+	sortByTime(s.Faults)
 	return s
+}
+
+func sortByTime(faults []schedule.Strike) {
+	slices.SortStableFunc(faults, func(a, b schedule.Strike) int { return cmp.Compare(a.At, b.At) })
 }
 
 // often are the faults that come more often than others. A holder that is stopped, and does not know that time has

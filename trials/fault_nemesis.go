@@ -36,6 +36,8 @@ type nemesis struct {
 func (n *nemesis) run(ctx context.Context, faults []schedule.Strike) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	faults = slices.Clone(faults)
+	sortByTime(faults) // an edited file has them in any order
 	began := time.Now()
 	for _, s := range faults {
 		sleep(ctx, time.Duration(s.At)-time.Since(began))

@@ -1,6 +1,7 @@
 package trials
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,13 @@ import (
 	"syscall"
 	"time"
 )
+
+// childCommand is a command whose process ends with ctx, and with this process.
+func childCommand(ctx context.Context, name string, arguments ...string) *exec.Cmd {
+	command := exec.CommandContext(ctx, name, arguments...)
+	command.SysProcAttr = childAttributes()
+	return command
+}
 
 // managedProcess is a process of a trial, which can be started again after it has ended. Only processes that were
 // started here are ever signalled.
@@ -24,7 +32,8 @@ type managedProcess struct {
 // launch starts the process. If it ends by itself, the end of its log is kept.
 func (c *managedProcess) launch(process *exec.Cmd, logTail func() string) error {
 	// In a group of its own, so that Ctrl-C reaches the trial alone, which ends the process itself.
-	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	process.SysProcAttr = childAttributes()
+	process.SysProcAttr.Setpgid = true
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if err := process.Start(); err != nil {

@@ -220,7 +220,7 @@ func (t *balancedCluster) commands(ctx context.Context, f *balancerTrial) error 
 	ended := make(chan error, proxiedCommands)
 	for i := range proxiedCommands {
 		go func() {
-			command := exec.CommandContext(ctx, t.binary, "lock", fmt.Sprintf("%s/%d", f.lock("command"), i), "--", "true")
+			command := childCommand(ctx, t.binary, "lock", fmt.Sprintf("%s/%d", f.lock("command"), i), "--", "true")
 			command.Env = append(os.Environ(), "LOCKD_ENDPOINTS="+strings.Join(f.endpoints, ","), "LOCKD_TLS_CA="+filepath.Join(t.folder, "ca.pem"))
 			output, err := command.CombinedOutput()
 			if err != nil {

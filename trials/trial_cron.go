@@ -86,9 +86,9 @@ func (m cronMachine) keepRunning(ctx context.Context, command []string, log stri
 	}
 	defer output.Close() //nolint:errcheck // the processes have their own
 	for {
-		process := exec.CommandContext(ctx, command[0], append(command[1:len(command):len(command)], string(config))...)
+		process := childCommand(ctx, command[0], append(command[1:len(command):len(command)], string(config))...)
 		process.Stdout, process.Stderr = output, output
-		process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		process.SysProcAttr.Setpgid = true
 		err := process.Run()
 		ended, is := errors.AsType[*exec.ExitError](err)
 		if !is || ctx.Err() != nil || ended.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {

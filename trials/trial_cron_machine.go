@@ -108,7 +108,7 @@ func (m *cronMachine) execute(ctx context.Context, name, run string, deadly bool
 	if deadly {
 		script += fmt.Sprintf("; kill -KILL -%d; sleep 60", os.Getpid())
 	}
-	command := exec.CommandContext(ctx, m.Lockd, "lock", "-n", "--quiet", "--at-least", cronMinimum.String(), "--ttl", cronTTL.String(),
+	command := childCommand(ctx, m.Lockd, "lock", "-n", "--quiet", "--at-least", cronMinimum.String(), "--ttl", cronTTL.String(),
 		"--endpoints", strings.Join(m.Endpoints, ","), name, "--", "sh", "-c", script)
 	command.Stderr = os.Stderr
 	err := command.Run()

@@ -158,7 +158,7 @@ func (r *cutoffRun) begin(ctx context.Context, c *Cluster) error {
 	if r.ignoresTERM {
 		script = "trap '' TERM; " + script
 	}
-	r.command = exec.CommandContext(ctx, c.Nodes[0].binary, "lock", "--endpoints", strings.Join(endpoints, ","),
+	r.command = childCommand(ctx, c.Nodes[0].binary, "lock", "--endpoints", strings.Join(endpoints, ","),
 		"--ttl", r.ttl.String(), r.name(), "--", "sh", "-c", script)
 	r.command.Stderr = io.Discard
 	output, err := r.command.StdoutPipe()

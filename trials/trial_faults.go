@@ -48,7 +48,8 @@ type Progress struct {
 }
 
 // Run starts a cluster and its clients, carries the schedule out, takes all faults back, and judges what the clients
-// were told. An error says that the trial itself failed, and that nothing can be concluded.
+// were told. An error says that the trial itself failed, and that nothing can be concluded. But if ctx ends after the
+// clients have started, its cause comes with a report that is Cancelled, and judges the history so far.
 func Run(ctx context.Context, t Trial) (Report, error) {
 	s, err := t.start(ctx)
 	if s != nil {
@@ -57,16 +58,19 @@ func Run(ctx context.Context, t Trial) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	if err := s.injectFaults(ctx); err != nil {
-		return Report{}, err
-	}
+	err = s.injectFaults(ctx)
 	report := Report{Took: time.Since(s.began), Beyond: beyond(t.Schedule.Faults), Unguarded: t.Unguarded}
-	if report.Healed, err = s.heal(ctx); err != nil {
+	if err == nil {
+		report.Healed, err = s.heal(ctx)
+	}
+	cancelled := context.Cause(ctx)
+	if err != nil && cancelled == nil {
 		return Report{}, err
 	}
+	report.Cancelled = cancelled != nil
 	s.end()
 	s.judge(&report)
-	return report, nil
+	return report, cancelled
 }
 
 // runningTrial is all that belongs to a trial while it runs.
@@ -241,12 +245,14 @@ func (s *runningTrial) judge(r *Report) {
 	r.Contended, r.Framed, r.Sessions, r.Refusals = c.contended, c.framed, c.sessions, c.refusals
 	r.Elections, r.Crews = s.nemesis.leaderWatch.elections(), len(s.groups)
 	r.Faults, _ = s.nemesis.tally()
-	if len(s.deaths()) == 0 { // otherwise heal did not wait for the clients
-		r.Unserved = c.unserved(s.trial.Schedule.Clients)
+	if !r.Cancelled { // the signal that cancels a job may end its other processes, too
+		if len(s.deaths()) == 0 { // otherwise heal did not wait for the clients
+			r.Unserved = c.unserved(s.trial.Schedule.Clients)
+		}
+		r.Unseen = unseen(s.trial.Schedule, r.Faults)
+		r.addViolations("process", s.deaths())
 	}
-	r.Unseen = unseen(s.trial.Schedule, r.Faults)
 	r.History = c.history()
-	r.addViolations("process", s.deaths())
 	r.addViolations("lost-update", s.resource.lostUpdates())
 	r.addViolations("early-expiry", c.earlyExpiries)
 	r.addViolations("first-come", c.outOfOrder())

@@ -27,6 +27,7 @@ type Report struct {
 	Unseen              []schedule.Fault
 	Healed              time.Duration // how long it took after the faults until every client was served
 	Unguarded           bool          // the resource had no guard
+	Cancelled           bool          // the trial was ended before its time
 }
 
 // Unsafe tells whether the clients saw something that must never happen.
@@ -43,6 +44,7 @@ func (r *Report) Inconclusive() (reasons []string) {
 		holds    bool
 		sentence string
 	}{
+		{r.Cancelled, "the trial was cancelled: the verdict is on the history so far"},
 		{r.Judged.Result == linearizability.Undecided, "the judges came to no verdict"},
 		{r.injected() == 0, "no fault was injected"},
 		{r.Grants == 0, "nothing was granted: this run says nothing"},

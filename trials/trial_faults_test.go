@@ -40,7 +40,9 @@ func TestATrialOnRealProcesses(t *testing.T) {
 		{Fault: schedule.Drift, Number: 1, At: schedule.Duration(time.Second)},
 	}}
 	require.NoError(t, s.Check())
-	report, err := runTrial(t, s, false)
+	trial := newTrial(t, s)
+	t.Run("cancelled", func(t *testing.T) { testCancelled(t, trial) })
+	report, err := Run(t.Context(), trial)
 	require.NoError(t, err)
 	require.Empty(t, report.Violations)
 	require.Equal(t, linearizability.Pass, report.Judged.Result)
@@ -54,7 +56,29 @@ func TestATrialOnRealProcesses(t *testing.T) {
 	}
 }
 
-func runTrial(t *testing.T, s schedule.Schedule, unguarded bool) (Report, error) {
+// testCancelled cancels a trial after its first grant and fault. The faults are not in the order of their times.
+func testCancelled(t *testing.T, trial Trial) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	trial.Folder, trial.Schedule.Duration = t.TempDir(), schedule.Duration(time.Minute)
+	trial.Schedule.Faults = []schedule.Strike{
+		{Fault: schedule.Kill, Number: 1, At: schedule.MaxDuration}, {Fault: schedule.ClientPause, Number: 1, Lasts: schedule.MaxDuration},
+	}
+	trial.Progress = func(p Progress) {
+		if p.Grants > 0 && p.Injected > 0 {
+			cancel()
+		}
+	}
+	report, err := Run(ctx, trial)
+	require.ErrorIs(t, err, context.Canceled)
+	require.True(t, report.Cancelled)
+	require.NotZero(t, report.History.Grants())
+	require.Equal(t, linearizability.Pass, report.Judged.Result)
+	require.Empty(t, report.Violations)
+	require.Empty(t, report.Unserved)
+}
+
+func newTrial(t *testing.T, s schedule.Schedule) Trial {
 	folder := t.TempDir()
 	binary, err := Build(t.Context(), folder)
 	require.NoError(t, err)
@@ -62,5 +86,5 @@ func runTrial(t *testing.T, s schedule.Schedule, unguarded bool) (Report, error)
 	require.NoError(t, err)
 	self, err = filepath.Abs(self)
 	require.NoError(t, err)
-	return Run(t.Context(), Trial{Schedule: s, Binary: binary, Folder: folder, Crew: []string{self}, Unguarded: unguarded})
+	return Trial{Schedule: s, Binary: binary, Folder: folder, Crew: []string{self}}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 )
@@ -48,7 +47,7 @@ func runNode(ctx context.Context, example string, environment []string, output i
 }
 
 func run(ctx context.Context, output io.Writer, folder string, environment []string, name string, arguments ...string) error {
-	command := exec.CommandContext(ctx, name, arguments...)
+	command := childCommand(ctx, name, arguments...)
 	command.Dir, command.Env = folder, environment
 	command.Stdout, command.Stderr = output, output
 	return command.Run()

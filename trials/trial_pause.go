@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,7 +95,7 @@ func Pause(ctx context.Context, c *Cluster, runs int, holder []string, progress 
 
 // pauseOnce returns how long after it was continued the holder's context ended, and what the holder got wrong.
 func pauseOnce(ctx context.Context, next *client.Client, arguments []string, name, resource string) (told time.Duration, violation string, err error) {
-	holder := exec.CommandContext(ctx, arguments[0], arguments[1:]...)
+	holder := childCommand(ctx, arguments[0], arguments[1:]...)
 	output, err := holder.StdoutPipe()
 	if err == nil {
 		err = holder.Start()

@@ -107,7 +107,7 @@ func (c *Cluster) awaitVoter(ctx context.Context, n *Node) error {
 
 // lockd runs a command of lockd's command line.
 func (c *Cluster) lockd(ctx context.Context, arguments ...string) ([]byte, error) {
-	command := exec.CommandContext(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
+	command := childCommand(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
 	output, err := command.Output()
 	if failed, is := errors.AsType[*exec.ExitError](err); is {
 		return nil, fmt.Errorf("lockd %s: %w: %s", strings.Join(arguments, " "), err, failed.Stderr)
