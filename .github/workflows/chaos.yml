@@ -81,4 +81,5 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: go run ./cmd/chaos cluster --duration 20m --nodes 5 --clients 50 --seed "${{ github.run_number }}"
+      - run: go build -o "$RUNNER_TEMP/chaos" ./cmd/chaos
+      - run: exec "$RUNNER_TEMP/chaos" cluster --duration 20m --nodes 5 --clients 50 --seed "${{ github.run_number }}"

@@ -1,17 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/campaign"
 	"lockd/internal/exitcode"
 	"lockd/trials"
 )
@@ -72,16 +72,26 @@ func (t *trialFlags) trial(name, short string, trial func(context.Context, trial
 
 // run runs a trial until it is over, or until a signal or the time limit ends it.
 func (t *trialFlags) run(trial func(context.Context, trials.Setup) error) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, t.limit)
-	defer cancel()
-	return t.setup.InFolder(ctx, func(s trials.Setup) error {
+	return t.inFolder(func(ctx context.Context, s trials.Setup) error {
+		ctx, cancel := context.WithTimeout(ctx, t.limit)
+		defer cancel()
 		err := trial(ctx, s)
 		if errors.Is(err, exit(exitcode.Unsafe)) {
-			fmt.Printf("data and logs are in %s\n", s.Folder)
+			fmt.Printf("with %v\ndata and logs are in %s\n", campaign.ThisBuild(), s.Folder)
 		}
 		return err
+	})
+}
+
+// inFolder runs a trial in a folder of its own. Of a trial that is cancelled without a verdict nothing is known.
+func (t *trialFlags) inFolder(trial func(context.Context, trials.Setup) error) error {
+	return cancellable(os.Stdout, func(ctx context.Context, _ io.Writer) error {
+		err := t.setup.InFolder(ctx, func(s trials.Setup) error { return trial(ctx, s) })
+		if _, judged := errors.AsType[exit](err); judged || ctx.Err() == nil {
+			return err
+		}
+		warn("the trial was cancelled: %v", cmp.Or(err, context.Cause(ctx)))
+		return exit(exitcode.Unknown)
 	})
 }
 

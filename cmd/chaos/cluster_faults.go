@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,16 +63,15 @@ func (t *faultTrial) flags(command *cobra.Command) {
 // schedule draws or reads the faults. The error says what is wrong with the command line.
 func (t *faultTrial) schedule(command *cobra.Command) (schedule.Schedule, error) {
 	if t.follow != "" {
-		file, err := os.Open(t.follow)
+		file, err := readSchedule(t.follow)
 		if err != nil {
 			return schedule.Schedule{}, err
 		}
-		defer file.Close() //nolint:errcheck // it was only read
-		s, err := schedule.Read(asUTF8(file))
-		if err != nil {
-			return s, fmt.Errorf("%s: %w", t.follow, err)
+		if err := trials.CheckSchedule(file.Schedule); err != nil {
+			return schedule.Schedule{}, file.locate(err)
 		}
-		return s, trials.CheckSchedule(s)
+		file.warnOfLate(func(s schedule.Strike) bool { return s.At >= file.Duration })
+		return file.Schedule, nil
 	}
 	members := t.trialFlags.setup.Members
 	if !command.Flags().Changed("nodes") {
@@ -94,13 +91,12 @@ func (t *faultTrial) run(command *cobra.Command) error {
 		return err
 	}
 	if t.save != "" {
-		if err := writeTo(t.save, s.Write); err != nil {
+		if err := writeTo(t.save, stamped(s)); err != nil {
 			return err
 		}
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	err = t.trialFlags.setup.InFolder(ctx, func(setup trials.Setup) error { return t.carryOut(ctx, s, setup) })
+	checkReports(t.history)
+	err = t.trialFlags.inFolder(func(ctx context.Context, setup trials.Setup) error { return t.carryOut(ctx, s, setup) })
 	if _, judged := errors.AsType[exit](err); err != nil && !judged {
 		return harnessError{err}
 	}
@@ -118,15 +114,13 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 		Schedule: s, Binary: setup.Binary, Folder: setup.Folder, Crew: []string{self, "cluster", "client-group"}, Unguarded: t.noGuard, Progress: line.show,
 	})
 	line.clear()
-	if err == nil && t.history != "" {
-		err = writeTo(t.history, func(w io.Writer) error { return linearizability.Encode(w, &report.History) })
-	}
-	if err != nil {
+	if err != nil && !report.Cancelled {
 		return err
 	}
+	written := writeReport(t.history, func(w io.Writer) error { return linearizability.Encode(w, &report.History) })
 	out := messagesBeside(os.Stdout, t.save, t.history)
 	printReport(out, s, &report)
-	code := reportCode(&report)
+	code := exitcode.Worst([]int{reportCode(&report), written})
 	if code != exitcode.Pass {
 		fmt.Fprintf(out, "data and logs are in %s\n", setup.Folder)
 	}

@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"lockd/internal/campaign"
+	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/trials"
 )
@@ -17,6 +19,7 @@ func printReport(out io.Writer, s schedule.Schedule, r *trials.Report) {
 	fmt.Fprintf(out, "%d operations in %d sessions; %d grants, %.0f %% of them contended; the resource refused %d stale tokens; %d leaders\n",
 		r.Operations, r.Sessions, r.Grants, 100*float64(r.Contended)/float64(max(1, r.Grants)), r.Refusals, r.Elections)
 	fmt.Fprintf(out, "%d grants came on framed connections, %d by gRPC\n", r.Framed, r.Grants-r.Framed)
+	fmt.Fprintln(out, campaign.ThisBuild())
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "\nfault\tinjected\tobserved\t")
 	for f, count := range r.Faults {
@@ -28,15 +31,19 @@ func printReport(out io.Writer, s schedule.Schedule, r *trials.Report) {
 	if r.Beyond != "" {
 		fmt.Fprintf(out, "not injected, because only the simulator can: %s\n", r.Beyond)
 	}
+	verdict := r.Judged.Result.String()
+	if r.Judged.Result == linearizability.Pass && r.Grants == 0 {
+		verdict = nothingGranted
+	}
 	fmt.Fprintf(out, "\nverdict: %v; %d locks, %d steps of the model, %d locks checked by the sweep alone\n",
-		r.Judged.Result, r.Judged.Keys, r.Judged.Steps, r.Judged.Skipped)
-	if len(r.Unserved) == 0 {
+		verdict, r.Judged.Keys, r.Judged.Steps, r.Judged.Skipped)
+	if len(r.Unserved) == 0 && !r.Cancelled {
 		fmt.Fprintf(out, "every client was served within %v after all faults had ended\n", r.Healed.Round(time.Millisecond))
 	}
 	printFailings(out, r)
 }
 
-// maxPrinted bounds how many violations are printed.
+// maxPrinted bounds how many violations, or warnings of one kind, are printed.
 const maxPrinted = 10
 
 func printFailings(out io.Writer, r *trials.Report) {

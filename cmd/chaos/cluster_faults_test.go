@@ -12,6 +12,7 @@ import (
 	"lockd/internal/exitcode"
 	"lockd/linearizability"
 	"lockd/schedule"
+	"lockd/sim"
 	"lockd/trials"
 )
 
@@ -26,6 +27,7 @@ func TestATrialEndsWithWhatIsWorst(t *testing.T) {
 		"all is well":             {func(*trials.Report) {}, exitcode.Pass},
 		"safety before all":       {func(r *trials.Report) { r.Violations, r.Unserved = violation, []int{3} }, exitcode.Unsafe},
 		"a client was not served": {func(r *trials.Report) { r.Unserved, r.Grants = []int{3}, 0 }, exitcode.Stuck},
+		"it was cancelled":        {func(r *trials.Report) { r.Cancelled = true }, exitcode.Unknown},
 		"nothing was granted":     {func(r *trials.Report) { r.Grants = 0 }, exitcode.Unknown},
 	} {
 		report := pass
@@ -54,7 +56,7 @@ func TestATrialThatFailsSaysWhy(t *testing.T) {
 // A trial's schedule is for real processes. The simulator refuses it, and names the command that takes it.
 func TestATrialIsNotReplayed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "trial.json")
-	require.NoError(t, writeSchedule(file, trials.DrawSchedule(1, 5, 10, time.Minute)))
+	require.NoError(t, writeTo(file, stamped(trials.DrawSchedule(1, 5, 10, time.Minute))))
 	_, err := fileWorld(file)
 	require.ErrorContains(t, err, "chaos cluster --schedule "+file)
 	require.Equal(t, exitcode.Usage, execute([]string{"replay", file}))
@@ -77,4 +79,11 @@ func TestATrialIsCalledRightly(t *testing.T) {
 	} {
 		require.Equal(t, exitcode.Usage, execute(arguments), "%v", arguments)
 	}
+}
+
+func TestNoGrantIsNoPass(t *testing.T) {
+	var out bytes.Buffer
+	printReport(&out, schedule.Schedule{}, &trials.Report{Judged: linearizability.Verdict{Result: linearizability.Pass}})
+	printRun(&out, sim.Report{Verdict: sim.Pass})
+	require.NotContains(t, out.String(), "pass")
 }

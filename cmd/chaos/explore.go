@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -79,6 +78,7 @@ type explored struct {
 }
 
 func (x *exploration) run(out io.Writer) error {
+	checkReports(x.json)
 	began, out := time.Now(), messagesBeside(out, x.json)
 	report, err := explore.Explore(x.bounds, x.limit)
 	if err != nil {
@@ -90,13 +90,7 @@ func (x *exploration) run(out io.Writer) error {
 		float64(report.States)/max(wall.Seconds(), 0.001), conclusion(report))
 	code := explorationCode(report)
 	result := explored{States: report.States, Steps: report.Steps, Depth: report.Depth, Exhausted: report.Exhausted, Failed: x.failures(report), CPU: cpu.Seconds(), Wall: wall.Seconds(), Code: code}
-	if err := x.write(result); err != nil {
-		return harnessError{err}
-	}
-	if code != exitcode.Pass {
-		return exit(code)
-	}
-	return nil
+	return exitWithWorst(code, writeReport(x.json, func(file io.Writer) error { return writeJSON(result, file) }))
 }
 
 // conclusion says how far the exploration got.
@@ -131,15 +125,4 @@ func (x *exploration) failures(r explore.Report) []campaign.Failure {
 	command := fmt.Sprintf("go run ./cmd/chaos explore --nodes %d --depth %d --terms %d --late %d --proposals %d --changes %d --removed %d --duplicates %d --crashes %d --timeouts %d",
 		b.Nodes, b.Depth, b.Terms, b.Late, b.Proposals, b.Changes, b.Removed, b.Duplicates, b.Crashes, b.Timeouts)
 	return []campaign.Failure{{Verdict: sim.Unsafe.String(), Oracle: string(r.Violation.Invariant), Message: r.Violation.Message, Command: command}}
-}
-
-func (x *exploration) write(result explored) error {
-	if x.json == "" {
-		return nil
-	}
-	content, err := json.MarshalIndent(result, "", "  ")
-	if err != nil {
-		return err
-	}
-	return writeFile(x.json, append(content, '\n'))
 }

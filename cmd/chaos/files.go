@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -14,6 +12,7 @@ import (
 
 	"lockd/internal/atomicfile"
 	"lockd/internal/campaign"
+	"lockd/internal/exitcode"
 )
 
 // resultFiles are the files that a campaign writes. A dash is standard output.
@@ -24,9 +23,6 @@ func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.junit, "junit", "", "write the failures to this file as JUnit XML; - is standard output")
 }
 
-// output is where people read the summary.
-func (f resultFiles) output() io.Writer { return messagesBeside(os.Stdout, f.json, f.junit) }
-
 // messagesBeside is where people read messages while files of these names are written: standard error if one of the
 // files is standard output.
 func messagesBeside(out io.Writer, files ...string) io.Writer {
@@ -36,23 +32,38 @@ func messagesBeside(out io.Writer, files ...string) io.Writer {
 	return out
 }
 
-func (f resultFiles) write(r campaign.Result) error {
-	for _, file := range []struct {
-		name  string
-		write func(campaign.Result, io.Writer) error
-	}{{f.json, writeJSON}, {f.junit, writeJUnit}} {
-		if file.name == "" {
+// checkReports says before the work which files can't be written. The work is done all the same, for its verdict and
+// for the other files. An empty name is a file that was not asked for.
+func checkReports(names ...string) {
+	for _, name := range names {
+		if name == "" {
 			continue
 		}
-		var content bytes.Buffer
-		if err := file.write(r, &content); err != nil {
-			return fmt.Errorf("writing %s: %w", file.name, err)
-		}
-		if err := writeFile(file.name, content.Bytes()); err != nil {
-			return err
+		if err := atomicfile.Check(name); err != nil {
+			warn("%s can't be written, so the exit code will not be 0: %v", name, err)
 		}
 	}
-	return nil
+}
+
+// writeReport writes a file, unless its name is empty. It prints an error, and returns the exit code for it.
+func writeReport(name string, write func(io.Writer) error) int {
+	if name == "" {
+		return exitcode.Pass
+	}
+	if err := writeTo(name, write); err != nil {
+		warn("%s was not written: %v", name, err)
+		return exitcode.Harness
+	}
+	return exitcode.Pass
+}
+
+// write writes both files, and returns the exit code of the command. The JSON comes last, since it has that code.
+func (f resultFiles) write(r campaign.Result) int {
+	junit := writeReport(f.junit, func(out io.Writer) error { return writeJUnit(r, out) })
+	summary := r.Summary()
+	summary.Code = exitcode.Worst([]int{summary.Code, junit})
+	written := writeReport(f.json, func(out io.Writer) error { return writeJSON(summary, out) })
+	return exitcode.Worst([]int{summary.Code, written})
 }
 
 // asUTF8 also reads text that was saved as UTF-16, as PowerShell does. The byte-order mark tells.
@@ -60,20 +71,13 @@ func asUTF8(text io.Reader) io.Reader {
 	return transform.NewReader(text, unicode.BOMOverride(transform.Nop))
 }
 
-func writeFile(name string, content []byte) error {
-	return writeTo(name, func(file io.Writer) error {
-		_, err := file.Write(content)
-		return err
-	})
-}
-
 // writeTo writes a file that all users may read. A dash is standard output.
 func writeTo(name string, write func(io.Writer) error) error {
 	return atomicfile.Write(name, 0o644, write)
 }
 
-func writeJSON(r campaign.Result, out io.Writer) error {
+func writeJSON(summary any, out io.Writer) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
-	return encoder.Encode(r.Summary())
+	return encoder.Encode(summary)
 }

@@ -23,13 +23,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/campaign"
 	"lockd/internal/exitcode"
 )
 
 func main() {
-	// A world uses a few megabytes and makes many more of garbage. With Go's default it would be collected a hundred
-	// times a run.
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(gcPercent(1))
 	os.Exit(execute(os.Args[1:]))
 }
 
@@ -39,12 +38,22 @@ func rootCommand() *cobra.Command {
 		Use:           "chaos",
 		Short:         "Simulate the lock service under faults, and check every run",
 		Long:          "Simulate the lock service under faults, and check every run.\n\n" + exitCodesHelp,
+		Version:       version(campaign.ThisBuild()),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	root.SetVersionTemplate("chaos, {{.Version}}\n")
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(runCommand(), replayCommand(), shrinkCommand(), profilesCommand(), mutantsCommand(), checkCommand(), exhibitCommand(), exploreCommand(), clusterCommand())
 	return root
+}
+
+// version names a build, and says how to get one whose sources are known.
+func version(build campaign.Build) string {
+	if build.Exact() {
+		return build.String()
+	}
+	return build.String() + "\nFor an exact commit, build or run with -buildvcs=true in a clone without changes."
 }
 
 // execute runs the command line and returns the exit code.
@@ -65,4 +74,9 @@ func execute(arguments []string) int {
 		return exitcode.Harness
 	}
 	return exitcode.Usage
+}
+
+// warn prints a message that does not end the command.
+func warn(format string, arguments ...any) {
+	fmt.Fprintf(os.Stderr, "chaos: "+format+"\n", arguments...)
 }

@@ -53,7 +53,7 @@ patch does not name. The exit code is then 4.`,
 	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "processor time for each mutant and base seed")
 	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "start no search after this time, and list the mutants that are left; 0: no limit")
 	flags.Uint64Var(&x.turn, "turn", 0, "number of the mutant to begin with, modulo their count, so that each run with --time-limit leaves out others")
-	flags.IntVar(&x.Jobs, "jobs", runtime.NumCPU(), "mutants at a time")
+	flags.IntVar(&x.Jobs, "jobs", runtime.GOMAXPROCS(0), "mutants at a time")
 	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each")
 	flags.StringVar(&x.markdown, "markdown", "", "write the table to this file; with --only, other rows are kept")
 	flags.StringVar(&x.pace, "pace", "", "compare with this published table: fail if a mutant takes 200 times its seeds, or if more are late than chance explains")

@@ -1,7 +1,8 @@
 package main
 
 import (
-	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -18,6 +19,7 @@ import (
 // replayFlags is one `chaos replay`.
 type replayFlags struct {
 	target
+	campaign.Watchdog
 	trace   bool
 	until   uint64
 	record  string
@@ -41,7 +43,10 @@ oracle still fires. The exit code is that of the run.
 			if err != nil {
 				return err
 			}
-			return p.replay(world, command.OutOrStdout())
+			if p.StallLimit < 0 {
+				return errors.New("no limit is negative")
+			}
+			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error { return p.replay(ctx, world, out) })
 		},
 	}
 	p.addFlags(command)
@@ -50,56 +55,53 @@ oracle still fires. The exit code is that of the run.
 	flags.Uint64Var(&p.until, "until", 0, "stop after this many events, and print the state of all members and clients")
 	flags.StringVar(&p.record, "record", "", "write the faults of the run to this schedule file, for replay")
 	flags.StringVar(&p.history, "history", "", "write the clients' history to this file, for check")
+	addWatchdogFlag(flags, &p.Watchdog)
 	return command
 }
 
-func (p *replayFlags) replay(world sim.Config, out io.Writer) error {
+func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Writer) error {
 	out = messagesBeside(out, p.record, p.history)
-	world.Until, world.Record, world.History = p.until, p.record != "", p.history != ""
+	world.Until, world.Record, world.History = p.until, p.record != "" || world.Schedule != nil, p.history != ""
 	if err := campaign.CheckWorld(world); err != nil {
 		return err
 	}
 	if p.trace {
 		world.Tell = func(at time.Duration, sentence string) { fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), sentence) }
 	}
-	report := campaign.RunWorld(world)
+	checkReports(p.record, p.history)
+	report := p.Watch(ctx, campaign.RunWorld, world)
+	written := p.write(world, report)
 	printRun(out, report)
-	if err := p.write(world, report); err != nil {
-		return harnessError{err}
+	fmt.Fprintf(out, "    with %v\n%s", campaign.ThisBuild(), report.State)
+	if p.file.Oracle != "" && p.until == 0 && report.Oracle != sim.Cancelled {
+		fmt.Fprintln(out, judgeAgain(p.file.Oracle, string(report.Oracle)))
 	}
-	if p.until > 0 && report.State != "" {
-		fmt.Fprint(out, report.State)
+	if report.Verdict != sim.Pass {
+		fmt.Fprintf(out, "%s: %s\n", report.Oracle, report.Message)
+	} else if p.until == 0 {
+		p.file.warnOfMissed(report.Strikes)
 	}
-	if world.Schedule != nil && world.Schedule.Oracle != "" && p.until == 0 {
-		fmt.Fprintln(out, judgeAgain(world.Schedule.Oracle, string(report.Oracle)))
-	}
-	if report.Verdict == sim.Pass {
-		return nil
-	}
-	fmt.Fprintf(out, "%s: %s\n", report.Oracle, report.Message)
-	return exit(exitcode.OfVerdict(report.Verdict))
+	return exitWithWorst(exitcode.OfVerdict(report.Verdict), written)
 }
 
-// write writes the files that the flags name.
-func (p *replayFlags) write(world sim.Config, r sim.Report) error {
-	if p.record != "" {
-		if err := writeSchedule(p.record, campaign.Recorded(world, r)); err != nil {
-			return err
-		}
-	}
-	if p.history == "" {
-		return nil
-	}
-	var content bytes.Buffer
-	if err := linearizability.Encode(&content, &r.History); err != nil {
-		return err
-	}
-	return writeFile(p.history, content.Bytes())
+// write writes the files that the flags name, and returns the exit code for that.
+func (p *replayFlags) write(world sim.Config, r sim.Report) int {
+	return exitcode.Worst([]int{
+		writeReport(p.record, stamped(campaign.Recorded(world, r))),
+		writeReport(p.history, func(file io.Writer) error { return linearizability.Encode(file, &r.History) }),
+	})
 }
+
+// nothingGranted is printed in place of a pass: a history without a grant breaks no rule, and shows nothing.
+const nothingGranted = "nothing granted"
 
 // printRun prints a line about the run, and one for each kind of fault in it.
 func printRun(out io.Writer, r sim.Report) {
-	fmt.Fprintf(out, "seed %d: %v, hash %016x, %d events, %d grants, %v simulated\n", r.Seed, r.Verdict, r.Hash, r.Events, r.Grants, r.Simulated)
+	verdict := r.Verdict.String()
+	if r.Verdict == sim.Pass && r.Grants == 0 {
+		verdict = nothingGranted
+	}
+	fmt.Fprintf(out, "seed %d: %v, hash %016x, %d events, %d grants, %v simulated\n", r.Seed, verdict, r.Hash, r.Events, r.Grants, r.Simulated)
 	for f, count := range r.Faults {
 		if count.Injected > 0 {
 			fmt.Fprintf(out, "    %v: injected %d, observed %d\n", schedule.Fault(f), count.Injected, count.Observed)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"runtime"
@@ -28,23 +29,27 @@ fault that was injected twenty times and never made a difference is a failure to
 
 ` + exitCodesHelp,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(command *cobra.Command, _ []string) error {
 			if err := c.Check(); err != nil {
 				return err
 			}
-			if c.Jobs < 1 || c.CPULimit < 0 || c.TimeLimit < 0 {
+			if c.Jobs < 1 || c.CPULimit < 0 || c.TimeLimit < 0 || c.StallLimit < 0 {
 				return fmt.Errorf("--jobs is at least 1, and no limit is negative")
 			}
-			return runCampaign(&c, files)
+			c.Jobs = limitResources(c.Jobs)
+			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error {
+				return runCampaign(ctx, &c, files, out)
+			})
 		},
 	}
 	flags := command.Flags()
 	addSeedPlanFlags(flags, &c.SeedPlan)
-	flags.IntVar(&c.Jobs, "jobs", runtime.NumCPU(), "runs at a time")
+	flags.IntVar(&c.Jobs, "jobs", runtime.GOMAXPROCS(0), "runs at a time, if there are processors and memory for them")
 	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice, instead of one in twenty")
 	flags.BoolVar(&c.StopAtFailure, "stop", false, "start no run after the first failure")
 	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no run after this much processor time; 0: no limit")
 	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no run after this time; 0: no limit")
+	addWatchdogFlag(flags, &c.Watchdog)
 	files.addFlags(flags)
 	return command
 }
@@ -60,9 +65,10 @@ func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
 }
 
 // runCampaign runs the worlds, shows its progress, and writes the results.
-func runCampaign(c *campaign.Campaign, files resultFiles) error {
-	line, out := newProgress(c), files.output()
-	result := c.Run(func(t *campaign.Tally, failed *campaign.Failure) {
+func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, out io.Writer) error {
+	checkReports(files.json, files.junit)
+	line, out := newProgress(c), messagesBeside(out, files.json, files.junit)
+	result := c.Run(ctx, func(t *campaign.Tally, failed *campaign.Failure) {
 		if failed != nil {
 			line.clear()
 			printFailure(out, *failed)
@@ -70,16 +76,14 @@ func runCampaign(c *campaign.Campaign, files resultFiles) error {
 		line.show(t)
 	})
 	line.clear()
+	code := files.write(result)
 	for _, f := range result.Failures {
 		if f.Campaign { // the others were printed when they happened
 			printFailure(out, f)
 		}
 	}
 	printResult(out, result)
-	if err := files.write(result); err != nil {
-		return harnessError{err}
-	}
-	return exitWith(result.ExitCode())
+	return exitWith(code)
 }
 
 // printFailure prints what broke, and the command that shows it again.
@@ -88,5 +92,5 @@ func printFailure(out io.Writer, f campaign.Failure) {
 	if f.Campaign {
 		subject = "the campaign"
 	}
-	fmt.Fprintf(out, "%s: %s: %s\n    %s\n", subject, f.Oracle, f.Message, f.Command)
+	fmt.Fprintf(out, "%s: %s: %s\n    %s\n    with %v\n", subject, f.Oracle, f.Message, f.Command, campaign.ThisBuild())
 }

@@ -13,14 +13,16 @@ import (
 // dashboard counts dozens of cases, and not millions.
 
 type suite struct {
-	XMLName  xml.Name   `xml:"testsuite"`
-	Name     string     `xml:"name,attr"`
-	Tests    int        `xml:"tests,attr"`
-	Failures int        `xml:"failures,attr"`
-	Errors   int        `xml:"errors,attr"`
-	Time     string     `xml:"time,attr"`
-	Cases    []testCase `xml:"testcase"`
-	Output   string     `xml:"system-out"`
+	XMLName    xml.Name        `xml:"testsuite"`
+	Name       string          `xml:"name,attr"`
+	Tests      int             `xml:"tests,attr"`
+	Failures   int             `xml:"failures,attr"`
+	Errors     int             `xml:"errors,attr"`
+	Skipped    int             `xml:"skipped,attr"`
+	Time       string          `xml:"time,attr"`
+	Properties []junitProperty `xml:"properties>property"`
+	Cases      []testCase      `xml:"testcase"`
+	Output     string          `xml:"system-out"`
 }
 
 type testCase struct {
@@ -28,6 +30,16 @@ type testCase struct {
 	Name    string        `xml:"name,attr"`
 	Failure *junitProblem `xml:"failure"`
 	Error   *junitProblem `xml:"error"` // the outcome is unknown, or the simulator failed
+	Skipped *junitSkip    `xml:"skipped"`
+}
+
+type junitProperty struct {
+	Name  string `xml:"name,attr"`
+	Value string `xml:"value,attr"`
+}
+
+type junitSkip struct {
+	Message string `xml:"message,attr"`
 }
 
 type junitProblem struct {
@@ -45,6 +57,12 @@ func writeJUnit(r campaign.Result, out io.Writer) error {
 	for _, f := range r.Failures {
 		s.add(f)
 	}
+	if r.NotRun > 0 {
+		s.Cases = append(s.Cases, testCase{Class: "chaos.campaign", Name: "seeds not run", Skipped: &junitSkip{notRun(r)}})
+		s.Skipped++
+	}
+	build := campaign.ThisBuild()
+	s.Properties = []junitProperty{{"commit", build.Commit}, {"go_version", build.GoVersion}, {"not_run", fmt.Sprint(r.NotRun)}}
 	s.Tests = len(s.Cases)
 	if _, err := io.WriteString(out, xml.Header); err != nil {
 		return err

@@ -20,14 +20,23 @@ func printResult(out io.Writer, r campaign.Result) {
 		fmt.Fprintf(out, ", %d %v", r.Verdicts[v], v)
 	}
 	fmt.Fprintf(out, "; %d run twice, %d of them nondeterministic\n", r.RunTwice, r.Differing)
+	if r.NotRun > 0 {
+		fmt.Fprintln(out, notRun(r))
+	}
 	fmt.Fprintf(out, "%.0f simulated seconds, %.1f CPU seconds: %.0f simulated seconds per CPU second\n", r.Simulated.Seconds(), r.CPU.Seconds(), r.Speed())
 	fmt.Fprintf(out, "%.1f grants and %.1f releases a simulated second, %.0f %% of the grants contended\n", r.Rate(r.Grants), r.Rate(r.Releases), 100*r.ContendedShare())
 	fmt.Fprintf(out, "%d events, %d operations, hash %016x\n", r.Events, r.Operations, r.Hash)
+	fmt.Fprintln(out, campaign.ThisBuild())
 	if len(r.Profiles) > 1 {
 		printProfiles(out, r.Profiles)
 	}
 	printFaults(out, r.Faults)
 	printProbes(out, r.Probes)
+}
+
+// notRun says how much of a campaign was left out, and why.
+func notRun(r campaign.Result) string {
+	return fmt.Sprintf("%d of %s not run: %s", r.NotRun, counted(r.Campaign.Count(), "seed"), r.EndedBy)
 }
 
 func printProfiles(out io.Writer, profiles []*campaign.ProfileTally) {

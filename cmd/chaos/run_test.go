@@ -3,7 +3,12 @@ package main
 import (
 	"bytes"
 	"encoding/xml"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,14 +18,18 @@ import (
 	"lockd/sim"
 )
 
-// runFake runs a campaign of two profiles whose worlds end as a function says.
-func runFake(t *testing.T, seeds uint64, run func(sim.Config) sim.Report) campaign.Result {
+// fakeCampaign is a campaign of two profiles whose worlds end as a function says.
+func fakeCampaign(t *testing.T, seeds uint64, run func(sim.Config) sim.Report) *campaign.Campaign {
 	c := &campaign.Campaign{
 		SeedPlan: campaign.SeedPlan{Profiles: "default,calm", Seeds: seeds, Shard: "1/1"},
 		Jobs:     1, RunWorld: run, Calibrate: func() error { return nil },
 	}
 	require.NoError(t, c.Check())
-	return c.Run(func(*campaign.Tally, *campaign.Failure) {})
+	return c
+}
+
+func runFake(t *testing.T, seeds uint64, run func(sim.Config) sim.Report) campaign.Result {
+	return fakeCampaign(t, seeds, run).Run(t.Context(), func(*campaign.Tally, *campaign.Failure) {})
 }
 
 // The rates are of one run of each seed. What never happened is named.
@@ -92,4 +101,34 @@ func TestProgress(t *testing.T) {
 	c.TimeLimit = 15 * time.Second
 	require.Equal(t, 5*time.Second, p.left(10, 10*time.Second, 20*time.Second))
 	require.Zero(t, p.left(10, 20*time.Second, 20*time.Second))
+}
+
+func TestReportsNameTheBuildAndWhatWasNotRun(t *testing.T) {
+	c, build := fakeCampaign(t, 7, brittle), campaign.ThisBuild()
+	c.TimeLimit = time.Nanosecond
+	files := resultFiles{json: filepath.Join(t.TempDir(), "s.json"), junit: filepath.Join(t.TempDir(), "j.xml")}
+	var out bytes.Buffer
+	require.Error(t, runCampaign(t.Context(), c, files, &out))
+	require.Contains(t, out.String(), "7 of 7 seeds not run: --time-limit")
+	require.Equal(t, 2, strings.Count(out.String(), build.String()), "with the failure, and in the summary")
+	s := readSummary(t, files.json)
+	require.Equal(t, []any{uint64(7), "--time-limit", build.Commit, build.GoVersion}, []any{s.NotRun, s.EndedBy, s.Commit, s.GoVersion})
+	junit, err := os.ReadFile(files.junit)
+	require.NoError(t, err)
+	require.Contains(t, string(junit), `<skipped message="7 of 7 seeds not run: --time-limit">`)
+	require.Contains(t, string(junit), `<property name="commit" value="`+build.Commit)
+	version, err := chaosProcess(t, "--version").Output()
+	require.NoError(t, err)
+	require.Contains(t, string(version), build.String())
+}
+
+func TestJobsFollowTheQuota(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as Go sets it from a container's quota
+	require.Equal(t, "1", runCommand().Flag("jobs").DefValue)
+	require.Equal(t, 1, limitResources(64))
+	memory := func(limit string) int64 { return containerMemory(fstest.MapFS{"memory.max": {Data: []byte(limit)}}) }
+	require.Equal(t, 64, jobsWithin(64, 64, memory("max\n")))
+	require.Equal(t, 8, jobsWithin(64, 64, memory("268435456\n")))
+	require.Equal(t, 1, jobsWithin(64, 64, memory("1000\n")))
+	require.LessOrEqual(t, 64*gcPercent(64), 8*gcPercent(8))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,7 +34,8 @@ func shrinkCommand() *cobra.Command {
 The run is that of a seed or of a schedule file. First its faults are recorded and replayed, and the same oracle has to
 fire. Then faults are removed for as long as that oracle fires. The result is replayed once more.
 
-Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes.
+Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes, or that the
+command was cancelled: it then writes the best schedule so far.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),
@@ -42,10 +44,13 @@ Exit code 3 means that a replay did not fail as the run did. Exit code 4 means t
 			if err != nil {
 				return err
 			}
-			if s.MaxRuns < 1 || s.CPULimit < 0 {
+			if s.output == "" {
+				return errors.New("--output names a file, or - for standard output")
+			}
+			if s.MaxRuns < 1 || s.CPULimit < 0 || s.StallLimit < 0 {
 				return fmt.Errorf("--calls is at least 1, and no limit is negative")
 			}
-			return s.shrink(world, command.OutOrStdout())
+			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error { return s.shrink(ctx, world, out) })
 		},
 	}
 	s.addFlags(command)
@@ -54,15 +59,17 @@ Exit code 3 means that a replay did not fail as the run did. Exit code 4 means t
 	flags.StringVar(&s.json, "json", "", "write the numbers of faults and runs to this file, as JSON")
 	flags.IntVar(&s.MaxRuns, "calls", 2000, "the largest number of runs")
 	flags.DurationVar(&s.CPULimit, "cpu", 0, "end the search after this much processor time; 0: no limit")
+	addWatchdogFlag(flags, &s.Watchdog)
 	if err := command.MarkFlagRequired("output"); err != nil {
 		panic(err)
 	}
 	return command
 }
 
-func (s *shrinking) shrink(world sim.Config, out io.Writer) error {
+func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer) error {
 	out = messagesBeside(out, s.output, s.json)
-	shrunk, err := s.Shrink(world)
+	checkReports(s.output, s.json)
+	shrunk, err := s.Shrink(ctx, world)
 	if errors.Is(err, campaign.ErrPasses) {
 		fmt.Fprintf(out, "seed %d passes: there is nothing to shrink\n", world.Seed)
 		return exit(exitcode.Unknown)
@@ -74,8 +81,16 @@ func (s *shrinking) shrink(world sim.Config, out io.Writer) error {
 	if err != nil {
 		return harnessError{err}
 	}
+	if shrunk.Oracle == "" && shrunk.Interrupted != nil {
+		fmt.Fprintf(out, "cancelled before seed %d had failed: there is no schedule to write\n", world.Seed)
+		return exit(exitcode.Unknown)
+	}
 	s.printShrunk(out, shrunk)
-	return s.write(shrunk, out)
+	code := s.write(shrunk, out)
+	if r := shrunk.Interrupted; r != nil {
+		return exitWithWorst(code, exitcode.OfVerdict(r.Verdict))
+	}
+	return exitWith(code)
 }
 
 func printNotReproduced(out io.Writer, e *campaign.NotReproducedError) {
@@ -89,12 +104,26 @@ func printNotReproduced(out io.Writer, e *campaign.NotReproducedError) {
 
 // printShrunk prints what came of the search, and which limit ended it if there was one.
 func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
+	last := r.Interrupted
+	stalled := last != nil && last.Oracle == campaign.Stalled
+	if stalled {
+		fmt.Fprintf(out, "seed %d: %s: %s\n", last.Seed, last.Oracle, last.Message)
+	}
+	if r.Oracle == string(campaign.Stalled) {
+		fmt.Fprintf(out, "a world that does not end is not shrunk: the schedule has its %s so far\n", counted(r.After, "fault"))
+		return
+	}
 	fmt.Fprintf(out, "%s fires with %s instead of %d, found in %d runs\n", r.Oracle, counted(r.After, "fault"), r.Before, r.Runs)
 	if r.Minimal {
 		return
 	}
 	limit := fmt.Sprintf("--calls %d", s.MaxRuns)
-	if s.CPUSpent() {
+	switch {
+	case stalled:
+		limit = "the watchdog"
+	case last != nil:
+		limit = "a cancellation"
+	case s.CPUSpent():
 		limit = fmt.Sprintf("--cpu %v", s.CPULimit)
 	}
 	fmt.Fprintf(out, "%s ended the search: it may fire with fewer\n", limit)
@@ -106,22 +135,14 @@ func printSmaller(runs int, smaller schedule.Schedule) {
 		counted(smaller.Clients, "client"), smaller.Duration, counted(runs, "run"))
 }
 
-func (s *shrinking) write(r campaign.Shrunk, out io.Writer) error {
-	if err := writeSchedule(s.output, r.Schedule); err != nil {
-		return harnessError{err}
-	}
-	if s.output != "-" {
+// write writes both files, and returns the exit code for that. A schedule whose file can't be written is printed.
+func (s *shrinking) write(r campaign.Shrunk, out io.Writer) int {
+	code := writeReport(s.output, stamped(r.Schedule))
+	if code != exitcode.Pass {
+		_ = stamped(r.Schedule)(out) // there is no other place left
+	} else if s.output != "-" {
 		fmt.Fprintf(out, "    go run ./cmd/chaos replay %s --trace\n", s.output)
 	}
-	if s.json == "" {
-		return nil
-	}
-	content, err := json.Marshal(r)
-	if err != nil {
-		return harnessError{err}
-	}
-	if err := writeFile(s.json, append(content, '\n')); err != nil {
-		return harnessError{err}
-	}
-	return nil
+	figures := writeReport(s.json, func(file io.Writer) error { return json.NewEncoder(file).Encode(r) })
+	return exitcode.Worst([]int{code, figures})
 }

@@ -40,7 +40,7 @@ func shrinkWorld(t *testing.T, folder string, shrinker campaign.Shrinker) (strin
 	require.NoError(t, err)
 	s := shrinking{Shrinker: shrinker, output: filepath.Join(folder, "schedule.json"), json: filepath.Join(folder, "figures.json")}
 	var out bytes.Buffer
-	err = s.shrink(world, &out)
+	err = s.shrink(t.Context(), world, &out)
 	return out.String(), err
 }
 
@@ -92,4 +92,13 @@ func TestShrinkWritesNothingThatDoesNotFail(t *testing.T) {
 	require.Equal(t, exit(exitcode.Nondeterministic), err)
 	require.Contains(t, out, "the replay of the recorded schedule with 7 faults")
 	require.NoFileExists(t, filepath.Join(folder, "schedule.json"))
+}
+
+func TestAScheduleThatCannotBeWrittenIsPrinted(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(folder, "schedule.json"), 0o700))
+	out, err := shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 100, RunWorld: brittle})
+	require.Equal(t, exit(exitcode.Harness), err)
+	require.Contains(t, out, `{"fault":"kill","number":7`)
+	require.FileExists(t, filepath.Join(folder, "figures.json"))
 }

@@ -1,23 +1,21 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"lockd/internal/campaign"
-	"lockd/schedule"
 	"lockd/sim"
-	"lockd/trials"
 )
 
 // target is the one world that a command is about: a seed's, or that of a schedule file.
 type target struct {
 	campaign.WorldOptions
 	seed uint64
+	file scheduleFile // zero for a seed
 }
 
 func (t *target) addFlags(command *cobra.Command) {
@@ -34,6 +32,10 @@ func addSizeFlags(flags *pflag.FlagSet, o *campaign.WorldOptions) {
 	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to an hour (default: the profile's)")
 }
 
+func addWatchdogFlag(flags *pflag.FlagSet, d *campaign.Watchdog) {
+	flags.DurationVar(&d.StallLimit, "stall-limit", time.Minute, "give up a world after this much processor time without progress; 0: never")
+}
+
 // world is the world that the flags or the file name. A file says all there is to say, so none of the flags may be
 // given with it.
 func (t *target) world(command *cobra.Command, files []string) (sim.Config, error) {
@@ -48,38 +50,9 @@ func (t *target) world(command *cobra.Command, files []string) (sim.Config, erro
 			return sim.Config{}, fmt.Errorf("--%s goes with a seed; edit the file instead", name)
 		}
 	}
-	return fileWorld(files[0])
-}
-
-// fileWorld is the world of a schedule file.
-func fileWorld(name string) (sim.Config, error) {
-	file, err := os.Open(name)
-	if err != nil {
+	var err error
+	if t.file, err = readSchedule(files[0]); err != nil {
 		return sim.Config{}, err
 	}
-	defer file.Close()
-	s, err := schedule.Read(asUTF8(file))
-	if err != nil {
-		return sim.Config{}, fmt.Errorf("%s: %w", name, err)
-	}
-	if s.Profile == trials.Profile {
-		return sim.Config{}, fmt.Errorf("%s has faults for real processes: run chaos cluster --schedule %s, or set the profile in the file to one of the simulator, such as %q",
-			name, name, sim.Default)
-	}
-	if _, err := campaign.ProfileNamed(s.Profile); err != nil {
-		return sim.Config{}, fmt.Errorf("%s: %w", name, err)
-	}
-	world := campaign.WorldOf(s)
-	if err := campaign.CheckWorld(world); err != nil {
-		return sim.Config{}, fmt.Errorf("%s: %w", name, err)
-	}
-	return world, nil
-}
-
-func writeSchedule(name string, s schedule.Schedule) error {
-	var content bytes.Buffer
-	if err := s.Write(&content); err != nil {
-		return err
-	}
-	return writeFile(name, content.Bytes())
+	return t.file.world()
 }

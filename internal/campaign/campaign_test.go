@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -16,7 +17,7 @@ import (
 
 // results runs a campaign, and returns its exit code and its JSON.
 func results(c *Campaign) (int, Summary) {
-	s := c.Run(func(*Tally, *Failure) {}).Summary()
+	s := c.Run(context.Background(), func(*Tally, *Failure) {}).Summary()
 	return s.Code, s
 }
 

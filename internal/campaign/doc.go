@@ -9,5 +9,8 @@
 //
 // Shrink finds the fewest faults with which a world still fails (shrink.go).
 //
+// Worlds run under a Watchdog, so that a command that is cancelled, or meets an endless loop, can still say what it
+// knows (watchdog.go). Reports and schedules name the build that made them (build.go).
+//
 // The messages speak of the flags of chaos: a failure comes with the command that shows it again (command.go).
 package campaign

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"cmp"
 	"time"
 
 	"lockd/schedule"
@@ -16,10 +17,27 @@ func WorldOf(s schedule.Schedule) sim.Config {
 
 // Recorded is the schedule of a run whose world was told to Record.
 func Recorded(world sim.Config, r sim.Report) schedule.Schedule {
+	if r.Oracle == sim.Cancelled {
+		r.Oracle = ""
+	}
 	return schedule.Schedule{
 		Seed: world.Seed, Profile: world.Profile, Nodes: world.Members, Clients: world.Clients,
 		Duration: schedule.Duration(world.Duration), Measured: world.Schedule == nil || world.Schedule.Measured,
 		Waits: world.Schedule == nil || world.Schedule.Waits, Minimums: world.Schedule == nil || world.Schedule.Minimums,
 		Oracle: string(r.Oracle), Faults: r.Strikes,
 	}
+}
+
+// CheckSchedule returns a *schedule.Error if a valid schedule asks for something that its simulator does not have.
+func CheckSchedule(s schedule.Schedule) error {
+	if _, err := ProfileNamed(s.Profile); err != nil {
+		return &schedule.Error{Field: "profile", Err: err}
+	}
+	world := WorldOf(s)
+	withoutFaults := world
+	withoutFaults.Schedule = nil
+	if err := CheckWorld(withoutFaults); err != nil {
+		return &schedule.Error{Field: "nodes", Err: err} // a file can ask for nothing else that a profile lacks
+	}
+	return cmp.Or(CheckWorld(world), sim.CheckSchedule(s))
 }

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 // Shrinker finds the fewest faults with which a world still fails.
 type Shrinker struct {
+	Watchdog
 	MaxRuns  int           // of the world
 	CPULimit time.Duration // run the world no more after so much processor time; zero: no limit
 	RunWorld func(sim.Config) sim.Report
@@ -26,6 +28,9 @@ type Shrunk struct {
 
 	Schedule schedule.Schedule `json:"-"`
 	Minimal  bool              `json:"-"` // no limit ended the search
+	// Interrupted is the run that was cancelled or given up, and so ended the search; nil: none was. If it was the
+	// first run, Schedule has its faults so far.
+	Interrupted *sim.Report `json:"-"`
 }
 
 // ErrPasses says that there is nothing to shrink.
@@ -46,25 +51,38 @@ func (e *NotReproducedError) Error() string {
 
 // Shrink runs a world to record its faults, and once more to see that they alone make the same judge fire. Then it
 // takes faults away for as long as that judge fires, and runs what is left a last time.
-func (s *Shrinker) Shrink(world sim.Config) (Shrunk, error) {
+// When ctx ends or a world stalls, it returns the best schedule so far.
+func (s *Shrinker) Shrink(ctx context.Context, world sim.Config) (Shrunk, error) {
+	var result Shrunk
+	run := func(world sim.Config) sim.Report {
+		if result.Interrupted != nil {
+			return *result.Interrupted
+		}
+		result.Runs++
+		report := s.Watch(ctx, s.RunWorld, world)
+		if Interrupted(report) {
+			result.Interrupted = &report
+		}
+		return report
+	}
 	world.Record = true
-	first := s.RunWorld(world)
+	first := run(world)
 	if first.Verdict == sim.Pass {
 		return Shrunk{}, ErrPasses
 	}
 	whole := Recorded(world, first)
-	r := rerunner{run: s.RunWorld, judge: world.Judge, wanted: first}
-	if second := r.run(r.world(whole)); !r.fails(second) {
+	r := rerunner{run: run, judge: world.Judge, wanted: first}
+	if second := run(r.world(whole)); !r.fails(second) && !Interrupted(second) {
 		return Shrunk{}, &NotReproducedError{First: first, Faults: len(whole.Faults), Again: second}
 	}
-	smallest := schedule.Shrink(whole, r.ending(first), schedule.Effort{Runs: s.MaxRuns, Enough: s.CPUSpent, Tell: s.Progress}, r.rerun)
-	if last := r.run(r.world(smallest.Schedule)); !r.fails(last) {
+	enough := func() bool { return result.Interrupted != nil || s.CPUSpent() }
+	smallest := schedule.Shrink(whole, r.ending(first), schedule.Effort{Runs: s.MaxRuns, Enough: enough, Tell: s.Progress}, r.rerun)
+	if last := run(r.world(smallest.Schedule)); !r.fails(last) && !Interrupted(last) {
 		return Shrunk{}, &NotReproducedError{First: first, Faults: len(smallest.Faults), Shrunk: true, Again: last}
 	}
-	return Shrunk{
-		Oracle: string(first.Oracle), Before: len(whole.Faults), After: len(smallest.Faults), Runs: smallest.Runs + 3,
-		Schedule: smallest.Schedule, Minimal: smallest.Minimal,
-	}, nil
+	result.Oracle, result.Before, result.After = whole.Oracle, len(whole.Faults), len(smallest.Faults)
+	result.Schedule, result.Minimal = smallest.Schedule, smallest.Minimal && result.Interrupted == nil
+	return result, nil
 }
 
 // CPUSpent tells whether the processor time is used up.

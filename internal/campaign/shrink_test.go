@@ -36,7 +36,7 @@ func brittleWorld(t *testing.T) sim.Config {
 
 func TestShrinkFindsTheFaultThatMatters(t *testing.T) {
 	s := Shrinker{MaxRuns: 100, RunWorld: brittle}
-	shrunk, err := s.Shrink(brittleWorld(t))
+	shrunk, err := s.Shrink(t.Context(), brittleWorld(t))
 	require.NoError(t, err)
 	require.Equal(t, []schedule.Strike{{Fault: schedule.Kill, Number: 7, At: 6, Server: 1}}, shrunk.Schedule.Faults)
 	require.Equal(t, "durability", shrunk.Schedule.Oracle)
@@ -48,7 +48,7 @@ func TestShrinkFindsTheFaultThatMatters(t *testing.T) {
 
 func TestShrinkStopsAtItsLimits(t *testing.T) {
 	for _, s := range []Shrinker{{MaxRuns: 1, RunWorld: brittle}, {MaxRuns: 100, CPULimit: time.Nanosecond, RunWorld: brittle}} {
-		shrunk, err := s.Shrink(brittleWorld(t))
+		shrunk, err := s.Shrink(t.Context(), brittleWorld(t))
 		require.NoError(t, err)
 		require.False(t, shrunk.Minimal)
 	}
@@ -57,7 +57,7 @@ func TestShrinkStopsAtItsLimits(t *testing.T) {
 // A world that passes can't be shrunk, nor one that does not fail again with its own record.
 func TestShrinkRefuses(t *testing.T) {
 	s := Shrinker{MaxRuns: 10, RunWorld: passes}
-	_, err := s.Shrink(brittleWorld(t))
+	_, err := s.Shrink(t.Context(), brittleWorld(t))
 	require.ErrorIs(t, err, ErrPasses)
 	s.RunWorld = func(c sim.Config) sim.Report {
 		if c.Schedule != nil {
@@ -65,7 +65,7 @@ func TestShrinkRefuses(t *testing.T) {
 		}
 		return brittle(c)
 	}
-	_, err = s.Shrink(brittleWorld(t))
+	_, err = s.Shrink(t.Context(), brittleWorld(t))
 	var again *NotReproducedError
 	require.ErrorAs(t, err, &again)
 	require.False(t, again.Shrunk)
@@ -80,7 +80,7 @@ func TestShrinkRefusesWhatDoesNotFailAgain(t *testing.T) {
 		}
 		return brittle(c)
 	}}
-	_, err := s.Shrink(brittleWorld(t))
+	_, err := s.Shrink(t.Context(), brittleWorld(t))
 	var again *NotReproducedError
 	require.ErrorAs(t, err, &again)
 	require.True(t, again.Shrunk)

@@ -12,6 +12,8 @@ type Result struct {
 	*Tally
 	Campaign  *Campaign
 	CPU, Wall time.Duration
+	NotRun    uint64 // worlds of this shard
+	EndedBy   string // what cut the campaign short: a flag, "cancelled", "watchdog" or "calibration"; empty: nothing
 }
 
 // Speed is the number of simulated seconds for each second of processor time.
@@ -44,6 +46,10 @@ type Summary struct {
 	Probes     map[string]uint64     `json:"probes"`
 	Hash       string                `json:"hash"`
 	Code       int                   `json:"exit_code"`
+	NotRun     uint64                `json:"not_run"`
+	EndedBy    string                `json:"ended_by,omitempty"`
+	Commit     string                `json:"commit"`
+	GoVersion  string                `json:"go_version"`
 }
 
 // FaultCount is how often a fault was injected, and how often it was seen to make a difference.
@@ -58,10 +64,12 @@ func (r Result) Summary() Summary {
 	for f, n := range r.Faults {
 		faults[schedule.Fault(f).String()] = FaultCount(n)
 	}
+	build := ThisBuild()
 	return Summary{
 		Seeds: r.Seeds, Passed: r.Passed, Failed: append([]Failure{}, r.Failures...), Twice: r.RunTwice,
 		Sim: r.Simulated.Seconds(), CPU: r.CPU.Seconds(), Wall: r.Wall.Seconds(), Events: r.Events, Operations: r.Operations,
 		Grants: r.Grants, Releases: r.Releases, Contended: r.Contended, Faults: faults, Probes: r.Probes,
-		Hash: fmt.Sprintf("%016x", r.Hash), Code: r.ExitCode(),
+		Hash: fmt.Sprintf("%016x", r.Hash), Code: r.ExitCode(), NotRun: r.NotRun, EndedBy: r.EndedBy,
+		Commit: build.Commit, GoVersion: build.GoVersion,
 	}
 }

@@ -75,14 +75,20 @@ runs:
         echo "summary=$summary" >>"$GITHUB_OUTPUT"
         echo "junit=$junit" >>"$GITHUB_OUTPUT"
         go build -o "$RUNNER_TEMP/chaos" ./cmd/chaos
-        code=0
+        echo "text=$RUNNER_TEMP/$name.txt" >>"$GITHUB_OUTPUT"
+        # With exec, the signal of a cancelled job reaches chaos, which then writes its reports.
         # The arguments are words, so they stand without quotes.
-        "$RUNNER_TEMP/chaos" run --seeds "$SEEDS" --from "${FROM:-0x${GITHUB_SHA:0:12}}" --profile "$PROFILE" --nodes "$NODES" \
-          --shard "$SHARD" --time-limit "$TIME_LIMIT" --json "$summary" --junit "$junit" $ARGUMENTS | tee "$RUNNER_TEMP/$name.txt" || code=${PIPESTATUS[0]}
+        exec "$RUNNER_TEMP/chaos" run --seeds "$SEEDS" --from "${FROM:-0x${GITHUB_SHA:0:12}}" --profile "$PROFILE" --nodes "$NODES" \
+          --shard "$SHARD" --time-limit "$TIME_LIMIT" --json "$summary" --junit "$junit" $ARGUMENTS > >(tee -i "$RUNNER_TEMP/$name.txt")
+    - if: always() && steps.run.outputs.text != ''
+      shell: bash
+      env:
+        SHARD: ${{ inputs.shard }}
+        TEXT: ${{ steps.run.outputs.text }}
+      run: |
         {
           echo "### chaos run, part $SHARD"
           echo '```'
-          cat "$RUNNER_TEMP/$name.txt"
+          cat "$TEXT"
           echo '```'
         } >>"$GITHUB_STEP_SUMMARY"
-        exit "$code"

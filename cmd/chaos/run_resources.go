@@ -1,0 +1,43 @@
+package main
+
+import (
+	"io/fs"
+	"math"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"strings"
+)
+
+// worldMemory is what a world of the default profile takes with its garbage, in bytes.
+const worldMemory = 32 << 20
+
+// limitResources returns how many of the wanted jobs the process has room for, and sets the garbage collector for them.
+func limitResources(wanted int) int {
+	memory := min(debug.SetMemoryLimit(-1), containerMemory(os.DirFS("/sys/fs/cgroup"))/4*3)
+	jobs := jobsWithin(wanted, runtime.GOMAXPROCS(0), memory)
+	debug.SetMemoryLimit(memory)
+	debug.SetGCPercent(gcPercent(jobs))
+	return jobs
+}
+
+// jobsWithin bounds the jobs. Worlds never wait, so more of them than processors only take memory.
+func jobsWithin(wanted, processors int, memory int64) int {
+	return int(max(1, min(int64(wanted), int64(processors), memory/worldMemory)))
+}
+
+// gcPercent is high for few jobs: a world uses a few megabytes and makes many more of garbage, which Go's default would
+// collect a hundred times a run. More than eight jobs share the garbage that eight may leave.
+func gcPercent(jobs int) int { return max(50, 400*8/max(8, jobs)) }
+
+// containerMemory reads the container's limit in bytes, from version 2 or 1 of control groups.
+func containerMemory(cgroup fs.FS) int64 {
+	for _, name := range []string{"memory.max", "memory/memory.limit_in_bytes"} {
+		text, _ := fs.ReadFile(cgroup, name) // without the file there is no limit
+		if limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			return limit
+		}
+	}
+	return math.MaxInt64
+}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"lockd/internal/campaign"
+	"lockd/schedule"
+	"lockd/sim"
+	"lockd/trials"
+)
+
+// scheduleFile is a schedule that the command line names.
+type scheduleFile struct {
+	schedule.File
+	name string
+}
+
+func readSchedule(name string) (scheduleFile, error) {
+	text, err := os.Open(name)
+	if err != nil {
+		return scheduleFile{}, err
+	}
+	defer text.Close()
+	file, err := schedule.Parse(asUTF8(text))
+	if err != nil {
+		return scheduleFile{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return scheduleFile{file, name}, nil
+}
+
+// stamped returns a function that writes a schedule, with the name of this build.
+func stamped(s schedule.Schedule) func(io.Writer) error {
+	build := campaign.ThisBuild()
+	s.Commit, s.GoVersion = build.Commit, build.GoVersion
+	return s.Write
+}
+
+// locate puts the file and the line before a mistake.
+func (f scheduleFile) locate(err error) error { return fmt.Errorf("%s: %w", f.name, f.Locate(err)) }
+
+// world is the simulated world of the file. It warns of what may make the run another one than was meant.
+func (f scheduleFile) world() (sim.Config, error) {
+	if f.Profile == trials.Profile {
+		err := fmt.Errorf("it has faults for real processes: run chaos cluster --schedule %s, or set the profile to one of the simulator, such as %q",
+			f.name, sim.Default)
+		return sim.Config{}, f.locate(&schedule.Error{Field: "profile", Err: err})
+	}
+	if err := campaign.CheckSchedule(f.Schedule); err != nil {
+		return sim.Config{}, f.locate(err)
+	}
+	if note := compareBuilds(campaign.Build{Commit: f.Commit, GoVersion: f.GoVersion}, campaign.ThisBuild()); note != "" {
+		warn("%s %s", f.name, note)
+	}
+	f.warnOfLate(f.isLateAttack)
+	return campaign.WorldOf(f.Schedule), nil
+}
+
+// compareBuilds says nothing if a file names no build, or certainly this one.
+func compareBuilds(written, this campaign.Build) string {
+	switch {
+	case written == campaign.Build{} || written == this && this.Exact():
+		return ""
+	case written == this:
+		return fmt.Sprintf("was written with %v: whether from the same sources as this program is not known", written)
+	}
+	return fmt.Sprintf("was written with %v, and this is %v: the run may differ", written, this)
+}
+
+// isLateAttack reports whether a simulated world heals before a fault is due. Accidents and drift are not timed.
+func (f scheduleFile) isLateAttack(s schedule.Strike) bool {
+	return s.Place == "" && s.Fault != schedule.Drift && s.At > f.Duration
+}
+
+func (f scheduleFile) warnOfLate(late func(schedule.Strike) bool) {
+	f.warnOf(late, fmt.Sprintf("never comes: the faults end at %v", f.Duration))
+}
+
+// warnOfMissed names the faults that a whole run did not have, though they were not late.
+func (f scheduleFile) warnOfMissed(happened []schedule.Strike) {
+	name := func(s schedule.Strike) string { return fmt.Sprint(s.Fault, s.Place, " ", s.Number) }
+	left := map[string]int{}
+	for _, s := range happened {
+		left[name(s)]++
+	}
+	f.warnOf(func(s schedule.Strike) bool {
+		if s.Fault == schedule.Drift || f.isLateAttack(s) {
+			return false
+		}
+		left[name(s)]--
+		return left[name(s)] < 0
+	}, "found nothing to hit")
+}
+
+// warnOf prints the first few faults that a rule picks, with their lines.
+func (f scheduleFile) warnOf(picks func(schedule.Strike) bool, what string) {
+	count := 0
+	for i, s := range f.Faults {
+		if !picks(s) {
+			continue
+		}
+		if count++; count <= maxPrinted {
+			warn("%v", f.locate(&schedule.Error{Fault: i + 1, Err: fmt.Errorf("%v at %v %s", s.Fault, s.At, what)}))
+		}
+	}
+	if count > maxPrinted {
+		warn("%s: and %d more", f.name, count-maxPrinted)
+	}
+}
