@@ -1,6 +1,9 @@
 package linearizability
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // conflict reports the two operations that leave no room for a moment of the chain.
 func (c *chain) conflict(h *History, moment int, bounds interval) *Violation {
@@ -25,7 +28,7 @@ func (c *chain) explain(h *History, moment int, bounds interval) string {
 			return c.twoHolders(h, t, p, end)
 		case calledLater:
 			return fmt.Sprintf("the tokens of lock %q fell%s: it went to %s after %s:%s", c.lock, h.when(p.operation),
-				h.holderOf(p), h.holderOf(t), h.evidence(t.operation, bounds.beforeBy, p.operation))
+				h.holderOf(p), h.holderOf(t), h.describeAll(t.operation, bounds.beforeBy, p.operation))
 		case c.bounds[2*earlier+1].after >= bounds.before:
 			return c.twoHolders(h, p, t, bounds)
 		case c.bounds[2*earlier].after >= bounds.before:
@@ -43,7 +46,7 @@ func (c *chain) explain(h *History, moment int, bounds interval) string {
 		return c.lostEarly(h, t, bounds.afterBy, end)
 	}
 	return fmt.Sprintf("lock %q can't have gone to %s%s:%s", c.lock, h.holderOf(t), h.when(t.operation),
-		h.evidence(bounds.beforeBy, t.operation, bounds.afterBy))
+		h.describeAll(bounds.beforeBy, t.operation, bounds.afterBy))
 }
 
 // twoHolders describes a grant that can't have ended by the time at which another one had begun.
@@ -53,33 +56,43 @@ func (c *chain) twoHolders(h *History, held, other grant, bounds interval) strin
 		both = held.operation
 	}
 	return fmt.Sprintf("lock %q had two holders%s, %s and %s:%s\n%s", c.lock, h.when(both), h.holderOf(held), h.holderOf(other),
-		h.evidence(held.operation, other.operation, bounds.beforeBy), h.stillHeld(held, bounds))
+		h.describeAll(held.operation, other.operation, bounds.beforeBy), h.stillHeld(held, bounds))
 }
 
 func (c *chain) lostEarly(h *History, t grant, witness int, end interval) string {
 	return fmt.Sprintf("%s had lost lock %q too early%s:%s\n%s", h.holderOf(t), c.lock, h.when(witness),
-		h.evidence(t.operation, witness), h.stillHeld(t, end))
+		h.describeAll(t.operation, witness), h.stillHeld(t, end))
 }
 
-// stillHeld says why a grant can't have ended before its interval.
+// stillHeld says why a grant can't have ended before its interval: neither by its earliest end, nor by an expiry.
 func (h *History) stillHeld(t grant, end interval) string {
-	why := "it was still held when a later call began"
-	torn := findTears(h).of[h.Operations[t.operation].file()]
-	switch kind := h.Operations[end.afterBy].Kind; {
-	case end.after == Never:
+	if end.after == Never {
 		return fmt.Sprintf("Nothing can have ended the grant of %s: no release, no close, no TTL.", h.holderOf(t))
-	case kind == Acquire && t.minimumEnd == end.after:
-		why = "its minimum time was not over"
-	case torn != nil && torn.position == end.after:
-		why = "its file breaks off only later"
-	case end.after%2 == 1: // a time, not a call
-		why = "its TTL was not over"
-	case kind == Release:
-		why = "it was released only later"
-	case kind == Close:
-		why = "its session lived until a later close"
 	}
-	return fmt.Sprintf("The grant of %s can't have ended by then, since %s:%s", h.holderOf(t), why, h.evidence(end.afterBy))
+	session := cmp.Or(sessionHistories(h)[t.session], neverEnds)
+	why, proofs := h.earliestEnd(t, session, end.after, end.afterBy), []int{end.afterBy}
+	if session.expiry != Never && session.expiry > end.after {
+		why, proofs = why+", and "+h.earliestEnd(t, session, session.expiry, session.renewedBy), append(proofs, session.renewedBy)
+	}
+	return fmt.Sprintf("The grant of %s can't have ended by then, since %s:%s", h.holderOf(t), why, h.describeAll(proofs...))
+}
+
+// earliestEnd is a clause about a position before which a grant can't end, and which is due to an operation.
+func (h *History) earliestEnd(t grant, session *sessionHistory, at uint64, by int) string {
+	torn := findTears(h).of[h.Operations[t.operation].file()]
+	switch o := &h.Operations[by]; {
+	case o.Kind == Acquire && t.minimumEnd == at:
+		return "its minimum time was not over"
+	case at%2 == 1 && at == session.expiry && by == session.renewedBy: // a time, not a call
+		return fmt.Sprintf("its TTL of %v was not over", cmp.Or(o.TTL, session.ttl))
+	case torn != nil && torn.position == at:
+		return "its file breaks off only later"
+	case o.Kind == Release:
+		return "it was released only later"
+	case o.Kind == Close:
+		return "its session lived until a later close"
+	}
+	return "it was still held when a later call began"
 }
 
 // whyHeld is the short form of stillHeld.

@@ -49,8 +49,8 @@ func (h *History) describe(i int) string {
 	return b.String()
 }
 
-// evidence describes operations, each once, to follow a colon: on lines of their own if they were read from files.
-func (h *History) evidence(operations ...int) string {
+// describeAll describes operations, each once, to follow a colon: on lines of their own if they were read from files.
+func (h *History) describeAll(operations ...int) string {
 	var clauses []string
 	for k, i := range operations {
 		if !slices.Contains(operations[:k], i) {

@@ -153,7 +153,7 @@ func (s *builder) addGrants() {
 	})
 	for k := 1; k < len(s.grants); k++ {
 		if first, second := s.grants[k-1], s.grants[k]; first.token == second.token {
-			s.fail(first.operation, second.operation, "token %d was granted twice:%s", first.token, s.history.evidence(first.operation, second.operation))
+			s.fail(first.operation, second.operation, "token %d was granted twice:%s", first.token, s.history.describeAll(first.operation, second.operation))
 		}
 	}
 }
@@ -324,7 +324,7 @@ func (s *builder) addRelease(i int) {
 	default:
 		first := s.points[s.grants[k].end].beforeBy
 		s.add(opEnd, o.Token, i)
-		s.fail(first, i, "one grant was released twice:%s", s.history.evidence(first, i))
+		s.fail(first, i, "one grant was released twice:%s", s.history.describeAll(first, i))
 	}
 }
 

@@ -14,7 +14,7 @@ func findOpenGrants(h *History) (count int, reason string) {
 	if violation == nil {
 		return 0, ""
 	}
-	reason = "the end of a grant is not explained:" + h.evidence(violation.Operations[:]...)
+	reason = "the end of a grant is not explained:" + h.describeAll(violation.Operations[:]...)
 	ordered := h.withTokens().strictly()
 	for _, lock := range splitByLock(ordered) {
 		c := newChain(&lock)
@@ -22,7 +22,7 @@ func findOpenGrants(h *History) (count int, reason string) {
 			if end := c.endBeforeNextGrant(k); end.before != Never && end.after >= end.before {
 				if count++; count == 1 {
 					reason = fmt.Sprintf("%s lost lock %q without giving it back:%s",
-						ordered.holderOf(t), c.lock, ordered.evidence(t.operation, end.beforeBy))
+						ordered.holderOf(t), c.lock, ordered.describeAll(t.operation, end.beforeBy))
 				}
 			}
 		}
@@ -49,5 +49,5 @@ func (r Rules) openQuestion() string {
 	if r.EndsWithConnection {
 		return "\nThat is right if its connection had broken, but no refused renew or close of its session says so."
 	}
-	return "\nThat is right if its session had expired, but renewals may be missing: the header does not say \"all_renewals\":true."
+	return "\nThat is right if its session had expired, but renewals may be missing: record every one, then set all_renewals."
 }

@@ -51,7 +51,7 @@ func (r *reader) read(f *File) error {
 	switch err := lines.Err(); {
 	case err != nil:
 		return fmt.Errorf("line %d: reading a history: %w", r.line, err)
-	case f.version == 0:
+	case f.version == 0 && !f.merged: // one of several clients may have been killed before it wrote anything
 		return errors.New("line 1: a history begins with a header")
 	}
 	return nil

@@ -241,5 +241,5 @@ func (r *register) rank(i int) int {
 }
 
 func (r *register) conflict(first, second int, what string) *Violation {
-	return violation(FencedResource, first, second, "the resource of lock %q: %s:%s", r.lock, what, r.history.evidence(first, second))
+	return violation(FencedResource, first, second, "the resource of lock %q: %s:%s", r.lock, what, r.history.describeAll(first, second))
 }

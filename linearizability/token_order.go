@@ -86,7 +86,8 @@ func duplicateToken(h *History) *Violation {
 	for k := 1; k < len(seen); k++ {
 		first, second := seen[k-1], seen[k]
 		if first.token == second.token && (second.granted || h.Operations[first.operation].Lock != h.Operations[second.operation].Lock) {
-			return violation(TokenOrder, first.operation, second.operation, "token %d belongs to two grants:%s", first.token, h.evidence(first.operation, second.operation))
+			return violation(TokenOrder, first.operation, second.operation, "token %d belongs to two grants, of lock %q and of lock %q:%s",
+				first.token, h.Operations[first.operation].Lock, h.Operations[second.operation].Lock, h.describeAll(first.operation, second.operation))
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (m *matcher) matchUse(i int) {
 func (m *matcher) leaveOut(i, cause int, why string) {
 	o := &m.Operations[i]
 	if m.reason == "" && o.Outcome == Done {
-		m.reason = fmt.Sprintf("lock %q: without tokens it is not known which calls belong together, since %s:%s", o.Lock, why, m.evidence(cause))
+		m.reason = fmt.Sprintf("lock %q: without tokens it is not known which calls belong together, since %s:%s", o.Lock, why, m.describeAll(cause))
 	}
 	if o.Kind == Acquire && o.Outcome == Done {
 		m.grants++
@@ -119,7 +119,7 @@ func (m *matcher) leaveOut(i, cause int, why string) {
 	o.Outcome = Rejected
 }
 
-// withTokens replaces the numbers of matchGrants by tokens that rise in a possible order of the grants, if there is one.
+// withTokens replaces the numbers of matchGrants by tokens that rise in a possible order of the grants, if any.
 //
 // Grant A can come before B if and only if A's earliest end lies before B's latest beginning. The grants are sorted by
 // the sum of these two positions. Let A be sorted before B, and end(A) ≥ begin(B). With end(A) + begin(A) ≤ end(B) +

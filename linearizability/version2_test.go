@@ -3,6 +3,7 @@ package linearizability
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -70,7 +71,7 @@ var twoClients = []struct {
 	{"within the TTL", version2, 0, holds, earlyRival, Fail, `lock "x" had two holders at 51ns, A (token 1) and B (token 2):
   A's Acquire (A lines 4 and 5, 10ns to 11ns) was granted token 1
   B's Acquire (B lines 2 and 3, 50ns to 51ns) was granted token 2
-The grant of A (token 1) can't have ended by then, since its TTL was not over:
+The grant of A (token 1) can't have ended by then, since its TTL of 100ns was not over:
   A's Open of session 1 (A lines 2 and 3, 0s to 1ns) was accepted`},
 	{"after the TTL", version2, 0, holds, lateRival, Pass, ""},
 	{"a shorter TTL is granted", version2, 0, strings.Replace(holds, "done", "done ttl_ns=40", 1), earlyRival, Pass, ""},
@@ -81,6 +82,7 @@ The grant of A (token 1) can't have ended by then, since its TTL was not over:
 	{"a release is refused early", version2, 0, holds + "; 20 release token=1 > refused", lateRival, Fail, "too early at 21ns"},
 
 	{"only a close shows it", version2, 0, holds + "; 300 close session=1 > done", lateRival, Fail, "A (token 1) and B (token 2)"},
+	{"after a release that proves nothing", version2, 0, holds + "; 290 release token=1 > inconclusive; 300 close session=1 > done", lateRival, Fail, "A's Close"},
 	{"a close in version 1", `"version":1`, 0, holds + "; 300 close session=1 > done", lateRival, Pass, ""},
 	{"whose header trusts it", `"version":1,"close_proves_life":true`, 0, holds + "; 300 close session=1 > done", lateRival, Fail, "a later close"},
 	{"a close that proves nothing", version2, 0, holds + "; 300 close session=1 > inconclusive", lateRival, Pass, ""},
@@ -170,4 +172,22 @@ func TestVersion2SurvivesEncoding(t *testing.T) {
 		require.NoError(t, err, test.name)
 		require.Equal(t, h, again, test.name)
 	}
+}
+
+func TestFileOfAClientThatWroteNothingIsMerged(t *testing.T) {
+	h, err := loadTexts(0, "", fileOf(version2, holds))
+	require.NoError(t, err)
+	require.Equal(t, Pass, Judge(h, testBudget).Result)
+}
+
+// The first release wrote this file, and passed it in so many steps.
+func TestReleasedHistoryIsReadAndWrittenAsItWas(t *testing.T) {
+	text, err := os.ReadFile("testdata/released.jsonl")
+	require.NoError(t, err)
+	h, err := loadTexts(0, string(text))
+	require.NoError(t, err)
+	require.Equal(t, Verdict{Result: Pass, Keys: 6, Steps: 35}, Judge(h, testBudget))
+	var again strings.Builder
+	require.NoError(t, Encode(&again, h))
+	require.Equal(t, string(text), again.String())
 }

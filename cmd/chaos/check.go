@@ -137,6 +137,7 @@ func (c checker) print(title string, history *linearizability.History, verdict l
 		return exitcode.Pass
 	case result == linearizability.Fail:
 		c.note("%s: %s", verdict.Violation.Oracle, verdict.Violation.Message)
+		c.suggestRules(history, verdict.Violation)
 		return exitcode.Unsafe
 	case verdict.Open != "":
 		c.note("undecided: %d of %d grants could be judged, and break no rule\n%s", max(grants-verdict.OpenGrants, 0), grants, verdict.Open)
@@ -146,6 +147,18 @@ func (c checker) print(title string, history *linearizability.History, verdict l
 		c.note("vacuous: no lock was granted, so the history shows nothing")
 	}
 	return exitcode.Unknown
+}
+
+// suggestRules names a field of the header whose absence is a common cause of such a violation.
+func (c checker) suggestRules(history *linearizability.History, v *linearizability.Violation) {
+	first, second := history.Operations[v.Operations[0]], history.Operations[v.Operations[1]]
+	if v.Oracle == linearizability.TokenOrder && first.Lock != second.Lock {
+		c.note(`If the tokens of this service rise for each lock alone, the header needs "tokens":"per-lock".`)
+	}
+	hasTTL := slices.ContainsFunc(history.Operations, func(o linearizability.Operation) bool { return o.TTL != 0 })
+	if v.Oracle == linearizability.TokenSweep && first.Session != 0 && !hasTTL && !history.Rules.EndsWithConnection {
+		c.note(`If sessions of this service end with their connections, the header needs "ends_with_connection":true.`)
+	}
 }
 
 // note prints lines below a verdict.

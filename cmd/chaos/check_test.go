@@ -145,3 +145,10 @@ func TestCheckSaysHowMuchItCouldJudge(t *testing.T) {
 	require.Contains(t, out, "1 of 2 grants could be judged")
 	require.Contains(t, out, "breaks off in line 6")
 }
+
+func TestCheckSuggestsWhatTheHeaderLacks(t *testing.T) {
+	out, _ := check(t, strings.Replace(strings.Replace(twoGrants, `"a"`, `"b"`, 1), `"token":2`, `"token":1`, 1))
+	require.Contains(t, out, `"tokens":"per-lock"`)
+	out, _ = check(t, strings.Replace(twoGrants, `"client":1`, `"session":1`, 1))
+	require.Contains(t, out, `"ends_with_connection":true`)
+}
