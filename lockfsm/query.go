@@ -32,6 +32,24 @@ func (m *Machine) FindAcquire(name string, place Place, session SessionID) (toke
 	return 0, false
 }
 
+// Answer returns what a numbered Acquire would be answered if it were repeated now, without an entry. It reports false
+// if nothing is stored under that number.
+func (m *Machine) Answer(c Acquire) (Result, bool) {
+	first, found := m.requests.get(requestKey{c.Session, c.Sequence})
+	if !found {
+		return Result{}, false
+	}
+	if !first.canceledEarly() && first.fingerprint != fingerprintAcquire(c) {
+		first = request{status: SequenceReused, revision: m.revision}
+	}
+	result := first.result(c.Session)
+	result.Last = m.lastToken
+	if held, _ := m.locks.get(nameKey(c.Name)); held.session != 0 || held.token != result.Token {
+		result.Current = held.token
+	}
+	return result, true
+}
+
 // Time is the cluster time of the last entry.
 func (m *Machine) Time() time.Duration { return m.time }
 

@@ -14,8 +14,11 @@ type Version uint8
 // The versions that this program reads and writes. Old ones are kept for as long as a log or a backup may hold them.
 const (
 	Oldest = version1
-	Newest = version4
+	Newest = version5
 )
+
+// HoldVersion is the first version in which all members know the call Hold of package server.
+const HoldVersion = version5
 
 const (
 	version1 Version = 1
@@ -23,6 +26,7 @@ const (
 	// version3 has the encoding of version 2. It lets members tell each other how slow their links and disks are.
 	version3 Version = 3
 	version4 Version = 4 // an Acquire may ask for a minimum time
+	version5 Version = 5 // has the encoding of version 4: see HoldVersion
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older

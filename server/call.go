@@ -11,7 +11,7 @@ import (
 type CallID uint64
 
 // Request is what a call asks for: one of the lockfsm commands Open, Renew, Close, Acquire, Release and
-// Cancel, by value, or one of the queries below.
+// Cancel, by value, a Hold or an Unhold, or one of the queries below.
 type Request any
 
 // Check, Show, List and Sessions have a field Lease. If it is set, the leader's lease is enough to confirm the answer
@@ -72,7 +72,8 @@ type Resume struct {
 // Backup asks for a snapshot of the machine at a confirmed index.
 type Backup struct{}
 
-// Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal.
+// Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal. A Hold
+// or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it.
 type Answer any
 
 // Checked answers a Check.

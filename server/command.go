@@ -19,8 +19,8 @@ func (s *Server) handleCall(c Call) {
 		s.reply(c.ID, s.inspect())
 		return
 	}
-	if _, is := c.Request.(lockfsm.Command); is && s.awaitsLeader() {
-		s.holdCall(c)
+	if needsLog(c.Request) && s.awaitsLeader() {
+		s.deferCall(c)
 		return
 	}
 	s.dispatch(c)
@@ -28,16 +28,33 @@ func (s *Server) handleCall(c Call) {
 
 // dispatch starts a call that needs a leader, or refuses it.
 func (s *Server) dispatch(c Call) {
-	command, commands := c.Request.(lockfsm.Command)
-	if reason := s.refusalReason(commands); reason != 0 {
+	if h, is := c.Request.(Hold); is && h.Ticket != 0 && s.expectsLeader() {
+		s.reply(c.ID, h.undecided())
+		return
+	}
+	if reason := s.refusalReason(needsLog(c.Request)); reason != 0 {
 		s.refuse(c.ID, reason, "")
 		return
 	}
-	if commands {
-		s.handleCommand(c.ID, command)
-	} else {
-		s.handleQuery(c.ID, c.Request)
+	switch r := c.Request.(type) {
+	case lockfsm.Command:
+		s.handleCommand(c.ID, r)
+	case Hold:
+		s.handleHold(c.ID, r)
+	case Unhold:
+		s.handleUnhold(c.ID, r)
+	default:
+		s.handleQuery(c.ID, r)
 	}
+}
+
+// needsLog tells whether a request leads to commands, which only the leader can propose.
+func needsLog(request Request) bool {
+	switch request.(type) {
+	case lockfsm.Command, Hold, Unhold:
+		return true
+	}
+	return false
 }
 
 // refusalReason says why the node can't accept a call at the moment. Zero: it can.
@@ -154,6 +171,7 @@ func clientMessage(err error) string {
 
 // hangup forgets a call. An Acquire that can't be repeated is withdrawn.
 func (s *Server) hangup(id CallID) {
+	delete(s.holds, id)
 	if _, held := s.leaderless.held[id]; held {
 		delete(s.leaderless.held, id)
 		return

@@ -20,6 +20,9 @@
 // lock machine. Every member answers queries: a follower has its leader confirm the read. A query may rest on the
 // leader's lease instead. That saves a round of messages, and trusts the clocks.
 //
+// A Hold combines commands for clients that want to know few rules (hold.go). It is answered from the lock machine when
+// its renewal is applied.
+//
 // # What a caller may rely on
 //
 // Every call gets exactly one answer, unless the caller hangs up. A Refusal means that nothing was executed, with one

@@ -17,6 +17,8 @@ type leaderless struct {
 	term   raft.Term     // the term at that time
 	until  time.Duration // commands are held until then
 	held   map[CallID]Call
+
+	expectedUntil time.Duration // see leaderlessTimeouts
 }
 
 // noteLeaderLoss starts to hold commands when the leader is lost. A leader that has lost contact with the others holds
@@ -25,6 +27,9 @@ func (s *Server) noteLeaderLoss() {
 	l, leader, term := &s.leaderless, s.node.Leader(), s.node.Term()
 	if leader == 0 && l.leader != 0 && (l.leader != s.config.Raft.ID || term > l.term) {
 		l.until = s.now + s.leaderWait()
+	}
+	if leader == 0 && l.leader != 0 {
+		l.expectedUntil = s.now + leaderlessTimeouts*s.node.ElectionTimeout()
 	}
 	l.leader, l.term = leader, term
 }
@@ -43,7 +48,7 @@ func (s *Server) awaitsLeader() bool {
 	return s.node.Leader() == 0 && s.now < s.leaderless.until && !s.handover.stopping
 }
 
-func (s *Server) holdCall(c Call) {
+func (s *Server) deferCall(c Call) {
 	if s.inFlight() >= s.config.MaxCalls {
 		s.refuse(c.ID, Overloaded, "")
 		return

@@ -38,9 +38,11 @@ type Server struct {
 	machine *lockfsm.Machine
 	now     time.Duration
 
-	calls      table
-	renewals   renewals
-	leaderless leaderless
+	calls        table
+	renewals     renewals
+	leaderless   leaderless
+	holds        map[CallID]*holdCall
+	holdTimeouts []holdTimeout // by their time; some calls are answered already
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals    []lockfsm.Withdraw
 	orphans        orphans
@@ -85,7 +87,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 		panic(fmt.Sprintf("server: version %d is not among those that this program knows", config.Version))
 	}
 	config.Raft.Version = uint8(config.Version)
-	s := &Server{config: config, now: now, calls: newTable()}
+	s := &Server{config: config, now: now, calls: newTable(), holds: map[CallID]*holdCall{}}
 	if err := s.unreadableDisk(&stored); err != nil {
 		return nil, err
 	}
@@ -173,6 +175,7 @@ func (s *Server) Drain(out *Output) {
 	s.node.Drain(&s.output)
 	s.apply()
 	s.answerQueries()
+	s.endHoldWaits()
 	s.noteHandover()
 	s.noteChange()
 	out.Record = s.output.Record
@@ -196,6 +199,9 @@ func (s *Server) Deadline() time.Duration {
 		if len(s.orphans.waits) > 0 {
 			due = min(due, s.orphans.due)
 		}
+	}
+	if len(s.holdTimeouts) > 0 {
+		due = min(due, s.holdTimeouts[0].due)
 	}
 	if len(s.leaderless.held) > 0 {
 		due = min(due, s.leaderless.until)
@@ -263,6 +269,12 @@ func (s *Server) Behind() uint64 {
 }
 
 func (s *Server) reply(id CallID, answer Answer) {
+	if h, is := s.holds[id]; is {
+		if answer = s.continueHold(id, h, answer); answer == nil {
+			return
+		}
+		delete(s.holds, id)
+	}
 	s.replies = append(s.replies, Reply{id, answer})
 	if refusal, refused := answer.(Refusal); refused {
 		s.statistics.Refused[refusal.Reason]++

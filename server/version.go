@@ -59,7 +59,7 @@ func (s *Server) proposeUpgrade() {
 //
 // While a later version may be in force or about to come, the command is held. A refusal could contradict an earlier
 // leader, which has executed the same command.
-func (s *Server) handleUnsupported(id CallID, command lockfsm.Command) {
+func (s *Server) handleUnsupported(id CallID, command Request) {
 	if s.awaitsVersion() {
 		s.versionUpgrade.held = append(s.versionUpgrade.held, Call{ID: id, Request: command})
 		return

@@ -134,6 +134,7 @@ func (c *Clients) serve(listener net.Listener, server *grpc.Server) {
 	s := &served{server, newTrackedListener(listener)}
 	c.servers = append(c.servers, s)
 	lockdv1.RegisterLockdServer(server, c)
+	lockdv1.RegisterHoldsServer(server, holdService{clients: c})
 	grpc_health_v1.RegisterHealthServer(server, c.health)
 	reflection.Register(server)
 	c.ended.Go(func() { _ = server.Serve(s.listener) }) // returns only after Close: gRPC retries a failed accept
@@ -169,6 +170,7 @@ func (c *Clients) SetServing(serving bool) {
 	}
 	c.health.SetServingStatus("", state)
 	c.health.SetServingStatus(lockdv1.Lockd_ServiceDesc.ServiceName, state)
+	c.health.SetServingStatus(lockdv1.Holds_ServiceDesc.ServiceName, state)
 }
 
 // SetLeader sets the leader that this node knows of. Zero: none.
@@ -295,17 +297,17 @@ func (c *Clients) OpenSession(ctx context.Context, m *lockdv1.OpenSessionRequest
 	if m.GetNonce() == 0 && c.relay != nil && !isRelayed(ctx) {
 		m.Nonce = rand.Uint64() // makes the call repeatable if the leader is lost, without leaving a second session
 	}
-	return unary(ctx, c, m, lockdv1.LockdClient.OpenSession)
+	return unary(ctx, c, m, services.OpenSession)
 }
 
 // RenewSession extends a session by its full TTL.
 func (c *Clients) RenewSession(ctx context.Context, m *lockdv1.RenewSessionRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.RenewSession)
+	return unary(ctx, c, m, services.RenewSession)
 }
 
 // CloseSession ends a session.
 func (c *Clients) CloseSession(ctx context.Context, m *lockdv1.CloseSessionRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.CloseSession)
+	return unary(ctx, c, m, services.CloseSession)
 }
 
 // Acquire requests a lock.
@@ -316,7 +318,7 @@ func (c *Clients) Acquire(ctx context.Context, m *lockdv1.AcquireRequest) (*lock
 	if m.GetSequence() == 0 {
 		return c.acquireUnsequenced(ctx, m)
 	}
-	return unary(ctx, c, m, lockdv1.LockdClient.Acquire)
+	return unary(ctx, c, m, services.Acquire)
 }
 
 // allowsMinimum returns whether an Acquire may have a minimum time, because servers of earlier versions refuse the
@@ -328,32 +330,32 @@ func allowsMinimum(ctx context.Context) bool {
 
 // Release releases a lock.
 func (c *Clients) Release(ctx context.Context, m *lockdv1.ReleaseRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.Release)
+	return unary(ctx, c, m, services.Release)
 }
 
 // Cancel withdraws an earlier Acquire.
 func (c *Clients) Cancel(ctx context.Context, m *lockdv1.CancelRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.Cancel)
+	return unary(ctx, c, m, services.Cancel)
 }
 
 // Check returns whether a token is the current one of its lock.
 func (c *Clients) Check(ctx context.Context, m *lockdv1.CheckRequest) (*lockdv1.CheckResponse, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.Check)
+	return unary(ctx, c, m, services.Check)
 }
 
 // Show describes one lock.
 func (c *Clients) Show(ctx context.Context, m *lockdv1.ShowRequest) (*lockdv1.ShowResponse, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.Show)
+	return unary(ctx, c, m, services.Show)
 }
 
 // List describes locks in order of their names.
 func (c *Clients) List(ctx context.Context, m *lockdv1.ListRequest) (*lockdv1.ListResponse, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.List)
+	return unary(ctx, c, m, services.List)
 }
 
 // ListSessions describes sessions in order of their numbers.
 func (c *Clients) ListSessions(ctx context.Context, m *lockdv1.ListSessionsRequest) (*lockdv1.ListSessionsResponse, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.ListSessions)
+	return unary(ctx, c, m, services.ListSessions)
 }
 
 // Status describes this node and the cluster as the node sees it.
@@ -364,10 +366,10 @@ func (c *Clients) Status(ctx context.Context, m *lockdv1.StatusRequest) (*lockdv
 // TransferLeader transfers leadership to another member.
 func (c *Clients) TransferLeader(ctx context.Context, m *lockdv1.TransferLeaderRequest) (*lockdv1.TransferLeaderResponse, error) {
 	if c.relay == nil || isRelayed(ctx) {
-		return unary(ctx, c, m, lockdv1.LockdClient.TransferLeader)
+		return unary(ctx, c, m, services.TransferLeader)
 	}
 	before := c.relay.leadership().leader
-	response, err := unary(ctx, c, m, lockdv1.LockdClient.TransferLeader)
+	response, err := unary(ctx, c, m, services.TransferLeader)
 	if wire.RefusalIn(err).GetReason() != lockdv1.Refusal_UNKNOWN {
 		return response, err
 	}
@@ -384,7 +386,7 @@ func (c *Clients) TransferLeader(ctx context.Context, m *lockdv1.TransferLeaderR
 
 // ChangeMembers adds, promotes and removes members.
 func (c *Clients) ChangeMembers(ctx context.Context, m *lockdv1.ChangeMembersRequest) (*lockdv1.ChangeMembersResponse, error) {
-	return unary(ctx, c, m, lockdv1.LockdClient.ChangeMembers)
+	return unary(ctx, c, m, services.ChangeMembers)
 }
 
 // SaveSnapshot sends a snapshot of the lock machine in chunks.

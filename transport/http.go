@@ -63,7 +63,10 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		runtime.WithErrorHandler(redirector{secure: config.TLS != nil}.answer),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, newJSONFormat()),
 	)
-	if err := lockdv1.RegisterLockdHandlerServer(context.Background(), gateway, waitingService{config.Clients}); err != nil {
+	if err := errors.Join(
+		lockdv1.RegisterLockdHandlerServer(context.Background(), gateway, waitingService{config.Clients}),
+		lockdv1.RegisterHoldsHandlerServer(context.Background(), gateway, holdService{clients: config.Clients}),
+	); err != nil {
 		panic(fmt.Sprintf("transport: the JSON gateway does not take the service: %v", err))
 	}
 	mux, public := config.routes()

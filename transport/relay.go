@@ -176,7 +176,15 @@ func newRelayConnection(peers *Peers, leader raft.ID) *relayConnection {
 	return c
 }
 
-func (c *relayConnection) service() lockdv1.LockdClient { return lockdv1.NewLockdClient(c.ClientConn) }
+// services are the calls of another member.
+type services struct {
+	lockdv1.LockdClient
+	lockdv1.HoldsClient
+}
+
+func (c *relayConnection) service() services {
+	return services{lockdv1.NewLockdClient(c.ClientConn), lockdv1.NewHoldsClient(c.ClientConn)}
+}
 
 // dial connects to the leader, unless that has refused relayed calls a moment ago.
 func (c *relayConnection) dial(ctx context.Context) (net.Conn, error) {

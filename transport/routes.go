@@ -22,10 +22,10 @@ type route struct {
 	request protoreflect.MessageDescriptor
 }
 
-var routes = routesOf(lockdv1.File_lockd_v1_lockd_proto)
+var routes = slices.Concat(routesOf("Lockd"), routesOf("Holds"))
 
-func routesOf(file protoreflect.FileDescriptor) (all []route) {
-	methods := file.Services().ByName("Lockd").Methods()
+func routesOf(service protoreflect.Name) (all []route) {
+	methods := lockdv1.File_lockd_v1_lockd_proto.Services().ByName(service).Methods()
 	for i := range methods.Len() {
 		rule := proto.GetExtension(methods.Get(i).Options(), annotations.E_Http).(*annotations.HttpRule)
 		bindings := append([]*annotations.HttpRule{rule}, rule.GetAdditionalBindings()...)

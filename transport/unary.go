@@ -24,7 +24,7 @@ const (
 )
 
 // method is a unary call of the service at another member.
-type method[Request, Response proto.Message] func(lockdv1.LockdClient, context.Context, Request, ...grpc.CallOption) (Response, error)
+type method[Request, Response proto.Message] func(services, context.Context, Request, ...grpc.CallOption) (Response, error)
 
 // unary answers a unary call. If only the leader can, the call is relayed.
 func unary[Request, Response proto.Message](ctx context.Context, c *Clients, request Request, call method[Request, Response]) (Response, error) {
@@ -107,6 +107,9 @@ func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil
 
 // mayWait returns whether a call may wait for a lock.
 func mayWait(request proto.Message) bool {
+	if hold, is := request.(*lockdv1.HoldRequest); is {
+		return hold.GetTicket() != 0 && hold.GetToken() == 0 && !hold.GetNoWait()
+	}
 	acquire, is := request.(*lockdv1.AcquireRequest)
 	return is && (acquire.GetWait().GetSeconds() != 0 || acquire.GetWait().GetNanos() != 0)
 }
@@ -148,6 +151,8 @@ func isRepeatable(request proto.Message) (repeatable, changes bool) {
 			GetSequence() uint64
 		})
 		return numbered.GetSession() != 0 && numbered.GetSequence() != 0, true
+	case *lockdv1.HoldRequest, *lockdv1.UnholdRequest: // their callers repeat them after any refusal
+		return true, false
 	case *lockdv1.RenewSessionRequest, *lockdv1.CheckRequest, *lockdv1.ShowRequest, *lockdv1.ListRequest, *lockdv1.ListSessionsRequest:
 		return true, false
 	}

@@ -46,7 +46,7 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	}
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
-		result, err := unary(ctx, c, request, lockdv1.LockdClient.Acquire)
+		result, err := unary(ctx, c, request, services.Acquire)
 		if result.GetToken() != 0 && ctx.Err() != nil {
 			go c.releaseUndelivered(m.GetName(), result.GetToken())
 		}

@@ -24,6 +24,8 @@ func answerToProto(answer server.Answer, leader Address) proto.Message {
 	switch a := answer.(type) {
 	case lockfsm.Result:
 		return resultToProto(a)
+	case server.Holding:
+		return holdingToProto(a)
 	case server.Checked:
 		return &lockdv1.CheckResponse{
 			Valid: a.Valid, CurrentToken: uint64(a.Current), LastToken: uint64(a.Last), Revision: a.Revision,
@@ -64,6 +66,8 @@ func answerFromProto(message proto.Message) (server.Answer, Address) {
 		if result, ok := resultFromProto(m); ok {
 			return result, Address{}
 		}
+	case *lockdv1.HoldResponse:
+		return holdingFromProto(m), Address{}
 	case *lockdv1.CheckResponse:
 		return server.Checked{
 			Valid: m.GetValid(), Current: lockfsm.Token(m.GetCurrentToken()),

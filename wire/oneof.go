@@ -46,6 +46,10 @@ func setRequest(call *lockdv1.Call, request server.Request) error {
 		call.Request = &lockdv1.Call_TransferLeader{TransferLeader: m}
 	case *lockdv1.ChangeMembersRequest:
 		call.Request = &lockdv1.Call_ChangeMembers{ChangeMembers: m}
+	case *lockdv1.HoldRequest:
+		call.Request = &lockdv1.Call_Hold{Hold: m}
+	case *lockdv1.UnholdRequest:
+		call.Request = &lockdv1.Call_Unhold{Unhold: m}
 	default:
 		return invalid("A stream of calls does not carry %T.", request)
 	}
@@ -83,6 +87,10 @@ func requestOf(call *lockdv1.Call) proto.Message {
 		return r.TransferLeader
 	case *lockdv1.Call_ChangeMembers:
 		return r.ChangeMembers
+	case *lockdv1.Call_Hold:
+		return r.Hold
+	case *lockdv1.Call_Unhold:
+		return r.Unhold
 	}
 	return nil
 }
@@ -105,6 +113,8 @@ func setAnswer(reply *lockdv1.Reply, message proto.Message) {
 		reply.Answer = &lockdv1.Reply_TransferLeader{TransferLeader: m}
 	case *lockdv1.ChangeMembersResponse:
 		reply.Answer = &lockdv1.Reply_ChangeMembers{ChangeMembers: m}
+	case *lockdv1.HoldResponse:
+		reply.Answer = &lockdv1.Reply_Hold{Hold: m}
 	case *lockdv1.Refusal:
 		reply.Answer = &lockdv1.Reply_Refusal{Refusal: m}
 	default:
@@ -131,6 +141,8 @@ func answerOf(reply *lockdv1.Reply) proto.Message {
 		return a.TransferLeader
 	case *lockdv1.Reply_ChangeMembers:
 		return a.ChangeMembers
+	case *lockdv1.Reply_Hold:
+		return a.Hold
 	case *lockdv1.Reply_Refusal:
 		return a.Refusal
 	}

@@ -54,6 +54,10 @@ func RequestToProto(request server.Request) (proto.Message, error) {
 		return releaseToProto(r), nil
 	case lockfsm.Cancel:
 		return cancelToProto(r), nil
+	case server.Hold:
+		return holdToProto(r), nil
+	case server.Unhold:
+		return &lockdv1.UnholdRequest{Ticket: uint64(r.Ticket)}, nil
 	case server.Check:
 		return &lockdv1.CheckRequest{Name: r.Name, Token: uint64(r.Token), Lease: r.Lease}, nil
 	case server.Show:
@@ -85,6 +89,8 @@ func textual(request server.Request) error {
 		field = firstNotText("name", r.Name, "value", string(r.Value))
 	case lockfsm.Release:
 		field = firstNotText("name", r.Name)
+	case server.Hold:
+		field = firstNotText("name", r.Name, "value", string(r.Value), "owner", r.Owner)
 	case server.Check:
 		field = firstNotText("name", r.Name)
 	case server.Show:
@@ -159,6 +165,10 @@ func RequestFromProto(message proto.Message) (server.Request, error) {
 		return lockfsm.Release{Request: numbered(m), Name: m.GetName(), Token: lockfsm.Token(m.GetToken())}, nil
 	case *lockdv1.CancelRequest:
 		return lockfsm.Cancel{Request: numbered(m), Target: lockfsm.Sequence(m.GetTarget())}, nil
+	case *lockdv1.HoldRequest:
+		return holdFromProto(m), nil
+	case *lockdv1.UnholdRequest:
+		return server.Unhold{Ticket: lockfsm.SessionID(m.GetTicket())}, nil
 	case *lockdv1.CheckRequest:
 		return server.Check{Name: m.GetName(), Token: lockfsm.Token(m.GetToken()), Lease: m.GetLease()}, nil
 	case *lockdv1.ShowRequest:

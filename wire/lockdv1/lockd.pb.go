@@ -60,6 +60,73 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type HoldResponse_State int32
+
+const (
+	HoldResponse_UNSPECIFIED HoldResponse_State = 0
+	// No grant so far: call again.
+	HoldResponse_WAITING HoldResponse_State = 1
+	// The lock is held under the token, for the lease.
+	HoldResponse_HELD HoldResponse_State = 2
+	// No leader could be asked. The lease of the last HELD runs on: ask the next member.
+	HoldResponse_NOT_RENEWED HoldResponse_State = 3
+	// Another client holds the lock, and this one would not wait. Final.
+	HoldResponse_BUSY HoldResponse_State = 4
+	// The ticket has expired or was ended, its lock was released by its token, or the queue was full. Final.
+	HoldResponse_LOST HoldResponse_State = 5
+	// The answer to Unhold.
+	HoldResponse_RELEASED HoldResponse_State = 6
+)
+
+// Enum value maps for HoldResponse_State.
+var (
+	HoldResponse_State_name = map[int32]string{
+		0: "UNSPECIFIED",
+		1: "WAITING",
+		2: "HELD",
+		3: "NOT_RENEWED",
+		4: "BUSY",
+		5: "LOST",
+		6: "RELEASED",
+	}
+	HoldResponse_State_value = map[string]int32{
+		"UNSPECIFIED": 0,
+		"WAITING":     1,
+		"HELD":        2,
+		"NOT_RENEWED": 3,
+		"BUSY":        4,
+		"LOST":        5,
+		"RELEASED":    6,
+	}
+)
+
+func (x HoldResponse_State) Enum() *HoldResponse_State {
+	p := new(HoldResponse_State)
+	*p = x
+	return p
+}
+
+func (x HoldResponse_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (HoldResponse_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockd_v1_lockd_proto_enumTypes[0].Descriptor()
+}
+
+func (HoldResponse_State) Type() protoreflect.EnumType {
+	return &file_lockd_v1_lockd_proto_enumTypes[0]
+}
+
+func (x HoldResponse_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use HoldResponse_State.Descriptor instead.
+func (HoldResponse_State) EnumDescriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{2, 0}
+}
+
 // The numbers never change. Up to 2 they are successes; the others changed nothing.
 type Result_Status int32
 
@@ -173,11 +240,11 @@ func (x Result_Status) String() string {
 }
 
 func (Result_Status) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[0].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[1].Descriptor()
 }
 
 func (Result_Status) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[0]
+	return &file_lockd_v1_lockd_proto_enumTypes[1]
 }
 
 func (x Result_Status) Number() protoreflect.EnumNumber {
@@ -186,7 +253,7 @@ func (x Result_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Result_Status.Descriptor instead.
 func (Result_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13, 0}
 }
 
 // All but UNKNOWN mean: not executed.
@@ -241,11 +308,11 @@ func (x Refusal_Reason) String() string {
 }
 
 func (Refusal_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[1].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[2].Descriptor()
 }
 
 func (Refusal_Reason) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[1]
+	return &file_lockd_v1_lockd_proto_enumTypes[2]
 }
 
 func (x Refusal_Reason) Number() protoreflect.EnumNumber {
@@ -254,7 +321,7 @@ func (x Refusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Reason.Descriptor instead.
 func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14, 0}
 }
 
 type StatusResponse_Role int32
@@ -296,11 +363,11 @@ func (x StatusResponse_Role) String() string {
 }
 
 func (StatusResponse_Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[2].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[3].Descriptor()
 }
 
 func (StatusResponse_Role) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[2]
+	return &file_lockd_v1_lockd_proto_enumTypes[3]
 }
 
 func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
@@ -309,7 +376,230 @@ func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StatusResponse_Role.Descriptor instead.
 func (StatusResponse_Role) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28, 0}
+}
+
+// HoldRequest is the same in each call, but for the ticket and the token.
+type HoldRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// From the last answer. Zero in the first call. One ticket brings one grant at most.
+	Ticket uint64 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	// From the last answer. Zero until the lock is granted.
+	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// The ticket ends when no call has renewed it for so long. Absent: 10 seconds.
+	Ttl *durationpb.Duration `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// Answer BUSY instead of queueing.
+	NoWait bool `protobuf:"varint,5,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
+	// For people: host and process, say.
+	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
+	// For people to read, shown with the lock while it is held.
+	Value         string `protobuf:"bytes,7,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldRequest) Reset() {
+	*x = HoldRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldRequest) ProtoMessage() {}
+
+func (x *HoldRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
+func (*HoldRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *HoldRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *HoldRequest) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+func (x *HoldRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *HoldRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *HoldRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
+func (x *HoldRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *HoldRequest) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+type UnholdRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ticket        uint64                 `protobuf:"varint,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnholdRequest) Reset() {
+	*x = UnholdRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnholdRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnholdRequest) ProtoMessage() {}
+
+func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnholdRequest.ProtoReflect.Descriptor instead.
+func (*UnholdRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *UnholdRequest) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+// HoldResponse says how a ticket stands. Its times count from before the call was sent, on the client's clock.
+type HoldResponse struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	State  HoldResponse_State     `protobuf:"varint,1,opt,name=state,proto3,enum=lockd.v1.HoldResponse_State" json:"state,omitempty"`
+	Ticket uint64                 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	// With HELD and NOT_RENEWED: the fencing token. Present it to the resource.
+	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// With HELD: for so many milliseconds no other client is granted the lock. The drift of clocks is taken off.
+	LeaseMs uint32 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	// After so many milliseconds the next call is due.
+	NextMs        uint32 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldResponse) Reset() {
+	*x = HoldResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldResponse) ProtoMessage() {}
+
+func (x *HoldResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldResponse.ProtoReflect.Descriptor instead.
+func (*HoldResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HoldResponse) GetState() HoldResponse_State {
+	if x != nil {
+		return x.State
+	}
+	return HoldResponse_UNSPECIFIED
+}
+
+func (x *HoldResponse) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+func (x *HoldResponse) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *HoldResponse) GetLeaseMs() uint32 {
+	if x != nil {
+		return x.LeaseMs
+	}
+	return 0
+}
+
+func (x *HoldResponse) GetNextMs() uint32 {
+	if x != nil {
+		return x.NextMs
+	}
+	return 0
 }
 
 // ClientFrame packs the calls that a client makes at one moment.
@@ -322,7 +612,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -334,7 +624,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -347,7 +637,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ClientFrame) GetCalls() []*Call {
@@ -379,6 +669,8 @@ type Call struct {
 	//	*Call_TransferLeader
 	//	*Call_ChangeMembers
 	//	*Call_AcquireAtLeast
+	//	*Call_Hold
+	//	*Call_Unhold
 	Request       isCall_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -386,7 +678,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -398,7 +690,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -411,7 +703,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{1}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Call) GetId() uint64 {
@@ -554,6 +846,24 @@ func (x *Call) GetAcquireAtLeast() *AcquireRequest {
 	return nil
 }
 
+func (x *Call) GetHold() *HoldRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_Hold); ok {
+			return x.Hold
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetUnhold() *UnholdRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_Unhold); ok {
+			return x.Unhold
+		}
+	}
+	return nil
+}
+
 type isCall_Request interface {
 	isCall_Request()
 }
@@ -615,6 +925,14 @@ type Call_AcquireAtLeast struct {
 	AcquireAtLeast *AcquireRequest `protobuf:"bytes,15,opt,name=acquire_at_least,json=acquireAtLeast,proto3,oneof"`
 }
 
+type Call_Hold struct {
+	Hold *HoldRequest `protobuf:"bytes,16,opt,name=hold,proto3,oneof"`
+}
+
+type Call_Unhold struct {
+	Unhold *UnholdRequest `protobuf:"bytes,17,opt,name=unhold,proto3,oneof"`
+}
+
 func (*Call_OpenSession) isCall_Request() {}
 
 func (*Call_RenewSession) isCall_Request() {}
@@ -643,6 +961,10 @@ func (*Call_ChangeMembers) isCall_Request() {}
 
 func (*Call_AcquireAtLeast) isCall_Request() {}
 
+func (*Call_Hold) isCall_Request() {}
+
+func (*Call_Unhold) isCall_Request() {}
+
 // ServerFrame packs the replies that are ready at one moment.
 type ServerFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -653,7 +975,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +987,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +1000,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{2}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ServerFrame) GetReplies() []*Reply {
@@ -702,6 +1024,7 @@ type Reply struct {
 	//	*Reply_Status
 	//	*Reply_TransferLeader
 	//	*Reply_ChangeMembers
+	//	*Reply_Hold
 	//	*Reply_Refusal
 	Answer        isReply_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
@@ -710,7 +1033,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -722,7 +1045,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -735,7 +1058,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{3}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -824,6 +1147,15 @@ func (x *Reply) GetChangeMembers() *ChangeMembersResponse {
 	return nil
 }
 
+func (x *Reply) GetHold() *HoldResponse {
+	if x != nil {
+		if x, ok := x.Answer.(*Reply_Hold); ok {
+			return x.Hold
+		}
+	}
+	return nil
+}
+
 func (x *Reply) GetRefusal() *Refusal {
 	if x != nil {
 		if x, ok := x.Answer.(*Reply_Refusal); ok {
@@ -870,6 +1202,10 @@ type Reply_ChangeMembers struct {
 	ChangeMembers *ChangeMembersResponse `protobuf:"bytes,9,opt,name=change_members,json=changeMembers,proto3,oneof"`
 }
 
+type Reply_Hold struct {
+	Hold *HoldResponse `protobuf:"bytes,10,opt,name=hold,proto3,oneof"`
+}
+
 type Reply_Refusal struct {
 	// Of a call that never reached the lock machine, or of which nobody knows whether it did.
 	Refusal *Refusal `protobuf:"bytes,15,opt,name=refusal,proto3,oneof"`
@@ -891,6 +1227,8 @@ func (*Reply_TransferLeader) isReply_Answer() {}
 
 func (*Reply_ChangeMembers) isReply_Answer() {}
 
+func (*Reply_Hold) isReply_Answer() {}
+
 func (*Reply_Refusal) isReply_Answer() {}
 
 type OpenSessionRequest struct {
@@ -908,7 +1246,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -920,7 +1258,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -933,7 +1271,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OpenSessionRequest) GetTtl() *durationpb.Duration {
@@ -966,7 +1304,7 @@ type RenewSessionRequest struct {
 
 func (x *RenewSessionRequest) Reset() {
 	*x = RenewSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1316,7 @@ func (x *RenewSessionRequest) String() string {
 func (*RenewSessionRequest) ProtoMessage() {}
 
 func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1329,7 @@ func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSessionRequest.ProtoReflect.Descriptor instead.
 func (*RenewSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RenewSessionRequest) GetSession() uint64 {
@@ -1010,7 +1348,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1022,7 +1360,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1035,7 +1373,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CloseSessionRequest) GetSession() uint64 {
@@ -1070,7 +1408,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1420,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1433,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AcquireRequest) GetName() string {
@@ -1164,7 +1502,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +1514,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +1527,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReleaseRequest) GetName() string {
@@ -1242,7 +1580,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1592,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1605,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CancelRequest) GetSession() uint64 {
@@ -1326,7 +1664,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1676,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1689,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Result) GetStatus() Result_Status {
@@ -1439,7 +1777,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1789,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1802,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Refusal) GetCause() isRefusal_Cause {
@@ -1553,7 +1891,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1565,7 +1903,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1578,7 +1916,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -1615,7 +1953,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1627,7 +1965,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1640,7 +1978,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CheckRequest) GetName() string {
@@ -1679,7 +2017,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +2029,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +2042,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CheckResponse) GetValid() bool {
@@ -1750,7 +2088,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +2100,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +2113,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ShowRequest) GetName() string {
@@ -1820,7 +2158,7 @@ type ShowResponse struct {
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +2170,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +2183,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ShowResponse) GetLock() *Lock {
@@ -1891,7 +2229,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +2241,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +2254,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -1961,7 +2299,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2311,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2324,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListResponse) GetLocks() []*Lock {
@@ -2031,7 +2369,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2381,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2394,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListSessionsRequest) GetAfter() uint64 {
@@ -2092,7 +2430,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2442,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2455,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -2167,7 +2505,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2517,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2530,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Lock) GetName() string {
@@ -2274,7 +2612,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2624,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2637,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Waiter) GetPlace() uint64 {
@@ -2355,7 +2693,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2705,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2718,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Session) GetSession() uint64 {
@@ -2433,7 +2771,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2445,7 +2783,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2796,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
 }
 
 type StatusResponse struct {
@@ -2525,7 +2863,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2875,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2888,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StatusResponse) GetId() uint64 {
@@ -2791,7 +3129,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +3141,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +3154,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -2853,7 +3191,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +3203,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +3216,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -2916,7 +3254,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2928,7 +3266,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2941,7 +3279,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Member) GetId() uint64 {
@@ -2984,7 +3322,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3334,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3347,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -3097,7 +3435,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3447,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3460,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -3184,7 +3522,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3534,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3547,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -3229,7 +3567,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3579,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3592,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -3278,7 +3616,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3628,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3641,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -3338,7 +3676,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3350,7 +3688,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3363,7 +3701,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -3388,7 +3726,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3738,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3413,7 +3751,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -3439,7 +3777,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3789,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3802,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -3534,9 +3872,33 @@ var File_lockd_v1_lockd_proto protoreflect.FileDescriptor
 
 const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
-	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"3\n" +
+	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc1\x01\n" +
+	"\vHoldRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12+\n" +
+	"\x03ttl\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x17\n" +
+	"\ano_wait\x18\x05 \x01(\bR\x06noWait\x12\x14\n" +
+	"\x05owner\x18\x06 \x01(\tR\x05owner\x12\x14\n" +
+	"\x05value\x18\a \x01(\tR\x05value\"'\n" +
+	"\rUnholdRequest\x12\x16\n" +
+	"\x06ticket\x18\x01 \x01(\x04R\x06ticket\"\x88\x02\n" +
+	"\fHoldResponse\x122\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1c.lockd.v1.HoldResponse.StateR\x05state\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x19\n" +
+	"\blease_ms\x18\x04 \x01(\rR\aleaseMs\x12\x17\n" +
+	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\"b\n" +
+	"\x05State\x12\x0f\n" +
+	"\vUNSPECIFIED\x10\x00\x12\v\n" +
+	"\aWAITING\x10\x01\x12\b\n" +
+	"\x04HELD\x10\x02\x12\x0f\n" +
+	"\vNOT_RENEWED\x10\x03\x12\b\n" +
+	"\x04BUSY\x10\x04\x12\b\n" +
+	"\x04LOST\x10\x05\x12\f\n" +
+	"\bRELEASED\x10\x06\"3\n" +
 	"\vClientFrame\x12$\n" +
-	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xed\x06\n" +
+	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xcd\a\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12A\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x1c.lockd.v1.OpenSessionRequestH\x00R\vopenSession\x12D\n" +
@@ -3553,10 +3915,12 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06status\x18\f \x01(\v2\x17.lockd.v1.StatusRequestH\x00R\x06status\x12J\n" +
 	"\x0ftransfer_leader\x18\r \x01(\v2\x1f.lockd.v1.TransferLeaderRequestH\x00R\x0etransferLeader\x12G\n" +
 	"\x0echange_members\x18\x0e \x01(\v2\x1e.lockd.v1.ChangeMembersRequestH\x00R\rchangeMembers\x12D\n" +
-	"\x10acquire_at_least\x18\x0f \x01(\v2\x18.lockd.v1.AcquireRequestH\x00R\x0eacquireAtLeastB\t\n" +
+	"\x10acquire_at_least\x18\x0f \x01(\v2\x18.lockd.v1.AcquireRequestH\x00R\x0eacquireAtLeast\x12+\n" +
+	"\x04hold\x18\x10 \x01(\v2\x15.lockd.v1.HoldRequestH\x00R\x04hold\x121\n" +
+	"\x06unhold\x18\x11 \x01(\v2\x17.lockd.v1.UnholdRequestH\x00R\x06unholdB\t\n" +
 	"\arequest\"8\n" +
 	"\vServerFrame\x12)\n" +
-	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\x9b\x04\n" +
+	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xc9\x04\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12/\n" +
@@ -3566,7 +3930,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\rlist_sessions\x18\x06 \x01(\v2\x1e.lockd.v1.ListSessionsResponseH\x00R\flistSessions\x122\n" +
 	"\x06status\x18\a \x01(\v2\x18.lockd.v1.StatusResponseH\x00R\x06status\x12K\n" +
 	"\x0ftransfer_leader\x18\b \x01(\v2 .lockd.v1.TransferLeaderResponseH\x00R\x0etransferLeader\x12H\n" +
-	"\x0echange_members\x18\t \x01(\v2\x1f.lockd.v1.ChangeMembersResponseH\x00R\rchangeMembers\x12-\n" +
+	"\x0echange_members\x18\t \x01(\v2\x1f.lockd.v1.ChangeMembersResponseH\x00R\rchangeMembers\x12,\n" +
+	"\x04hold\x18\n" +
+	" \x01(\v2\x16.lockd.v1.HoldResponseH\x00R\x04hold\x12-\n" +
 	"\arefusal\x18\x0f \x01(\v2\x11.lockd.v1.RefusalH\x00R\arefusalB\b\n" +
 	"\x06answer\"m\n" +
 	"\x12OpenSessionRequest\x12+\n" +
@@ -3836,7 +4202,11 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x0eTransferLeader\x12\x1f.lockd.v1.TransferLeaderRequest\x1a .lockd.v1.TransferLeaderResponse\"\x1e\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/leader/transfer\x12h\n" +
 	"\rChangeMembers\x12\x1e.lockd.v1.ChangeMembersRequest\x1a\x1f.lockd.v1.ChangeMembersResponse\"\x16\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/members\x12H\n" +
 	"\fSaveSnapshot\x12\x1d.lockd.v1.SaveSnapshotRequest\x1a\x17.lockd.v1.SnapshotChunk0\x01\x12;\n" +
-	"\aConnect\x12\x15.lockd.v1.ClientFrame\x1a\x15.lockd.v1.ServerFrame(\x010\x01B\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
+	"\aConnect\x12\x15.lockd.v1.ClientFrame\x1a\x15.lockd.v1.ServerFrame(\x010\x012\xa5\x01\n" +
+	"\x05Holds\x12J\n" +
+	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
+	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
+	"/v1/unholdB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
 	file_lockd_v1_lockd_proto_rawDescOnce sync.Once
@@ -3850,151 +4220,164 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 	return file_lockd_v1_lockd_proto_rawDescData
 }
 
-var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_lockd_v1_lockd_proto_goTypes = []any{
-	(Result_Status)(0),             // 0: lockd.v1.Result.Status
-	(Refusal_Reason)(0),            // 1: lockd.v1.Refusal.Reason
-	(StatusResponse_Role)(0),       // 2: lockd.v1.StatusResponse.Role
-	(*ClientFrame)(nil),            // 3: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 4: lockd.v1.Call
-	(*ServerFrame)(nil),            // 5: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 6: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 7: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 8: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 9: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 10: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 11: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 12: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 13: lockd.v1.Result
-	(*Refusal)(nil),                // 14: lockd.v1.Refusal
-	(*Failure)(nil),                // 15: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 16: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 17: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 18: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 19: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 20: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 21: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 22: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 23: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 24: lockd.v1.Lock
-	(*Waiter)(nil),                 // 25: lockd.v1.Waiter
-	(*Session)(nil),                // 26: lockd.v1.Session
-	(*StatusRequest)(nil),          // 27: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 28: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 29: lockd.v1.Link
-	(*Unreached)(nil),              // 30: lockd.v1.Unreached
-	(*Member)(nil),                 // 31: lockd.v1.Member
-	(*Counts)(nil),                 // 32: lockd.v1.Counts
-	(*Progress)(nil),               // 33: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 34: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 35: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 36: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 37: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 38: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 39: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 40: google.protobuf.Duration
+	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
+	(Result_Status)(0),             // 1: lockd.v1.Result.Status
+	(Refusal_Reason)(0),            // 2: lockd.v1.Refusal.Reason
+	(StatusResponse_Role)(0),       // 3: lockd.v1.StatusResponse.Role
+	(*HoldRequest)(nil),            // 4: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 5: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 6: lockd.v1.HoldResponse
+	(*ClientFrame)(nil),            // 7: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 8: lockd.v1.Call
+	(*ServerFrame)(nil),            // 9: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 10: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 11: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 12: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 13: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 14: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 15: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 16: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 17: lockd.v1.Result
+	(*Refusal)(nil),                // 18: lockd.v1.Refusal
+	(*Failure)(nil),                // 19: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 20: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 21: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 22: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 23: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 24: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 25: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 26: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 27: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 28: lockd.v1.Lock
+	(*Waiter)(nil),                 // 29: lockd.v1.Waiter
+	(*Session)(nil),                // 30: lockd.v1.Session
+	(*StatusRequest)(nil),          // 31: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 32: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 33: lockd.v1.Link
+	(*Unreached)(nil),              // 34: lockd.v1.Unreached
+	(*Member)(nil),                 // 35: lockd.v1.Member
+	(*Counts)(nil),                 // 36: lockd.v1.Counts
+	(*Progress)(nil),               // 37: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 38: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 39: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 40: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 41: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 42: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 43: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 44: google.protobuf.Duration
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	4,  // 0: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	7,  // 1: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	8,  // 2: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	9,  // 3: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	10, // 4: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	11, // 5: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	12, // 6: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	16, // 7: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	18, // 8: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	20, // 9: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	22, // 10: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	27, // 11: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	34, // 12: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	36, // 13: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	10, // 14: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	6,  // 15: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	13, // 16: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	17, // 17: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	19, // 18: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	21, // 19: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	23, // 20: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	28, // 21: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	35, // 22: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	37, // 23: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	14, // 24: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	40, // 25: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	40, // 26: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	40, // 27: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	0,  // 28: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	40, // 29: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	1,  // 30: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	13, // 31: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	14, // 32: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	24, // 33: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	25, // 34: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	24, // 35: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	26, // 36: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	40, // 37: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	40, // 38: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	40, // 39: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	40, // 40: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	40, // 41: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	40, // 42: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	2,  // 43: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	31, // 44: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	40, // 45: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	32, // 46: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	33, // 47: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	31, // 48: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	31, // 49: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	30, // 50: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	40, // 51: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	40, // 52: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	29, // 53: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	40, // 54: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	40, // 55: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	40, // 56: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	31, // 57: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	31, // 58: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	31, // 59: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	40, // 60: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	31, // 61: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	31, // 62: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	31, // 63: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	7,  // 64: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	8,  // 65: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	9,  // 66: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	10, // 67: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	11, // 68: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	12, // 69: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	16, // 70: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	18, // 71: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	20, // 72: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	22, // 73: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	27, // 74: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	34, // 75: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	36, // 76: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	38, // 77: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	3,  // 78: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	13, // 79: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	13, // 80: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	13, // 81: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	13, // 82: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	13, // 83: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	13, // 84: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	17, // 85: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	19, // 86: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	21, // 87: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	23, // 88: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	28, // 89: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	35, // 90: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	37, // 91: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	39, // 92: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	5,  // 93: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	79, // [79:94] is the sub-list for method output_type
-	64, // [64:79] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	44, // 0: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	0,  // 1: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
+	8,  // 2: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	11, // 3: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	12, // 4: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	13, // 5: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	14, // 6: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	15, // 7: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	16, // 8: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	20, // 9: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	22, // 10: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	24, // 11: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	26, // 12: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	31, // 13: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	38, // 14: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	40, // 15: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	14, // 16: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	4,  // 17: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	5,  // 18: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	10, // 19: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	17, // 20: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	21, // 21: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	23, // 22: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	25, // 23: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	27, // 24: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	32, // 25: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	39, // 26: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	41, // 27: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	6,  // 28: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	18, // 29: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	44, // 30: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	44, // 31: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	44, // 32: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	1,  // 33: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	44, // 34: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	2,  // 35: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	17, // 36: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	18, // 37: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	28, // 38: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	29, // 39: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	28, // 40: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	30, // 41: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	44, // 42: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	44, // 43: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	44, // 44: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	44, // 45: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	44, // 46: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	44, // 47: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	3,  // 48: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	35, // 49: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	44, // 50: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	36, // 51: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	37, // 52: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	35, // 53: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	35, // 54: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	34, // 55: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	44, // 56: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	44, // 57: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	33, // 58: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	44, // 59: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	44, // 60: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	44, // 61: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	35, // 62: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	35, // 63: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	35, // 64: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	44, // 65: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	35, // 66: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	35, // 67: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	35, // 68: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	11, // 69: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	12, // 70: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	13, // 71: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	14, // 72: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	15, // 73: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	16, // 74: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	20, // 75: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	22, // 76: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	24, // 77: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	26, // 78: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	31, // 79: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	38, // 80: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	40, // 81: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	42, // 82: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	7,  // 83: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	4,  // 84: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	5,  // 85: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	17, // 86: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	17, // 87: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	17, // 88: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	17, // 89: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	17, // 90: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	17, // 91: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	21, // 92: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	23, // 93: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	25, // 94: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	27, // 95: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	32, // 96: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	39, // 97: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	41, // 98: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	43, // 99: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	9,  // 100: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	6,  // 101: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	6,  // 102: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	86, // [86:103] is the sub-list for method output_type
+	69, // [69:86] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -4002,7 +4385,7 @@ func file_lockd_v1_lockd_proto_init() {
 	if File_lockd_v1_lockd_proto != nil {
 		return
 	}
-	file_lockd_v1_lockd_proto_msgTypes[1].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[4].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
 		(*Call_CloseSession)(nil),
@@ -4017,8 +4400,10 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Call_TransferLeader)(nil),
 		(*Call_ChangeMembers)(nil),
 		(*Call_AcquireAtLeast)(nil),
+		(*Call_Hold)(nil),
+		(*Call_Unhold)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[3].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[6].OneofWrappers = []any{
 		(*Reply_Result)(nil),
 		(*Reply_Check)(nil),
 		(*Reply_Show)(nil),
@@ -4027,10 +4412,11 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Reply_Status)(nil),
 		(*Reply_TransferLeader)(nil),
 		(*Reply_ChangeMembers)(nil),
+		(*Reply_Hold)(nil),
 		(*Reply_Refusal)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[10].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[11].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[13].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[14].OneofWrappers = []any{
 		(*Refusal_Reason_)(nil),
 		(*Refusal_Result)(nil),
 	}
@@ -4039,10 +4425,10 @@ func file_lockd_v1_lockd_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   37,
+			NumEnums:      4,
+			NumMessages:   40,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_lockd_v1_lockd_proto_goTypes,
 		DependencyIndexes: file_lockd_v1_lockd_proto_depIdxs,

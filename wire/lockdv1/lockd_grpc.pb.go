@@ -736,3 +736,157 @@ var Lockd_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "lockd/v1/lockd.proto",
 }
+
+const (
+	Holds_Hold_FullMethodName   = "/lockd.v1.Holds/Hold"
+	Holds_Unhold_FullMethodName = "/lockd.v1.Holds/Unhold"
+)
+
+// HoldsClient is the client API for Holds service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Holds is all that a client needs to take a lock: docs/clients.md has its few rules. Any member takes these calls, and
+// each may be repeated at any time. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
+// INVALID_ARGUMENT that the request is wrong. After any other error, ask the next member.
+type HoldsClient interface {
+	// Hold gets a ticket in its first call. With the ticket it asks for the lock, keeps the place in the queue, renews the
+	// lease and tells how the ticket stands. It waits for the lock for a third of the TTL, and for 15 seconds at most.
+	Hold(ctx context.Context, in *HoldRequest, opts ...grpc.CallOption) (*HoldResponse, error)
+	// Unhold ends a ticket: its lock is given back, or it leaves the queue. The answer is RELEASED, also if it had ended.
+	Unhold(ctx context.Context, in *UnholdRequest, opts ...grpc.CallOption) (*HoldResponse, error)
+}
+
+type holdsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewHoldsClient(cc grpc.ClientConnInterface) HoldsClient {
+	return &holdsClient{cc}
+}
+
+func (c *holdsClient) Hold(ctx context.Context, in *HoldRequest, opts ...grpc.CallOption) (*HoldResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldResponse)
+	err := c.cc.Invoke(ctx, Holds_Hold_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdsClient) Unhold(ctx context.Context, in *UnholdRequest, opts ...grpc.CallOption) (*HoldResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldResponse)
+	err := c.cc.Invoke(ctx, Holds_Unhold_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// HoldsServer is the server API for Holds service.
+// All implementations must embed UnimplementedHoldsServer
+// for forward compatibility.
+//
+// Holds is all that a client needs to take a lock: docs/clients.md has its few rules. Any member takes these calls, and
+// each may be repeated at any time. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
+// INVALID_ARGUMENT that the request is wrong. After any other error, ask the next member.
+type HoldsServer interface {
+	// Hold gets a ticket in its first call. With the ticket it asks for the lock, keeps the place in the queue, renews the
+	// lease and tells how the ticket stands. It waits for the lock for a third of the TTL, and for 15 seconds at most.
+	Hold(context.Context, *HoldRequest) (*HoldResponse, error)
+	// Unhold ends a ticket: its lock is given back, or it leaves the queue. The answer is RELEASED, also if it had ended.
+	Unhold(context.Context, *UnholdRequest) (*HoldResponse, error)
+	mustEmbedUnimplementedHoldsServer()
+}
+
+// UnimplementedHoldsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedHoldsServer struct{}
+
+func (UnimplementedHoldsServer) Hold(context.Context, *HoldRequest) (*HoldResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Hold not implemented")
+}
+func (UnimplementedHoldsServer) Unhold(context.Context, *UnholdRequest) (*HoldResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Unhold not implemented")
+}
+func (UnimplementedHoldsServer) mustEmbedUnimplementedHoldsServer() {}
+func (UnimplementedHoldsServer) testEmbeddedByValue()               {}
+
+// UnsafeHoldsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to HoldsServer will
+// result in compilation errors.
+type UnsafeHoldsServer interface {
+	mustEmbedUnimplementedHoldsServer()
+}
+
+func RegisterHoldsServer(s grpc.ServiceRegistrar, srv HoldsServer) {
+	// If the following call panics, it indicates UnimplementedHoldsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Holds_ServiceDesc, srv)
+}
+
+func _Holds_Hold_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HoldRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldsServer).Hold(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holds_Hold_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldsServer).Hold(ctx, req.(*HoldRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Holds_Unhold_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UnholdRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldsServer).Unhold(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holds_Unhold_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldsServer).Unhold(ctx, req.(*UnholdRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Holds_ServiceDesc is the grpc.ServiceDesc for Holds service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Holds_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockd.v1.Holds",
+	HandlerType: (*HoldsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Hold",
+			Handler:    _Holds_Hold_Handler,
+		},
+		{
+			MethodName: "Unhold",
+			Handler:    _Holds_Unhold_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "lockd/v1/lockd.proto",
+}

@@ -1,0 +1,172 @@
+package server
+
+import (
+	"cmp"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// DefaultHoldTTL is the TTL of a ticket whose first call names none.
+const DefaultHoldTTL = 10 * time.Second
+
+// Hold is the one call with which a client asks for a lock, keeps its place in the queue, renews its lease and finds
+// out how it stands. A client may repeat it at any time. docs/clients.md has the client's part.
+//
+// Without a ticket it opens a session, whose number is the ticket. With a ticket it is the Acquire with sequence number
+// one in that session, followed by a renewal. So a ticket brings one grant at most, however often its calls arrive.
+type Hold struct {
+	Name   string
+	Value  []byte
+	NoWait bool
+	TTL    time.Duration // of the ticket; zero: DefaultHoldTTL
+	Owner  string        // of the ticket
+
+	Ticket lockfsm.SessionID // zero in the first call
+	Token  lockfsm.Token     // zero until the client was told of its grant
+}
+
+// Unhold ends a ticket: its lock is given back, or it leaves the queue.
+type Unhold struct{ Ticket lockfsm.SessionID }
+
+// HoldState says how a ticket stands. The numbers are on the wire and never change.
+type HoldState uint8
+
+// The states. The last three are final, and only ever come from the log.
+const (
+	HoldWaiting    HoldState = iota + 1 // no grant so far
+	HoldHeld                            // granted, and renewed in the log
+	HoldNotRenewed                      // no leader could be asked: the lease of the last HoldHeld runs on
+	HoldBusy                            // another client holds the lock, and this one would not wait
+	HoldLost                            // the ticket has ended, or its lock was released by its token
+	HoldReleased                        // answers every Unhold
+)
+
+// Holding answers a Hold or an Unhold. Its durations count from before the call was sent, on the client's clock.
+type Holding struct {
+	State  HoldState
+	Ticket lockfsm.SessionID
+	Token  lockfsm.Token // HoldHeld, HoldNotRenewed
+	Lease  time.Duration // HoldHeld: for so long no other client is granted the lock
+	Next   time.Duration // when to call again
+}
+
+const (
+	// leaderlessTimeouts is for how many election timeouts a member without a leader tells clients to call again. After
+	// that it may be cut off from the others, and refuses, so that its clients turn to another member.
+	leaderlessTimeouts = 5
+	// holdRetry is how soon a call that has achieved nothing is to be repeated.
+	holdRetry = 100 * time.Millisecond
+)
+
+// holdCall is a Hold or an Unhold in flight. Its commands run under its CallID, and reply hands their answers to
+// continueHold.
+type holdCall struct {
+	Hold
+	ending bool          // it is an Unhold
+	began  time.Duration // when the leader took it
+}
+
+func (h Hold) acquire() lockfsm.Acquire {
+	a := lockfsm.Acquire{Request: lockfsm.Request{Session: h.Ticket, Sequence: 1}, Name: h.Name, Value: h.Value, Wait: lockfsm.Forever}
+	if h.NoWait {
+		a.Wait = lockfsm.NoWait
+	}
+	return a
+}
+
+// undecided is the answer that promises nothing.
+func (h Hold) undecided() Holding {
+	if h.Token != 0 {
+		return Holding{State: HoldNotRenewed, Ticket: h.Ticket, Token: h.Token, Next: holdRetry}
+	}
+	return Holding{State: HoldWaiting, Ticket: h.Ticket, Next: holdRetry}
+}
+
+// expectsLeader tells whether no leader is known, and the last one was lost only a few election timeouts ago.
+func (s *Server) expectsLeader() bool {
+	return s.node.Leader() == 0 && s.now < s.leaderless.expectedUntil && !s.handover.stopping
+}
+
+// handleHold starts a Hold at the leader.
+func (s *Server) handleHold(id CallID, h Hold) {
+	if status := lockfsm.Validate(h.acquire()); status != lockfsm.OK {
+		s.reply(id, lockfsm.Result{Status: status})
+		return
+	}
+	if s.machine.Version() < lockfsm.HoldVersion { // an older member could become the leader, and not renew the ticket
+		s.handleUnsupported(id, h)
+		return
+	}
+	s.holds[id] = &holdCall{Hold: h, began: s.now}
+	if h.Ticket == 0 {
+		s.handleCommand(id, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
+		return
+	}
+	if _, asked := s.machine.Answer(h.acquire()); !asked && h.Token == 0 && !s.diskFull {
+		if err := s.propose(h.acquire(), proposal{}); err != nil {
+			s.refuse(id, reasonOf(err), err.Error())
+			return
+		}
+	}
+	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}})
+}
+
+func (s *Server) handleUnhold(id CallID, u Unhold) {
+	if u.Ticket == 0 {
+		s.refuse(id, Invalid, "the ticket is missing")
+		return
+	}
+	s.holds[id] = &holdCall{Hold: Hold{Ticket: u.Ticket}, ending: true}
+	s.handleCommand(id, lockfsm.Close{Session: u.Ticket})
+}
+
+// continueHold turns the answer of a command into that of its call. Nil: the call waits for its lock now.
+func (s *Server) continueHold(id CallID, h *holdCall, answer Answer) Answer {
+	result, applied := answer.(lockfsm.Result)
+	refusal, _ := answer.(Refusal)
+	switch {
+	case refusal.Reason == Unknown && h.Ticket != 0 && !h.ending:
+		return h.undecided()
+	case !applied:
+		return answer
+	case h.ending:
+		return Holding{State: HoldReleased, Ticket: h.Ticket}
+	case h.Ticket != 0:
+		return s.standing(id, h)
+	case result.Status == lockfsm.OK:
+		return Holding{State: HoldWaiting, Ticket: result.Session}
+	}
+	return result
+}
+
+// standing answers a Hold from the lock machine, right after the entry that has renewed its ticket or ended its wait.
+func (s *Server) standing(id CallID, h *holdCall) Answer {
+	lost := Holding{State: HoldLost, Ticket: h.Ticket}
+	session, lives := s.machine.Session(h.Ticket)
+	acquired, asked := s.machine.Answer(h.acquire())
+	switch {
+	case lives && acquired.Status == lockfsm.SequenceReused:
+		return Refusal{Reason: Invalid, Detail: "the ticket is for another request: send the same name, value and noWait in each call"}
+	case !lives, !asked, acquired.Status == lockfsm.Canceled:
+		return lost
+	case h.Token != 0 && h.Token != acquired.Token: // a cluster that was installed anew repeats the numbers of tickets
+		return lost
+	case acquired.Status == lockfsm.Waiting:
+		return s.awaitGrant(id, h, acquired.Place, session.TTL)
+	case acquired.Status == lockfsm.Busy:
+		return Holding{State: HoldBusy, Ticket: h.Ticket}
+	case acquired.Status != lockfsm.OK: // a limit of the machine, whose refusal is stored: only a new ticket can succeed
+		return Holding{State: HoldLost, Ticket: h.Ticket, Next: time.Second}
+	case acquired.Current != acquired.Token:
+		return lost
+	}
+	return Holding{State: HoldHeld, Ticket: h.Ticket, Token: acquired.Token, Lease: s.lease(session.TTL), Next: session.TTL / 3}
+}
+
+// lease is the part of a TTL that a client may count on, although its clock is slow by the drift and the leader's fast.
+func (s *Server) lease(ttl time.Duration) time.Duration {
+	const million = 1_000_000
+	drift := time.Duration(s.config.Raft.Drift)
+	return ttl / (million + drift) * (million - drift)
+}

@@ -1,0 +1,43 @@
+package wire
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func holdToProto(h server.Hold) *lockdv1.HoldRequest {
+	return &lockdv1.HoldRequest{
+		Name: h.Name, Value: string(h.Value), NoWait: h.NoWait, Ttl: duration(h.TTL), Owner: h.Owner,
+		Ticket: uint64(h.Ticket), Token: uint64(h.Token),
+	}
+}
+
+// holdFromProto leaves a TTL beyond the range of a Duration at the end of that range, where the lock machine refuses it.
+func holdFromProto(m *lockdv1.HoldRequest) server.Hold {
+	return server.Hold{
+		Name: m.GetName(), Value: append([]byte(nil), m.GetValue()...), NoWait: m.GetNoWait(), TTL: m.GetTtl().AsDuration(), Owner: m.GetOwner(),
+		Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
+	}
+}
+
+// holdingToProto rounds the lease down.
+func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
+	return &lockdv1.HoldResponse{
+		State: lockdv1.HoldResponse_State(h.State), Ticket: uint64(h.Ticket), Token: uint64(h.Token),
+		LeaseMs: uint32(h.Lease.Milliseconds()), NextMs: uint32(h.Next.Milliseconds()),
+	}
+}
+
+// holdingFromProto returns nil if this version does not know the state.
+func holdingFromProto(m *lockdv1.HoldResponse) server.Answer {
+	if m.GetState() < lockdv1.HoldResponse_WAITING || m.GetState() > lockdv1.HoldResponse_RELEASED {
+		return nil
+	}
+	return server.Holding{
+		State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
+		Lease: time.Duration(m.GetLeaseMs()) * time.Millisecond, Next: time.Duration(m.GetNextMs()) * time.Millisecond,
+	}
+}
