@@ -1,0 +1,62 @@
+"""Speaks docs/protocol.md for the Python client: python3 driver.py [--asyncio]"""
+import argparse
+import asyncio
+import contextlib
+import json
+import sys
+import time
+from typing import Any, Optional
+
+import lockd
+
+
+class Driver:
+    def __init__(self, loop: Optional[asyncio.AbstractEventLoop]) -> None:
+        self.loop = loop  # stands still between calls, as it does under a user's blocking work
+        self.lock: Optional[lockd.Lock] = None
+
+    def answer(self, request: dict[str, Any]) -> dict[str, object]:
+        op = request["op"]
+        if op == "lock" and not self.lock:
+            wait = None if request.get("wait", True) else 0
+            lock = lockd.lock(request["name"], ttl=request["ttl_ms"] / 1000, wait=wait)
+            self.lock = self.loop.run_until_complete(lock.__aenter__()) if self.loop else lock.__enter__()
+            return {"token": str(lock.token)}
+        if op == "held":
+            return {"held": self.lock is not None and self.lock.held}
+        if op == "use" and self.lock:
+            end = time.monotonic() + request.get("busy_ms", 0) / 1000
+            while time.monotonic() < end:
+                pass  # competes with the renewals for the interpreter's lock
+            return {"token": str(self.lock.token), "held": self.lock.held}
+        if op == "unlock":
+            self.unlock()
+            return {}
+        raise ValueError(f"can't do {op!r} {'with' if self.lock else 'without'} a lock")
+
+    def unlock(self) -> None:
+        lock, self.lock = self.lock, None
+        with contextlib.suppress(lockd.Lost):
+            if lock and self.loop:
+                self.loop.run_until_complete(lock.__aexit__(None))
+            elif lock:
+                lock.__exit__(None)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--asyncio", action="store_true", help="use `async with`")
+    driver = Driver(asyncio.new_event_loop() if parser.parse_args().asyncio else None)
+    for line in sys.stdin.buffer:
+        try:
+            answer = driver.answer(json.loads(line))
+        except lockd.Busy:
+            answer = {"busy": True}
+        except Exception as error:
+            answer = {"error": repr(error)}
+        print(json.dumps(answer), flush=True)
+    driver.unlock()
+
+
+if __name__ == "__main__":
+    main()
