@@ -25,7 +25,8 @@ type client struct {
 	leaseDraws     draw.Draws    // of which token checks may be answered by lease
 	minimumDraws   draw.Draws    // of the locks' minimum times
 
-	balancer *balancer // nil: the client knows all members
+	balancer *balancer     // nil: the client knows all members
+	tickets  *ticketClient // nil: the client makes no Holds
 
 	boot           uint32
 	clock          clock
@@ -70,6 +71,10 @@ func newClient(w *world, place int) *client {
 	for i := range w.knobs.workers {
 		c.workers = append(c.workers, &worker{client: c, number: i})
 	}
+	if w.knobs.tickets {
+		c.tickets = newTicketClient(c)
+		c.tickets.reset()
+	}
 	return c
 }
 
@@ -104,6 +109,10 @@ func (c *client) deliver(e event) {
 }
 
 func (c *client) handle(e event) {
+	if (e.kind == workerActs || e.kind == resourceAnswers) && c.tickets != nil && int(e.from) == c.tickets.number() {
+		c.tickets.handle(e)
+		return
+	}
 	switch e.kind {
 	case repliesArrive:
 		c.receive(e)
@@ -250,6 +259,9 @@ func (c *client) receive(e event) {
 		switch {
 		case reply.ID == 0:
 			continue // the answer to a stray release, for which nobody waits
+		case reply.ID&ticketCall != 0:
+			c.tickets.answered(reply)
+			continue
 		case reply.ID&directCall != 0:
 			c.directAnswered(reply)
 			continue
@@ -369,5 +381,8 @@ func (c *client) resume() {
 // crash ends the application at once. A new one starts later.
 func (c *client) crash() {
 	c.paused, c.backlog = false, nil
+	if c.tickets != nil {
+		c.tickets.reset()
+	}
 	c.restart()
 }

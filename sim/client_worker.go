@@ -332,9 +332,5 @@ func (w *worker) recordResourceCall(d resourceCall) int {
 	if w.name == unfenced {
 		return unjudged
 	}
-	o := w.asOperation(linearizability.Read)
-	if d.verb == writes {
-		o.Kind, o.Base, o.Value = linearizability.Write, d.base, uint64(d.token)
-	}
-	return w.client.world.recordCall(o)
+	return w.client.world.recordCall(d.asOperation(w.asOperation(linearizability.Read)))
 }

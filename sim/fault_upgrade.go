@@ -39,7 +39,7 @@ func (k *knobs) drawUpgrades(c Config) {
 	k.chance[schedule.Upgrade] = draw.Pick(d, 300_000, 700_000, draw.Million)
 	k.every[schedule.Upgrade] = draw.Pick(d, 300*millisecond, second, 3*second)
 	switch c.Profile {
-	case Default, Swarm, MembersChange:
+	case Default, Swarm, MembersChange, Hold:
 		k.enabled[schedule.Upgrade] = some && k.enabled != [schedule.Faults]bool{}
 	case Far: // old programs measure no delays, and can't elect a leader over long links
 		k.enabled[schedule.Upgrade] = some && k.farthest(mostMembers) <= 40*millisecond

@@ -32,7 +32,8 @@ type judge struct {
 	proposals         map[proposalID]proposalTime
 	wallClockGrants   map[string]time.Duration // when each lock was last granted, by the holder's wall clock
 	releasedElsewhere map[lockfsm.Token]uint64 // grants that somebody else released, and the entry that did
-	clusterAhead      time.Duration            // cluster time that leaders counted too much (judge_clock_bounds.go)
+	tickets           tickets
+	clusterAhead      time.Duration // cluster time that leaders counted too much (judge_clock_bounds.go)
 	model             *lockModel
 	highestTold       lockfsm.Token // the highest token that any client was told
 	goal              raft.Index    // the entry that every member must apply after the healing
@@ -95,6 +96,7 @@ func newJudge(w *world) *judge {
 		world: w, views: make([]memberView, w.config.Members), leaders: map[raft.Term]raft.Member{}, base: w.firstSnapshot().Index - 1,
 		committed: []committedEntry{{}, {term: 1, state: model.replica.Digest(), version: lockfsm.Oldest}},
 		proposals: map[proposalID]proposalTime{}, releasedElsewhere: map[lockfsm.Token]uint64{},
+		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}},
 		wallClockGrants: map[string]time.Duration{}, model: model,
 	}
 }

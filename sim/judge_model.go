@@ -201,7 +201,7 @@ func (l *lockModel) endOverdueWaits() {
 }
 
 func (l *lockModel) open(c lockfsm.Open, born proposalTime) answer {
-	if id, known := l.nonces[c.Nonce]; known {
+	if id, known := l.nonces[c.Nonce]; known && c.Nonce != 0 {
 		return answer{status: lockfsm.OK, session: id}
 	}
 	id := lockfsm.SessionID(l.index)
@@ -322,6 +322,7 @@ func (l *lockModel) endMinimumTimes() {
 
 // handOver ends a grant, and grants the lock to the next waiter.
 func (l *lockModel) handOver(h *holder) {
+	l.world.judge.checkTicketGrantEnded(h.token)
 	l.holders = slices.DeleteFunc(l.holders, func(other *holder) bool { return other == h })
 	at := slices.IndexFunc(l.queue, func(w *waiter) bool { return w.name == h.name })
 	if at < 0 {
@@ -343,6 +344,7 @@ func (l *lockModel) grant(w *waiter) lockfsm.Token {
 		granted: l.born, minimum: w.minimum, minimumEnd: l.now + w.minimum,
 	})
 	l.grants[l.last] = grant{name: w.name, session: w.session, minimum: w.minimum}
+	l.world.judge.checkTicketGrant(w, l.last)
 	l.world.strayAtGrant(w.name, w.session, l.last)
 	return l.last
 }

@@ -71,6 +71,7 @@ type knobs struct {
 	attacksLeases bool // handovers and kills come when they are worst for leases (fault_lease.go)
 	founders      int  // servers that form the cluster; zero: all
 	recovered     bool // the run continues from a lost cluster
+	tickets       bool // each client also takes locks by the call Hold
 }
 
 // drawKnobs draws what the profile leaves open.
@@ -118,6 +119,8 @@ func drawKnobs(c Config) knobs {
 		k.slowEverything(draw.New(c.Seed, Slow))
 	case Disks:
 		k.damageDisks(draw.New(c.Seed, Disks))
+	case Hold:
+		k.useTickets(draw.New(c.Seed, Hold))
 	case Far:
 		k.useProduction()
 		k.spreadRegions(draw.New(c.Seed, Far))

@@ -66,6 +66,19 @@ func (k *knobs) queueUp(clients int) {
 	k.ttlLow, k.ttlHigh = 15*second, 30*second
 }
 
+// useTickets lets clients take locks by the call Hold, under the faults that are worst for it.
+func (k *knobs) useTickets(d draw.Draws) {
+	k.tickets = true
+	k.enabled[schedule.ClientGhost], k.enabled[schedule.Stray] = true, true
+	k.chance[schedule.ClientGhost], k.chance[schedule.Stray] = draw.Pick(d, 50_000, 200_000), draw.Pick(d, 20_000, 200_000)
+	if d.Chance(draw.Million / 3) {
+		k.opposeClocks()
+	}
+	if d.Chance(draw.Million / 3) {
+		k.keepOldLeaders()
+	}
+}
+
 // opposeClocks makes all servers' clocks as fast as is allowed, and all clients' as slow, while leases are short and
 // holders are paused: the worst case for the drift that the protocol allows.
 func (k *knobs) opposeClocks() {

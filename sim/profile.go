@@ -25,6 +25,7 @@ const (
 	Slow         = "slow"
 	Disks        = "disks"
 	Far          = "far"
+	Hold         = "hold"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
 )
@@ -47,5 +48,6 @@ func Profiles() []Profile {
 		{Far, "members are up to 300 ms apart, and their disks take up to 200 ms a sync; half of the runs have few other faults", 5, 8, 3 * time.Minute},
 		{Versions, "everything is drawn, as in swarm; members get programs of later versions, and of older ones", 5, 8, time.Minute},
 		{MembersChange, "everything is drawn, as in swarm; nodes are added, removed and replaced all the time", 6, 8, time.Minute},
+		{Hold, "everything is drawn; clients also take their locks by the call hold, whose requests arrive twice and late", 3, 5, time.Minute},
 	}
 }

@@ -60,6 +60,14 @@ func decodeResourceCall(b []byte) resourceCall {
 	return resourceCall{verb(field(0)), field(1), lockfsm.Token(field(2)), field(3), int(field(4)), uint32(field(5)), int(int64(field(6)))}
 }
 
+// asOperation is the call as an operation of the history, given what it would be as a read.
+func (d resourceCall) asOperation(o linearizability.Operation) linearizability.Operation {
+	if d.verb == writes {
+		o.Kind, o.Base, o.Value = linearizability.Write, d.base, uint64(d.token)
+	}
+	return o
+}
+
 // recordAnswer adds the resource's answer to the history.
 func (d resourceCall) recordAnswer(w *world) {
 	switch {

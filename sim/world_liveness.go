@@ -46,6 +46,9 @@ func electionsBetween(before, after raft.Term) int {
 // members have caught up, and the removed ones know that they were removed.
 func (w *world) converged() bool {
 	for _, c := range w.clients {
+		if c.awaitsTicketProbe() {
+			return false
+		}
 		for _, worker := range c.workers {
 			if !worker.probed {
 				return false
@@ -101,6 +104,9 @@ func (w *world) workers() (count int) {
 // whyNotConverged names the first client or member that is not done.
 func (w *world) whyNotConverged() string {
 	for _, c := range w.clients {
+		if c.awaitsTicketProbe() {
+			return fmt.Sprintf("client %d was not granted the probe by a ticket", c.place+1)
+		}
 		for _, worker := range c.workers {
 			switch {
 			case worker.probed:

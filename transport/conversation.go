@@ -81,6 +81,10 @@ func costOf(request server.Request) callCost {
 		if r.Wait != lockfsm.NoWait {
 			return callCost{waits: 1}
 		}
+	case server.Hold:
+		if r.Ticket != 0 && r.Token == 0 && !r.NoWait {
+			return callCost{waits: 1}
+		}
 	case server.Show, server.List, server.Sessions:
 		return callCost{pages: 1}
 	}

@@ -138,6 +138,13 @@ func drawRequest(t *rapid.T) server.Request {
 
 var requestDraws = []func(*rapid.T) server.Request{
 	func(t *rapid.T) server.Request {
+		return server.Hold{
+			Name: rapid.String().Draw(t, "name"), Value: drawText(t, "value"), NoWait: rapid.Bool().Draw(t, "no wait"), TTL: drawTime(t, "ttl"),
+			Owner: rapid.String().Draw(t, "owner"), Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
+		}
+	},
+	func(t *rapid.T) server.Request { return server.Unhold{Ticket: draw[lockfsm.SessionID](t, "ticket")} },
+	func(t *rapid.T) server.Request {
 		return lockfsm.Open{Nonce: draw[uint64](t, "nonce"), TTL: time.Duration(rapid.Int64().Draw(t, "ttl")), Owner: rapid.String().Draw(t, "owner")}
 	},
 	func(t *rapid.T) server.Request {
@@ -193,6 +200,13 @@ func drawReply(t *rapid.T) Reply {
 
 var answerDraws = []func(*rapid.T) server.Answer{
 	func(t *rapid.T) server.Answer { return drawResult(t) },
+	func(t *rapid.T) server.Answer {
+		return server.Holding{
+			State:  server.HoldState(rapid.IntRange(int(server.HoldWaiting), int(server.HoldReleased)).Draw(t, "state")),
+			Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
+			Lease: time.Duration(rapid.Uint32().Draw(t, "lease")) * time.Millisecond, Next: time.Duration(rapid.Uint32().Draw(t, "next")) * time.Millisecond,
+		}
+	},
 	func(t *rapid.T) server.Answer {
 		return server.Checked{Valid: rapid.Bool().Draw(t, "valid"), Current: draw[lockfsm.Token](t, "current"),
 			Last: draw[lockfsm.Token](t, "last"), Revision: draw[uint64](t, "revision")}

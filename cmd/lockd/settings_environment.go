@@ -9,8 +9,8 @@ import (
 const variablePrefix = "LOCKD_"
 
 // others are variables that are no settings, and give no warning: those that `lockd lock` sets for its command, which
-// may run lockd itself, those that the examples read, and those that are often set in container images.
-var others = []string{"LOCKD_TOKEN", "LOCKD_NAME", "LOCKD_HTTP", "LOCKD_VERSION"}
+// may run lockd itself, those that other clients read, and those that are often set in container images.
+var others = []string{"LOCKD_TOKEN", "LOCKD_NAME", "LOCKD_HTTP", "LOCKD_URLS", "LOCKD_VERSION"}
 
 func variable(setting string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))

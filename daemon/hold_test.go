@@ -1,0 +1,64 @@
+package daemon_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/wire/lockdv1"
+)
+
+type holdAnswer struct {
+	State, Ticket, Token, Message string
+	LeaseMs, Status               int
+}
+
+// post makes a call over HTTP, and follows no redirect.
+func (c *cluster) post(member raft.ID, path, format string, arguments ...any) (answer holdAnswer) {
+	request, err := http.NewRequestWithContext(within(c.t), http.MethodPost, "http://"+c.nodes[member].HTTPAddress()+path,
+		strings.NewReader(fmt.Sprintf(format, arguments...)))
+	require.NoError(c.t, err)
+	request.Close = true
+	response, err := http.DefaultTransport.RoundTrip(request)
+	require.NoError(c.t, err)
+	defer response.Body.Close()
+	require.NoError(c.t, json.NewDecoder(response.Body).Decode(&answer))
+	answer.Status = response.StatusCode
+	return answer
+}
+
+func TestAnyMemberTakesAHold(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	await(t, func() bool {
+		status, _ := c.clients[1].Status(within(t), &lockdv1.StatusRequest{})
+		return status.GetVersion() >= uint32(lockfsm.HoldVersion)
+	})
+	const hold = `{"name": "video/17", "ttl": "1h", "ticket": %q, "token": %q}`
+	ticket := c.post(c.follower(), "/v1/hold", hold, "0", "0").Ticket
+	for member := range c.members {
+		var answer holdAnswer
+		await(t, func() bool { // an election may come between
+			answer = c.post(member, "/v1/hold", hold, ticket, "0")
+			return answer.State != "WAITING"
+		})
+		require.Equal(t, holdAnswer{State: "HELD", Ticket: ticket, Token: "1", LeaseMs: 3_592_806, Status: http.StatusOK}, answer)
+	}
+	require.Contains(t, c.post(1, "/v1/hold", `{"name": "a", "tiket": "1"}`).Message, `did you mean "ticket"`)
+	require.Equal(t, "RELEASED", c.post(c.follower(), "/v1/unhold", `{"ticket": %q}`, ticket).State)
+
+	c.stop(2)
+	c.stop(3)
+	var answer holdAnswer
+	await(t, func() bool {
+		answer = c.post(1, "/v1/hold", hold, ticket, "1")
+		return answer.State != "NOT_RENEWED"
+	})
+	require.Equal(t, http.StatusServiceUnavailable, answer.Status, "%+v", answer)
+}

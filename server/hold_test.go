@@ -1,0 +1,129 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+)
+
+// ticket makes the first call, and returns the request of all later ones.
+func (c *cluster) ticket(h Hold) Hold {
+	first := c.ask(c.leader(), h).(Holding)
+	require.Equal(c.t, Holding{State: HoldWaiting, Ticket: first.Ticket}, first)
+	h.Ticket = first.Ticket
+	return h
+}
+
+func (c *cluster) holder(name string) Hold {
+	h := c.ticket(Hold{Name: name, TTL: time.Hour})
+	h.Token = c.ask(c.leader(), h).(Holding).Token
+	require.NotZero(c.t, h.Token)
+	return h
+}
+
+func (c *cluster) stateOf(request Request) HoldState {
+	return c.ask(c.leader(), request).(Holding).State
+}
+
+func TestOneCallGrantsAndRenews(t *testing.T) {
+	c := newCluster(t, 3)
+	h := c.ticket(Hold{Name: "a"})
+	require.Zero(t, c.leader().server.machine.Counts().Locks, "a late duplicate of a first call must take nothing")
+	for range 3 {
+		held := c.ask(c.leader(), h).(Holding)
+		require.Equal(t, Holding{HoldHeld, h.Ticket, 1, held.Lease, DefaultHoldTTL / 3}, held)
+		require.EqualValues(t, 9980, held.Lease.Milliseconds())
+		c.pass(9 * time.Second)
+	}
+	for range 2 {
+		require.Equal(t, HoldReleased, c.stateOf(Unhold{h.Ticket}))
+		require.Equal(t, HoldLost, c.stateOf(h))
+	}
+	require.EqualValues(t, 1, c.leader().server.machine.Counts().Grants)
+	require.Empty(t, c.leader().server.holds)
+}
+
+func TestAHoldWaitsForAThirdOfItsTTLAndKeepsItsPlace(t *testing.T) {
+	for ttl, wait := range map[time.Duration]time.Duration{3 * time.Second: time.Second, time.Hour: maxHoldWait} {
+		c := newCluster(t, 3)
+		holder, first, second := c.holder("a"), c.ticket(Hold{Name: "a", TTL: ttl}), c.ticket(Hold{Name: "a", TTL: time.Hour})
+		call := c.send(c.leader(), first)
+		require.Nil(t, c.ask(c.leader(), second))
+		c.pass(wait - time.Millisecond)
+		require.Nil(t, c.answers[call])
+		c.pass(time.Millisecond)
+		require.Equal(t, Holding{State: HoldWaiting, Ticket: first.Ticket}, c.answers[call])
+
+		hungUp, call := c.send(c.leader(), first), c.send(c.leader(), first)
+		c.settle()
+		c.leader().inbox = append(c.leader().inbox, Hangup{ID: hungUp})
+		c.ask(c.leader(), Unhold{holder.Ticket})
+		require.Equal(t, HoldHeld, c.answers[call].(Holding).State)
+		c.pass(maxHoldWait)
+		require.NotContains(t, c.answers, hungUp)
+		require.Empty(t, c.leader().server.holdTimeouts)
+		require.Zero(t, c.leader().server.inFlight())
+	}
+}
+
+func TestBusyAndLostAreFinal(t *testing.T) {
+	c := newCluster(t, 3)
+	holder, impatient := c.holder("a"), c.ticket(Hold{Name: "a", NoWait: true})
+	require.Equal(t, HoldBusy, c.stateOf(impatient))
+	c.result(lockfsm.Release{Name: "a", Token: holder.Token})
+	require.Equal(t, HoldBusy, c.stateOf(impatient))
+	require.Equal(t, HoldLost, c.stateOf(holder))
+	require.Zero(t, c.leader().server.machine.Counts().Locks)
+}
+
+func TestWrongHoldsAreRefused(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.holder("a")
+	require.Equal(t, lockfsm.Result{Status: lockfsm.InvalidName}, c.ask(c.leader(), Hold{}))
+	require.Equal(t, lockfsm.Result{Status: lockfsm.InvalidTTL}, c.ask(c.leader(), Hold{Name: "a", TTL: 10}))
+	require.Equal(t, Invalid, c.ask(c.leader(), Unhold{}).(Refusal).Reason)
+	require.Equal(t, Invalid, c.ask(c.leader(), Hold{Name: "b", Ticket: holder.Ticket}).(Refusal).Reason)
+	require.Equal(t, HoldLost, c.stateOf(Hold{Name: "a", Ticket: holder.Ticket, Token: holder.Token + 1}))
+	require.Equal(t, HoldHeld, c.stateOf(holder))
+}
+
+func TestAMemberWithoutALeaderPromisesNothingAndThenRefuses(t *testing.T) {
+	c := newCluster(t, 3)
+	holder, waiter := c.holder("a"), c.ticket(Hold{Name: "a"})
+	notRenewed := Holding{State: HoldNotRenewed, Ticket: holder.Ticket, Token: holder.Token, Next: holdRetry}
+	cut := c.leader()
+	cut.cut = true
+	underWay := c.send(cut, holder)
+	c.until(func() bool { return cut.server.node.Leader() == 0 })
+	require.Equal(t, notRenewed, c.answers[underWay])
+	require.Equal(t, notRenewed, c.ask(cut, holder))
+	require.Equal(t, Holding{State: HoldWaiting, Ticket: waiter.Ticket, Next: holdRetry}, c.ask(cut, waiter))
+	c.pass(leaderlessTimeouts * electionTimeout)
+	require.Equal(t, NotLeader, c.ask(cut, holder).(Refusal).Reason)
+	require.Equal(t, HoldHeld, c.stateOf(holder))
+}
+
+func TestWaitingHoldsLeaveRoomForRenewals(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.MaxCalls = 4 })
+	holder := c.holder("a")
+	for waiters := range 6 {
+		waiter := c.ticket(Hold{Name: "a"})
+		if answer := c.ask(c.leader(), waiter); waiters >= 2 {
+			require.Equal(t, Holding{State: HoldWaiting, Ticket: waiter.Ticket, Next: DefaultHoldTTL / 3}, answer)
+		}
+	}
+	require.Equal(t, 6, c.leader().server.machine.Counts().Waiters)
+	require.Equal(t, HoldHeld, c.stateOf(holder))
+}
+
+func TestHoldNeedsAllMembers(t *testing.T) {
+	c := newCluster(t, 3, withOldProgram(3))
+	c.pass(electionTimeout)
+	require.Equal(t, lockfsm.Result{Status: lockfsm.Unsupported}, c.ask(c.leader(), Hold{Name: "a"}))
+	require.NoError(t, c.install(c.members[2], lockfsm.Newest))
+	c.until(func() bool { return c.inForce(lockfsm.Newest) })
+	c.holder("a")
+}

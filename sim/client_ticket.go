@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/linearizability"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+	"lockd/wire"
+)
+
+// ticketCall is the bit in the ID of a ticketClient's calls. Unlike direct calls, they may arrive twice.
+const ticketCall = 1 << 62
+
+// ticketClient takes locks by the call Hold and the rules of docs/clients.md. It runs in a client's process, beside the
+// session, and wants the same locks. It follows a refusal to the leader, as a member's relay would.
+type ticketClient struct {
+	client *client
+	draws  draw.Draws
+	member int    // that it asks
+	turn   uint64 // counts its calls and planned steps: only the latest counts
+	probed bool
+
+	stage   stage
+	request server.Hold
+	leaveAt time.Duration // true time at which it gives up its wait, or gives the lock back
+	sent    sentHold
+	// deadline is the end of its lease on its own clock, and totals are those of the call that the lease counts from.
+	deadline time.Duration
+	totals   clockTotals
+	acquire  int // in the history
+}
+
+// sentHold is the call under way.
+type sentHold struct {
+	pending   bool
+	at        moment
+	totals    clockTotals
+	revision  uint64 // of the committed log at that time
+	operation int    // in the history
+}
+
+func newTicketClient(c *client) *ticketClient {
+	return &ticketClient{client: c, draws: draw.New(c.world.config.Seed, "tickets", c.place), member: c.place % c.world.config.Members}
+}
+
+// number tells its events from those of the client's workers.
+func (t *ticketClient) number() int { return len(t.client.workers) }
+
+func (t *ticketClient) actAfter(pause time.Duration) {
+	t.turn++
+	c := t.client
+	c.world.agenda.Add(c.world.now+max(pause, 0), event{kind: workerActs, place: c.eventPlace(), from: int32(t.number()), number: t.turn})
+}
+
+// reset forgets the ticket, as a crash does, and plans the next lock.
+func (t *ticketClient) reset() {
+	t.stage, t.sent = idle, sentHold{}
+	t.actAfter(t.draws.Exponential(t.client.world.knobs.think))
+}
+
+func (t *ticketClient) believes() bool { return t.stage == holding && t.client.now() < t.deadline }
+
+func (t *ticketClient) handle(e event) {
+	if e.kind == workerActs && e.number == t.turn {
+		t.act()
+	}
+	if e.kind == resourceAnswers && e.boot == t.client.boot {
+		answer := decodeResourceCall(e.bytes)
+		answer.recordAnswer(t.client.world)
+		if answer.verb == reads && answer.token == t.request.Token { // it does not look whether it still holds the lock
+			t.callResource(resourceCall{verb: writes, base: answer.base})
+		}
+	}
+}
+
+// act makes the next call. One that is still under way has timed out.
+func (t *ticketClient) act() {
+	if t.sent.pending {
+		t.nextMember()
+	}
+	switch over := t.client.world.now >= t.leaveAt; {
+	case t.stage == idle && t.probed:
+		return
+	case t.stage == idle, over && t.request.Ticket == 0:
+		t.chooseLock()
+	case over, t.stage == holding && !t.believes():
+		t.stage = leaving
+	}
+	t.send()
+}
+
+func (t *ticketClient) nextMember() { t.member = (t.member + 1) % t.client.world.config.Members }
+
+func (t *ticketClient) chooseLock() {
+	w, d := t.client.world, t.draws
+	t.stage, t.leaveAt = waiting, w.now+draw.Pick(d, 50*millisecond, 5*second, 15*second)
+	t.request = server.Hold{
+		Name: sharedNames[d.Below(min(w.knobs.sharedLocks, len(sharedNames)-1))], NoWait: d.Chance(draw.Million / 5),
+		TTL: d.Between(w.knobs.ttlLow, w.knobs.ttlHigh), Owner: fmt.Sprint(ticketOwner, t.client.place+1),
+	}
+	if d.Chance(draw.Million / 3) {
+		t.request.Name = t.client.ownLock()
+	}
+	if w.healed {
+		t.request.Name, t.request.NoWait, t.leaveAt = probeLock, false, w.now+time.Hour
+	}
+}
+
+func (t *ticketClient) send() {
+	c, w := t.client, t.client.world
+	request, kind, timeout := server.Request(t.request), linearizability.Renew, t.request.TTL/2
+	switch {
+	case t.stage == leaving:
+		request, kind = server.Unhold{Ticket: t.request.Ticket}, linearizability.Close
+	case t.stage == holding:
+		timeout /= 2
+	case t.request.Ticket == 0:
+		kind = linearizability.Open
+	}
+	t.actAfter(timeout)
+	t.sent = sentHold{true, moment{w.now, c.now()}, clockTotals{w.judge.clusterAhead, c.clock.behind(w.now)}, w.judge.model.index, w.recordCall(t.asOperation(kind))}
+	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: ticketCall | t.turn, Request: request}})
+	w.network.call(c.place, t.member, frame)
+}
+
+func (t *ticketClient) asOperation(kind linearizability.Kind) linearizability.Operation {
+	// It has a number of its own, since it opens sessions while the client's process does.
+	o := linearizability.Operation{Kind: kind, Client: int32(t.client.world.config.Clients + t.client.place + 1), Session: uint64(t.request.Ticket)}
+	if kind == linearizability.Open {
+		o.TTL = t.request.TTL
+	}
+	if kind >= linearizability.Acquire {
+		o.Lock, o.Token = t.request.Name, uint64(t.request.Token)
+	}
+	return o
+}
+
+func (t *ticketClient) answered(reply wire.Reply) {
+	if reply.ID != ticketCall|t.turn {
+		return
+	}
+	t.sent.pending = false
+	if answer, is := reply.Answer.(server.Holding); is {
+		t.client.world.judge.checkHolding(t, answer)
+		t.follow(answer)
+		return
+	}
+	t.client.world.judge.checkHoldRefused(t, reply.Answer)
+	if refusal, _ := reply.Answer.(server.Refusal); refusal.Leader != 0 && int(refusal.Leader)-1 != t.member && t.draws.Chance(900_000) {
+		t.member = int(refusal.Leader) - 1
+		t.actAfter(millisecond)
+		return
+	}
+	t.nextMember()
+	t.actAfter(100 * millisecond)
+}
+
+// follow does what an answer says, and plans the next call.
+func (t *ticketClient) follow(answer server.Holding) {
+	w := t.client.world
+	switch {
+	case answer.State == server.HoldReleased:
+		w.recordReturn(t.sent.operation, linearizability.Done)
+		t.probed = t.request.Name == probeLock && t.request.Token != 0
+		t.reset()
+		return
+	case t.request.Ticket == 0:
+		t.request.Ticket = answer.Ticket
+		w.recordReturn(t.sent.operation, linearizability.Done).Session = uint64(answer.Ticket)
+		t.acquire = w.recordCall(t.asOperation(linearizability.Acquire))
+	case answer.State == server.HoldHeld:
+		t.held(answer)
+	case answer.State == server.HoldNotRenewed:
+		t.nextMember()
+	case answer.State == server.HoldBusy:
+		w.recordReturn(t.acquire, linearizability.Refused)
+		t.stage = leaving
+	case answer.State == server.HoldLost:
+		w.tell("client %d has lost ticket %d", t.client.place+1, t.request.Ticket)
+		t.reset() // and leaves the ticket to late duplicates
+		return
+	}
+	t.actAfter(min(t.sent.at.client+answer.Next-t.client.now(), t.leaveAt-w.now))
+}
+
+func (t *ticketClient) held(answer server.Holding) {
+	w := t.client.world
+	w.recordReturn(t.sent.operation, linearizability.Done)
+	if t.stage == holding && !t.believes() {
+		return // lost is final
+	}
+	t.deadline, t.totals = t.sent.at.client+answer.Lease, t.sent.totals
+	if t.stage == waiting {
+		t.granted(answer.Token)
+	}
+	if h := w.judge.model.holder(t.request.Name); h == nil || h.token != answer.Token {
+		w.judge.checkTicketGrantEnded(answer.Token)
+	}
+}
+
+func (t *ticketClient) granted(token lockfsm.Token) {
+	c, w := t.client, t.client.world
+	t.stage, t.request.Token = holding, token
+	w.recordReturn(t.acquire, linearizability.Done).Token = uint64(token)
+	w.tell("client %d holds lock %s by ticket %d, token %d", c.place+1, t.request.Name, t.request.Ticket, token)
+	w.grants++
+	t.leaveAt = w.now + t.draws.Exponential(w.knobs.hold)
+	if !w.healed && t.draws.Chance(draw.Million/3) {
+		t.leaveAt = w.now + t.draws.Between(0, 3*second)
+	}
+	if c.straySite.occurs() {
+		c.straySite.recordOccurred()
+		c.sendStrayRelease(t.request.Name, token, 0, c.straySite.draws().Exponential(100*millisecond))
+	}
+	t.callResource(resourceCall{verb: reads})
+}
+
+func (t *ticketClient) callResource(d resourceCall) {
+	c := t.client
+	d.token, d.worker, d.boot, d.lock = t.request.Token, t.number(), c.boot, lockNumber(t.request.Name, c.place)
+	d.operation = c.world.recordCall(d.asOperation(t.asOperation(linearizability.Read)))
+	c.world.sendToResource(c, d)
+}
