@@ -82,7 +82,7 @@ class Lock:
     def _hold(self) -> None:  # waits and renews, by the rules of docs/clients.md
         token, due, give_up = "0", 0.0, math.inf
         while not self._ended.wait(max(0, due - _now())) and (self.held or not self.token):
-            url, sent, request = self._urls[0], _now(), {**self._request, "ticket": self._ticket, "token": token}
+            url, sent, request = self._urls[0], _now(), dict(self._request, ticket=self._ticket, token=token)
             status, answer = self._post(url, "hold", request, self._patience / (4 if self.token else 2))
             state = answer.get("state") if status == 200 else None
             if state not in ("WAITING", "HELD", "BUSY", "LOST"):

@@ -21,7 +21,8 @@ export async function lock(name: string, options: Options = {}): Promise<Readonl
   const given = String(options.urls ?? process.env.LOCKD_URLS ?? "").match(/[^\s,]+/g);
   const urls = (given ?? ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:7422"])
     .map((url) => (url.includes("://") ? url : `http://${url}`).replace(/\/+$/, ""));
-  if (!(ttlMs >= 1000 && waitMs >= 0)) throw new RangeError(`need ttlMs >= 1000, waitMs >= 0: ${ttlMs}, ${waitMs}`);
+  if (!(ttlMs >= 1000 && ttlMs <= 86_400_000)) throw new RangeError(`lockd: ttlMs is ${ttlMs}, not 1 s to 24 h`);
+  if (!(waitMs >= 0)) throw new RangeError(`lockd: waitMs is ${waitMs}, not 0 or more`);
   signal?.throwIfAborted();
   const ticket = new Ticket({ urls, request: { name, ttl: ttlMs / 1000, noWait: waitMs === 0, owner } });
   await granted(ticket, waitMs || Infinity, signal).catch((error) => ticket.unhold().then(() => Promise.reject(error)));

@@ -37,9 +37,9 @@ export class Ticket {
       const url = this.url(), holding = this.get("token") !== 0n, sent = steady(), sentSleepless = sleepless();
       const request = { ...this.order.request, ticket: String(this.get("ticket")), token };
       const { status, state, ...answer } = await post(`${url}/v1/hold`, request, this.patience() / (holding ? 4 : 2));
-      if (this.ended() || (holding && state === "LOST")) break;
       if (state === "BUSY") return "busy";
       if (state === "WAITING" || state === "HELD" || state === "LOST") {
+        if (this.ended() || (holding && state === "LOST")) break;
         failures.clear();
         [token, giveUp] = [answer.token, Infinity];
         this.set("ticket", state === "LOST" ? 0 : answer.ticket);
