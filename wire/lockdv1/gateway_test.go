@@ -164,13 +164,13 @@ func TestTheOpenAPIDocumentNamesEveryPath(t *testing.T) {
 	for _, path := range []string{
 		"/v1/sessions", "/v1/sessions/{session}", "/v1/sessions/{session}/renew", "/v1/sessions/{session}/cancel",
 		"/v1/locks", "/v1/locks/{name}", "/v1/locks/{name}/acquire", "/v1/locks/{name}/release", "/v1/locks/{name}/check",
-		"/v1/status", "/v1/leader/transfer",
+		"/v1/status", "/v1/leader/transfer", "/v1/hold", "/v1/unhold",
 	} {
 		require.Contains(t, document.Paths, path)
 	}
 	for path, calls := range document.Paths {
 		for method, call := range calls {
-			for _, code := range []string{"200", "307", "400", "404", "429", "500", "503"} {
+			for _, code := range []string{"200", "307", "400", "403", "404", "405", "408", "409", "413", "429", "500", "501", "503", "504"} {
 				require.Contains(t, call.Responses, code, "%s %s", method, path)
 			}
 		}

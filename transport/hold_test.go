@@ -1,0 +1,41 @@
+package transport
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+func TestARefusedHoldNamesTheUpgradeAndNoOtherAddress(t *testing.T) {
+	for name, test := range map[string]struct {
+		inForce lockfsm.Version
+		answer  server.Answer
+		code    codes.Code
+		says    string
+	}{
+		"a follower is old":      {lockfsm.Oldest, lockfsm.Result{Status: lockfsm.Unsupported}, codes.Unimplemented, "upgrade"},
+		"the leader is old":      {lockfsm.Oldest, server.Refusal{Reason: server.NotLeader, Leader: 2}, codes.Unimplemented, "upgrade"},
+		"this member is new":     {lockfsm.Oldest, server.Refusal{Reason: server.NotLeader}, codes.Unavailable, "ask another"},
+		"the leader is far away": {lockfsm.Newest, server.Refusal{Reason: server.NotLeader, Leader: 2}, codes.Unavailable, "ask another"},
+	} {
+		node := func(calls []Call) {
+			answer := test.answer
+			if _, is := calls[0].Request.(server.Inspect); is {
+				answer = server.Inspected{Version: test.inForce}
+			}
+			calls[0].Caller.Answer(answer, wire.Address{HTTP: "127.0.0.1:7412"})
+		}
+		service := holdService{clients: &Clients{config: ClientsConfig{Call: node}}}
+		_, err := service.Hold(t.Context(), &lockdv1.HoldRequest{Name: "a"})
+		require.Equal(t, test.code, status.Code(err), name)
+		require.ErrorContains(t, err, test.says, name)
+		require.Empty(t, wire.RefusalIn(err).GetLeaderHttp(), name)
+	}
+}
