@@ -87,7 +87,7 @@ func (h *History) earliestEnd(t grant, session *sessionHistory, at uint64, by in
 		return fmt.Sprintf("its TTL of %v was not over", cmp.Or(o.TTL, session.ttl))
 	case torn != nil && torn.position == at:
 		return "its file breaks off only later"
-	case o.Kind == Release:
+	case o.Kind == Release && o.Token == t.token && o.Lock == h.Operations[t.operation].Lock:
 		return "it was released only later"
 	case o.Kind == Close:
 		return "its session lived until a later close"

@@ -42,7 +42,7 @@ func (r *reader) read(f *File) error {
 		if f.TornLine != 0 {
 			return fmt.Errorf("line %d: it breaks off, and is not the last one", f.TornLine)
 		}
-		if err := r.parseLine(text); err != nil && f.version > 1 && isTorn(text) {
+		if err := r.parseLine(text); err != nil && (f.version > 1 || f.version == 0 && f.merged) && isTorn(text) {
 			f.TornLine = r.line
 		} else if err != nil {
 			return fmt.Errorf("line %d: %w", r.line, err)

@@ -7,15 +7,22 @@ import (
 
 // applyRules moves the earliest end of each session as the rules of the history say.
 func applyRules(h *History, sessions map[uint64]*sessionHistory) {
+	acquires := map[grantKey]*Operation{}
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.Kind == Acquire && o.Outcome == Done {
+			acquires[grantKey{o.Lock, o.Token}] = o
+		}
+	}
 	for i := range h.Operations {
 		o := &h.Operations[i]
-		if o.Session == 0 || !h.Rules.provesLife(o) {
+		number := h.Rules.livingSession(o, acquires[grantKey{o.Lock, o.Token}])
+		if number == 0 {
 			continue
 		}
-		if sessions[o.Session] == nil {
-			sessions[o.Session] = new(*neverEnds)
+		if sessions[number] == nil {
+			sessions[number] = new(*neverEnds)
 		}
-		if s := sessions[o.Session]; position(o.Call) > s.lived {
+		if s := sessions[number]; position(o.Call) > s.lived {
 			s.lived, s.livedBy = position(o.Call), i
 		}
 	}
@@ -24,9 +31,17 @@ func applyRules(h *History, sessions map[uint64]*sessionHistory) {
 	}
 }
 
-// provesLife reports whether the operation's session lived when the operation was called.
-func (r Rules) provesLife(o *Operation) bool {
-	return o.Outcome == Done && (o.Kind == Open || o.Kind == Renew || o.Kind == Acquire || o.Kind == Close && r.CloseProvesLife)
+// livingSession is the session that must have lived when an operation was called, or zero. Acquire is that of the
+// operation's token, if known.
+func (r Rules) livingSession(o, acquire *Operation) uint64 {
+	switch {
+	case o.Outcome != Done:
+	case o.Kind == Open, o.Kind == Renew, o.Kind == Acquire, o.Kind == Close && r.CloseProvesLife:
+		return o.Session
+	case o.Kind == Release && acquire != nil && acquire.AtLeast == 0: // a minimum time outlasts its session
+		return acquire.Session
+	}
+	return 0
 }
 
 func (s *sessionHistory) applyRules(h *History) {

@@ -25,15 +25,18 @@ type holderKey struct {
 // holder is what the operations of a holderKey have shown so far.
 type holder struct {
 	acquire    int  // the last Acquire that was or may have been granted
+	released   bool // a Release of it was called
 	unanswered bool // an operation may still take effect
-	ambiguous  bool // and an Acquire has followed it: either may be what later answers are about
+	ambiguous  bool // and there is another Acquire: later answers may be about either
 }
 
 type matcher struct {
 	*History
+	recorded *History // before any change
 	unmatched
+	pending map[holderKey]int // Acquires under way that will be granted; absent: none was ever called
 	holders map[holderKey]*holder
-	foreign map[string]int // for a lock, an accepted Release or Check of a caller that has not acquired it
+	foreign map[string]int // for a lock, a Release or Check that may have succeeded, and has no grant
 }
 
 // matchGrants numbers the grants of a history without tokens in any order, and gives each Release and Check the
@@ -42,14 +45,14 @@ func matchGrants(h *History) (*History, unmatched) {
 	if h.Rules.Tokens != NoTokens {
 		return h, unmatched{}
 	}
-	m := matcher{History: h.clone(), holders: map[holderKey]*holder{}, foreign: map[string]int{}}
+	m := matcher{History: h.clone(), recorded: h, pending: map[holderKey]int{}, holders: map[holderKey]*holder{}, foreign: map[string]int{}}
 	for i := range m.Operations {
 		m.Operations[i].Token, m.Operations[i].Tells = 0, false
 	}
 	for _, e := range h.events() {
 		switch o := &h.Operations[e.operation]; {
-		case o.Kind == Acquire && (o.Outcome == Done && !e.call || o.Outcome == Unknown && e.call):
-			m.matchAcquire(e.operation)
+		case o.Kind == Acquire:
+			m.noteAcquire(e)
 		case (o.Kind == Release || o.Kind == Check) && o.Outcome != Rejected && e.call:
 			m.matchUse(e.operation)
 		}
@@ -69,11 +72,29 @@ func (o *Operation) holderKey() holderKey {
 	return holderKey{o.Lock, 0, o.clientKey()}
 }
 
+// noteAcquire handles the call or the return of an Acquire. One without an answer counts from its call.
+func (m *matcher) noteAcquire(e event) {
+	o := &m.recorded.Operations[e.operation]
+	pending := m.pending[o.holderKey()]
+	switch {
+	case o.Outcome == Done && e.call:
+		pending++
+	case o.Outcome == Done:
+		pending--
+		m.matchAcquire(e.operation)
+	case o.Outcome == Unknown && e.call:
+		m.matchAcquire(e.operation)
+	}
+	m.pending[o.holderKey()] = pending
+}
+
+const lateEffect = "an earlier call without an answer may still take effect"
+
 func (m *matcher) matchAcquire(i int) {
 	o := &m.Operations[i]
-	if before := m.holders[o.holderKey()]; before != nil && before.unanswered {
-		before.ambiguous = true
-		m.leaveOut(i, i, "an earlier call without an answer may still take effect")
+	if before := m.holders[o.holderKey()]; before != nil && (before.unanswered || o.Outcome == Unknown && !before.released) {
+		before.unanswered, before.ambiguous = true, true
+		m.leaveOut(i, i, lateEffect)
 		return
 	}
 	h := &holder{acquire: i, unanswered: o.Outcome == Unknown}
@@ -88,8 +109,8 @@ func (m *matcher) matchAcquire(i int) {
 func (m *matcher) matchUse(i int) {
 	o := &m.Operations[i]
 	h := m.holders[o.holderKey()]
-	if h == nil {
-		if o.Outcome == Done {
+	if pending, asked := m.pending[o.holderKey()]; h == nil || h.released && pending > 0 {
+		if o.Outcome == Done || o.Kind == Release && o.mayHaveEffect() && (pending > 0 || !asked) {
 			m.foreign[o.Lock] = i
 		}
 		o.Outcome = Rejected
@@ -98,12 +119,14 @@ func (m *matcher) matchUse(i int) {
 	o.Token = uint64(h.acquire + 1)
 	switch acquire := &m.Operations[h.acquire]; {
 	case h.ambiguous:
-		o.Outcome = Unknown
+		m.leaveOut(i, i, lateEffect)
+		o.Outcome = Unknown // it may have ended the grant
 	case acquire.Outcome == Unknown && o.Outcome == Done: // so the Acquire was granted by now
 		acquire.Outcome, acquire.Token, acquire.Return, acquire.Returned = Done, o.Token, o.Return, o.Returned
 	case acquire.Outcome == Unknown && o.Outcome == Refused: // the Acquire may come later
 		o.Outcome = Rejected
 	}
+	h.released = h.released || o.Kind == Release
 	h.unanswered = h.unanswered || o.Kind == Release && o.Outcome == Unknown
 }
 
@@ -111,7 +134,7 @@ func (m *matcher) matchUse(i int) {
 func (m *matcher) leaveOut(i, cause int, why string) {
 	o := &m.Operations[i]
 	if m.reason == "" && o.Outcome == Done {
-		m.reason = fmt.Sprintf("lock %q: without tokens it is not known which calls belong together, since %s:%s", o.Lock, why, m.describeAll(cause))
+		m.reason = fmt.Sprintf("lock %q: without tokens it is not known which calls belong together, since %s:%s", o.Lock, why, m.recorded.describeAll(cause))
 	}
 	if o.Kind == Acquire && o.Outcome == Done {
 		m.grants++

@@ -83,6 +83,7 @@ The grant of A (token 1) can't have ended by then, since its TTL of 100ns was no
 
 	{"only a close shows it", version2, 0, holds + "; 300 close session=1 > done", lateRival, Fail, "A (token 1) and B (token 2)"},
 	{"after a release that proves nothing", version2, 0, holds + "; 290 release token=1 > inconclusive; 300 close session=1 > done", lateRival, Fail, "A's Close"},
+	{"only another lock shows it", version2, 0, holds + `; 20 acquire session=1 lock="y" > done token=2; 300 release lock="y" token=2 > done`, lateRival + "0", Fail, "two holders"},
 	{"a close in version 1", `"version":1`, 0, holds + "; 300 close session=1 > done", lateRival, Pass, ""},
 	{"whose header trusts it", `"version":1,"close_proves_life":true`, 0, holds + "; 300 close session=1 > done", lateRival, Fail, "a later close"},
 	{"a close that proves nothing", version2, 0, holds + "; 300 close session=1 > inconclusive", lateRival, Pass, ""},
@@ -104,6 +105,10 @@ The grant of A (token 1) can't have ended by then, since its TTL of 100ns was no
 	{"no tokens, two holders", tokenless, 0, holdsPlain + "; 60 release > done", "50 acquire > done", Fail, "two holders at 51ns, A and B"},
 	{"no tokens, a late release", tokenless, 0, "0 acquire > done; 2 release; 4 acquire > done", "50 acquire > done", Undecided, "may still take effect"},
 	{"no tokens, another's release", tokenless, 0, "0 acquire > done", "9 release > done; 50 acquire > done", Undecided, "has not acquired"},
+	{"no tokens, perhaps another's", tokenless, 0, "0 acquire > done", "9 release; 50 acquire > done", Undecided, "has not acquired"},
+	{"no tokens, after a refusal", tokenless, 0, "0 acquire > done", "5 acquire > refused; 9 release; 50 acquire client=3 > done", Fail, "two holders"},
+	{"no tokens, another thread waits", tokenless, 0, "0 acquire > done; 2 acquire; 4 release > done", "50 acquire > done", Undecided, "was accepted"},
+	{"no tokens, a release overtakes", tokenless, 0, `0 acquire > done; 2 release > done; 4 acquire; 6 release > done; {"event":"return","operation":2,"at_ns":9,"outcome":"done"}`, "50 acquire > done", Undecided, "has not acquired"},
 	{"no tokens, a lost update", tokenless, 0, "0 write value=1 > done", "9 write value=2 > done", Fail, "an update was lost"},
 
 	{"clocks excuse it", version2, 5, holds + "; 61 release token=1 > done", earlyRival, Pass, ""},
@@ -175,7 +180,7 @@ func TestVersion2SurvivesEncoding(t *testing.T) {
 }
 
 func TestFileOfAClientThatWroteNothingIsMerged(t *testing.T) {
-	h, err := loadTexts(0, "", fileOf(version2, holds))
+	h, err := loadTexts(0, "", `{"histo`, fileOf(version2, holds))
 	require.NoError(t, err)
 	require.Equal(t, Pass, Judge(h, testBudget).Result)
 }
