@@ -26,8 +26,16 @@ type Directory struct {
 // NewDirectory returns the store in a directory that exists.
 func NewDirectory(path string) *Directory { return &Directory{path: path} }
 
-// Get implements Store. The version is a hash of the object.
+// Get implements Store. The version is a hash of the object. The object is on disk when Get returns, even if its writer
+// has died before the sync: a worker that sees a result acknowledges its job.
 func (d *Directory) Get(ctx context.Context, key string) (body []byte, version string, err error) {
+	if body, version, err = d.read(ctx, key); version != "" {
+		err = d.sync(d.path)
+	}
+	return body, version, err
+}
+
+func (d *Directory) read(ctx context.Context, key string) (body []byte, version string, err error) {
 	if err := d.check(ctx, key); err != nil {
 		return nil, "", err
 	}
@@ -53,11 +61,13 @@ func (d *Directory) Put(ctx context.Context, key string, body []byte, version st
 		time.Sleep(rand.N(time.Millisecond)) // two writers may have aborted each other
 		err = d.replace(ctx, key, body, version)
 	}
-	if err != nil && !errors.Is(err, ErrPreconditionFailed) {
+	if errors.Is(err, ErrPreconditionFailed) {
+		return "", err
+	}
+	if err != nil {
 		return "", notWritten(err)
 	}
-	// A refusal syncs, too. The caller of Create relies on the other writer's file, which may not be on disk yet.
-	if err := errors.Join(err, d.sync(d.path)); err != nil {
+	if err := d.sync(d.path); err != nil {
 		return "", err
 	}
 	return hash(body), nil
@@ -78,13 +88,13 @@ func (d *Directory) check(ctx context.Context, key string) error {
 	return ctx.Err()
 }
 
-// sync makes the entries of a directory durable. After a failure the store refuses all work.
+// sync makes the entries of a directory durable. After a failed sync the store refuses all work.
 func (d *Directory) sync(path string) error {
 	directory, err := os.Open(path)
-	if err == nil {
-		err = errors.Join(directory.Sync(), directory.Close())
-	}
 	if err != nil {
+		return err
+	}
+	if err = errors.Join(directory.Sync(), directory.Close()); err != nil {
 		d.broken.Store(&err)
 	}
 	return err

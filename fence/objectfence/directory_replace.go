@@ -66,7 +66,7 @@ func (d *Directory) commit(key, pending string) error {
 }
 
 func (d *Directory) compare(ctx context.Context, key, version string) error {
-	_, now, err := d.Get(ctx, key)
+	_, now, err := d.read(ctx, key)
 	if err == nil && now != version {
 		return ErrPreconditionFailed
 	}
