@@ -38,16 +38,21 @@ type Watchdog struct {
 
 // Watch runs a world until it ends, ctx ends (sim.Cancelled), or it makes no progress (Stalled).
 func (d Watchdog) Watch(ctx context.Context, run func(sim.Config) sim.Report, world sim.Config) sim.Report {
-	w := startWorld(run, world, func(time.Duration) bool { return ctx.Err() != nil })
+	reports := make(chan sim.Report, 2)
+	w := startWorld(run, world, reports, func(time.Duration) bool { return ctx.Err() != nil })
 	report, ended := d.await(ctx, w)
 	if ended || !world.Record && !world.History {
 		return report
 	}
 	// Faults and history are out of reach in a world that still runs. A second run stops just before that instant.
+	// The first one may still end sooner, if it was only judging a long history.
 	world.Tell = nil
-	again := startWorld(run, world, func(at time.Duration) bool { return at == report.Simulated })
+	again := startWorld(run, world, reports, func(at time.Duration) bool { return at == report.Simulated })
 	known, _ := d.await(context.WithoutCancel(ctx), again)
-	known.Verdict, known.Oracle, known.Message = report.Verdict, report.Oracle, report.Message
+	again.ending.Store(true)
+	if known.Verdict != sim.Unsafe {
+		known.Verdict, known.Oracle, known.Message = report.Verdict, report.Oracle, report.Message
+	}
 	return known
 }
 
@@ -60,8 +65,8 @@ type watchedWorld struct {
 	ending  atomic.Bool  // the world knows that it is cancelled
 }
 
-func startWorld(run func(sim.Config) sim.Report, world sim.Config, cancel func(at time.Duration) bool) *watchedWorld {
-	w := &watchedWorld{seed: world.Seed, report: make(chan sim.Report, 1)}
+func startWorld(run func(sim.Config) sim.Report, world sim.Config, report chan sim.Report, cancel func(at time.Duration) bool) *watchedWorld {
+	w := &watchedWorld{seed: world.Seed, report: report}
 	world.Cancel = func(at time.Duration) bool {
 		w.now.Store(int64(at))
 		if cancel(at) {
