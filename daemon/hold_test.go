@@ -41,17 +41,21 @@ func TestAnyMemberTakesAHold(t *testing.T) {
 		return status.GetVersion() >= uint32(lockfsm.HoldVersion)
 	})
 	const hold = `{"name": "video/17", "ttl": "1h", "ticket": %q, "token": %q}`
-	ticket := c.post(c.follower(), "/v1/hold", hold, "0", "0").Ticket
-	for member := range c.members {
-		var answer holdAnswer
+	until := func(state string, member raft.ID, path, format string, arguments ...any) (answer holdAnswer) {
 		await(t, func() bool { // an election may come between
-			answer = c.post(member, "/v1/hold", hold, ticket, "0")
-			return answer.State != "WAITING"
+			answer = c.post(member, path, format, arguments...)
+			return answer.State == state || answer.State != "WAITING" && answer.Status != http.StatusServiceUnavailable
 		})
+		require.Equal(t, state, answer.State, "%+v", answer)
+		return answer
+	}
+	ticket := until("WAITING", c.follower(), "/v1/hold", hold, "0", "0").Ticket
+	for member := range c.members {
+		answer := until("HELD", member, "/v1/hold", hold, ticket, "0")
 		require.Equal(t, holdAnswer{State: "HELD", Ticket: ticket, Token: "1", LeaseMs: 3_592_806, Status: http.StatusOK}, answer)
 	}
 	require.Contains(t, c.post(1, "/v1/hold", `{"name": "a", "tiket": "1"}`).Message, `did you mean "ticket"`)
-	require.Equal(t, "RELEASED", c.post(c.follower(), "/v1/unhold", `{"ticket": %q}`, ticket).State)
+	until("RELEASED", c.follower(), "/v1/unhold", `{"ticket": %q}`, ticket)
 
 	c.stop(2)
 	c.stop(3)

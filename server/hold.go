@@ -98,6 +98,10 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		s.handleUnsupported(id, h)
 		return
 	}
+	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {
+		s.reply(id, Holding{State: HoldLost, Ticket: h.Ticket}) // a cluster that was installed anew repeats tickets
+		return
+	}
 	s.holds[id] = &holdCall{Hold: h, began: s.now}
 	if h.Ticket == 0 {
 		s.handleCommand(id, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
@@ -150,11 +154,11 @@ func (s *Server) standing(id CallID, h *holdCall) Answer {
 		return Refusal{Reason: Invalid, Detail: "the ticket is for another request: send the same name, value and noWait in each call"}
 	case !lives, !asked, acquired.Status == lockfsm.Canceled:
 		return lost
-	case h.Token != 0 && h.Token != acquired.Token: // a cluster that was installed anew repeats the numbers of tickets
+	case h.Token != 0 && h.Token != acquired.Token:
 		return lost
 	case acquired.Status == lockfsm.Waiting:
 		return s.awaitGrant(id, h, acquired.Place, session.TTL)
-	case acquired.Status == lockfsm.Busy:
+	case acquired.Status != lockfsm.OK && h.NoWait:
 		return Holding{State: HoldBusy, Ticket: h.Ticket}
 	case acquired.Status != lockfsm.OK: // a limit of the machine, whose refusal is stored: only a new ticket can succeed
 		return Holding{State: HoldLost, Ticket: h.Ticket, Next: time.Second}

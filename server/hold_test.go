@@ -87,6 +87,7 @@ func TestWrongHoldsAreRefused(t *testing.T) {
 	require.Equal(t, Invalid, c.ask(c.leader(), Unhold{}).(Refusal).Reason)
 	require.Equal(t, Invalid, c.ask(c.leader(), Hold{Name: "b", Ticket: holder.Ticket}).(Refusal).Reason)
 	require.Equal(t, HoldLost, c.stateOf(Hold{Name: "a", Ticket: holder.Ticket, Token: holder.Token + 1}))
+	require.Equal(t, HoldLost, c.stateOf(Hold{Name: "a", Ticket: holder.Ticket, Token: holder.Token, Owner: "of an earlier cluster"}))
 	require.Equal(t, HoldHeld, c.stateOf(holder))
 }
 
