@@ -27,6 +27,17 @@ type groupConfig struct {
 	Seed      uint64   `json:"seed"`     // another one for each process
 }
 
+// clientProcess is a clientGroup or a driverClient, as a trial and its faults see it.
+type clientProcess interface {
+	start() error
+	stop()
+	announceHealed() error
+	Kill()
+	Suspend() bool
+	Resume()
+	Deaths() []string
+}
+
 // clientGroup is a process that runs some of the clients. A fault that stops or ends it reaches all of them.
 type clientGroup struct {
 	managedProcess

@@ -21,14 +21,11 @@ const groupMark = "LOCKD_TRIAL_CLIENTS"
 
 // groupProcess is a client group, as its own process sees it.
 type groupProcess struct {
+	*reporter
 	config   groupConfig
 	client   *client.Client // all clients of the group share its connections
 	resource *resourceClient
 	healed   chan struct{} // closed when all faults are over
-
-	numbers atomic.Uint64 // of operations
-	mutex   sync.Mutex    // of the output: each message is one write
-	output  io.Writer
 }
 
 // RunClients runs some of a trial's clients. It reads its groupConfig from the input, and reports on the output what
@@ -41,7 +38,7 @@ func RunClients(ctx context.Context, input io.Reader, output io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("a client group without a configuration: %w", err)
 	}
-	d := &groupProcess{output: output, healed: make(chan struct{})}
+	d := &groupProcess{reporter: reportTo(output), healed: make(chan struct{})}
 	if err := json.Unmarshal(first, &d.config); err != nil {
 		return fmt.Errorf("a client group's configuration: %w", err)
 	}
@@ -79,27 +76,36 @@ func (d *groupProcess) dial(ctx context.Context, address string) (net.Conn, erro
 	return dialer.DialContext(ctx, "tcp", d.config.Proxies[at])
 }
 
-// send writes one message.
-func (d *groupProcess) send(w groupMessage) {
-	line, err := json.Marshal(w)
-	if err != nil {
-		panic("trials: a message can be encoded: " + err.Error())
-	}
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	_, _ = d.output.Write(append(line, '\n')) // if the trial has ended, so has the input
+// reporter tells the recorder of operations.
+type reporter struct {
+	numbers atomic.Uint64 // of operations
+	send    func(groupMessage)
+}
+
+// reportTo writes each message as a line, in one write.
+func reportTo(output io.Writer) *reporter {
+	var mutex sync.Mutex
+	return &reporter{send: func(m groupMessage) {
+		line, err := json.Marshal(m)
+		if err != nil {
+			panic("trials: a message can be encoded: " + err.Error())
+		}
+		mutex.Lock()
+		defer mutex.Unlock()
+		_, _ = output.Write(append(line, '\n')) // if the trial has ended, so has the input
+	}}
 }
 
 // begin reports an operation before it can have an effect. So the trial knows of an operation whose process is killed.
-func (d *groupProcess) begin(a operation) operation {
-	a.Number = d.numbers.Add(1)
+func (r *reporter) begin(a operation) operation {
+	a.Number = r.numbers.Add(1)
 	a.Called = monotonic()
-	d.send(groupMessage{Operation: &a})
+	r.send(groupMessage{Operation: &a})
 	return a
 }
 
 // end reports the answer to an operation.
-func (d *groupProcess) end(a operation) {
+func (r *reporter) end(a operation) {
 	a.Returned = monotonic()
-	d.send(groupMessage{Operation: &a})
+	r.send(groupMessage{Operation: &a})
 }

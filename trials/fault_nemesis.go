@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/client"
@@ -19,15 +20,18 @@ type Count struct{ Injected, Observed uint64 }
 // nemesis carries a schedule out. Each fault has a goroutine for as long as it lasts.
 type nemesis struct {
 	members     []*Node
-	groups      []*clientGroup
+	groups      []clientProcess
 	network     *Network
 	control     *client.Client // reaches the members past the proxies
 	leaderWatch *leaderWatch
+	drivers     *driverClients // nil: the clients are those of Go
+
+	leadersKilled atomic.Int64
 
 	mutex    sync.Mutex
 	counts   [schedule.Faults]Count
 	down     map[*Node]bool // members that were claimed by a fault
-	taken    map[*clientGroup]bool
+	taken    map[clientProcess]bool
 	active   []schedule.Fault // in force
 	failures error
 }
@@ -44,15 +48,25 @@ func (n *nemesis) run(ctx context.Context, faults []schedule.Strike) {
 		if ctx.Err() != nil {
 			return
 		}
-		if inject := injectors[s.Fault].inject; inject != nil {
-			running.Go(func() {
-				n.begin(s.Fault)
-				defer n.end(s.Fault)
-				inject(n, ctx, s)
-			})
+		if injectors[s.Fault].inject != nil {
+			running.Go(func() { n.strike(ctx, s) })
 		}
 	}
 	<-ctx.Done()
+}
+
+// strike returns when the fault is over.
+func (n *nemesis) strike(ctx context.Context, s schedule.Strike) {
+	inject := func() {
+		n.begin(s.Fault)
+		defer n.end(s.Fault)
+		injectors[s.Fault].inject(n, ctx, s)
+	}
+	if n.drivers == nil {
+		inject()
+		return
+	}
+	n.drivers.aim(ctx, s, len(n.members), inject)
 }
 
 func (n *nemesis) begin(f schedule.Fault) {
@@ -218,7 +232,7 @@ func (n *nemesis) release(m *Node) {
 }
 
 // claimGroup takes a group for a fault that stops it: the one of that number, or the next that is free.
-func (n *nemesis) claimGroup(number int) *clientGroup {
+func (n *nemesis) claimGroup(number int) clientProcess {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	for i := range n.groups {
@@ -230,7 +244,7 @@ func (n *nemesis) claimGroup(number int) *clientGroup {
 	return nil
 }
 
-func (n *nemesis) releaseGroup(c *clientGroup) {
+func (n *nemesis) releaseGroup(c clientProcess) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	delete(n.taken, c)

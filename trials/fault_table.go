@@ -158,6 +158,9 @@ func (n *nemesis) kill(ctx context.Context, s schedule.Strike) {
 
 // killAndRestart is given a member that was claimed.
 func (n *nemesis) killAndRestart(ctx context.Context, s schedule.Strike, victim *Node) {
+	if s.Fault == schedule.LeaderStruck || n.leaderWatch.leader() == victim.ID {
+		n.leadersKilled.Add(1)
+	}
 	n.injected(s.Fault)
 	victim.Kill()
 	n.observed(s.Fault) // Kill has waited for the end of the process

@@ -37,8 +37,8 @@ type Network struct {
 	proxies map[direction]*Proxy // by who dials whom
 }
 
-// newNetwork makes the links and the proxies. It is given the members' addresses for each other, and for clients.
-func newNetwork(peers, clients []string, groups int) (*Network, error) {
+// newNetwork makes the links and the proxies. It is given the members' addresses for each other, and for each group.
+func newNetwork(peers []string, groups [][]string) (*Network, error) {
 	n := &Network{links: map[direction]*Link{}, proxies: map[direction]*Proxy{}}
 	for i := range peers {
 		for j := range peers {
@@ -50,7 +50,7 @@ func newNetwork(peers, clients []string, groups int) (*Network, error) {
 				return nil, err
 			}
 		}
-		for c := range groups {
+		for c, clients := range groups {
 			if err := n.connect(direction{host{true, c + 1}, member(i + 1)}, clients[i]); err != nil {
 				n.Close()
 				return nil, err

@@ -42,7 +42,7 @@ func echo(t *testing.T) (address string, heard <-chan string) {
 // through is a network of two members, with a connection that the first has dialled, and what the second hears.
 func through(t *testing.T) (n *Network, connection net.Conn, heard <-chan string, answers <-chan string) {
 	address, heard := echo(t)
-	n, err := newNetwork([]string{"127.0.0.1:1", address}, []string{"127.0.0.1:1", address}, 1)
+	n, err := newNetwork([]string{"127.0.0.1:1", address}, [][]string{{"127.0.0.1:1", address}})
 	require.NoError(t, err)
 	t.Cleanup(n.Close)
 	connection, err = net.Dial("tcp", n.address(member(1), member(2)))

@@ -22,6 +22,8 @@ func childCommand(ctx context.Context, name string, arguments ...string) *exec.C
 // managedProcess is a process of a trial, which can be started again after it has ended. Only processes that were
 // started here are ever signalled.
 type managedProcess struct {
+	wholeGroup bool // signals reach its children too, and they end with it
+
 	mutex    sync.Mutex // guards what follows
 	process  *exec.Cmd
 	ended    chan struct{}
@@ -49,6 +51,9 @@ func (c *managedProcess) await(process *exec.Cmd, ended chan struct{}, logTail f
 	_ = process.Wait() // the process's state says how it ended
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	if c.wholeGroup {
+		_ = syscall.Kill(-process.Process.Pid, syscall.SIGKILL) // there may be no child
+	}
 	if !c.expected {
 		c.deaths = append(c.deaths, fmt.Sprintf("%v; the end of its log: %s", process.ProcessState, logTail()))
 	}
@@ -63,12 +68,14 @@ func (c *managedProcess) Deaths() []string {
 }
 
 // Running tells whether the process runs.
-func (c *managedProcess) Running() bool {
+func (c *managedProcess) Running() bool { return !isClosed(c.Ended()) }
+
+func isClosed(channel <-chan struct{}) bool {
 	select {
-	case <-c.Ended():
-		return false
-	default:
+	case <-channel:
 		return true
+	default:
+		return false
 	}
 }
 
@@ -116,6 +123,9 @@ func (c *managedProcess) signal(signal syscall.Signal, ends bool) bool {
 		return false
 	}
 	c.expected = c.expected || ends
+	if c.wholeGroup {
+		return !isClosed(c.ended) && syscall.Kill(-c.process.Process.Pid, signal) == nil
+	}
 	return c.process.Process.Signal(signal) == nil
 }
 

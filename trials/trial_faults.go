@@ -32,6 +32,9 @@ type Trial struct {
 	Binary   string   // of lockd
 	Folder   string   // for data and logs
 	Crew     []string // the command line of a process that calls RunClients
+	// Driver is a shell command that speaks docs/protocol.md. If it is set, each client is a process of it, and Crew is
+	// not used. The schedule may then have MaxDrivers clients at most.
+	Driver string
 	// Unguarded takes the guard away from the resource, and lets no client check that it still holds its lock.
 	Unguarded bool
 	// Progress is called once a second.
@@ -80,7 +83,8 @@ type runningTrial struct {
 	cluster  *Cluster
 	network  *Network
 	resource *resource
-	groups   []*clientGroup
+	groups   []clientProcess
+	drivers  *driverClients // nil without a Driver
 	recorder *recorder
 	control  *client.Client
 	nemesis  *nemesis
@@ -93,18 +97,16 @@ func (t Trial) start(ctx context.Context) (s *runningTrial, err error) {
 	if s.cluster, err = newCluster(t.Binary, t.Folder, t.Schedule.Nodes); err != nil {
 		return s, err
 	}
-	if s.network, err = newNetwork(s.cluster.peers(), s.cluster.Endpoints(), groupCount(t.Schedule.Clients)); err != nil {
+	if t.Driver != "" {
+		s.drivers = newDriverClients(s.recorder)
+	}
+	if err = s.connect(); err != nil {
 		return s, err
 	}
-	for _, n := range s.cluster.Nodes {
-		n.setPeers(func(other *Node) string {
-			if other == n {
-				return wildcardAddress(n.peer) // if it told the others where it listens, they would go past the proxies
-			}
-			return s.network.address(member(n.ID), member(other.ID))
-		}, s.cluster.Nodes)
+	if err = s.cluster.start(ctx); err == nil && s.drivers != nil {
+		err = s.cluster.awaitHold(ctx)
 	}
-	if err = s.cluster.start(ctx); err != nil {
+	if err != nil {
 		return s, err
 	}
 	if s.resource, err = openResource(!t.Unguarded); err != nil {
@@ -117,33 +119,68 @@ func (t Trial) start(ctx context.Context) (s *runningTrial, err error) {
 	return s, s.startGroups()
 }
 
-// startGroups starts the client groups.
+// connect makes the network, and tells the members to find each other through it.
+func (s *runningTrial) connect() (err error) {
+	endpoints := make([][]string, groupCount(s.trial.Schedule.Clients))
+	for group := range endpoints {
+		if endpoints[group] = s.cluster.Endpoints(); s.drivers == nil {
+			continue
+		}
+		for i, n := range s.cluster.Nodes {
+			if endpoints[group][i], err = s.drivers.listen(group+1, n); err != nil {
+				return err
+			}
+		}
+	}
+	if s.network, err = newNetwork(s.cluster.peers(), endpoints); err != nil {
+		return err
+	}
+	for _, n := range s.cluster.Nodes {
+		n.setPeers(func(other *Node) string {
+			if other == n {
+				return wildcardAddress(n.peer) // if it told the others where it listens, they would go past the proxies
+			}
+			return s.network.address(member(n.ID), member(other.ID))
+		}, s.cluster.Nodes)
+	}
+	return nil
+}
+
+// startGroups starts the processes of the clients.
 func (s *runningTrial) startGroups() error {
 	var processes atomic.Int64
-	count := groupCount(s.trial.Schedule.Clients)
-	for number := 1; number <= count; number++ {
-		c := &clientGroup{
-			number: number, command: s.trial.Crew, recorder: s.recorder,
+	for number := 1; number <= groupCount(s.trial.Schedule.Clients); number++ {
+		if s.drivers != nil {
+			s.groups = append(s.groups, s.drivers.add(s.trial, number, s.groupConfig(number)))
+			continue
+		}
+		s.groups = append(s.groups, &clientGroup{
+			number: number, command: s.trial.Crew, recorder: s.recorder, config: s.groupConfig(number),
 			log:         filepath.Join(s.trial.Folder, fmt.Sprintf("clients-%d.log", number)),
 			nextProcess: func() int { return int(processes.Add(1)) },
 			framed:      func() bool { return s.network.framed(host{true, number}) },
-			config: groupConfig{
-				Endpoints: s.cluster.Endpoints(), Resource: s.resource.url(), Careless: s.trial.Unguarded, Seed: s.trial.Schedule.Seed,
-				GRPC: number%2 == 0,
-			},
-		}
-		for i := range s.cluster.Nodes {
-			c.config.Proxies = append(c.config.Proxies, s.network.address(host{true, number}, member(i+1)))
-		}
-		for client := number; client <= s.trial.Schedule.Clients; client += count {
-			c.config.Clients = append(c.config.Clients, client)
-		}
-		s.groups = append(s.groups, c)
+		})
+	}
+	for _, c := range s.groups {
 		if err := c.start(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *runningTrial) groupConfig(number int) groupConfig {
+	config := groupConfig{
+		Endpoints: s.cluster.Endpoints(), Resource: s.resource.url(), Careless: s.trial.Unguarded, Seed: s.trial.Schedule.Seed,
+		GRPC: number%2 == 0,
+	}
+	for i := range s.cluster.Nodes {
+		config.Proxies = append(config.Proxies, s.network.address(host{true, number}, member(i+1)))
+	}
+	for client := number; client <= s.trial.Schedule.Clients; client += groupCount(s.trial.Schedule.Clients) {
+		config.Clients = append(config.Clients, client)
+	}
+	return config
 }
 
 // injectFaults runs the nemesis for the duration of the schedule. It ends early when a process has ended by itself: the
@@ -152,8 +189,8 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 	watching, unwatch := context.WithCancel(ctx)
 	s.unwatch = unwatch
 	s.nemesis = &nemesis{
-		members: s.cluster.Nodes, groups: s.groups, network: s.network, control: s.control,
-		leaderWatch: watchLeader(watching, s.cluster.Nodes, s.control), down: map[*Node]bool{}, taken: map[*clientGroup]bool{},
+		members: s.cluster.Nodes, groups: s.groups, network: s.network, control: s.control, drivers: s.drivers,
+		leaderWatch: watchLeader(watching, s.cluster.Nodes, s.control), down: map[*Node]bool{}, taken: map[clientProcess]bool{},
 	}
 	under, lift := context.WithTimeout(ctx, time.Duration(s.trial.Schedule.Duration))
 	defer lift()
@@ -189,9 +226,9 @@ func (s *runningTrial) progress() Progress {
 // heal waits until every client was served, and returns how long that took.
 func (s *runningTrial) heal(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
-	for _, c := range s.groups {
+	for i, c := range s.groups {
 		if err := c.announceHealed(); err != nil && len(s.deaths()) == 0 {
-			return 0, fmt.Errorf("client group %d can't be told that everything has healed: %w", c.number, err)
+			return 0, fmt.Errorf("client group %d can't be told that everything has healed: %w", i+1, err)
 		}
 	}
 	for time.Since(began) < healTimeout && len(s.deaths()) == 0 && len(s.recorder.unserved(s.trial.Schedule.Clients)) > 0 {
@@ -210,9 +247,9 @@ func (s *runningTrial) deaths() []string {
 			sentences = append(sentences, fmt.Sprintf("member %d ended by itself: %s", n.ID, death))
 		}
 	}
-	for _, c := range s.groups {
+	for i, c := range s.groups {
 		for _, death := range c.Deaths() {
-			sentences = append(sentences, fmt.Sprintf("client group %d ended by itself: %s", c.number, death))
+			sentences = append(sentences, fmt.Sprintf("client group %d ended by itself: %s", i+1, death))
 		}
 	}
 	return sentences
@@ -232,6 +269,9 @@ func (s *runningTrial) end() {
 	}
 	if s.network != nil {
 		s.network.Close()
+	}
+	if s.drivers != nil {
+		s.drivers.close()
 	}
 	if s.resource != nil {
 		s.resource.close()
@@ -255,7 +295,11 @@ func (s *runningTrial) judge(r *Report) {
 	r.History = c.history()
 	r.addViolations("lost-update", s.resource.lostUpdates())
 	r.addViolations("early-expiry", c.earlyExpiries)
-	r.addViolations("first-come", c.outOfOrder())
+	if s.drivers != nil {
+		s.drivers.judge(r, s.trial.Schedule, s.nemesis.leadersKilled.Load())
+	} else {
+		r.addViolations("first-come", c.outOfOrder())
+	}
 	r.Judged = linearizability.Judge(&r.History, judgeSteps)
 	if v := r.Judged.Violation; v != nil {
 		r.Violations = append(r.Violations, Violation{string(v.Oracle), v.Message})

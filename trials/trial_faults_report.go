@@ -28,6 +28,7 @@ type Report struct {
 	Healed              time.Duration // how long it took after the faults until every client was served
 	Unguarded           bool          // the resource had no guard
 	Cancelled           bool          // the trial was ended before its time
+	Drivers             *DriverReport // nil: the trial had no Driver
 }
 
 // Unsafe tells whether the clients saw something that must never happen.
@@ -39,6 +40,13 @@ func (r *Report) Unsafe() bool {
 func (r *Report) Inconclusive() (reasons []string) {
 	for _, f := range r.Unseen {
 		reasons = append(reasons, fmt.Sprintf("%v was never seen to make a difference: this run says nothing about it", f))
+	}
+	if r.Drivers != nil && !r.Cancelled {
+		for _, h := range r.Drivers.Hits {
+			if h.missed() {
+				reasons = append(reasons, fmt.Sprintf("there were no %s in %d attempts: this run says nothing about them", h.Name, h.Planned))
+			}
+		}
 	}
 	for _, reason := range []struct {
 		holds    bool
@@ -67,7 +75,9 @@ func (r *Report) injected() (count uint64) {
 }
 
 // OneSided tells that no grant came on a framed connection, or none by gRPC, though there were clients for each.
-func (r *Report) OneSided() bool { return r.Crews > 1 && (r.Framed == 0 || r.Framed == r.Grants) }
+func (r *Report) OneSided() bool {
+	return r.Drivers == nil && r.Crews > 1 && (r.Framed == 0 || r.Framed == r.Grants)
+}
 
 // Violation is something that must never happen.
 type Violation struct {

@@ -13,12 +13,16 @@ import (
 	"lockd/schedule"
 )
 
-// TestMain lets the test's own binary run a client group.
+// TestMain lets the test's own binary run a client group or a driver.
 func TestMain(m *testing.M) {
 	if os.Getenv(groupMark) != "" {
 		if err := RunClients(context.Background(), os.Stdin, os.Stdout); err != nil {
 			panic(err)
 		}
+		return
+	}
+	if os.Getenv(flawsVariable) != "" {
+		runFakeDriver()
 		return
 	}
 	os.Exit(m.Run())

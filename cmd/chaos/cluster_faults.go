@@ -27,6 +27,7 @@ type faultTrial struct {
 	save       string // the file to write the schedule to
 	history    string
 	noGuard    bool
+	driver     string // the command of --client
 }
 
 const faultTrialHelp = `Run real lockd processes on this machine, inject faults, and check what their clients saw.
@@ -44,6 +45,9 @@ Clients read, change and write a resource under their tokens. Their operations a
 checked at the end as in the simulator. With --no-guard the resource accepts every token, and the trial must fail with a
 lost update.
 
+With --client, each client is a process of that command, in any language. It is first tried against the rules of
+docs/clients.md, as by the subcommand rules. The defaults are then 3 nodes and 6 clients.
+
 The processes listen on free loopback ports, keep their data in a temporary folder, and end with the command. Run the
 command inside the module, or name a lockd binary with --lockd.
 
@@ -57,6 +61,7 @@ func (t *faultTrial) flags(command *cobra.Command) {
 	flags.StringVar(&t.follow, "schedule", "", "inject the faults of this `file`, which also sets nodes, clients and duration")
 	flags.StringVar(&t.save, "save-schedule", "", "write the schedule to this `file`, for --schedule")
 	flags.StringVar(&t.history, "history", "", "write the clients' history to this `file`, for chaos check")
+	flags.StringVar(&t.driver, "client", "", clientFlagHelp)
 	flags.BoolVar(&t.noGuard, "no-guard", false, "let the resource accept every token: the trial must then fail")
 }
 
@@ -73,20 +78,35 @@ func (t *faultTrial) schedule(command *cobra.Command) (schedule.Schedule, error)
 		file.warnOfLate(func(s schedule.Strike) bool { return s.At >= file.Duration })
 		return file.Schedule, nil
 	}
-	members := t.trialFlags.setup.Members
-	if !command.Flags().Changed("nodes") {
-		members = 5
-	}
-	s := schedule.Schedule{Nodes: members, Clients: t.clients, Profile: trials.Profile, Duration: schedule.Duration(t.duration)}
+	members, clients := t.size(command)
+	s := schedule.Schedule{Nodes: members, Clients: clients, Profile: trials.Profile, Duration: schedule.Duration(t.duration)}
 	if err := trials.CheckSchedule(s); err != nil {
 		return s, err
 	}
-	return trials.DrawSchedule(t.seed, members, t.clients, t.duration), nil
+	return trials.DrawSchedule(t.seed, members, clients, t.duration), nil
+}
+
+// size is the number of members and clients, whose defaults depend on the kind of client.
+func (t *faultTrial) size(command *cobra.Command) (members, clients int) {
+	members, clients = 5, t.clients
+	if t.driver != "" {
+		members, clients = driverMembers, driverClients
+	}
+	if command.Flags().Changed("nodes") {
+		members = t.trialFlags.setup.Members
+	}
+	if command.Flags().Changed("clients") {
+		clients = t.clients
+	}
+	return members, clients
 }
 
 // run runs the trial, from its schedule to its verdict.
 func (t *faultTrial) run(command *cobra.Command) error {
 	s, err := t.schedule(command)
+	if err == nil && command.Flags().Changed("client") {
+		err = checkDriver(t.driver, s.Clients)
+	}
 	if err != nil {
 		return err
 	}
@@ -97,7 +117,8 @@ func (t *faultTrial) run(command *cobra.Command) error {
 	}
 	checkReports(t.history)
 	err = t.trialFlags.inFolder(func(ctx context.Context, setup trials.Setup) error { return t.carryOut(ctx, s, setup) })
-	if _, judged := errors.AsType[exit](err); err != nil && !judged {
+	_, ofDriver := errors.AsType[*trials.DriverError](err)
+	if _, judged := errors.AsType[exit](err); err != nil && !judged && !ofDriver {
 		return harnessError{err}
 	}
 	return err
@@ -109,18 +130,25 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	if err != nil {
 		return err
 	}
+	out := messagesBeside(os.Stdout, t.save, t.history)
+	rules := exitcode.Pass
+	if t.driver != "" {
+		if rules, err = tryRules(ctx, out, setup, t.driver); err != nil {
+			return err
+		}
+	}
 	line := trialProgress{total: time.Duration(s.Duration), live: term.IsTerminal(int(os.Stderr.Fd()))}
 	report, err := trials.Run(ctx, trials.Trial{
 		Schedule: s, Binary: setup.Binary, Folder: setup.Folder, Crew: []string{self, "cluster", "client-group"}, Unguarded: t.noGuard, Progress: line.show,
+		Driver: t.driver,
 	})
 	line.clear()
 	if err != nil && !report.Cancelled {
 		return err
 	}
 	written := writeReport(t.history, func(w io.Writer) error { return linearizability.Encode(w, &report.History) })
-	out := messagesBeside(os.Stdout, t.save, t.history)
 	printReport(out, s, &report)
-	code := exitcode.Worst([]int{reportCode(&report), written})
+	code := exitcode.Worst([]int{rules, reportCode(&report), written})
 	if code != exitcode.Pass {
 		fmt.Fprintf(out, "data and logs are in %s\n", setup.Folder)
 	}

@@ -18,7 +18,11 @@ func printReport(out io.Writer, s schedule.Schedule, r *trials.Report) {
 	fmt.Fprintf(out, "seed %d: %d members and %d clients in %d processes, with faults for %v\n", s.Seed, s.Nodes, s.Clients, r.Crews, r.Took.Round(time.Second))
 	fmt.Fprintf(out, "%d operations in %d sessions; %d grants, %.0f %% of them contended; the resource refused %d stale tokens; %d leaders\n",
 		r.Operations, r.Sessions, r.Grants, 100*float64(r.Contended)/float64(max(1, r.Grants)), r.Refusals, r.Elections)
-	fmt.Fprintf(out, "%d grants came on framed connections, %d by gRPC\n", r.Framed, r.Grants-r.Framed)
+	if r.Drivers != nil {
+		printDriverReport(out, r.Drivers)
+	} else {
+		fmt.Fprintf(out, "%d grants came on framed connections, %d by gRPC\n", r.Framed, r.Grants-r.Framed)
+	}
 	fmt.Fprintln(out, campaign.ThisBuild())
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "\nfault\tinjected\tobserved\t")

@@ -1,0 +1,126 @@
+package trials
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"lockd/linearizability"
+)
+
+// ticketHistory turns the calls of hold and unhold into operations. A ticket is a session with one Acquire, which lasts
+// from the first call that shows the ticket to the first HELD or BUSY.
+type ticketHistory struct {
+	reporter *reporter
+
+	mutex   sync.Mutex // guards what follows
+	tickets map[decimal]*ticket
+	granted map[grant]int     // to which client
+	latest  map[string]uint64 // the highest token of each lock
+}
+
+// ticket is what was seen of one. Times are of the monotonic clock, and zero until they are known.
+type ticket struct {
+	acquire  operation
+	queued   time.Duration // by then it had a place in the queue
+	leaseEnd time.Duration
+	closing  bool
+}
+
+func newTicketHistory(r *reporter) *ticketHistory {
+	return &ticketHistory{reporter: r, tickets: map[decimal]*ticket{}, granted: map[grant]int{}, latest: map[string]uint64{}}
+}
+
+// record passes a client's call on, and records it.
+func (h *ticketHistory) record(client int, call holdCall) holdAnswer {
+	o := operation{Client: int32(client), Session: uint64(call.Ticket), Called: call.arrived}
+	if call.Ticket == 0 {
+		a := call.forward()
+		if a.Ticket != 0 { // a ticket that nobody was told of gets no lock
+			o.Session, o.TTL = uint64(a.Ticket), driverTTL
+			h.done(linearizability.Open, o)
+		}
+		return a
+	}
+	o = h.called(call, o)
+	a := call.forward()
+	h.answered(a, o)
+	return a
+}
+
+// called reports what a call may do even if it gets no answer.
+func (h *ticketHistory) called(call holdCall, o operation) operation {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	if h.tickets[call.Ticket] == nil {
+		h.tickets[call.Ticket] = &ticket{}
+	}
+	switch t := h.tickets[call.Ticket]; {
+	case call.unhold:
+		t.closing, o.Kind = true, linearizability.Close
+		return h.reporter.begin(o)
+	case t.acquire.Number == 0:
+		t.acquire = h.reporter.begin(operation{Kind: linearizability.Acquire, Client: o.Client, Session: o.Session, Lock: call.Name})
+	}
+	return o
+}
+
+func (h *ticketHistory) answered(a holdAnswer, o operation) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	switch t, now := h.tickets[decimal(o.Session)], monotonic(); {
+	case a.State == "RELEASED":
+		h.done(linearizability.Close, o)
+	case a.State == "WAITING" && a.NextMs == 0 && t.queued == 0: // a member without a leader asks for a pause
+		t.queued = now
+	case a.State == "BUSY":
+		h.decide(t, linearizability.Refused, 0)
+	case a.State == "LOST" && !t.closing && now+clockSlack < t.leaseEnd:
+		h.reporter.send(groupMessage{EarlyExpiry: fmt.Sprintf("ticket %d of client %d was ended %v before its lease was over", o.Session, o.Client, t.leaseEnd-now)})
+	case a.State == "HELD":
+		t.leaseEnd = max(t.leaseEnd, o.Called+a.lease())
+		h.done(linearizability.Renew, o)
+		o.Lock, o.Token = t.acquire.Lock, uint64(a.Token)
+		h.decide(t, linearizability.Done, o.Token)
+		h.done(linearizability.Check, o)
+		h.granted[grant{o.Lock, o.Token}], h.latest[o.Lock] = int(o.Client), max(h.latest[o.Lock], o.Token)
+	}
+}
+
+func (h *ticketHistory) done(kind linearizability.Kind, o operation) {
+	o.Kind, o.Outcome = kind, linearizability.Done
+	h.reporter.end(o)
+}
+
+// decide ends the ticket's Acquire, unless an earlier answer has.
+func (h *ticketHistory) decide(t *ticket, outcome linearizability.Outcome, token uint64) {
+	if t.acquire.Outcome == linearizability.Unknown {
+		t.acquire.Outcome, t.acquire.Token = outcome, token
+		h.reporter.end(t.acquire)
+	}
+}
+
+// lookUp returns the client that was granted a token, or zero, and the highest token of that lock so far.
+func (h *ticketHistory) lookUp(g grant) (client int, latest uint64) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	return h.granted[g], h.latest[g.lock]
+}
+
+// outOfOrder names tickets that were served before one which was in the queue when they first asked.
+func (h *ticketHistory) outOfOrder() (sentences []string) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	for _, first := range h.tickets {
+		if first.queued == 0 {
+			continue
+		}
+		for _, second := range h.tickets {
+			if a, b := &first.acquire, &second.acquire; a.Lock == b.Lock && first.queued < b.Called && b.isGrant() && b.Token < a.Token {
+				sentences = append(sentences, fmt.Sprintf("%q was served out of order: ticket %d, with token %d, before ticket %d, with token %d",
+					a.Lock, b.Session, b.Token, a.Session, a.Token))
+			}
+		}
+	}
+	return sentences
+}

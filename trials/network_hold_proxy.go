@@ -1,0 +1,124 @@
+package trials
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"path"
+	"strconv"
+	"time"
+)
+
+// decimal is a number in JSON, with or without quotes. Anything else counts as zero: it is for the member to refuse.
+type decimal uint64
+
+// UnmarshalJSON never fails.
+func (d *decimal) UnmarshalJSON(text []byte) error {
+	number, _ := strconv.ParseUint(string(bytes.Trim(text, `"`)), 10, 64)
+	*d = decimal(number)
+	return nil
+}
+
+// holdCall is a call of hold or unhold, as a proxy sees it.
+type holdCall struct {
+	Name          string
+	Ticket, Token decimal
+
+	unhold  bool
+	arrived time.Duration     // on the monotonic clock
+	hungUp  <-chan struct{}   // closed when the client has given up
+	forward func() holdAnswer // passes the call on to the member
+}
+
+// holdAnswer is a member's answer. The zero value is a broken connection.
+type holdAnswer struct {
+	State                          string
+	Ticket, Token, LeaseMs, NextMs decimal
+
+	status int
+	body   []byte
+}
+
+func (a holdAnswer) lease() time.Duration { return time.Duration(a.LeaseMs) * time.Millisecond }
+
+// holdProxy stands before a member's HTTP port. Unlike a Proxy, it understands the calls that pass it.
+type holdProxy struct {
+	server    http.Server
+	address   string
+	to        string
+	intercept func(holdCall) holdAnswer // decides what the client is answered, and when
+}
+
+// newHoldProxy listens on a free loopback port.
+func newHoldProxy(to string, intercept func(holdCall) holdAnswer) (*holdProxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	p := &holdProxy{address: listener.Addr().String(), to: to, intercept: intercept}
+	p.server.Handler = p
+	go p.server.Serve(listener) //nolint:errcheck // it ends with close
+	return p, nil
+}
+
+func (p *holdProxy) close() { _ = p.server.Close() }
+
+// ServeHTTP takes one call.
+func (p *holdProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method != http.MethodPost || r.URL.Path != "/v1/hold" && r.URL.Path != "/v1/unhold" {
+		http.Error(w, `{"message":"chaos passes on only POST /v1/hold and /v1/unhold"}`, http.StatusBadRequest)
+		return
+	}
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	call := holdCall{unhold: path.Base(r.URL.Path) == "unhold", arrived: monotonic(), hungUp: r.Context().Done()}
+	_ = json.Unmarshal(body, &call) // the member refuses what is malformed
+	call.forward = func() holdAnswer {
+		// A call that was long on its way must reach the member, although its client has given up.
+		return postHold(context.WithoutCancel(r.Context()), "http://"+p.to+r.URL.Path, body)
+	}
+	a := p.intercept(call)
+	if a.status == 0 {
+		panic(http.ErrAbortHandler)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(a.status)
+	_, _ = w.Write(a.body) // the client may be gone
+}
+
+func postHold(ctx context.Context, url string, body []byte) holdAnswer {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return holdAnswer{}
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return holdAnswer{}
+	}
+	defer response.Body.Close() //nolint:errcheck // it was only read
+	a := holdAnswer{status: response.StatusCode}
+	if a.body, err = io.ReadAll(response.Body); err != nil {
+		return holdAnswer{}
+	}
+	_ = json.Unmarshal(a.body, &a) // a refusal has no state
+	return a
+}
+
+// awaitHold waits until the cluster hands out tickets. A new one first has to learn that all its members can.
+func (c *Cluster) awaitHold(ctx context.Context) error {
+	var a holdAnswer
+	for end := time.Now().Add(healTimeout); time.Now().Before(end) && ctx.Err() == nil; sleep(ctx, 20*time.Millisecond) {
+		if a = postHold(ctx, "http://"+c.Node(1).HTTP+"/v1/hold", []byte(`{"name":"probe"}`)); a.Ticket != 0 {
+			return nil
+		}
+	}
+	return fmt.Errorf("the cluster does not take the call hold: status %d, %s", a.status, a.body)
+}

@@ -1,0 +1,153 @@
+package trials
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// The rules of docs/clients.md that can be seen from outside.
+const (
+	ruleDeadline = "rule 1 (read the clock before you send)"
+	ruleClock    = `rule 3 ("held?" looks at the clock)`
+	ruleLost     = "rule 4 (lost is final)"
+	ruleRenew    = "rule 5 (call again from a thread that your caller can't block)"
+	ruleNext     = "rule 6 (give up on a silent member, and ask the next)"
+	ruleUnhold   = "rule 7 (end each ticket with unhold)"
+	ruleNumbers  = "rule 8 (keep tickets and tokens as strings or 64-bit integers)"
+	ruleBusy     = "the answer BUSY (tell your caller)"
+)
+
+// ruleTrial brings a client into the one situation that a rule is for.
+type ruleTrial struct {
+	name, rule string
+	run        func(*ruleRun)
+}
+
+var ruleTrials = []ruleTrial{
+	{"a renewal is answered half a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 2) }},
+	// A client that keeps rule 6 has hung up after half a lease, however it counts.
+	{"a renewal is answered a sixth of a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 6) }},
+	{"HELD arrives after the loss", ruleLost, (*ruleRun).heldAfterLoss},
+	{"stopped past its lease", ruleClock, (*ruleRun).stoppedPastLease},
+	{"busy for longer than the TTL", ruleRenew, (*ruleRun).busyCaller},
+	{"the first member is dead", ruleNext, func(r *ruleRun) { r.badFirstMember(breakConnection) }},
+	{"the first member is silent", ruleNext, func(r *ruleRun) { r.badFirstMember(neverAnswer) }},
+	{"another client has the lock", ruleBusy, (*ruleRun).busyLock},
+	{"unlock frees the lock", ruleUnhold, (*ruleRun).unlockFrees},
+	{"tokens above 2^53", ruleNumbers, (*ruleRun).largeToken},
+}
+
+func breakConnection(holdCall) holdAnswer { return holdAnswer{} }
+
+func neverAnswer(call holdCall) holdAnswer {
+	<-call.hungUp
+	return holdAnswer{}
+}
+
+// lateRenewal delays the answer to one renewal, cuts the client off, and asks it after the next grant.
+func (r *ruleRun) lateRenewal(delay time.Duration) {
+	r.lock()
+	var cut atomic.Bool
+	delivered := make(chan time.Duration, 1)
+	r.intercept(func(_ int, call holdCall) holdAnswer {
+		if cut.Swap(true) {
+			return neverAnswer(call)
+		}
+		a := call.forward()
+		sleep(r.ctx, call.arrived+delay-monotonic())
+		r.need(a.State == "HELD" && (delay > r.ttl/4 || !isClosed(call.hungUp)), "the renewal did not reach the client")
+		delivered <- monotonic()
+		return a
+	})
+	wrongDeadline := r.awaitRenewal(delivered) + r.ttl*99/100
+	r.need(r.held(), "the client lost its lock before the late answer")
+	r.takeOver()
+	r.must(!r.held(), `it said "held" after the lock was granted to another client`)
+	r.need(monotonic() < wrongDeadline, "the next grant came too late to tell how the client counts")
+}
+
+// heldAfterLoss lets all renewals succeed, but keeps their answers back until the client has said "not held".
+func (r *ruleRun) heldAfterLoss() {
+	r.lock()
+	var seen atomic.Bool
+	first, lost := make(chan time.Duration, 1), make(chan struct{})
+	r.intercept(func(_ int, call holdCall) holdAnswer {
+		if !seen.Swap(true) {
+			first <- call.arrived
+		}
+		a := call.forward()
+		<-lost
+		return a
+	})
+	renewed := r.awaitRenewal(first)
+	for asked := monotonic(); r.held(); asked = monotonic() {
+		if asked > renewed+r.ttl {
+			r.end(&ruleError{ruleClock, `it said "held" after a whole TTL without an answer`, true})
+		}
+		sleep(r.ctx, r.ttl/100)
+	}
+	close(lost)
+	inTime := monotonic() < renewed+r.ttl*5/6
+	for range 25 {
+		sleep(r.ctx, r.ttl/100)
+		r.must(!r.held(), `it said "not held", got a late HELD, and said "held" again`)
+	}
+	r.need(inTime, "the late answers had too little of their lease left")
+}
+
+// stoppedPastLease has the question waiting when the client runs again. No member tells it of its loss.
+func (r *ruleRun) stoppedPastLease() {
+	r.lock()
+	r.intercept(func(_ int, call holdCall) holdAnswer { return neverAnswer(call) })
+	r.need(r.driver.Suspend(), "the driver was not seen to stop")
+	r.takeOver()
+	r.driver.send(heldRequest)
+	r.driver.Resume()
+	r.must(!r.receive(heldRequest).held(), `it said "held" after the lock was granted to another client`)
+}
+
+func (r *ruleRun) busyCaller() {
+	r.lock()
+	busy, began := r.ttl*5/4, monotonic()
+	r.should(r.ask(useRequest(busy)).held() && !r.isFree(), "it lost the lock while it was busy for %v", busy)
+	r.need(monotonic()-began > r.ttl, "the driver was not busy for as long as busy_ms says")
+}
+
+// badFirstMember spoils the member that the client calls first, whichever that is.
+func (r *ruleRun) badFirstMember(fail func(holdCall) holdAnswer) {
+	var bad atomic.Int64
+	r.intercept(func(member int, call holdCall) holdAnswer {
+		if bad.CompareAndSwap(0, int64(member)); bad.Load() == int64(member) {
+			return fail(call)
+		}
+		return call.forward()
+	})
+	a := r.ask(lockRequest(r.rival.Name(), r.ttl, true))
+	r.should(a.Token != 0, "it did not get a free lock, although two members answer (error %q)", a.Error)
+}
+
+func (r *ruleRun) busyLock() {
+	r.takeOver()
+	a := r.ask(lockRequest(r.rival.Name(), r.ttl, false))
+	r.should(a.Busy, `it did not say "busy" (token %d, error %q)`, a.Token, a.Error)
+	r.must(!r.held(), `it said "held" after "busy"`)
+}
+
+func (r *ruleRun) unlockFrees() {
+	began := monotonic()
+	r.lock()
+	r.ask(unlockRequest)
+	r.must(!r.held(), `it said "held" after unlock`)
+	r.should(r.isFree(), "the lock was not free after unlock")
+	r.need(monotonic()-began < r.ttl, "the ticket may have expired")
+}
+
+// largeToken locks until it has had a token that a double can't hold. A cluster's first token is drawn at random.
+func (r *ruleRun) largeToken() {
+	for exact := true; exact && r.ctx.Err() == nil; r.ask(unlockRequest) {
+		r.lock()
+		token := r.ask(useRequest(driverBusyTime)).Token
+		r.checkToken(token)
+		exact = uint64(float64(token)) == token
+	}
+}
