@@ -72,8 +72,8 @@ type Resume struct {
 // Backup asks for a snapshot of the machine at a confirmed index.
 type Backup struct{}
 
-// Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal. A Hold
-// or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it.
+// Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal.
+// A Hold or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it.
 type Answer any
 
 // Checked answers a Check.

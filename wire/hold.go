@@ -15,7 +15,7 @@ func holdToProto(h server.Hold) *lockdv1.HoldRequest {
 	}
 }
 
-// holdFromProto leaves a TTL beyond the range of a Duration at the end of that range, where the lock machine refuses it.
+// holdFromProto cuts a TTL down to the range of a Duration. The lock machine then refuses it.
 func holdFromProto(m *lockdv1.HoldRequest) server.Hold {
 	return server.Hold{
 		Name: m.GetName(), Value: append([]byte(nil), m.GetValue()...), NoWait: m.GetNoWait(), TTL: m.GetTtl().AsDuration(), Owner: m.GetOwner(),
