@@ -44,11 +44,15 @@ func TestServersOfTheReleaseRefuseAMinimumTime(t *testing.T) {
 	}
 	require.Equal(t, "acquire", string(requestIn(lockfsm.Acquire{Name: "a"}).Name()))
 	require.Nil(t, requestIn(lockfsm.Acquire{Name: "a", AtLeast: time.Second}))
+}
 
-	// In HTTP, no route of any method may match: the server answers a POST of curl as a GET if it has no better route.
-	route, _ := findRoute("POST", "/v1/acquire-at-least")
-	require.NotNil(t, route)
-	for _, known := range routesOf(file) {
-		require.False(t, known.paths.MatchString("/v1/acquire-at-least"), known.paths)
+// In HTTP, no route of any method may match: the server answers a POST of curl as a GET if it has no better route.
+func TestServersOfTheReleaseHaveNoRouteForLaterCalls(t *testing.T) {
+	for _, path := range []string{"/v1/acquire-at-least", "/v1/hold", "/v1/unhold"} {
+		route, _ := findRoute("POST", path)
+		require.NotNil(t, route)
+		for _, known := range routesOf(releasedService(t)) {
+			require.False(t, known.paths.MatchString(path), known.paths)
+		}
 	}
 }

@@ -22,10 +22,16 @@ type route struct {
 	request protoreflect.MessageDescriptor
 }
 
-var routes = slices.Concat(routesOf("Lockd"), routesOf("Holds"))
+var routes = routesOf(lockdv1.File_lockd_v1_lockd_proto)
 
-func routesOf(service protoreflect.Name) (all []route) {
-	methods := lockdv1.File_lockd_v1_lockd_proto.Services().ByName(service).Methods()
+func routesOf(file protoreflect.FileDescriptor) (all []route) {
+	for i := range file.Services().Len() {
+		all = append(all, methodRoutes(file.Services().Get(i).Methods())...)
+	}
+	return all
+}
+
+func methodRoutes(methods protoreflect.MethodDescriptors) (all []route) {
 	for i := range methods.Len() {
 		rule := proto.GetExtension(methods.Get(i).Options(), annotations.E_Http).(*annotations.HttpRule)
 		bindings := append([]*annotations.HttpRule{rule}, rule.GetAdditionalBindings()...)

@@ -188,6 +188,8 @@ func TestUnaryAnswersComeBackAsTheyWere(t *testing.T) {
 
 func throughUnary(r Reply) (server.Answer, Address) {
 	switch r.Answer.(type) {
+	case server.Holding:
+		return AnswerIn(Response[*lockdv1.HoldResponse](r.Answer, r.Leader))
 	case server.Checked:
 		return AnswerIn(Response[*lockdv1.CheckResponse](r.Answer, r.Leader))
 	case server.Shown:
