@@ -58,7 +58,7 @@ func TestPlainStatementsAndTheGuardShareTheMark(t *testing.T) {
 func TestThePageHasTheseStatements(t *testing.T) {
 	page, err := os.ReadFile("../../docs/fencing-sql.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(page), "### In other languages\n")
+	_, section, _ := strings.Cut(string(page), "## In other languages\n")
 	_, block, found := strings.Cut(section, "```sql\n")
 	require.True(t, found)
 	block, _, _ = strings.Cut(block, "```")
