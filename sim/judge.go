@@ -325,14 +325,15 @@ func (j *judge) noteFormed(m *member) {
 // noteDiskReplaced notes that a member has a new, empty disk.
 func (j *judge) noteDiskReplaced(m *member) {
 	v := j.view(m)
-	v.durable, v.damagedLog, v.pending, v.promiseEnds = shadow{}, nil, v.pending[:0], 0
+	v.durable, v.damagedLog, v.pending = shadow{}, nil, v.pending[:0]
+	v.promiseEnds, v.recordedLease = 0, 0
 }
 
 // noteStopped forgets what only the process knew.
 func (j *judge) noteStopped(m *member) {
 	j.noteLeadershipEnd(m)
 	v := j.view(m)
-	if until := v.stickiness.promise.until; until != 0 {
+	if until := v.stickiness.promise.end(); until != 0 {
 		v.promiseEnds = j.world.now + until - m.now()
 	}
 	v.term, v.commit, v.applied, v.role, v.removed, v.stickiness, v.voteRequests = 0, 0, 0, 0, 0, stickiness{}, nil

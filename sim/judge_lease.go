@@ -25,7 +25,12 @@ type leasePromise struct {
 	sent     time.Duration // identifies the last Lease that the member received
 	received time.Duration // when its first copy arrived
 	until    time.Duration
+	// inherited is the end of what an earlier process has promised. It stops binding when a confirmed leader says that
+	// it relies on no lease.
+	inherited time.Duration
 }
+
+func (p *leasePromise) end() time.Duration { return max(p.until, p.inherited) }
 
 func (p *leasePromise) noteRequest(lease *raft.Lease, now time.Duration) {
 	if lease.Sent != p.sent {
@@ -50,7 +55,7 @@ func (j *judge) checkLeasePromised(m *member, reply *raft.LeaseReply) {
 func (j *judge) inheritPromise(m *member) {
 	v := j.view(m)
 	if left := v.promiseEnds - j.world.now; left > 0 && j.world.knobs.attacksLeases && !m.damaged() {
-		v.stickiness.promise.until = m.now() + left
+		v.stickiness.promise.inherited = m.now() + left
 	}
 }
 

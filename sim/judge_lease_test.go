@@ -98,6 +98,15 @@ func TestAPromisedLeaseForbidsAPreVote(t *testing.T) {
 	w.judge.noteStopped(voter)
 	w.judge.noteStarted(voter)
 	require.Equal(t, Leasing, grants(), "the promise outlives the process")
+	answer := func(leased bool) {
+		w.judge.noteReceived(voter, raft.Envelope{From: leader.id, Message: &raft.ReadIndexReply{Term: leader.server.Node().Term(), Leased: leased}})
+	}
+	answer(true)
+	require.Equal(t, Leasing, grants(), "the leader may rely on it")
+	inherited := w.judge.view(voter).stickiness.promise
+	answer(false)
+	require.Empty(t, grants(), "the leader relies on no lease")
+	w.judge.view(voter).stickiness.promise = inherited
 	w.now += 2 * second / 10
 	require.Empty(t, grants(), "the promise lasts as long as the reply says")
 }

@@ -13,6 +13,7 @@ type lostVote struct {
 	voted      bool              // it had voted in that term
 	termFloors map[int]raft.Term // the term of each other voter when the present process began
 	unheard    map[int]bool      // those of these voters of which the process has received no TermReply
+	nonce      uint64            // of the present process's TermQuery
 	told       raft.Index        // the newest membership that a TermReply to the process has called committed
 	membership raft.Index        // that was committed last when the process began
 }
@@ -29,14 +30,21 @@ func (d *lostVote) add(earlier *lostVote) {
 // noteAbstainingProcess notes whom the new process of an abstaining member has to hear.
 func (j *judge) noteAbstainingProcess(m *member, d *lostVote) {
 	d.termFloors, d.unheard = j.termFloors(m), map[int]bool{}
-	d.told, d.membership = 0, j.memberships.last().index
+	d.nonce, d.told, d.membership = 0, 0, j.memberships.last().index
 	for place := range d.termFloors {
 		d.unheard[place] = true
 	}
 }
 
-func (j *judge) noteTermReply(m *member, from raft.ID, reply *raft.TermReply) {
+func (j *judge) noteTermQuery(m *member, query *raft.TermQuery) {
 	if d := j.view(m).damagedLog; d != nil && d.lostVote != nil {
+		d.lostVote.nonce = query.Nonce
+	}
+}
+
+// noteTermReply notes an answer to the present process. A late answer to an earlier one may name an outdated term.
+func (j *judge) noteTermReply(m *member, from raft.ID, reply *raft.TermReply) {
+	if d := j.view(m).damagedLog; d != nil && d.lostVote != nil && reply.Nonce == d.lostVote.nonce {
 		delete(d.lostVote.unheard, int(from)-1)
 		if reply.Settled {
 			d.lostVote.told = max(d.lostVote.told, reply.Since)

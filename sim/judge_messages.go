@@ -20,6 +20,8 @@ func (j *judge) checkSent(m *member, envelope raft.Envelope) {
 		}
 	case *raft.LeaseReply:
 		j.checkLeasePromised(m, s)
+	case *raft.TermQuery:
+		j.noteTermQuery(m, s)
 	case *raft.Vote:
 		if disk.term != s.Term || disk.vote != m.id {
 			j.fail(Durability, "server %d asks for votes in term %d, and its own is not on its disk", m.id, s.Term)
@@ -102,6 +104,10 @@ func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
 		if s.Term >= node.Term() {
 			l.promise.noteRequest(s, m.now())
 		}
+	case *raft.ReadIndexReply:
+		if !s.Leased && s.Term >= node.Term() {
+			l.promise.inherited, j.view(m).promiseEnds = 0, 0
+		}
 	case *raft.TermReply:
 		j.noteTermReply(m, envelope.From, s)
 	}
@@ -114,7 +120,7 @@ func (j *judge) notePreVoteRequest(m *member, asked preVoteRequest) {
 	switch {
 	case l.leader != 0 && m.server.Node().Status().Leader == l.leader && m.now() < l.at+j.world.knobs.election:
 		violated = Loyalty
-	case m.now() < l.promise.until:
+	case m.now() < l.promise.end():
 		violated = Leasing
 	}
 	if _, before := l.mustRefuse[asked]; violated != "" && before {
