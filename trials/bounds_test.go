@@ -39,13 +39,16 @@ func TestAResultNamesTheBoundThatItBroke(t *testing.T) {
 		"a gap while a member joins": {JoinReport{Disturbance: calm}, JoinReport{Disturbance: rough}, "less than 1s without a grant"},
 		"state for a new member":     {JoinReport{Received: 5 * time.Second}, JoinReport{Received: 5*time.Second + step}, "the state within 5s"},
 		"the leader's CPU time while a member catches up": {
-			catchUps{{Before: 100, After: 100, During: 50, LeaderCPU: 100, LeaderCPUDuring: 200}},
+			catchUps{{Before: 100, After: 100, During: 100, LeaderCPU: 100, LeaderCPUDuring: 200}},
 			catchUps{{Before: 100, After: 100, During: 100, LeaderCPU: 100, LeaderCPUDuring: 201}},
 			"at most 2 times the leader's CPU time per grant, but 2.01 times"},
+		"throughput while a member catches up, on shared processors": {
+			catchUps{{Before: 100, After: 100, During: 25, sharedProcessors: true}},
+			catchUps{{Before: 100, After: 100, During: 24, sharedProcessors: true}}, "25 % of the throughput"},
+		"an election while a member catches up": {
+			catchUps{{Before: 1, After: 1, During: 1}},
+			catchUps{{Before: 1, After: 1, During: 1, leaderChanged: true}}, "the same leader throughout"},
 		"throughput while a member catches up": {
-			catchUps{{Before: 100, After: 100, During: 25, LeaderCPU: 1, LeaderCPUDuring: 1}},
-			catchUps{{Before: 100, After: 100, During: 24, LeaderCPU: 1, LeaderCPUDuring: 1}}, "25 % of the throughput"},
-		"throughput while a member catches up, without CPU times": {
 			catchUps{{Before: 100, After: 100, During: 90}},
 			catchUps{{Before: 100, After: 100, During: 89}}, "90 % of the throughput"},
 		"a gap while a member catches up": {

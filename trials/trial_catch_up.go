@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"time"
 
@@ -23,7 +24,10 @@ type CatchUpReport struct {
 
 	LeaderCPU       time.Duration // the leader's CPU time per grant, with all members caught up
 	LeaderCPUDuring time.Duration // the same while the member caught up
-	Longest         time.Duration // the longest time without a grant while the member caught up
+	Longest         time.Duration // the longest time without a grant, from the member's start on
+
+	sharedProcessors bool // the machine has too few for the members and the clients to have their own
+	leaderChanged    bool
 }
 
 // Share is the share of the throughput that is left while a member catches up.
@@ -79,19 +83,25 @@ func (r CatchUpReport) leaderCost() float64 { return float64(r.LeaderCPUDuring) 
 // from the others, which says nothing about the leader. So the leader is judged by its own CPU time, and the throughput
 // only must not collapse. On two cores a correct leader's cost is 1.2 to 1.65.
 const (
-	maxLeaderCost      = 2.0
-	minCatchUpShare    = 0.25
-	minShareWithoutCPU = 0.9 // on a system where members don't report their CPU time
+	maxLeaderCost    = 2.0
+	minCatchUpShare  = 0.9
+	minShareIfShared = 0.25
+	minOwnProcessors = 8 // two for each member, and two for the clients
 )
 
 // BrokenCatchUpBounds names the bounds that the runs of CatchUp have broken.
 func BrokenCatchUpBounds(reports []CatchUpReport) []string {
 	var broken brokenBounds
-	minShare := minShareWithoutCPU
-	if reports[0].LeaderCPU > 0 {
+	if slices.ContainsFunc(reports, func(r CatchUpReport) bool { return r.leaderChanged }) {
+		return []string{"the same leader throughout"} // the other figures are those of a follower
+	}
+	if reports[0].LeaderCPU > 0 { // not on every system do members report their CPU time
 		cost := medianOf(reports, CatchUpReport.leaderCost)
 		broken.check(cost <= maxLeaderCost, "at most %.0f times the leader's CPU time per grant, but %.2f times", maxLeaderCost, cost)
-		minShare = minCatchUpShare
+	}
+	minShare := minCatchUpShare
+	if reports[0].sharedProcessors {
+		minShare = minShareIfShared
 	}
 	broken.check(MedianShare(reports) >= minShare, "%.0f %% of the throughput", 100*minShare)
 	// A leader that blocks on the member uses no CPU time meanwhile.
@@ -129,17 +139,11 @@ func (c *Cluster) catchUp(ctx context.Context, load *throughputLoad, watcher *cl
 	after, err := load.measure(ctx, leader, steady)
 	report.Before, report.During, report.After = before.rate, during.rate, after.rate
 	report.LeaderCPU, report.LeaderCPUDuring = (before.cpuPerPair+after.cpuPerPair)/2, during.cpuPerPair
-	report.Longest = during.longestGap
-	return report, errors.Join(err, checkStillLeads(ctx, watcher, leader, elected.Node.Term))
-}
-
-// checkStillLeads returns an error if there was an election, after which the CPU time of a follower was measured.
-func checkStillLeads(ctx context.Context, watcher *client.Client, leader *Node, term raft.Term) error {
-	seen, err := watcher.Status(ctx, leader.Client)
-	if err == nil && (seen.Node.Role != raft.Leader || seen.Node.Term != term) {
-		return fmt.Errorf("member %d, which led term %d, lost its leadership while a follower was killed and caught up", leader.ID, term)
-	}
-	return err
+	report.Longest = max(during.longestGap, after.longestGap)
+	report.sharedProcessors = runtime.GOMAXPROCS(0) < minOwnProcessors
+	seen, statusErr := watcher.Status(ctx, leader.Client)
+	report.leaderChanged = seen.Node.Role != raft.Leader || seen.Node.Term != elected.Node.Term
+	return report, errors.Join(err, statusErr)
 }
 
 // restartAndCatchUp starts the member, and returns how long it took to catch up.
