@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -199,7 +200,12 @@ func FuzzDecodeSnapshotHead(f *testing.F) {
 		}
 		// Version 0.1.0 stored members in any order. The decoder sorts them, and changes nothing else.
 		require.Equal(t, head[:snapshotFixedSize], encoded[:snapshotFixedSize])
-		require.ElementsMatch(t, head, encoded)
+		unit := 1 // members with addresses differ in length
+		if snapshot.Membership.Plain() {
+			unit = 16
+		}
+		members := func(head []byte) [][]byte { return slices.Collect(slices.Chunk(head[snapshotFixedSize:], unit)) }
+		require.ElementsMatch(t, members(head), members(encoded))
 		_, err := raft.DecodeMembership(encoded[snapshotFixedSize:])
 		require.NoError(t, err)
 	})

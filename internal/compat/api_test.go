@@ -7,6 +7,7 @@ import (
 	"go/types"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -62,20 +63,25 @@ func incompatibleChanges(t *testing.T, released, current []byte) (changes []stri
 		// apidiff also accepts a wider number type, such as uint16 for uint8. That changes the result of conversions.
 		harmless := strings.HasSuffix(change.Message, ": added") || strings.HasSuffix(change.Message, "from func to var")
 		if !change.Compatible || !harmless {
-			changes = append(changes, describeResizedArray(readable.Replace(change.Message)))
+			changes = append(changes, describeGrownArray(readable.Replace(change.Message)))
 		}
 	}
 	return changes
 }
 
-var arrayChange = regexp.MustCompile(`^(.*): changed from \[\d+\](?:\S*\.)?(\w+) to \[\d+\](?:\S*\.)?(\w+)$`)
+var arrayChange = regexp.MustCompile(`^(.*): changed from \[(\d+)\](?:\S*\.)?(\w+) to \[(\d+)\](?:\S*\.)?(\w+)$`)
 
-// describeResizedArray rewords a change of nothing but an array's length, so that an exemption can permit only that.
-func describeResizedArray(change string) string {
-	if found := arrayChange.FindStringSubmatch(change); found != nil && found[2] == found[3] {
-		return found[1] + ": length changed"
+// describeGrownArray rewords a change that only lengthens an array, so that an exemption can permit just that.
+func describeGrownArray(change string) string {
+	found := arrayChange.FindStringSubmatch(change)
+	if found == nil || found[3] != found[5] {
+		return change
 	}
-	return change
+	before, _ := strconv.Atoi(found[2])
+	if after, _ := strconv.Atoi(found[4]); after < before {
+		return change
+	}
+	return found[1] + ": array grown"
 }
 
 func importAPI(t *testing.T, data []byte) *types.Package {
@@ -100,7 +106,7 @@ func TestIncompatibleChangesAreFound(t *testing.T) {
 	released := export(map[string]string{
 		"a/a.go": `package a; import "m/internal/c"
 			type Moved struct{ Kept, Lost int }; func (*Moved) Close() {}; func New() *Moved { return nil }
-			type Size uint8; var Grown, Retyped [1]int; func Gone() {}; var Exposed c.T`,
+			type Size uint8; var Grown, Shrunk, Retyped [1]int; func Gone() {}; var Exposed c.T`,
 		"empty/empty.go":  "package empty",
 		"internal/c/c.go": "package c; type T struct{ Field int }; func Private() {}",
 		"cmd/main.go":     "package main; func Private() {}; func main() {}",
@@ -108,14 +114,15 @@ func TestIncompatibleChangesAreFound(t *testing.T) {
 	current := export(map[string]string{
 		"a/a.go": `package a; import ("m/b"; "m/internal/c")
 			type Moved = b.Renamed; var New = b.New
-			type Size uint16; var Grown [2]int; var Retyped [2]bool; func Added() {}; var Exposed c.T`,
+			type Size uint16; var Grown [2]int; var Shrunk [0]int; var Retyped [2]bool; func Added() {}; var Exposed c.T`,
 		"b/b.go":          "package b; type Renamed struct{ Kept int }; func New() *Renamed { return nil }",
 		"internal/c/c.go": "package c; type T struct{}",
 	})
 	require.Empty(t, incompatibleChanges(t, released, released))
 	require.ElementsMatch(t, []string{
 		"m/a.Gone: removed",
-		"m/a.Grown: length changed",
+		"m/a.Grown: array grown",
+		"m/a.Shrunk: changed from [1]int to [0]int",
 		"m/a.Retyped: changed from [1]int to [2]bool",
 		"m/a.Moved.Lost: removed",
 		"(*m/a.Moved).Close: removed",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/daemon"
 	"lockd/fence"
 	"lockd/fence/objectfence"
 	"lockd/schedule"
@@ -73,6 +74,15 @@ func TestReleasedSnapshotsRestore(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(text), &report))
 		require.Equal(t, len(f.Held), report.Locks)
 		require.Equal(t, f.Released.token(), report.LastToken)
+
+		// A restored cluster starts without locks, so it can't show that each of them was decoded.
+		salvage, err := daemon.ExamineSnapshot(filepath.Join(directory, snapshotFile))
+		require.NoError(t, err)
+		for _, held := range f.Held {
+			lock := salvage.Machine.Lock(held.Name)
+			require.Equal(t, held, grant{Name: lock.Name, Token: uint64(lock.Token), Value: string(lock.Value)})
+		}
+		require.NoError(t, salvage.Close())
 	})
 }
 

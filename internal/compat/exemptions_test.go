@@ -27,9 +27,9 @@ var exemptions = []exemption{{
 	module: rootAPIFile,
 	changes: []string{
 		"lockd/schedule.Faults: value changed",
-		"lockd/sim.Report.Faults: length changed",
-		"lockd/cluster.Report.Faults: length changed",
-		"lockd/trials.Report.Faults: length changed",
+		"lockd/sim.Report.Faults: array grown",
+		"lockd/cluster.Report.Faults: array grown",
+		"lockd/trials.Report.Faults: array grown",
 	},
 }, {
 	reason:  "Version 0.2.0 was released with a slice in this struct.",

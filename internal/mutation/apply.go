@@ -12,9 +12,9 @@ import (
 
 // Apply returns the content of each file that the mutant changes, by its path from root. It writes nothing.
 //
-// A hunk whose old lines stand in exactly one place of its file is applied there. Otherwise the code around it has
-// changed, and each of its edits is looked for in the function that the hunk names, which may have moved to another
-// file of the package.
+// A hunk whose old lines stand in exactly one place of its file is applied there, unless the function that it names is
+// elsewhere. Otherwise the code around it has changed, and each of its edits is looked for in that function, which may
+// have moved to another file of the package.
 func (m Mutant) Apply(root string) (map[string]string, error) {
 	tree := patchedTree{files: os.DirFS(root), changed: map[string]string{}}
 	for _, file := range m.Files {
@@ -54,7 +54,7 @@ func (t patchedTree) applyHunk(name string, h hunk) error {
 		return err
 	}
 	before, after := without(added, h.lines), without(removed, h.lines)
-	if at := occurrences(lines, before); err == nil && len(at) == 1 && !h.misplaced(lines, at[0]) {
+	if at := occurrences(lines, before); err == nil && len(at) == 1 && !t.misplaced(h, name, lines, at[0]) {
 		t.write(name, slices.Replace(lines, at[0], at[0]+len(before), after...))
 		return nil
 	}
@@ -68,10 +68,14 @@ func (t patchedTree) applyHunk(name string, h hunk) error {
 
 // misplaced reports whether lines[at] is outside of the declaration that the heading names, although that still exists.
 // Then it is a twin of the code that the hunk is meant for.
-func (h hunk) misplaced(lines []string, at int) bool {
+func (t patchedTree) misplaced(h hunk, file string, lines []string, at int) bool {
 	name := declaredName(h.heading)
-	if name == "" || !declares(lines, name) {
+	if name == "" {
 		return false
+	}
+	if !declares(lines, name) {
+		_, err := t.fileThatDeclares(name, file)
+		return err == nil
 	}
 	first, end := extent(lines, name)
 	return at < first || at > end

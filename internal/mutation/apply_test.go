@@ -78,6 +78,13 @@ func TestAPatchFollowsItsFunctionToAnotherFile(t *testing.T) {
 	require.Equal(t, map[string]string{"wal/sync.go": strings.Replace(logSource, "check()\n\tl.flush()", "check()", 1)}, mutated)
 }
 
+func TestAPatchLeavesATwinInTheOldFileAlone(t *testing.T) {
+	root := writeTree(t, map[string]string{"wal/log.go": strings.Replace(logSource, "Sync", "twin", 1), "wal/sync.go": logSource})
+	mutated, err := patchOf(t, "dropped", "wal/log.go", flushDropped).Apply(root)
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"wal/sync.go": strings.Replace(logSource, "check()\n\tl.flush()", "check()", 1)}, mutated)
+}
+
 // git names the function in which a hunk starts, which need not be the one that it changes.
 func TestAFunctionThatStartsInTheHunkIsItsAnchor(t *testing.T) {
 	const hunk = "@@ -7,6 +7,5 @@ func (l *Log) Close() error {\n }\n \n func (l *Log) Sync() error {\n \tl.gone()\n-\tl.flush()\n \tl.synced = true\n"

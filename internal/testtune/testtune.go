@@ -7,16 +7,25 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 )
 
 // MostlyWaits lets more parallel tests run at once than there are processors, because they wait for leases and
-// elections. The flag -parallel still overrides it.
+// elections. The flag -parallel still overrides it. It does nothing under the race detector, which makes tests compute.
 func MostlyWaits() {
 	const minParallel = 8
+	if underRaceDetector() {
+		return
+	}
 	if err := flag.Set("test.parallel", strconv.Itoa(max(minParallel, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
+}
+
+func underRaceDetector() bool {
+	build, known := debug.ReadBuildInfo()
+	return known && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 // MostlyComputes collects garbage less often, for tests that make much of it on a small heap. Benchmarks keep the
