@@ -133,7 +133,8 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 // they have answered. If ctx ends first, or has ended already, it gives them a second in all. Then it returns the error
 // of ctx and continues in the background. Other errors:
 // ErrNotHeld if the lock was not held, ErrLost if it was lost before, ErrClosed if the end of the session has released
-// it, and a *RefusedError if another client has released it by its token.
+// it, and a *RefusedError if another client has released it by its token. That can go unnoticed if the request had to
+// be repeated while a Lock of the session has been waiting for more than a thousand requests.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	const operation = "unlock"
 	g := m.grant.Swap(nil)

@@ -12,7 +12,7 @@ const Million = 1_000_000
 
 // MaxRequests is how far above the low-water mark an Acquire may be numbered: half of what the lock machine stores for
 // a session. The other half is reserved for releasing what the Acquires were granted. A Release or Cancel is never
-// rejected for lack of room; it stays in the session until the machine has room.
+// rejected for lack of room, and never waits for an Acquire to make room.
 const MaxRequests = lockfsm.MaxRequests / 2
 
 // Defaults for a Config.

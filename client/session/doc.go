@@ -44,6 +44,12 @@
 // unanswered until the Cancel is answered. Otherwise the servers could delete the grant first, the Cancel would find
 // nothing to take back, and the session would hold a lock that it does not know of.
 //
+// The servers store a limited number of answers above that mark: the window. An Acquire may hold the mark back for
+// hours, and giving back must not wait for it. So a Release or Cancel that falls outside the window then goes without a
+// number, and the servers execute it without storing its answer. Both are idempotent: a Release names its token and a
+// Cancel its Acquire, and neither is ever reused. Only the answer to a repeated Release is less exact. If it finds the
+// grant over, the session can't tell its own earlier attempt from another client's release, and reports Released.
+//
 // A correlation identifies a request and its attempt. An answer to any attempt counts for the request, since all
 // attempts have one number and so one answer. A refusal counts only for the latest attempt: that an earlier one was not
 // executed says nothing about the one in flight.

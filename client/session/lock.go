@@ -133,10 +133,10 @@ func (s *Session) Refused(now time.Duration, handle Handle) (why Refusal, refuse
 }
 
 func (s *Session) releaseAnswered(r *request, result lockfsm.Result) {
-	switch result.Status {
-	case lockfsm.OK:
+	switch {
+	case result.Status == lockfsm.OK, result.Status == lockfsm.StaleToken && r.mayBeExecutedTwice():
 		s.finish(r.lock, Released{Handle: r.lock.handle, Result: result})
-	case lockfsm.TooManyRequests:
+	case result.Status == lockfsm.TooManyRequests:
 		s.retryLater(r)
 	default:
 		s.finish(r.lock, Refused{Handle: r.lock.handle, Result: result})

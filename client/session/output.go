@@ -52,7 +52,8 @@ type Refused struct {
 }
 
 // Released says that the lock was released by this handle's Release or by closing the session; Result is the answer to
-// that request. The handle is no longer used.
+// that request. Its status is StaleToken if a Release without a sequence number was repeated and found the grant over.
+// The handle is no longer used.
 type Released struct {
 	Handle Handle
 	Result lockfsm.Result

@@ -10,7 +10,7 @@ import (
 // request is a command without a final answer.
 type request struct {
 	number   uint64           // identifies the request in its correlations
-	sequence lockfsm.Sequence // zero for Open, Renew and Close, and for the Release of an unused lock
+	sequence lockfsm.Sequence // zero for Open, Renew and Close, for the Release of an unused lock, and if unnumbered
 	command  lockfsm.Command  // without the fields that stampedCommand fills in
 	lock     *lock            // of an Acquire, Release or Cancel
 
@@ -29,6 +29,8 @@ type request struct {
 	// superseded means that a Cancel has replaced the request. It is not sent again, but counts as unanswered until the
 	// Cancel is answered.
 	superseded bool
+	// unnumbered means that a Release or Cancel gave up its sequence number before it was sent: see bypassWindow.
+	unnumbered bool
 }
 
 // attemptBits is the size of the attempt in a correlation. A refusal that is 2^16 attempts late would count for the
@@ -114,7 +116,7 @@ func (s *Session) ready(r *request) bool {
 	case lockfsm.Close:
 		return r == s.requests[0] // what is given back before it was answered
 	}
-	return (s.usable() || s.closeDeadline != Never) && !r.superseded && r.sequence <= s.acknowledged()+lockfsm.MaxRequests
+	return (s.usable() || s.closeDeadline != Never) && !r.superseded && r.sequence <= s.windowEnd()
 }
 
 // due is when the session has to act on the request.
@@ -177,7 +179,7 @@ func (s *Session) stampedCommand(r *request) lockfsm.Command {
 		c.Request = stamp
 		return c
 	case lockfsm.Release:
-		if r.sequence != 0 {
+		if r.sequence != 0 || r.unnumbered { // with the session, or the servers would end the lock's minimum time
 			c.Request = stamp
 		}
 		return c

@@ -80,6 +80,7 @@ func (s *Session) Step(now time.Duration, input Input) {
 	s.watchLease()
 	s.renewWhenDue()
 	s.verify()
+	s.bypassWindow()
 	s.sendDue()
 	s.check()
 }

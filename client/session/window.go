@@ -1,0 +1,50 @@
+package session
+
+import "lockd/lockfsm"
+
+// maxUnnumbered limits the unanswered requests that have bypassed the window, so that a burst of releases does not
+// crowd out the session's renewals.
+const maxUnnumbered = 64
+
+// windowEnd is the highest sequence number whose answer the servers can store.
+func (s *Session) windowEnd() lockfsm.Sequence { return s.acknowledged() + lockfsm.MaxRequests }
+
+// bypassWindow takes the sequence numbers from Releases and Cancels past the end of the window, if an Acquire keeps the
+// window from moving. They were never sent, so the servers have not seen these numbers. Any other request is answered
+// soon, and those that wait for it keep their numbers and so their exact answers.
+//
+// Moving the mark past the Acquire instead would let the servers delete its grant. If that answer were then lost,
+// neither a repeated Acquire nor a Cancel would find the lock.
+func (s *Session) bypassWindow() {
+	end := s.windowEnd()
+	if s.sequence <= end || !s.oldestIsAcquire() {
+		return
+	}
+	room := maxUnnumbered
+	for _, r := range s.requests {
+		if r.sequence > end {
+			r.sequence, r.unnumbered = 0, true
+		}
+		if r.unnumbered {
+			room--
+		}
+		if room == 0 {
+			return
+		}
+	}
+}
+
+// oldestIsAcquire reports whether the unanswered request with the lowest sequence number is an Acquire.
+func (s *Session) oldestIsAcquire() bool {
+	for _, r := range s.requests {
+		if r.sequence != 0 {
+			_, is := r.command.(lockfsm.Acquire)
+			return is
+		}
+	}
+	return false
+}
+
+// mayBeExecutedTwice reports whether an answer may be that of a second execution, because the servers did not store the
+// first one.
+func (r *request) mayBeExecutedTwice() bool { return r.unnumbered && r.maybeExecuted }
