@@ -72,7 +72,9 @@ type Config struct {
 	ScrubInterval time.Duration
 
 	Limits Limits
-	Logger *slog.Logger // slog.Default by default
+	// Logger is slog.Default by default. The node never waits for it while it serves: another goroutine writes the
+	// lines, and drops them if the handler fails or lags too far. SIGPIPE is caught during these writes.
+	Logger *slog.Logger
 	// Metrics, when not nil, are served together with the node's own.
 	Metrics prometheus.Collector
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/logqueue"
 	"lockd/server"
 	"lockd/transport"
 	"lockd/wal"
@@ -19,10 +20,14 @@ import (
 // least as long to finish, even if the context of Stop has ended.
 const closeTimeout = time.Second
 
+// logTimeout bounds how long a node that starts or closes waits for its logger to write the queued lines.
+const logTimeout = time.Second
+
 // Daemon is a running node. Make it with Start.
 type Daemon struct {
 	config          Config
 	logger          *slog.Logger
+	logQueue        *logqueue.Queue
 	log             *wal.Log
 	incarnation     uint64 // of the data directory
 	formation       *formation
@@ -65,8 +70,10 @@ func Start(config Config) (*Daemon, error) {
 	if err := config.validate(); err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
+	logger, logQueue := logqueue.Wrap(config.Logger)
+	defer logQueue.Flush(logTimeout)
 	d := &Daemon{
-		config: config, logger: config.Logger.With("member", uint64(config.Member)),
+		config: config, logger: logger.With("member", uint64(config.Member)), logQueue: logQueue,
 		meters: newMeters(), inbox: newInbox(),
 		handoverDone: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -152,6 +159,7 @@ func (d *Daemon) close(ctx context.Context, cause error) {
 			d.err = err
 		}
 		d.logger.Info("stopped")
+		d.logQueue.Flush(logTimeout)
 		close(d.done)
 	})
 }

@@ -245,12 +245,14 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 	}
 	require.Greater(t, len(granted), 3)
 	var full []raft.ID // members that refused a command for lack of room, and perhaps others
-	for id, log := range c.logs {
-		if strings.Contains(log.String(), "disk full") {
-			full = append(full, id)
+	await(t, func() bool {
+		for id, log := range c.logs {
+			if strings.Contains(log.String(), "disk full") {
+				full = append(full, id)
+			}
 		}
-	}
-	require.NotEmpty(t, full)
+		return len(full) > 0
+	})
 
 	setRoom(1 << 40)
 	await(t, func() bool {

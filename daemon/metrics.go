@@ -148,6 +148,8 @@ var (
 	rotFoundDesc  = prometheus.NewDesc("lockd_rot_found_total", "Log files and snapshots that were found damaged while the node ran.", nil, nil)
 	rotHealedDesc = prometheus.NewDesc("lockd_rot_healed_total", "Damaged log files and snapshots that have been replaced.", nil, nil)
 
+	logDroppedDesc = prometheus.NewDesc("lockd_log_lines_dropped_total", "Log lines that were dropped because the log was not read, or could not be written.", nil, nil)
+
 	electionTimeoutDesc = prometheus.NewDesc("lockd_election_timeout_seconds", "How long a leader may be silent at the moment.", nil, nil)
 	electionTimeDesc    = prometheus.NewDesc("lockd_election_time_seconds", "How long an election may take at the moment.", nil, nil)
 	diskSyncDesc        = prometheus.NewDesc("lockd_disk_sync_seconds", fmt.Sprintf("The usual time of a record on "+
@@ -188,6 +190,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	emit(inboxDesc, prometheus.GaugeValue, uint64(d.inbox.depth()))
 	emit(diskDesc, prometheus.GaugeValue, uint64(d.disk.depth()))
+	emit(logDroppedDesc, prometheus.CounterValue, d.logQueue.Dropped())
 	found, healed := d.log.Rot()
 	emit(rotFoundDesc, prometheus.CounterValue, found)
 	emit(rotHealedDesc, prometheus.CounterValue, healed)

@@ -198,7 +198,7 @@ func TestRotInUseIsFoundAndReplaced(t *testing.T) {
 			return strings.Contains(metrics, fmt.Sprintf("\nlockd_rot_found_total %d\n", i+1)) && strings.Contains(metrics, fmt.Sprintf("\nlockd_rot_healed_total %d\n", i+1))
 		})
 	}
-	require.Contains(t, c.logs[1].String(), "file="+firstSegment)
+	c.awaitLog(1, "file="+firstSegment)
 	require.NoFileExists(t, filepath.Join(config.Directory, firstSegment))
 	require.NotZero(t, c.acquire("later", session, 100))
 	c.stop(1)

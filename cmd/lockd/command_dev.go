@@ -44,7 +44,9 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 		if *base > 65535-devStride*(devNodes-1)-2 || *base == 0 {
 			return usageError("--base-port %d is out of range: choose a port from 1 to %d", *base, 65535-devStride*(devNodes-1)-2)
 		}
-		config := daemon.Config{Above: *above, Logger: logging.logger(command.ErrOrStderr())}
+		logger, finish := logging.open(command.ErrOrStderr())
+		defer finish()
+		config := daemon.Config{Above: *above, Logger: logger}
 		return runDev(printer, config, *data, int(*base))
 	}
 	return command
@@ -68,9 +70,12 @@ func runDev(printer *printer, config daemon.Config, data string, base int) (err 
 		return err
 	}
 	about := describeDev(nodes, data)
-	if err := printer.print(about, about.text); err != nil {
-		return err
-	}
+	// Standard output often shares a pipe with the log. The nodes serve, and stop on a signal, even if nobody reads it.
+	go func() {
+		if err := printer.print(about, about.text); err != nil {
+			config.Logger.Error("the addresses could not be printed", "cause", err)
+		}
+	}()
 	return untilStopped(nodes, signals)
 }
 

@@ -59,7 +59,9 @@ SIGTERM and SIGINT hand leadership over and stop the node. A second signal ends 
 	}
 	s := newServeFlags(command)
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		config, err := s.config(s.logging.logger(command.ErrOrStderr()))
+		logger, finish := s.logging.open(command.ErrOrStderr())
+		defer finish()
+		config, err := s.config(logger)
 		if err != nil {
 			return err
 		}

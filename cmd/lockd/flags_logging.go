@@ -4,10 +4,17 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"lockd/internal/logqueue"
+	"lockd/internal/signals"
 )
+
+// logTimeout bounds how long a node waits for the reader of its log before it starts or exits.
+const logTimeout = time.Second
 
 // logging are the flags for a node's log, which goes to standard error.
 type logging struct {
@@ -18,6 +25,20 @@ func newLogging(command *cobra.Command, level string) *logging {
 	return &logging{
 		format: addChoiceFlag(command.Flags(), "log-format", "auto", "auto is text on a terminal and JSON elsewhere", "auto", "text", "json"),
 		level:  addChoiceFlag(command.Flags(), "log-level", level, "the least severe level to log", "debug", "info", "warn", "error"),
+	}
+}
+
+// hasLog reports whether a command's standard error is the log of a node.
+func hasLog(command *cobra.Command) bool { return command.Flags().Lookup("log-format") != nil }
+
+// open returns a logger that never blocks, and a function to call before the process exits. Until then, a closed pipe
+// does not kill the process, whichever library writes to it.
+func (l *logging) open(out io.Writer) (logger *slog.Logger, finish func()) {
+	restore := signals.CatchBrokenPipe()
+	logger, queue := logqueue.Wrap(l.logger(out))
+	return logger, func() {
+		queue.Flush(logTimeout)
+		restore()
 	}
 }
 

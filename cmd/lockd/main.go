@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -29,10 +28,10 @@ func run(arguments, environment []string, out, errors io.Writer) int {
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errors)
-	err := root.Execute()
+	command, err := root.ExecuteC()
 	code := exitCode(err)
 	if _, quiet := err.(quietExit); err != nil && !quiet {
-		fmt.Fprintln(errors, "lockd: "+sentence(err))
+		say(command, sentence(err))
 	}
 	return code
 }

@@ -50,7 +50,7 @@ func applySettings(command *cobra.Command, environment []string) error {
 		}
 	})
 	if quiet, err := command.Flags().GetBool(quietSetting); (err != nil || !quiet) && len(warnings) > 0 {
-		fmt.Fprintln(command.ErrOrStderr(), "lockd: "+strings.Join(warnings, "; "))
+		say(command, strings.Join(warnings, "; "))
 	}
 	return errors.Join(errs...)
 }

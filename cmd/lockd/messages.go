@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockd/internal/signals"
+)
+
+// say writes a warning or an error to standard error. A command that runs a node waits for no longer than logTimeout:
+// the reader of its log must keep it neither from starting nor from exiting with its code.
+func say(command *cobra.Command, text string) {
+	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+text) }
+	if !hasLog(command) {
+		write()
+		return
+	}
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		defer signals.CatchBrokenPipe()()
+		write()
+	}()
+	select {
+	case <-written:
+	case <-time.After(logTimeout):
+	}
+}
