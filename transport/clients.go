@@ -269,7 +269,7 @@ func (c *Clients) ask(ctx context.Context, message proto.Message) (nodeAnswer, e
 	caller := &unaryCaller{answers: make(chan nodeAnswer, 1), undelivered: func(server.Answer) {}}
 	acquire := unsequencedIn(ctx)
 	if acquire != nil {
-		request = acquire.prepare(c, request.(lockfsm.Acquire), caller)
+		request = acquire.prepare(ctx, c, request.(lockfsm.Acquire), caller)
 	}
 	call := Call{ID: c.nextCall(), Request: request, Caller: caller}
 	c.config.Call([]Call{call})

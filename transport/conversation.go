@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"context"
 	"fmt"
 	"iter"
+	"net"
 	"slices"
 	"sync"
 
@@ -202,13 +204,40 @@ func (u *unsequencedCall) Answer(answer server.Answer, leader wire.Address) {
 	u.streamCall.Answer(answer, leader)
 }
 
-// markSent forgets the grants whose replies were sent.
-func (t *conversation) markSent(replies []wire.Reply) {
+// send calls write, which sends the replies, unless the client has disconnected. It takes their grants out of
+// unsentGrants first, so that a hang-up during the write does not release a lock whose grant is on its way.
+func (t *conversation) send(replies []wire.Reply, write func() error) error {
+	grants, connected := t.claimGrants(replies)
+	if !connected {
+		return net.ErrClosed
+	}
+	err := write()
+	if err != nil {
+		for _, g := range grants {
+			t.release(g)
+		}
+	}
+	return err
+}
+
+// claimGrants removes the grants among the replies from unsentGrants, unless the client has disconnected.
+func (t *conversation) claimGrants(replies []wire.Reply) (grants []grant, connected bool) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	for i := 0; i < len(replies) && len(t.unsentGrants) > 0; i++ {
-		delete(t.unsentGrants, replies[i].ID)
+	if t.ended {
+		return nil, false
 	}
+	for i := 0; i < len(replies) && len(t.unsentGrants) > 0; i++ {
+		if g, found := t.unsentGrants[replies[i].ID]; found {
+			grants = append(grants, g)
+			delete(t.unsentGrants, replies[i].ID)
+		}
+	}
+	return grants, true
+}
+
+func (t *conversation) release(g grant) {
+	go t.clients.releaseUndelivered(context.Background(), g.name, uint64(g.token))
 }
 
 // releaseUnsent releases the locks whose grants can't be sent any more.
@@ -216,7 +245,7 @@ func (t *conversation) releaseUnsent() {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	for _, g := range t.unsentGrants {
-		go t.clients.releaseUndelivered(g.name, uint64(g.token))
+		t.release(g)
 	}
 	clear(t.unsentGrants)
 }

@@ -230,9 +230,10 @@ func (f *framedConnection) write(b *buffers) (more bool) {
 		b.frames = wire.AppendFrame(b.frames, b.payload)
 	}
 	if len(b.frames) > 0 {
-		if _, err := f.connection.Write(b.frames); err == nil { // else the connection has ended
-			f.markSent(replies)
-		}
+		_ = f.send(replies, func() error { // it fails only if the connection has ended
+			_, err := f.connection.Write(b.frames)
+			return err
+		})
 	}
 	if cap(b.frames) > maxKeptBuffer {
 		*b = buffers{}

@@ -160,9 +160,6 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.URL.RawQuery = query
 	answer := &longPoll{ResponseWriter: w}
 	b.gateway.ServeHTTP(answer, r.WithContext(context.WithValue(r.Context(), longPollKey{}, answer)))
-	if answer.releaseGrant != nil && r.Context().Err() != nil {
-		go answer.releaseGrant()
-	}
 	if answer.failed {
 		answer.abort(r)
 	}

@@ -26,12 +26,11 @@ const keepAliveInterval = 20 * time.Second
 type longPoll struct {
 	http.ResponseWriter
 
-	mutex        sync.Mutex
-	timer        *time.Timer
-	stopped      bool // the call has ended, and its handler writes the rest
-	headerSent   bool
-	failed       bool   // after the header was sent
-	releaseGrant func() // releases the lock if the response is not delivered; nil: none was granted
+	mutex      sync.Mutex
+	timer      *time.Timer
+	stopped    bool // the call has ended, and its handler writes the rest
+	headerSent bool
+	failed     bool // after the header was sent
 }
 
 type longPollKey struct{}
@@ -122,9 +121,5 @@ func (s waitingService) Acquire(ctx context.Context, m *lockdv1.AcquireRequest) 
 		answer.start()
 		defer answer.stop()
 	}
-	result, err := s.Clients.Acquire(ctx, m)
-	if result.GetToken() != 0 && m.GetSequence() == 0 {
-		answer.releaseGrant = func() { s.releaseUndelivered(m.GetName(), result.GetToken()) }
-	}
-	return result, err
+	return s.Clients.Acquire(ctx, m)
 }

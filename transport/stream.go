@@ -103,10 +103,9 @@ func (s *stream) flush() error {
 		replies, more = s.next()
 		for frame := range frames(replies) {
 			encoded := wire.EncodeReplies(make([]byte, 0, roomForReply*len(frame)), frame)
-			if err := s.rpc.SendMsg(wire.Frame(encoded)); err != nil {
+			if err := s.send(frame, func() error { return s.rpc.SendMsg(wire.Frame(encoded)) }); err != nil {
 				return err
 			}
-			s.markSent(frame)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -26,8 +27,16 @@ const releaseTimeout = 10 * time.Second
 
 // unsequencedAcquire is an Acquire without a sequence number. Its answer can't be asked for again. So this member keeps
 // the wait alive across changes of the leader, and releases the lock if the grant can't be delivered.
+//
+// A grant is either taken back or sent, never both. A context that has ended does not prove that nobody listens: an
+// HTTP client may have closed only its sending side. So acquireUnsequenced decides once, and what it returns stands.
 type unsequencedAcquire struct {
 	place lockfsm.Place // its last place in the queue; zero: not queued yet
+	// lost is the connection that broke while the Acquire waited at its place. The leader at its other end sees a
+	// hang-up, sooner or later, and takes back whatever that place is granted.
+	lost *relayConnection
+	// revocable says that the last answer came from that leader.
+	revocable bool
 }
 
 type unsequencedKey struct{}
@@ -47,15 +56,20 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
 		result, err := unary(ctx, c, request, services.Acquire)
-		if result.GetToken() != 0 && ctx.Err() != nil {
-			go c.releaseUndelivered(m.GetName(), result.GetToken())
+		switch token := result.GetToken(); {
+		case token != 0 && ctx.Err() != nil:
+			go c.releaseUndelivered(ctx, m.GetName(), token)
+			return nil, status.FromContextError(ctx.Err()).Err()
+		case token != 0 && waiting.revocable:
+			c.releaseUndelivered(ctx, m.GetName(), token)
+			result = &lockdv1.Result{Status: lockdv1.Result_CANCELED}
 		}
 		if isRelayed(ctx) || result.GetStatus() != lockdv1.Result_CANCELED {
 			return result, c.withdrawnError(waiting, err)
 		}
-		// No client can cancel this call, so the leader was lost, and the next one had given the Acquire up. It starts
-		// again, with the time that is left.
-		waiting.place = 0
+		// No client can cancel this call, so the leader or the connection to it was lost, and the Acquire was given up.
+		// It starts again, with the time that is left.
+		*waiting = unsequencedAcquire{}
 		left, over := remaining(m.GetWait(), time.Since(began))
 		if over {
 			result.Status = lockdv1.Result_TIMED_OUT
@@ -88,19 +102,26 @@ func (c *Clients) withdrawnError(waiting *unsequencedAcquire, err error) error {
 	}
 }
 
-// releaseUndelivered releases a lock whose grant could not be delivered.
-func (c *Clients) releaseUndelivered(name string, token uint64) {
+// releaseUndelivered releases a lock whose grant was not sent. Call is the context of the Acquire.
+//
+// The grant of a relayed call is released only while this member leads. The member that relayed it may resume the call
+// at the next leader, and send the grant that it finds there.
+func (c *Clients) releaseUndelivered(call context.Context, name string, token uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
+	if isRelayed(call) {
+		ctx = context.WithValue(ctx, relayedKey{}, true)
+	}
 	_, _ = c.Release(ctx, &lockdv1.ReleaseRequest{Name: name, Token: token}) // if it fails, the lock is freed as releaseTimeout says
 }
 
 // prepare returns the request for this node, and makes the caller release a grant that is not delivered.
-func (u *unsequencedAcquire) prepare(c *Clients, acquire lockfsm.Acquire, caller *unaryCaller) server.Request {
+func (u *unsequencedAcquire) prepare(ctx context.Context, c *Clients, acquire lockfsm.Acquire, caller *unaryCaller) server.Request {
+	u.revocable = false
 	caller.queued = make(chan lockfsm.Place, 1)
 	caller.undelivered = func(answer server.Answer) {
 		if result, is := answer.(lockfsm.Result); is && result.Token != 0 {
-			go c.releaseUndelivered(acquire.Name, uint64(result.Token))
+			go c.releaseUndelivered(ctx, acquire.Name, uint64(result.Token))
 		}
 	}
 	if u.place != 0 {
