@@ -151,6 +151,7 @@ func (d *Daemon) serveHTTP() {
 		Listener: d.httpListener, TLS: d.config.HTTPTLS, PublicMetrics: d.config.PublicMetrics, Clients: d.clients,
 		Metrics: promhttp.HandlerFor(d.meters.registry, promhttp.HandlerOpts{}),
 		Healthy: d.healthy, Ready: d.Ready, Remarks: d.delayWarnings, Leads: d.checkLeader, Logger: d.logger,
+		Hosts: append([]string{d.config.HTTPAddress, d.config.AdvertiseHTTP}, d.config.HTTPHosts...),
 	})
 }
 

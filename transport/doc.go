@@ -35,7 +35,7 @@
 //
 // HTTP (http.go) offers the same service as JSON. Where gRPC would name the leader, HTTP redirects to it, so that curl
 // -L works at any member. Probes need no client certificate, even where all other requests do (client_certificate.go).
-// The service Holds (hold.go) never redirects.
+// The service Holds (hold.go) never redirects. Requests that web pages of other sites make are refused (browsers.go).
 //
 // # Relaying
 //

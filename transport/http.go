@@ -13,6 +13,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc/codes"
@@ -49,6 +50,9 @@ type HTTPConfig struct {
 	// Leads returns nil if this node leads, and otherwise an error that names the leader.
 	Leads  func(context.Context) error
 	Logger *slog.Logger
+	// Hosts are the names with a dot that a request's Host header may have, if the listener is on a loopback address and
+	// has no TLS. Addresses and names without a dot are always allowed.
+	Hosts []string
 }
 
 // HTTP serves lockd.v1 as JSON, its OpenAPI description, probes and metrics. Create it with NewHTTP.
@@ -74,6 +78,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 	if config.TLS != nil && config.TLS.ClientAuth == tls.RequireAndVerifyClientCert {
 		config.TLS, handler = optionalCertificate(config.TLS), certificateCheck{handler, public, gateway}
 	}
+	handler = newBrowserCheck(config, handler, gateway)
 	h := &HTTP{ended: make(chan struct{}), server: &http.Server{
 		Handler:           handler,
 		ReadHeaderTimeout: headerTimeout,
@@ -138,6 +143,10 @@ func splitRoutes(gateway, rest http.Handler) http.Handler {
 type bodyLimiter struct{ gateway *runtime.ServeMux }
 
 func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !utf8.ValidString(r.URL.Path) { // protobuf could neither relay such a name nor quote it in an error
+		b.fail(w, r, http.StatusBadRequest, status.Errorf(codes.InvalidArgument, "the path %q is not UTF-8", r.URL.Path))
+		return
+	}
 	route, allowed := findRoute(r.Method, r.URL.Path)
 	if route == nil {
 		b.refuseRoute(w, r, allowed)
@@ -198,6 +207,9 @@ func (b bodyLimiter) refuse(w http.ResponseWriter, r *http.Request, err error) {
 type redirector struct{ secure bool }
 
 func (d redirector) answer(ctx context.Context, mux *runtime.ServeMux, m runtime.Marshaler, w http.ResponseWriter, r *http.Request, err error) {
+	if s, is := status.FromError(err); is && !utf8.ValidString(s.Message()) { // the gateway quotes headers as they are
+		err = status.Error(s.Code(), strings.ToValidUTF8(s.Message(), "\ufffd"))
+	}
 	refusal := wire.RefusalIn(err)
 	if refusal.GetReason() != lockdv1.Refusal_NOT_LEADER || refusal.GetLeaderHttp() == "" {
 		runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)

@@ -62,9 +62,26 @@ func decodeBody(body io.Reader, message proto.Message) error {
 		return err
 	}
 	if whole, is := body.(jsonBody); is && len(ignored) > 0 {
-		warn(whole.response, fmt.Sprintf("ignored the unknown fields %s", strings.Join(ignored, ", ")))
+		warn(whole.response, "ignored the unknown fields "+shortList(ignored))
 	}
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(plain, message)
+}
+
+// A warning lists at most maxListed names, and maxListedLength characters of each. Proxies fail a response whose
+// header is larger than their buffer, which is 4 KiB in nginx.
+const maxListed, maxListedLength = 16, 64
+
+// shortList joins the first names, and counts the others.
+func shortList(names []string) string {
+	var listed []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		listed = append(listed, fmt.Sprintf("%.*s", maxListedLength, name))
+	}
+	list := strings.Join(listed, ", ")
+	if more := len(names) - len(listed); more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return list
 }
 
 // warn adds a Warning header.
@@ -135,11 +152,11 @@ func notJSON(decoder *json.Decoder, err error) error {
 // fieldOf finds a field by its name in JSON or in the .proto file. Case, dashes and underscores don't matter. It
 // returns nil for an unknown field, and an error for a name that is a known one with a typing mistake.
 func fieldOf(message protoreflect.MessageDescriptor, name string) (protoreflect.FieldDescriptor, error) {
-	fields := message.Fields()
-	var names []string
+	fields, normalized := message.Fields(), normalizedName(name)
+	names := make([]string, 0, fields.Len())
 	for i := range fields.Len() {
 		field := fields.Get(i)
-		if normalizedName(name) == normalizedName(field.JSONName()) {
+		if strings.EqualFold(normalized, field.JSONName()) {
 			return field, nil
 		}
 		names = append(names, field.JSONName())
@@ -150,9 +167,10 @@ func fieldOf(message protoreflect.MessageDescriptor, name string) (protoreflect.
 	return nil, nil
 }
 
-func normalizedName(name string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(name))
-}
+// separators removes what a name in JSON does not have. Building a Replacer costs far more than using it.
+var separators = strings.NewReplacer("_", "", "-", "")
+
+func normalizedName(name string) string { return strings.ToLower(separators.Replace(name)) }
 
 func plainValue(value json.RawMessage, field protoreflect.FieldDescriptor, ignored *[]string) (json.RawMessage, error) {
 	message := field.Message()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -192,4 +193,43 @@ func TestTheOpenAPIDocumentNamesTheProbes(t *testing.T) {
 		require.NoError(t, served.Body.Close())
 		require.NotEqual(t, http.StatusNotFound, served.StatusCode, path)
 	}
+}
+
+func TestTextThatIsNotUTF8IsRefusedOnEveryRoute(t *testing.T) {
+	n, clients, _ := serve(t)
+	address := front(t, clients)
+	for _, request := range []string{
+		"POST /v1/locks/caf%E9/acquire", "POST /v1/locks/caf%E9/release", "GET /v1/locks/caf%E9", "GET /v1/locks?prefix=caf%E9",
+		"GET /v1/locks?after=caf%E9", "DELETE /v1/sessions/%E9", "GET /v1/caf%E9", "PUT /v1/locks/caf%E9",
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		e := call(t, n, address, method, path, "")
+		require.Equal(t, http.StatusBadRequest, e.code, request)
+		require.Contains(t, e.message, "not UTF-8", request)
+		require.Nil(t, e.asked, request)
+	}
+	header := http.Header{"Grpc-Timeout": {"\xe9"}}
+	require.Equal(t, http.StatusBadRequest, statusOf(t, http.MethodGet, "http://"+address+"/v1/locks", "", header))
+}
+
+func TestManyUnknownNamesCostLittleAndGiveAShortWarning(t *testing.T) {
+	const names = 5000
+	n, clients, _ := serve(t)
+	address := front(t, clients)
+	long := strings.Repeat("x", 5000)
+	body, query := `{"`+long+`":0`, "?"+long
+	for i := range names {
+		body, query = body+fmt.Sprintf(`,"%d":0`, i), query+fmt.Sprintf("&%d", i)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for _, e := range []exchange{
+		call(t, n, address, http.MethodPost, "/v1/locks/a/acquire", body+"}"), call(t, n, address, http.MethodGet, "/v1/locks"+query, ""),
+	} {
+		require.Equal(t, http.StatusOK, e.code, e.message)
+		require.Less(t, len(e.header.Get("Warning")), 2000)
+		require.Contains(t, e.header.Get("Warning"), "and 4985 more")
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(names*8<<10), "allocations stand in for CPU time")
 }

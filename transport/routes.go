@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/genproto/googleapis/api/annotations"
 	"google.golang.org/protobuf/proto"
@@ -89,11 +89,14 @@ func (r *route) plainParameters(query string, response http.Header) (string, err
 			ignored = append(ignored, name)
 			continue
 		}
+		if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
+			return "", fmt.Errorf("the parameter %s is not UTF-8", field.JSONName())
+		}
 		known[field.JSONName()] = append(known[field.JSONName()], texts...)
 	}
 	if len(ignored) > 0 {
 		slices.Sort(ignored)
-		warn(response, fmt.Sprintf("ignored the unknown parameters %s", strings.Join(ignored, ", ")))
+		warn(response, "ignored the unknown parameters "+shortList(ignored))
 	}
 	return known.Encode(), nil
 }

@@ -39,14 +39,14 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 	printer, logging := newPrinter(command), newLogging(command, "error")
 	data := command.Flags().String("data", "", "`directory` for data (default: a temporary one, removed at the end)")
 	base := command.Flags().Uint16("base-port", devBasePort, "the first port")
-	above := addAboveFlag(command.Flags())
+	above, hosts := addAboveFlag(command.Flags()), addHTTPHostsFlag(command)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if *base > 65535-devStride*(devNodes-1)-2 || *base == 0 {
 			return usageError("--base-port %d is out of range: choose a port from 1 to %d", *base, 65535-devStride*(devNodes-1)-2)
 		}
 		logger, finish := logging.open(command.ErrOrStderr())
 		defer finish()
-		config := daemon.Config{Above: *above, Logger: logger}
+		config := daemon.Config{Above: *above, HTTPHosts: *hosts, Logger: logger}
 		return runDev(printer, config, *data, int(*base))
 	}
 	return command

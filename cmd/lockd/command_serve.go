@@ -27,6 +27,7 @@ type serveFlags struct {
 	data, peers                    string
 	listen, peerListen, httpListen string
 	advertise, advertiseHTTP       string
+	httpHosts                      *[]string
 	peerFiles, clientFiles         certificates.Files
 	renewals                       certificateReloaders // of these files
 	insecure, join, publicMetrics  bool
@@ -83,6 +84,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.httpListen, "http-listen", "127.0.0.1:7402", "where to serve HTTP: JSON, metrics, health; or none")
 	flags.StringVar(&s.advertise, "advertise", "", "address to announce to clients (default: --listen)")
 	flags.StringVar(&s.advertiseHTTP, "advertise-http", "", "address to announce to HTTP clients (default: --http-listen)")
+	s.httpHosts = addHTTPHostsFlag(command)
 	s.peerFiles.Prefix, s.clientFiles.Prefix = "--peer-", "--client-"
 	flags.StringVar(&s.peerFiles.Certificate, "peer-cert", "", "`file` with the certificate to show to other members")
 	flags.StringVar(&s.peerFiles.Key, "peer-key", "", "`file` with its key")
@@ -98,6 +100,11 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	s.timed = func() bool { return flags.Changed("election-timeout") || flags.Changed("heartbeat") }
 	s.scrubInterval = addDurationFlag(flags, "scrub-interval", time.Hour, "how often all files at rest are read, to find damage")
 	return s
+}
+
+func addHTTPHostsFlag(command *cobra.Command) *[]string {
+	return command.Flags().StringSlice("http-hosts", nil,
+		"host `names` with a dot under which HTTP is served on a loopback address without TLS; other such names are refused")
 }
 
 func serve(config daemon.Config, renewals certificateReloaders) error {
@@ -140,7 +147,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 		PeerAddress: s.peerListen, ClientAddress: s.listen, HTTPAddress: s.httpListen,
 		AdvertiseClient: s.advertise, AdvertiseHTTP: s.advertiseHTTP,
 		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger,
-		PublicMetrics: s.publicMetrics,
+		PublicMetrics: s.publicMetrics, HTTPHosts: *s.httpHosts,
 	}
 	if s.timed() {
 		c.ElectionTimeout, c.Heartbeat = time.Duration(*s.electionTimeout), time.Duration(*s.heartbeat)

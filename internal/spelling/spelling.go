@@ -18,6 +18,9 @@ func Typo(name string, names []string) (meant string, found bool) {
 
 func within(name string, names []string, bound int) (closest string, found bool) {
 	for _, candidate := range names {
+		if max(len(name)-len(candidate), len(candidate)-len(name)) > bound {
+			continue // the distance is at least that, and costly to compute for a long name
+		}
 		if d := distance(name, candidate); d <= bound {
 			closest, bound, found = candidate, d-1, true
 		}
