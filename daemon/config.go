@@ -61,8 +61,8 @@ type Config struct {
 	PeerDialTLS func() *tls.Config
 	// PublicMetrics makes /metrics, too, answer clients without a certificate.
 	PublicMetrics bool
-	// HTTPHosts are further names under which HTTP is served, if it listens on a loopback address without TLS. Addresses,
-	// names without a dot, and the hosts of HTTPAddress and AdvertiseHTTP need no entry.
+	// HTTPHosts are further names under which HTTP is served, if it listens on a loopback address without TLS.
+	// Addresses, names without a dot, and the hosts of HTTPAddress and AdvertiseHTTP need no entry.
 	HTTPHosts []string
 
 	// ElectionTimeout is how long a leader may be silent, and Heartbeat how often it sends a message, at most a third

@@ -50,8 +50,8 @@ type HTTPConfig struct {
 	// Leads returns nil if this node leads, and otherwise an error that names the leader.
 	Leads  func(context.Context) error
 	Logger *slog.Logger
-	// Hosts are the names with a dot that a request's Host header may have, if the listener is on a loopback address and
-	// has no TLS. Addresses and names without a dot are always allowed.
+	// Hosts are the names with a dot that a request's Host header may have, if the listener is on a loopback address
+	// and has no TLS. Addresses and names without a dot are always allowed.
 	Hosts []string
 }
 

@@ -32,6 +32,14 @@ func served(t *testing.T, environment []string, arguments ...string) (*serveFlag
 	return s, root.Execute()
 }
 
+func TestHTTPHostsReachTheDaemon(t *testing.T) {
+	s, err := served(t, []string{"LOCKD_HTTP_HOSTS=a.example,b.example"}, "--id=1", "--data=x", "--peers=1=127.0.0.1:7401")
+	require.NoError(t, err)
+	config, err := s.config(nil)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a.example", "b.example"}, config.HTTPHosts)
+}
+
 func TestAFlagWinsOverAVariableAndThatOverTheFile(t *testing.T) {
 	file := configuration(t, "peer-listen: file:1\nlisten: file:2\nhttp-listen: file:3\nelection-timeout: 2s\n")
 	s, err := served(t, []string{"LOCKD_CONFIG=" + file, "LOCKD_PEER_LISTEN=variable:1", "LOCKD_LISTEN=variable:2"}, "--peer-listen", "flag:1")
