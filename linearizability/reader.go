@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -97,12 +98,37 @@ func parse(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil {
-		return fmt.Errorf("it is not what it should be: %w", err)
+		return fmt.Errorf("it is not what it should be: %w", withoutGoNames(err))
 	}
 	if _, err := decoder.Token(); err != io.EOF {
 		return errors.New("something stands behind the object")
 	}
 	return nil
+}
+
+// withoutGoNames rewords the JSON decoder's error about a value of the wrong type, which names Go types.
+func withoutGoNames(err error) error {
+	mismatch, is := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case !is:
+		return err
+	case mismatch.Field == "":
+		return fmt.Errorf("a line is one JSON object, but found: %s", mismatch.Value)
+	}
+	return fmt.Errorf("%q is %s, but found: %s", mismatch.Field, describeType(mismatch.Type), mismatch.Value)
+}
+
+// describeType says which JSON values a field of a line takes.
+func describeType(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.String:
+		return "a string"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.Uint64:
+		return "an unsigned integer of 64 bits"
+	}
+	return fmt.Sprintf("an integer of %d bits", t.Bits())
 }
 
 func (r *reader) parseHeader(text []byte) error {
