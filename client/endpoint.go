@@ -8,9 +8,10 @@ import (
 	"strings"
 )
 
-// parseEndpoints returns the endpoints as they are dialled, without the blanks that lists from files and variables may
-// contain. With a dialer of the caller, hosts and ports may have any names.
+// parseEndpoints returns the endpoints as they are dialled, without the blanks and empty items that lists from
+// templates and variables may contain. With a dialer of the caller, hosts and ports may have any names.
 func parseEndpoints(given []string, ownDialer bool) ([]string, error) {
+	given = slices.DeleteFunc(slices.Clone(given), func(text string) bool { return strings.TrimSpace(text) == "" })
 	if len(given) == 0 {
 		return nil, errors.New("client: no endpoint is given")
 	}
@@ -37,8 +38,6 @@ func parseEndpoints(given []string, ownDialer bool) ([]string, error) {
 func faultOf(address, port string, isAddress bool) string {
 	host, path, hasPath := strings.Cut(address, "/")
 	switch {
-	case address == "":
-		return "is empty: is there a comma too many?"
 	case strings.HasPrefix(address, "unix:"):
 		return "" // a Unix socket whose listener forwards connections to a server
 	case strings.Contains(address, "://"):

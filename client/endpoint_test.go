@@ -17,11 +17,19 @@ func TestBlanksAroundEndpointsAreIgnored(t *testing.T) {
 	require.Equal(t, []string{"a:1", "b:2", "unix:/run/lockd.sock"}, c.Endpoints())
 }
 
+func TestEmptyEndpointsAreIgnored(t *testing.T) {
+	c, err := New([]string{"", "a:1", "", "b:2", " \n"})
+	require.NoError(t, err)
+	defer c.Close()
+	require.Equal(t, []string{"a:1", "b:2"}, c.Endpoints())
+	_, err = New([]string{"", ""})
+	require.ErrorContains(t, err, "no endpoint is given")
+}
+
 // Without this check, each of these would fail only after the caller's whole timeout, or when the other endpoints are
 // down.
 func TestInvalidEndpointsAreRefusedAtOnce(t *testing.T) {
 	for endpoint, advice := range map[string]string{
-		"":                      "is there a comma too many?",
 		"http://10.0.0.1:7402":  "write host:port alone, with the port at which the server serves gRPC (7400 by default), not HTTP (7402)",
 		"https://10.0.0.1:7400": "write host:port alone",
 		"10.0.0.1":              "write 10.0.0.1:7400",

@@ -122,7 +122,7 @@ func (m *memberAddresses) String() string {
 
 func (m *memberAddresses) Set(text string) error {
 	*m = memberAddresses{addresses: map[raft.ID]string{}}
-	for item := range strings.SplitSeq(text, ",") {
+	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(text), ","), ",") {
 		var id memberNumber
 		number, address, hasAddress := strings.Cut(strings.TrimSpace(item), "=")
 		if err := id.Set(number); err != nil {

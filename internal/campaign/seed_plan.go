@@ -29,7 +29,7 @@ func (p *SeedPlan) Check() error {
 		return err
 	}
 	p.options = nil
-	for _, nodes := range strings.Split(p.NodeCounts, ",") {
+	for _, nodes := range strings.Split(strings.TrimSuffix(p.NodeCounts, ","), ",") {
 		o := p.WorldOptions
 		if nodes != "" {
 			count, err := strconv.Atoi(nodes)
@@ -38,7 +38,7 @@ func (p *SeedPlan) Check() error {
 			}
 			o.Nodes = count
 		}
-		for _, o.Profile = range strings.Split(p.Profiles, ",") {
+		for _, o.Profile = range strings.Split(strings.TrimSuffix(p.Profiles, ","), ",") {
 			if _, err := o.World(0); err != nil {
 				return err
 			}

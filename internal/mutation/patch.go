@@ -67,7 +67,7 @@ func (m Mutant) Package() string { return path.Dir(m.Files[0].Path) }
 func ReadAll(folder, only string) ([]Mutant, error) {
 	pattern := []string{"*"}
 	if only != "" {
-		pattern = strings.Split(only, ",")
+		pattern = strings.Split(strings.TrimSuffix(only, ","), ",")
 	}
 	var mutants []Mutant
 	var read []string // several patterns may match one patch
