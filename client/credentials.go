@@ -20,7 +20,11 @@ func (u unpolled) ClientHandshake(ctx context.Context, authority string, connect
 	if u.connections != nil {
 		u.connections.setRPC(connection)
 	}
-	return u.TransportCredentials.ClientHandshake(ctx, authority, socket.Raw(connection))
+	secured, info, err := u.TransportCredentials.ClientHandshake(ctx, authority, socket.Raw(connection))
+	if _, isTLS := info.(credentials.TLSInfo); isTLS && err == nil {
+		secured = &alertReporter{Conn: secured}
+	}
+	return secured, info, err
 }
 
 // Clone returns a copy that bypasses the poller, too.

@@ -219,8 +219,8 @@ func reason(err error) string {
 	switch {
 	case isHTTP(err):
 		return oneLine(err) + " (is that the port of HTTP?)"
-	case expectsTLS(err):
-		return oneLine(err) + " (--tls?)"
+	case tlsHint(err) != "":
+		return oneLine(err) + ": " + tlsHint(err)
 	}
 	return oneLine(err)
 }

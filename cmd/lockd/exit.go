@@ -156,8 +156,8 @@ func hint(err error) string {
 		return "the answer was lost; look with lockd show"
 	case errors.Is(err, context.DeadlineExceeded) && isHTTP(err):
 		return "an address at --endpoints serves HTTP; give the one at which the server serves gRPC (--listen, port 7400 by default)"
-	case errors.Is(err, context.DeadlineExceeded) && expectsTLS(err):
-		return "do the servers expect TLS? (--tls?)"
+	case errors.Is(err, context.DeadlineExceeded) && tlsHint(err) != "":
+		return tlsHint(err)
 	case errors.Is(err, errWaitOver):
 		return "do the servers run at --endpoints, and do most of them reach each other?"
 	case errors.Is(err, context.DeadlineExceeded) && exitCode(err) == exitUnavailable:
@@ -167,9 +167,6 @@ func hint(err error) string {
 	}
 	return ""
 }
-
-// expectsTLS says that a server closed a connection without an answer, as a server does that expects TLS.
-func expectsTLS(err error) bool { return strings.Contains(err.Error(), "error reading server preface") }
 
 // isHTTP says that a server answered in HTTP, and not in gRPC.
 func isHTTP(err error) bool {

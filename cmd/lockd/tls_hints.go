@@ -1,0 +1,27 @@
+package main
+
+import "strings"
+
+// tlsHints map parts of an error's text to advice, because gRPC passes on only the text. The first match counts: an
+// alert of the server also arrives as an error in reading its preface.
+var tlsHints = []struct{ symptom, hint string }{
+	{"remote error: tls: certificate required", "the servers require a client certificate from a CA that they trust (--tls-cert, --tls-key)"},
+	{"remote error: tls: expired certificate", "the client certificate has expired or is not valid yet (--tls-cert)"},
+	{"remote error: tls: unknown certificate", "the servers do not accept the client certificate (--tls-cert)"},
+	{"remote error: tls: bad certificate", "the servers do not accept the client certificate (--tls-cert)"},
+	{"remote error: tls:", "the servers refuse the TLS handshake; do they require a client certificate? (--tls-cert, --tls-key)"},
+	{"x509: certificate signed by unknown authority", "which CA has signed the servers' certificates? (--tls-ca)"},
+	{"tls: failed to verify certificate", "the servers' certificates must be valid now, and for the hosts at --endpoints"},
+	{"does not look like a TLS handshake", "do the servers run without TLS? (leave out the --tls flags)"},
+	{"error reading server preface", "do the servers expect TLS? (--tls?)"}, // they closed the connection without an answer
+}
+
+// tlsHint returns advice if the error suggests that client and server disagree about TLS, or an empty string.
+func tlsHint(err error) string {
+	for _, known := range tlsHints {
+		if strings.Contains(err.Error(), known.symptom) {
+			return known.hint
+		}
+	}
+	return ""
+}
