@@ -20,6 +20,8 @@ import (
 // must be longer than the machines' clocks are apart, and shorter than the interval of the job. Use it with TryDo or
 // TryLock: Do and Lock wait until the time is over, and the job is repeated then.
 //
+// The time needs its unit: AtLeast(30) is 30 nanoseconds. The client warns of less than a millisecond: see WithLogger.
+//
 // Unlock returns at once all the same. Until the time is over, the lock has its token and no holder: TryLock finds it
 // busy and Lock waits, in this process as in others. Client.Release ends the time early.
 //

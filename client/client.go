@@ -47,6 +47,7 @@ type Client struct {
 	guess        atomic.Int64 // the endpoint that unary calls try first, because it probably leads
 	latency      atomic.Int64 // the longest time from connecting to an endpoint to its first answer, in nanoseconds
 	recentErrors recentErrors
+	warnings     warnings
 
 	closing  chan struct{} // closed when Close begins: no call waits any longer
 	stopped  chan struct{} // closed when everything was given back: no connection is made any more
@@ -77,6 +78,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	if err := errors.Join(c.settings.check(), c.settings.openCertificates(), err); err != nil {
 		return nil, err
 	}
+	c.checkUnit("WithServerTimeout", settings.timeout)
 	for i, address := range c.endpoints {
 		l, err := c.newLink(toEndpoint, session.Endpoint(i), address)
 		if err != nil {

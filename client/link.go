@@ -141,11 +141,14 @@ func (l *link) input(correlation session.Correlation, reply wire.Reply) (session
 		l.connections.leaderAnswered()
 		return session.Answer{Correlation: correlation, Result: answer}, nil
 	case server.Refusal:
-		l.client.recentErrors.add(l.address, &RefusedError{Operation: "command", Reason: answer.Reason, Detail: answer.Detail})
+		refused := &RefusedError{Operation: "command", Reason: answer.Reason, Detail: answer.Detail}
+		l.client.recentErrors.add(l.address, refused)
 		refusal := session.Refusal{Correlation: correlation, Reason: reasons[answer.Reason], Leader: session.Nowhere, Detail: answer.Detail}
 		switch answer.Reason {
 		case server.NotLeader, server.Stopping, server.Unknown:
 			refusal.Leader = l.client.linkToLeader(l, uint64(answer.Leader), reply.Leader.Client)
+		case server.Overloaded, server.DiskFull:
+			l.client.logRefusal(l.address, refused)
 		}
 		return refusal, nil
 	}

@@ -37,6 +37,8 @@ type settings struct {
 	dial    func(ctx context.Context, address string) (net.Conn, error) // nil: the client's own
 	timeout time.Duration                                               // of WithServerTimeout; zero: the default
 
+	ownLogger *slog.Logger // of WithLogger; nil: logger discards everything
+
 	tlsFiles     *TLSFiles
 	certificates *certificates.Reloader // of these files
 
@@ -77,9 +79,11 @@ func WithDrift(partsPerMillion int) Option {
 	return func(s *settings) { s.drift = int64(partsPerMillion) }
 }
 
-// WithLogger logs broken connections, lost sessions and problems with certificate files. By default nothing is logged.
+// WithLogger logs broken connections, lost sessions, problems with certificate files, and requests that are retried
+// because a server is overloaded or its disk is full. By default none of that is logged. A warning about a duration
+// that seems to lack its unit, as in AtLeast(30), goes to this logger, and by default to that of package slog.
 func WithLogger(logger *slog.Logger) Option {
-	return func(s *settings) { s.logger = logger }
+	return func(s *settings) { s.logger, s.ownLogger = logger, logger }
 }
 
 // defaultServerTimeout is how long Locks wait for the servers, unless WithServerTimeout says otherwise.

@@ -1,0 +1,52 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestADurationWithoutItsUnitIsWarnedOfOnce(t *testing.T) {
+	var log bytes.Buffer
+	c := newCluster(t, 1).client(WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+	require.NoError(t, c.TryDo(within(t), "hourly", nothing, AtLeast(time.Second)))
+	require.Empty(t, log.String())
+	for _, name := range []string{"a", "b"} {
+		require.NoError(t, c.TryDo(within(t), name, nothing, AtLeast(30)))
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "argument=AtLeast duration=30ns"))
+	require.NoError(t, open(t, c).Mutex("c").LockWithin(within(t), 5))
+	require.Contains(t, log.String(), "argument=wait duration=5ns")
+}
+
+// logLines passes each line of a log to a channel.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestAWaitThatTheServersRefuseIsLogged(t *testing.T) {
+	c, lines := newCluster(t, 1), make(logLines, 100)
+	s := open(t, c.client(WithLogger(slog.New(slog.NewTextHandler(lines, nil)))))
+	c.mutex.Lock()
+	c.full = "too many calls wait"
+	c.mutex.Unlock()
+	ctx, cancel := context.WithCancel(within(t))
+	outcome := make(chan error, 1)
+	go func() { outcome <- s.Mutex("film").Lock(ctx) }()
+	select {
+	case line := <-lines:
+		require.Contains(t, line, "too many calls wait")
+	case err := <-outcome:
+		t.Fatalf("nothing was logged: %v", err)
+	}
+	cancel()
+	require.ErrorIs(t, <-outcome, context.Canceled)
+}
