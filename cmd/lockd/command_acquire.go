@@ -29,7 +29,7 @@ session alive.`,
 	}
 	printer, servers, request := newPrinter(command), newServerFlags(command), newLockRequest(command, 30*time.Second, "print only the token, and nothing if another client holds the lock")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		grant, err := acquireOnce(servers, request, arguments[0])
+		grant, err := acquireOnce(servers, request, command.ErrOrStderr(), arguments[0])
 		if err != nil {
 			return request.refused(err, exitNo)
 		}
@@ -51,7 +51,7 @@ func (a acquired) text(table io.Writer) {
 
 // acquireOnce waits without end only in the lock's queue. If no server can be reached, or the servers refuse for now,
 // it ends after the timeout.
-func acquireOnce(servers *serverFlags, request *lockRequest, name string) (client.Grant, error) {
+func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, name string) (client.Grant, error) {
 	if err := request.check(name); err != nil {
 		return client.Grant{}, err
 	}
@@ -60,7 +60,7 @@ func acquireOnce(servers *serverFlags, request *lockRequest, name string) (clien
 		return client.Grant{}, err
 	}
 	defer reached.Close()
-	session, mutex, err := takeLock(servers, request, reached, name)
+	session, mutex, err := takeLock(servers, request, reached, notes, name)
 	if err != nil {
 		return client.Grant{}, err
 	}

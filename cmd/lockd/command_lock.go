@@ -36,7 +36,8 @@ func newLock(environment []string) *cobra.Command {
 and the lock's name in LOCKD_NAME. Signals are forwarded to it.
 
 The lock is lost if no server can be reached for most of the TTL. The command and its child processes then get SIGTERM,
-and are killed before another client can be granted the lock. The exit code is 74.
+and are killed before another client can be granted the lock. The exit code is 74. A process that runs as
+another user, as with sudo, can't be killed: lockd then warns, and waits for it. Put sudo before lockd instead.
 
 In a virtual machine that its host has paused, they are killed only soon after it resumes: no clock there counts the
 pause. Let the resource compare tokens.
@@ -86,7 +87,7 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 		return commandError(err)
 	}
 	defer command.Dismiss()
-	session, mutex, err := takeLock(servers, request, reached, name)
+	session, mutex, err := takeLock(servers, request, reached, notes, name)
 	if err != nil {
 		return err
 	}
@@ -112,8 +113,15 @@ func runSupervised(command *supervise.Command, session *client.Session, mutex *c
 		}
 		return session.Left()
 	}}, p)
+	fate := "the command was ended"
+	if command.Survived() {
+		fate = "the command had to be killed, but that was not permitted, and it ran on"
+	}
 	if lost, is := errors.AsType[*supervise.LostError](err); is {
-		return fail(exitLost, "the lock %q was lost: %s; the command was ended", mutex.Name(), explainLoss(lost, ttl, context.Cause(held)))
+		return fail(exitLost, "the lock %q was lost: %s; %s", mutex.Name(), explainLoss(lost, ttl, context.Cause(held)), fate)
+	}
+	if errors.Is(err, supervise.ErrWatchdogKilled) {
+		return fail(exitSignal+int(syscall.SIGKILL), "%w, and so %s", err, fate)
 	}
 	if err != nil {
 		return commandError(err)
@@ -140,9 +148,6 @@ func commandError(err error) error {
 	if _, is := errors.AsType[*supervise.NotRunnableError](err); is {
 		return fail(exitNotRunnable, "%w", err)
 	}
-	if errors.Is(err, supervise.ErrWatchdogKilled) {
-		return fail(exitSignal+int(syscall.SIGKILL), "%w", err)
-	}
 	return fail(exitSystem, "%w", err)
 }
 
@@ -158,7 +163,8 @@ func statusError(status syscall.WaitStatus) error {
 }
 
 // takeLock opens a session and waits for the lock. If a signal ends the wait, the session is closed.
-func takeLock(servers *serverFlags, request *lockRequest, reached *client.Client, name string) (*client.Session, *client.Mutex, error) {
+func takeLock(servers *serverFlags, request *lockRequest, reached *client.Client, notes io.Writer, name string) (*client.Session, *client.Mutex, error) {
+	defer servers.refusals.print(notes)()
 	ctx, stop := untilInterrupted(signals.Ending)
 	defer stop()
 	began := time.Now()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -188,4 +189,37 @@ func TestCtrlZStopsTheCommandAndThenLockdAndBothRunOn(t *testing.T) {
 	require.Equal(t, "got second", p.line())
 	require.Equal(t, "ended 6", p.line())
 	require.Zero(t, p.wait().code)
+}
+
+// lockd runs without the right to signal other users' processes, and its command becomes another user.
+func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
+	t.Parallel()
+	setpriv, err := exec.LookPath("setpriv")
+	if err != nil || exec.Command(setpriv, "--bounding-set=-kill", "--reuid=65534", "true").Run() != nil {
+		t.Skip("this needs setpriv, and the right to change the user")
+	}
+	for name, c := range map[string]struct {
+		strike func(p *process, token string)
+		says   string
+	}{
+		"lost":     {func(_ *process, token string) { require.Zero(t, ask(t, "release", "denied/lost", token).code) }, "it ran on"},
+		"watchdog": {func(p *process, _ string) { require.NoError(t, unix.Kill(watchdogOf(t, p), unix.SIGKILL)) }, "it ran on"},
+		"lockd":    {func(p *process, _ string) { p.signal(unix.SIGKILL) }, ""},
+	} {
+		p := prepare(t, "lock", "--endpoints", strings.Join(sharedCluster(t), ","), "--ttl", "2s", "denied/"+name, "--",
+			setpriv, "--reuid=65534", "sh", "-c", "echo $LOCKD_TOKEN; read line")
+		p.command.Path = setpriv
+		p.command.Args = append([]string{setpriv, "--bounding-set=-kill", "--inh-caps=-kill"}, p.command.Args...)
+		reading, writing, err := os.Pipe() // the command ends when this is closed
+		require.NoError(t, err)
+		t.Cleanup(func() { _, _ = reading.Close(), writing.Close() })
+		p.command.Stdin = reading
+		c.strike(p.runWithErrorsAsOutput(), p.line())
+		require.Contains(t, p.line(), "the command is STILL RUNNING", name)
+		require.NoError(t, writing.Close())
+		got := p.wait()
+		require.NotZero(t, got.code, name)
+		require.Contains(t, got.out, c.says, name)
+		require.NotContains(t, got.out, "was ended", name)
+	}
 }

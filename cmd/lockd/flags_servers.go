@@ -25,6 +25,7 @@ type serverFlags struct {
 	timeout   *durationFlag
 	secure    *bool
 	files     certificates.Files
+	refusals  refusalNotes // of the client that dial makes
 }
 
 func newServerFlags(command *cobra.Command) *serverFlags {
@@ -34,6 +35,7 @@ func newServerFlags(command *cobra.Command) *serverFlags {
 		timeout:   addDurationFlag(flags, "timeout", 10*time.Second, "how long to look for a server that answers"),
 		secure:    flags.Bool("tls", false, "use TLS; implied by the other TLS flags"),
 		files:     certificates.Files{Prefix: "--tls-"},
+		refusals:  make(refusalNotes, 1),
 	}
 	flags.StringVar(&f.files.Authorities, "tls-ca", "", "`file` with the authorities to trust for servers' certificates (default: the system's)")
 	flags.StringVar(&f.files.Certificate, "tls-cert", "", "`file` with the certificate to show to servers")
@@ -43,7 +45,7 @@ func newServerFlags(command *cobra.Command) *serverFlags {
 
 // dial makes the client, which does not connect yet.
 func (f *serverFlags) dial() (*client.Client, error) {
-	var options []client.Option
+	options := []client.Option{client.WithLogger(slog.New(f.refusals))}
 	if *f.secure || given(f.files) {
 		// The client reads the files itself, and again when they change. They are opened here so that an error names
 		// the flag.

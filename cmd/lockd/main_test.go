@@ -171,6 +171,9 @@ func (p *process) run() *process {
 	reading, writing, err := os.Pipe()
 	require.NoError(p.t, err)
 	p.command.Stdout = writing
+	if p.command.Stderr == nil {
+		p.command.Stderr = writing
+	}
 	p.lines = bufio.NewReader(reading)
 	require.NoError(p.t, p.command.Start())
 	require.NoError(p.t, writing.Close())
@@ -185,6 +188,13 @@ func (p *process) run() *process {
 	})
 	require.NoError(p.t, reading.SetReadDeadline(time.Now().Add(deadline)))
 	return p
+}
+
+// runWithErrorsAsOutput is run for a test that reads standard error while the process runs.
+func (p *process) runWithErrorsAsOutput() *process {
+	p.t.Helper()
+	p.command.Stderr = nil
+	return p.run()
 }
 
 // line is the next line of output.

@@ -27,6 +27,7 @@ type Command struct {
 	// reports is closed when no process of the command is left.
 	reports  chan message
 	orphaned atomic.Bool // the watchdog has ended before the command
+	survived atomic.Bool // a process could not be killed
 }
 
 // Prepare starts a watchdog for a command that is not to be run yet. The watchdog is a child of ours, in a process
@@ -82,6 +83,9 @@ var errWatchdogEnded = errors.New("the process that watches over the command has
 // Begun reports whether the program may have run, once Run has returned.
 func (c *Command) Begun() bool { return c.begun }
 
+// Survived reports whether a process of the command could not be killed and ran on, once Run has returned.
+func (c *Command) Survived() bool { return c.survived.Load() }
+
 // start starts the command. It is killed at the deadline that was set last.
 func (c *Command) start(p Program) error {
 	if err := adoptOrphans(); err != nil {
@@ -130,7 +134,9 @@ func (c *Command) readReports() {
 	// watchdog, and made the others our children.
 	<-c.watchdogEnded
 	c.orphaned.Store(true)
-	(&processTree{leader: c.leader, ended: true, onChange: func(int, unix.WaitStatus) {}}).killAll()
+	tree := &processTree{leader: c.leader, ended: true, onChange: func(int, unix.WaitStatus) {}}
+	tree.killAll()
+	c.survived.Store(tree.survived)
 }
 
 // send sends the watchdog a message. If it has ended, readReports notices.

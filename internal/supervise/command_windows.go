@@ -43,6 +43,9 @@ func Prepare() (*Command, error) {
 // Begun reports whether the program may have run, once Run has returned.
 func (c *Command) Begun() bool { return c.begun }
 
+// Survived is false: the system kills every process of a job.
+func (*Command) Survived() bool { return false }
+
 // Dismiss ends what is left of the command.
 func (c *Command) Dismiss() { _ = windows.CloseHandle(c.job) }
 

@@ -31,6 +31,9 @@
 //
 // # What is left
 //
+// A process that runs as another user, as with sudo, may not be killed. That is said on standard error, and Run waits
+// for it.
+//
 // When lockd and its watchdog are stopped at once, the command works on until one of them runs again. When both are
 // killed at once, Linux kills the command with them, but not the command's children; macOS and the BSDs kill nothing.
 // While lockd is stopped on Windows, nothing ends the command; on FreeBSD and NetBSD the watchdog may not count the

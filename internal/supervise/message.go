@@ -33,6 +33,7 @@ const (
 	commandStopped // by which signal
 	commandEnded   // its status
 	leaseExpired   // the deadline has passed, and the command is killed
+	killDenied     // a process could not be killed, and ran on
 	allEnded       // no process of the command is left
 )
 

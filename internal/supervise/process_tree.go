@@ -5,6 +5,8 @@ package supervise
 import (
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,6 +22,8 @@ type processTree struct {
 	leader   int                                       // the command, and the number of its process group
 	ended    bool                                      // the leader has ended and is reaped
 	onChange func(process int, status unix.WaitStatus) // is called when a process has ended or was stopped
+	denials  int                                       // how often in a row kill has found a process that it may not signal
+	survived bool                                      // kill has given its warning
 }
 
 // shell is what runs scripts that name no interpreter.
@@ -69,7 +73,7 @@ func (t *processTree) reapOne(which int) (changed, exists bool) {
 }
 
 // signal reaches the group, and the processes that have left it as far as they can be seen. Some can't be signalled,
-// and that is no error: those that have just ended, and programs that run as another user.
+// and that is no error: those that have just ended, and programs that run as another user, which kill reports.
 func (t *processTree) signal(s syscall.Signal) {
 	if t.ownsGroup() {
 		checkSignalled(s, unix.Kill(-t.leader, s))
@@ -87,10 +91,39 @@ func checkSignalled(s syscall.Signal, err error) {
 	}
 }
 
+// maxDenials is how many kills in a row must be denied before a process counts as a survivor. One that has ended and is
+// not reaped yet can't be signalled either.
+const maxDenials = 10
+
+const survivorWarning = "lockd: WARNING: the command is STILL RUNNING and can't be killed: operation not permitted. " +
+	"It runs as another user, as with sudo, and goes on even when the lock is lost. End it by hand.\n"
+
+// kill sends KILL, and is called until no process is left. If one may not be killed, it warns once on standard error:
+// the watchdog can't leave that to lockd, which may be stopped or dead.
+func (t *processTree) kill() {
+	t.signal(unix.SIGKILL)
+	if !t.deniesSignals() {
+		t.denials = 0
+		return
+	}
+	t.denials++
+	if t.denials >= maxDenials && !t.survived {
+		t.survived = true
+		go fmt.Fprint(os.Stderr, survivorWarning) // a full pipe must not keep other processes from being killed
+	}
+}
+
+// deniesSignals reports whether a process is left that we may not signal. A signal to a group succeeds if it reaches
+// any member, so the children are probed one by one.
+func (t *processTree) deniesSignals() bool {
+	denies := func(process int) bool { return errors.Is(unix.Kill(process, 0), unix.EPERM) }
+	return t.ownsGroup() && denies(-t.leader) || slices.ContainsFunc(children(), denies)
+}
+
 // killAll returns when no process is left.
 func (t *processTree) killAll() {
 	for t.reap() {
-		t.signal(unix.SIGKILL)
+		t.kill()
 		time.Sleep(killInterval)
 	}
 }

@@ -18,7 +18,11 @@ func leaderAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpg
 func children() []int { return nil }
 
 // hasOrphans says whether the group has members that are not our children. The system does not report their end.
-func (t *processTree) hasOrphans() bool { return unix.Kill(-t.leader, 0) == nil }
+// Members that we may not signal count, too.
+func (t *processTree) hasOrphans() bool {
+	err := unix.Kill(-t.leader, 0)
+	return err == nil || err == unix.EPERM
+}
 
 // ownsGroup says whether the group's number is still the tree's, as far as can be known.
 func (t *processTree) ownsGroup() bool { return !t.ended || t.hasOrphans() }

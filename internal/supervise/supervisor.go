@@ -136,6 +136,8 @@ func (s *supervisor) handle(report message) {
 		s.leftoverStep = time.After(leftoverExitTimeout)
 	case leaseExpired:
 		s.expired = true
+	case killDenied:
+		s.command.survived.Store(true)
 	}
 }
 

@@ -156,6 +156,9 @@ func (w *watchdog) start(p Program) {
 func (w *watchdog) check(now time.Duration) {
 	if !w.tree.reap() {
 		w.allEnded = true
+		if w.tree.survived {
+			w.report(killDenied, 0)
+		}
 		w.report(allEnded, 0)
 		return
 	}
@@ -164,7 +167,7 @@ func (w *watchdog) check(now time.Duration) {
 		w.report(leaseExpired, 0)
 	}
 	if w.killing {
-		w.tree.signal(unix.SIGKILL)
+		w.tree.kill()
 	}
 }
 
