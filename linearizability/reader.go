@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -115,20 +114,22 @@ func withoutGoNames(err error) error {
 	case mismatch.Field == "":
 		return fmt.Errorf("a line is one JSON object, but found: %s", mismatch.Value)
 	}
-	return fmt.Errorf("%q is %s, but found: %s", mismatch.Field, describeType(mismatch.Type), mismatch.Value)
+	return fmt.Errorf("%q is %s, but found: %s", mismatch.Field, describeType(mismatch.Type.Name()), mismatch.Value)
 }
 
-// describeType says which JSON values a field of a line takes.
-func describeType(t reflect.Type) string {
-	switch t.Kind() {
-	case reflect.String:
+// describeType says which JSON values a field of this Go type takes.
+func describeType(name string) string {
+	switch name {
+	case "string":
 		return "a string"
-	case reflect.Bool:
+	case "bool":
 		return "true or false"
-	case reflect.Uint64:
+	case "uint64":
 		return "an unsigned integer of 64 bits"
+	case "int32":
+		return "an integer of 32 bits"
 	}
-	return fmt.Sprintf("an integer of %d bits", t.Bits())
+	return "an integer of 64 bits"
 }
 
 func (r *reader) parseHeader(text []byte) error {

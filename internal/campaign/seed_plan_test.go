@@ -18,9 +18,9 @@ func planned(t *testing.T, p SeedPlan) *SeedPlan {
 	return &p
 }
 
-// Profiles and numbers of servers are taken in turn, in every combination.
+// Profiles and numbers of servers are taken in turn, in every combination. A list may end with a comma.
 func TestWorldsAreTakenInTurn(t *testing.T) {
-	p := planned(t, SeedPlan{Profiles: "default,calm", NodeCounts: "3,5", Seeds: 4, From: 8})
+	p := planned(t, SeedPlan{Profiles: "default,calm,", NodeCounts: "3,5,", Seeds: 4, From: 8})
 	seen := map[string]int{}
 	for n := range p.Count() {
 		world := p.worldOf(p.seed(n))

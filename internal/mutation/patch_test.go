@@ -71,7 +71,7 @@ func TestPatchSaysWhy(t *testing.T) {
 
 // Several names are all wanted: one that does not exist is not passed over.
 func TestMutantsAreChosenByName(t *testing.T) {
-	mutants, err := ReadAll("../../mutants", "unsynced-vote,skipped-sync,skipped-sync")
+	mutants, err := ReadAll("../../mutants", "unsynced-vote,skipped-sync,skipped-sync,")
 	require.NoError(t, err)
 	require.Len(t, mutants, 2)
 	_, err = ReadAll("../../mutants", "unsynced-vote,skiped-sync")
