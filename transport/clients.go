@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"lockd/internal/connlimit"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -108,6 +109,8 @@ type Clients struct {
 	closed  sync.Once
 	closing chan struct{}
 	ended   sync.WaitGroup
+
+	snapshotTurn chan struct{} // full while a snapshot is sent
 }
 
 // served is a gRPC server with its listener.
@@ -118,20 +121,20 @@ type served struct {
 
 // NewClients starts the service. Its health status is "not serving" until SetServing, but it answers calls.
 func NewClients(config ClientsConfig) *Clients {
-	c := &Clients{config: config, health: health.NewServer(), closing: make(chan struct{})}
+	c := &Clients{config: config, health: health.NewServer(), closing: make(chan struct{}), snapshotTurn: make(chan struct{}, 1)}
 	c.SetServing(false)
 	if config.Peers != nil {
 		c.relay = newRelay(config.Peers, config.MaxRelayed, c.closing)
 		c.SetLeaderTimeout(config.LeaderTimeout)
-		c.serve(config.Peers.relayed, grpc.NewServer(append(commonOptions(), grpc.UnaryInterceptor(markRelayed))...))
+		c.serve(config.Peers.relayed, nil, grpc.NewServer(append(commonOptions(), grpc.UnaryInterceptor(markRelayed))...))
 	}
 	c.framed = newFramedService(c)
-	c.serve(config.Listener, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
+	c.serve(config.Listener, budget().Clients, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
 	return c
 }
 
-func (c *Clients) serve(listener net.Listener, server *grpc.Server) {
-	s := &served{server, newTrackedListener(listener)}
+func (c *Clients) serve(listener net.Listener, pool *connlimit.Pool, server *grpc.Server) {
+	s := &served{server, newTrackedListener(listener, pool)}
 	c.servers = append(c.servers, s)
 	lockdv1.RegisterLockdServer(server, c)
 	lockdv1.RegisterHoldsServer(server, holdService{clients: c})
@@ -142,7 +145,8 @@ func (c *Clients) serve(listener net.Listener, server *grpc.Server) {
 
 // options are the gRPC options for connections of clients.
 func options() []grpc.ServerOption {
-	return append(commonOptions(), grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(greetingTimeout))
+	return append(commonOptions(), grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(greetingTimeout),
+		grpc.UnaryInterceptor(noteUse))
 }
 
 // commonOptions are the gRPC options for connections of clients and of members that relay calls.
@@ -387,26 +391,6 @@ func (c *Clients) TransferLeader(ctx context.Context, m *lockdv1.TransferLeaderR
 // ChangeMembers adds, promotes and removes members.
 func (c *Clients) ChangeMembers(ctx context.Context, m *lockdv1.ChangeMembersRequest) (*lockdv1.ChangeMembersResponse, error) {
 	return unary(ctx, c, m, services.ChangeMembers)
-}
-
-// SaveSnapshot sends a snapshot of the lock machine in chunks.
-func (c *Clients) SaveSnapshot(m *lockdv1.SaveSnapshotRequest, stream grpc.ServerStreamingServer[lockdv1.SnapshotChunk]) error {
-	a, err := c.ask(stream.Context(), m)
-	if err != nil {
-		return err
-	}
-	backup, is := a.answer.(server.BackedUp)
-	if !is {
-		_, err := wire.Response[*lockdv1.SnapshotChunk](a.answer, a.leader)
-		return err
-	}
-	backup.Snapshot.Data = backup.Machine.Encode()
-	for chunk := range wire.SnapshotChunks(backup) {
-		if err := stream.Send(chunk); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // errStopping ends a stream when the node stops. All calls on it were answered.

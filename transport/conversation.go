@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"lockd/internal/connlimit"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -28,7 +29,8 @@ const (
 // (stream.go) or a framed connection (framed.go), which do the reading and writing.
 type conversation struct {
 	clients *Clients
-	wake    func() // called when there are replies to send; must not block
+	slot    *connlimit.Slot // of the connection
+	wake    func()          // called when there are replies to send; must not block
 
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
@@ -40,8 +42,8 @@ type conversation struct {
 	unsentGrants map[uint64]grant           // by clientID: locks granted without a sequence number, until the reply is sent
 }
 
-func (c *Clients) newConversation(wake func()) *conversation {
-	t := &conversation{clients: c, wake: wake, open: map[server.CallID]callCost{}}
+func (c *Clients) newConversation(slot *connlimit.Slot, wake func()) *conversation {
+	t := &conversation{clients: c, slot: slot, wake: wake, open: map[server.CallID]callCost{}}
 	t.sent.L = &t.mutex
 	return t
 }
@@ -51,6 +53,9 @@ func (t *conversation) take(frame []byte) ([]Call, error) {
 	requests, refused, err := wire.DecodeCalls(frame)
 	if err != nil {
 		return nil, err
+	}
+	if len(frame) > 0 { // a leaked client pings, too
+		t.slot.Use()
 	}
 	calls, overloaded := t.admit(requests)
 	t.reply(append(refused, overloaded...)...)
@@ -141,7 +146,7 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		}
 		id := t.clients.nextCall()
 		t.open[id] = claim
-		t.used.waits += claim.waits
+		t.countWaits(claim.waits)
 		t.used.pages += claim.pages
 		call := Call{ID: id, Request: r.Request, Caller: &streamCall{t, id, r.ID}}
 		if acquire, is := r.Request.(lockfsm.Acquire); is && acquire.Sequence == 0 {
@@ -150,6 +155,20 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		calls = append(calls, call)
 	}
 	return calls, refused
+}
+
+// countWaits changes the number of calls that may wait, and tells the slot whether there are any. The caller holds the
+// mutex.
+func (t *conversation) countWaits(change int) {
+	if change == 0 || t.ended {
+		return
+	}
+	if t.used.waits == 0 {
+		t.slot.BeginWait()
+	}
+	if t.used.waits += change; t.used.waits == 0 {
+		t.slot.EndWait()
+	}
 }
 
 func (t *conversation) roomFor(c callCost) bool {
@@ -171,7 +190,7 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	t.mutex.Lock()
 	claim := t.open[s.id]
 	delete(t.open, s.id)
-	t.used.waits -= claim.waits
+	t.countWaits(-claim.waits)
 	t.used.pages -= claim.pages
 	t.unsentPages += claim.pages
 	t.replies = append(t.replies, wire.Reply{ID: s.clientID, Answer: answer, Leader: leader})
@@ -319,6 +338,7 @@ func isPage(answer server.Answer) bool {
 // hangUp tells the node that the client no longer waits for its open calls.
 func (t *conversation) hangUp() {
 	t.mutex.Lock()
+	t.countWaits(-t.used.waits)
 	t.ended = true
 	t.sent.Signal()
 	ids := make([]server.CallID, 0, len(t.open))

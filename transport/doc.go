@@ -37,6 +37,8 @@
 // -L works at any member. Probes need no client certificate, even where all other requests do (client_certificate.go).
 // The service Holds (hold.go) never redirects. Requests that web pages of other sites make are refused (browsers.go).
 //
+// Each accepted connection takes a slot in a pool that leaves file descriptors for the disk and the members (slots.go).
+//
 // # Relaying
 //
 // Only the leader executes commands, but a client behind a load balancer reaches any member. So a member that does not

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/connlimit"
 	"lockd/internal/poller"
 	"lockd/wire"
 )
@@ -48,9 +49,9 @@ func newFramedService(clients *Clients) *framedService {
 }
 
 // serve takes over a connection whose preface was read. With TLS, connection is the tls.Conn above the socket.
-func (s *framedService) serve(connection net.Conn, socket *clientConn) error {
+func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *connlimit.Slot) error {
 	f := &framedConnection{service: s, connection: connection, socket: socket, frames: wire.Splitter{Most: MaxRequest}}
-	f.conversation = s.clients.newConversation(func() { s.outbox.add(f) })
+	f.conversation = s.clients.newConversation(slot, func() { s.outbox.add(f) })
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.ending {
@@ -61,6 +62,7 @@ func (s *framedService) serve(connection net.Conn, socket *clientConn) error {
 	if err != nil {
 		return err
 	}
+	slot.OnEvict(socket.polled.Close)
 	s.connections[f] = struct{}{}
 	s.connected.Add(1)
 	s.clients.streams.Add(1)
@@ -206,6 +208,7 @@ func (f *framedConnection) receive(data []byte) error {
 
 // end hangs up the calls that have no answer yet.
 func (f *framedConnection) end() {
+	f.slot.Release()
 	f.service.post()
 	f.hangUp()
 	f.clients.streams.Add(-1)

@@ -79,9 +79,14 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		config.TLS, handler = optionalCertificate(config.TLS), certificateCheck{handler, public, gateway}
 	}
 	handler = newBrowserCheck(config, handler, gateway)
+	slots := &httpSlots{pool: budget().Clients}
 	h := &HTTP{ended: make(chan struct{}), server: &http.Server{
 		Handler:           handler,
 		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       headerTimeout + bodyTimeout, // for probes and metrics: calls set their own deadlines
+		WriteTimeout:      sendTimeout,
+		ConnContext:       slots.admit,
+		ConnState:         slots.noteState,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		ErrorLog:          slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug), // malformed requests are not worth more
@@ -159,7 +164,8 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b.refuse(w, r, err)
 		return
 	}
-	_ = connection.SetReadDeadline(time.Time{}) // otherwise it would end the wait for a lock
+	_ = connection.SetReadDeadline(time.Time{})  // otherwise it would end the wait for a lock
+	_ = connection.SetWriteDeadline(time.Time{}) // likewise; longPoll sets one for each write
 	r.Body = jsonBody{bytes.NewReader(body), w.Header()}
 	query, err := route.plainParameters(r.URL.RawQuery, w.Header())
 	if err != nil {

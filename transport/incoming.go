@@ -8,13 +8,14 @@ import (
 	"net"
 	"time"
 
+	"lockd/internal/connlimit"
 	"lockd/internal/socket"
 	"lockd/raft"
 	"lockd/wire"
 )
 
 // acceptPeers accepts connections until the listener is closed.
-func (p *Peers) acceptPeers() {
+func (p *Peers) acceptPeers(handshakes *connlimit.Pool) {
 	for arrival := uint64(1); ; arrival++ {
 		connection, err := p.config.Listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -31,13 +32,15 @@ func (p *Peers) acceptPeers() {
 			}
 			continue
 		}
-		p.running.Go(func() { p.serveIncoming(connection, arrival) })
+		slot := handshakes.Admit(connection)
+		p.running.Go(func() { p.serveIncoming(connection, slot, arrival) })
 	}
 }
 
 // serveIncoming serves a connection on which another member sends. Arrival numbers the connections in the order in
-// which they were accepted. A connection for relayed calls is passed on to the gRPC server.
-func (p *Peers) serveIncoming(connection net.Conn, arrival uint64) {
+// which they were accepted. A connection for relayed calls is passed on to the gRPC server. The connection has
+// its slot only until the handshake ends, so that no member is evicted.
+func (p *Peers) serveIncoming(connection net.Conn, slot *connlimit.Slot, arrival uint64) {
 	setAckTimeout(connection, p.config.Patience)
 	connection = socket.Raw(connection)
 	if p.config.TLS != nil {
@@ -45,12 +48,14 @@ func (p *Peers) serveIncoming(connection net.Conn, arrival uint64) {
 	}
 	introductions, ok := p.track(connection)
 	if !ok {
+		slot.Release()
 		p.closeTracked(connection)
 		return
 	}
 	in := &incoming{peers: p, connection: connection}
 	in.frames = wire.NewFrameReader(in)
 	hello, err := in.handshake()
+	slot.Release()
 	if err == nil && hello.Relay {
 		p.relayed.take(p.untrack(connection), in.frames.Rest())
 		return

@@ -53,7 +53,7 @@ func (a *longPoll) keepAlive() {
 		a.ResponseWriter.Header().Set("Content-Type", "application/json")
 		a.ResponseWriter.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the newlines
 	}
-	_, _ = a.ResponseWriter.Write([]byte("\n")) // if it fails, the request's context ends, and so does the call
+	_, _ = a.Write([]byte("\n")) // if it fails, the request's context ends, and so does the call
 	_ = http.NewResponseController(a.ResponseWriter).Flush()
 	a.timer.Reset(keepAliveInterval)
 }
@@ -81,6 +81,13 @@ func (a *longPoll) WriteHeader(code int) {
 		return
 	}
 	a.ResponseWriter.WriteHeader(code)
+}
+
+// Write implements http.ResponseWriter. The time that the client has for reading starts now, however long the call has
+// waited.
+func (a *longPoll) Write(data []byte) (int, error) {
+	_ = http.NewResponseController(a.ResponseWriter).SetWriteDeadline(time.Now().Add(sendTimeout)) // if it fails, so does the write
+	return a.ResponseWriter.Write(data)
 }
 
 // Unwrap lets http.ResponseController find the original writer.

@@ -92,7 +92,8 @@ func NewPeers(config PeersConfig) *Peers {
 	p.dialling, p.hangUp = context.WithCancel(context.Background())
 	p.links.Store(new([]*link))
 	p.Meet(config.Addresses)
-	p.running.Go(p.acceptPeers)
+	handshakes := budget().Handshakes
+	p.running.Go(func() { p.acceptPeers(handshakes) })
 	return p
 }
 

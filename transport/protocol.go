@@ -44,10 +44,8 @@ func withFrames(config *tls.Config) *tls.Config {
 
 // ServerHandshake is called for each new connection, in a goroutine of its own. gRPC ends it after greetingTimeout.
 func (e framedOrGRPC) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	socket := &clientConn{Conn: raw, raw: raw}
-	if tracked, is := raw.(*trackedConnection); is {
-		socket.raw = tracked.Conn
-	}
+	tracked := raw.(*trackedConnection)
+	socket := &clientConn{Conn: tracked, raw: tracked.Conn}
 	connection, info, err := e.TransportCredentials.ServerHandshake(socket)
 	if err != nil {
 		return nil, nil, err
@@ -60,7 +58,9 @@ func (e framedOrGRPC) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthI
 		return nil, nil, err
 	}
 	if said == wire.FramedPreface {
-		if err := e.framed.serve(connection, socket); err != nil {
+		slot := tracked.handOver()
+		if err := e.framed.serve(connection, socket, slot); err != nil {
+			slot.Release()
 			return nil, nil, err
 		}
 		return nil, nil, credentials.ErrConnDispatched

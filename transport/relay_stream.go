@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"lockd/internal/connlimit"
 	"lockd/wire"
 )
 
@@ -64,13 +65,13 @@ func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) err
 		return err
 	}
 	go func() {
-		if err := pass(stream, leader); err == io.EOF {
+		if err := pass(stream, leader, slotIn(ctx)); err == io.EOF {
 			_ = leader.CloseSend() // it never fails
 		} else {
 			cancel() // the client or the leader is gone: this ends the other direction, too
 		}
 	}()
-	switch err := pass(leader, stream); status.Code(err) {
+	switch err := pass(leader, stream, nil); status.Code(err) {
 	case codes.Canceled, codes.Unavailable:
 		return errLeaderChanged
 	default:
@@ -81,12 +82,15 @@ func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) err
 	}
 }
 
-// pass forwards messages until receiving or sending fails.
-func pass(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }) error {
+// pass forwards messages until receiving or sending fails. Each one that is not empty counts as a use of the slot.
+func pass(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }, slot *connlimit.Slot) error {
 	for {
 		var frame wire.Frame
 		if err := from.RecvMsg(&frame); err != nil {
 			return err
+		}
+		if len(frame) > 0 {
+			slot.Use()
 		}
 		if err := to.SendMsg(frame); err != nil {
 			return err

@@ -3,7 +3,9 @@ package transport
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 
+	"lockd/internal/connlimit"
 	"lockd/internal/socket"
 )
 
@@ -11,14 +13,15 @@ import (
 // itself: it learns of a connection only after the handshake, and waits for handshakes when it stops.
 type trackedListener struct {
 	net.Listener
+	pool *connlimit.Pool // nil: the connections come from members, and are not limited
 
 	mutex sync.Mutex
 	ended bool
 	open  map[net.Conn]struct{}
 }
 
-func newTrackedListener(listener net.Listener) *trackedListener {
-	return &trackedListener{Listener: listener, open: map[net.Conn]struct{}{}}
+func newTrackedListener(listener net.Listener, pool *connlimit.Pool) *trackedListener {
+	return &trackedListener{Listener: listener, pool: pool, open: map[net.Conn]struct{}{}}
 }
 
 // Accept implements net.Listener.
@@ -28,6 +31,10 @@ func (a *trackedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	connection = socket.Raw(connection)
+	tracked := &trackedConnection{Conn: connection, listener: a}
+	if a.pool != nil {
+		tracked.slot = a.pool.Admit(connection)
+	}
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	if a.ended {
@@ -35,7 +42,7 @@ func (a *trackedListener) Accept() (net.Conn, error) {
 	} else {
 		a.open[connection] = struct{}{}
 	}
-	return &trackedConnection{connection, a}, nil
+	return tracked, nil
 }
 
 // closeConnections closes all accepted connections, and those that are still to come.
@@ -51,7 +58,19 @@ func (a *trackedListener) closeConnections() {
 
 type trackedConnection struct {
 	net.Conn
-	listener *trackedListener
+	listener   *trackedListener
+	slot       *connlimit.Slot
+	handedOver atomic.Bool // another owner releases the slot
+}
+
+// LocalAddr implements net.Conn.
+func (c *trackedConnection) LocalAddr() net.Addr { return slotAddress{c.Conn.LocalAddr(), c.slot} }
+
+// handOver returns the slot, which the caller must release. A poller keeps the socket open after it has closed this
+// connection.
+func (c *trackedConnection) handOver() *connlimit.Slot {
+	c.handedOver.Store(true)
+	return c.slot
 }
 
 // Close implements net.Conn.
@@ -59,5 +78,8 @@ func (c *trackedConnection) Close() error {
 	c.listener.mutex.Lock()
 	delete(c.listener.open, c.Conn)
 	c.listener.mutex.Unlock()
+	if !c.handedOver.Load() {
+		defer c.slot.Release()
+	}
 	return c.Conn.Close()
 }

@@ -28,6 +28,11 @@ type method[Request, Response proto.Message] func(services, context.Context, Req
 
 // unary answers a unary call. If only the leader can, the call is relayed.
 func unary[Request, Response proto.Message](ctx context.Context, c *Clients, request Request, call method[Request, Response]) (Response, error) {
+	if mayWait(request) {
+		slot := slotIn(ctx)
+		slot.BeginWait()
+		defer slot.EndWait()
+	}
 	response, err := local[Response](ctx, c, request)
 	if err == nil || c.relay == nil || isRelayed(ctx) {
 		return response, err

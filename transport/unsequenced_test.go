@@ -96,7 +96,7 @@ func TestAConversationTakesBackOnlyGrantsThatItDoesNotSend(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			clients, releases := grantingClients()
-			talk := clients.newConversation(func() {})
+			talk := clients.newConversation(nil, func() {})
 			calls, _ := talk.admit([]wire.Call{{ID: 1, Request: lockfsm.Acquire{Name: "a"}}})
 			talk.post(calls)
 			replies, _ := talk.next()
