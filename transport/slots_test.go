@@ -3,15 +3,19 @@ package transport_test
 import (
 	"bufio"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"lockd/lockfsm"
+	"lockd/server"
 	"lockd/transport"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -97,4 +101,32 @@ func TestConnectionsLeakedToThePeerPortEvictNoMember(t *testing.T) {
 	await(t, func() bool { return pool.Evictions() >= leaks-limit })
 	leader.answer(granted, wire.Address{})
 	require.NoError(t, <-ended)
+}
+
+func TestAnHTTPClientHasLimitedTimeToReadButNotToWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, network := &node{hungUp: map[server.CallID]bool{}}, newPipeListener()
+		clients := transport.NewClients(transport.ClientsConfig{Listener: newPipeListener(), Call: n.call, Hangup: n.hangup})
+		defer clients.Close(t.Context())
+		web := transport.NewHTTP(transport.HTTPConfig{Listener: network, Clients: clients, Metrics: http.NotFoundHandler(), Logger: slog.Default()})
+		defer func() { require.NoError(t, web.Close(t.Context())) }()
+		ask := func(request string) net.Conn {
+			connection := network.dial()
+			_, err := io.WriteString(connection, request+" HTTP/1.1\r\nHost: lockd\r\nConnection: close\r\n\r\n")
+			require.NoError(t, err)
+			synctest.Wait()
+			return connection
+		}
+		stuck := []net.Conn{ask("GET /metrics"), ask("POST /v1/locks/a/acquire")}
+		n.answer(granted, wire.Address{})
+		patient := ask("POST /v1/locks/b/acquire")
+		<-time.After(time.Hour)
+		n.answer(granted, wire.Address{})
+		response, _ := io.ReadAll(patient)
+		require.Contains(t, string(response), "200 OK")
+		for _, connection := range stuck {
+			response, _ := io.ReadAll(connection)
+			require.Empty(t, response)
+		}
+	})
 }
