@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,21 +19,20 @@ import (
 )
 
 func newMember() *cobra.Command {
-	group := newGroup("member", "List and change the members of the cluster", newMemberList(), newMemberAdd(), newMemberPromote(), newMemberUpdate(), newMemberRemove())
-	group.Long = `List and change the members of the cluster. Changes are made one at a time: the next one waits.
+	group := newGroup("member", "List and change the members of the cluster", newMemberList(), newMemberAdd(), newMemberReplace(),
+		newMemberPromote(), newMemberUpdate(), newMemberRemove())
+	group.Long = `List and change the members of the cluster. Changes are made one at a time: the next one waits. A warning
+precedes each change after which no further voter may fail.
 
 To replace member 3, whose machine is lost for good, by member 4:
 
-  on the new machine:   lockd serve --id 4 --join ...          it logs the next command
-  from anywhere:        lockd member add 4=10.0.0.4:7401 --incarnation 8c1f03a2b6d94e57
-  until 4 is a voter:   lockd member list
-  then:                 lockd member remove 3
+  on the new machine:   lockd serve --id 4 --join ...          it logs its incarnation
+  from anywhere:        lockd member replace 3 4=10.0.0.4:7401 --incarnation 8c1f03a2b6d94e57
 
 To let member 3 rejoin after it has lost its data directory:
 
-  from anywhere:        lockd member remove 3
-  on the machine:       lockd serve --id 3 --join ...          it logs the next command
-  from anywhere:        lockd member add 3=10.0.0.3:7401 --incarnation 5be20d7741a9c86f
+  on the machine:       lockd serve --id 3 --join ...          it logs its incarnation
+  from anywhere:        lockd member replace 3 3=10.0.0.3:7401 --incarnation 5be20d7741a9c86f
 
 A member whose address has changed announces the new one, as its own entry in --peers has it. If the member does not
 run, or the others need a different address:
@@ -164,22 +164,34 @@ func newMemberAdd() *cobra.Command {
 	command := &cobra.Command{
 		Use: "add ID=HOST:PORT", Short: "Add a node as a learner, which becomes a voter when it has caught up", Args: takes("ID=HOST:PORT"),
 		Long: `Add a node that was started with --join. It receives the log as a learner, and the leader makes it a voter when it has
-caught up. HOST:PORT is where it listens for other members.`,
+caught up. HOST:PORT is where it listens for other members. To take the place of a member, use lockd member replace.`,
 	}
-	incarnation := command.Flags().String("incarnation", "", "hexadecimal `number` of the node's data directory, which the node logs")
-	change := newMemberChange(command)
+	incarnation, change := addIncarnationFlag(command), newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
-		id, address, err := parseMember(arguments[0])
+		added, err := parseNewMember(arguments[0], *incarnation)
 		if err != nil {
 			return err
 		}
-		parsed, err := strconv.ParseUint(*incarnation, 16, 64)
-		if err != nil || parsed == 0 {
-			return usageError("--incarnation %q is no hexadecimal number: take it from the log of the new node", *incarnation)
-		}
-		return change.make(raft.Change{Add: []raft.Member{{ID: id, Incarnation: parsed, Address: address}}})
+		return change.make(raft.Change{Add: []raft.Member{added}})
 	}
 	return command
+}
+
+func addIncarnationFlag(command *cobra.Command) *string {
+	return command.Flags().String("incarnation", "", "hexadecimal `number` of the node's data directory, which the node logs")
+}
+
+// parseNewMember reads ID=HOST:PORT and the value of --incarnation.
+func parseNewMember(text, incarnation string) (raft.Member, error) {
+	id, address, err := parseMember(text)
+	if err != nil {
+		return raft.Member{}, err
+	}
+	parsed, err := strconv.ParseUint(incarnation, 16, 64)
+	if err != nil || parsed == 0 {
+		return raft.Member{}, usageError("--incarnation %q is no hexadecimal number: take it from the log of the new node", incarnation)
+	}
+	return raft.Member{ID: id, Incarnation: parsed, Address: address}, nil
 }
 
 func newMemberUpdate() *cobra.Command {
@@ -289,7 +301,19 @@ type changedMembers struct {
 }
 
 func (c memberChange) make(wanted raft.Change) error {
-	return c.servers.ask(func(ctx context.Context, reached *client.Client) error { return c.carryOut(ctx, reached, wanted) })
+	return c.servers.ask(func(ctx context.Context, reached *client.Client) error {
+		// Most of --timeout is left for the change, which may succeed although no server has told its view.
+		if view, found := viewMembers(ctx, reached, min(statusTimeout, time.Duration(*c.servers.timeout)/4)); found {
+			c.warn(view, wanted)
+		}
+		return c.carryOut(ctx, reached, wanted)
+	})
+}
+
+func (c memberChange) warn(view memberView, wanted raft.Change) {
+	if warning := view.spareWarning(wanted); warning != "" {
+		say(c.printer.command, warning)
+	}
 }
 
 func (c memberChange) carryOut(ctx context.Context, reached *client.Client, wanted raft.Change) error {

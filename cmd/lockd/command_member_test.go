@@ -15,7 +15,7 @@ import (
 	"lockd/raft"
 )
 
-// A machine is replaced as the help says.
+// A machine is replaced step by step, without lockd member replace.
 func TestAMemberIsReplacedByCommands(t *testing.T) {
 	t.Parallel()
 	nodes, err := startAnywhere(t.TempDir())
@@ -31,6 +31,8 @@ func TestAMemberIsReplacedByCommands(t *testing.T) {
 	}
 	require.NoError(t, stopAll(nodes[2:]))
 
+	await(t, func() bool { return strings.Contains(at("member", "list").out, "can't reach member 3") })
+
 	peers[4] = freeAddresses(t, 1)[0]
 	newcomer, err := daemon.Start(daemon.Config{
 		Member: 4, Members: peers, Join: true, Directory: filepath.Join(t.TempDir(), "4"), ClientAddress: "127.0.0.1:0",
@@ -42,6 +44,7 @@ func TestAMemberIsReplacedByCommands(t *testing.T) {
 	added := at("member", "add", "4="+peers[4], "--incarnation", incarnation)
 	require.Zero(t, added.code, added.errors)
 	require.Equal(t, "voters: [1 2 3], learners: [4]\n", added.out)
+	require.Contains(t, added.errors, "no spare voter")
 	states := func() map[string]string {
 		var found struct {
 			Members []struct{ Member, State string }

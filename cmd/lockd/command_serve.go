@@ -47,7 +47,7 @@ func newServe() *cobra.Command {
     --peer-cert peer.pem --peer-key peer.key --peer-ca ca.pem --client-cert server.pem --client-key server.key
 
 To add a node to a running cluster, start it with --join, an --id that no member has, an empty --data, and --peers with
-itself added. It logs the lockd member add command that adds it. See lockd help member.
+itself added. It logs the lockd member add command that adds it. To replace a member, see lockd help member.
 
 A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, give all nodes the same --above.
 

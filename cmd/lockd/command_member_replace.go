@@ -1,0 +1,190 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockd/client"
+	"lockd/internal/signals"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// replacePollInterval is the pause between two looks at a replacement that is under way.
+const replacePollInterval = 50 * time.Millisecond
+
+const incomplete = "the replacement is not complete, and the same command continues it"
+
+func newMemberReplace() *cobra.Command {
+	command := &cobra.Command{
+		Use: "replace OLD NEW=HOST:PORT", Short: "Replace a member by a new node, in the safe order", Args: takes("OLD", "NEW=HOST:PORT"),
+		Long: `Replace the member OLD by a node that was started with --join, and wait until that node votes. HOST:PORT is where it
+listens for other members. NEW may be the same number as OLD, if that member has lost its data directory.
+
+If OLD is silent, it is removed first, so that a failure of the new node can't stop the cluster. If OLD is healthy, it is
+removed last, when the new node has caught up.
+
+The command waits for as long as the new node catches up, and for --timeout if anything else holds it up. After an
+interruption or an error, run it again with the same arguments: it continues where it stopped.`,
+	}
+	incarnation, change := addIncarnationFlag(command), newMemberChange(command)
+	command.RunE = func(_ *cobra.Command, arguments []string) error {
+		old, err := parseNumber("OLD", arguments[0])
+		if err != nil {
+			return err
+		}
+		added, err := parseNewMember(arguments[1], *incarnation)
+		if err != nil {
+			return err
+		}
+		reached, err := change.servers.dial()
+		if err != nil {
+			return err
+		}
+		defer reached.Close()
+		ctx, stop := untilInterrupted(signals.Ending)
+		defer stop()
+		return change.replace(ctx, reached, replacement{raft.ID(old), added})
+	}
+	return command
+}
+
+// replacement has no state of its own: each step follows from the cluster's membership, so any run can continue it.
+type replacement struct {
+	old   raft.ID
+	added raft.Member
+}
+
+// replaceStep is what a replacement does next. The zero value waits for a learner that catches up, without a timeout.
+type replaceStep struct {
+	change   *raft.Change
+	note     string // for the operator, before the change
+	last     bool   // the replacement is done after the change, or already if there is none
+	obstacle error  // what the step waits for; the command's error if that lasts for --timeout
+}
+
+// next returns an error only if waiting can't help.
+func (r replacement) next(v memberView) (replaceStep, error) {
+	if v.Node.Membership.Joint() || v.Node.Since > v.Node.Commit {
+		return waitStep("another change of the membership is under way"), nil
+	}
+	existing, taken := v.member(r.added.ID)
+	joined := taken && existing.Incarnation == r.added.Incarnation
+	_, remains := v.member(r.old)
+	remains = remains && !(joined && r.old == r.added.ID)
+	switch {
+	case taken && !joined && r.old != r.added.ID:
+		return replaceStep{}, usageError("member %d belongs to the cluster already, with the incarnation %016x: correct NEW or --incarnation, or remove that member",
+			existing.ID, existing.Incarnation)
+	case remains && v.health(r.old) == memberSilent:
+		return r.removal("is silent", false), nil
+	case joined:
+		return r.afterJoin(v, existing, remains)
+	case remains && v.health(r.old) == memberUncertain:
+		return waitStep("the leader can't tell yet whether member %d is healthy", r.old), nil
+	case remains && r.old == r.added.ID:
+		return replaceStep{}, usageError("member %d is healthy, so its number is taken: stop it first, or give the new node another number", r.old)
+	}
+	step := r.addition()
+	if voters := v.votersAfter(*step.change); !remains && len(v.down(voters)) > 0 && v.spare(voters) <= 0 {
+		// This is no interrupted run but a mistyped OLD, and the dead member would stay a voter.
+		return replaceStep{}, usageError("no member %d belongs to the cluster, and the leader does not hear %s: is OLD the right number?",
+			r.old, listed(v.down(voters)))
+	}
+	return step, nil
+}
+
+// afterJoin returns the next step when the new node is a member, and the old one is gone or not silent.
+func (r replacement) afterJoin(v memberView, joined raft.Member, oldRemains bool) (replaceStep, error) {
+	votes, state := slices.Contains(v.voters(), joined.ID), v.health(joined.ID)
+	progress, _ := v.progress(joined.ID)
+	switch {
+	case votes && !oldRemains:
+		return replaceStep{last: true}, nil
+	case votes && state == memberHealthy:
+		return r.removal("is no longer needed", true), nil
+	case !votes && state == memberSilent && joined.Address != r.added.Address:
+		return r.addition(), nil // an earlier run was given a wrong address
+	case votes || state == memberSilent:
+		return waitStep("the leader does not hear member %d: does it run at %s, with --join and this incarnation?", joined.ID, joined.Address), nil
+	case progress.Slow:
+		return replaceStep{}, fail(exitLater, "member %d is too slow to catch up: make it a voter with lockd member promote, and run this command again", joined.ID)
+	}
+	return replaceStep{}, nil
+}
+
+func (r replacement) removal(why string, last bool) replaceStep {
+	return replaceStep{change: &raft.Change{Remove: []raft.ID{r.old}}, note: fmt.Sprintf("removing member %d, which %s", r.old, why), last: last}
+}
+
+func (r replacement) addition() replaceStep {
+	return replaceStep{change: &raft.Change{Add: []raft.Member{r.added}}, note: fmt.Sprintf("adding member %d, and waiting until it votes", r.added.ID)}
+}
+
+func waitStep(format string, args ...any) replaceStep {
+	return replaceStep{obstacle: fail(exitUnavailable, incomplete+": "+format, args...)}
+}
+
+// replace takes the steps of a replacement until it is done, or has made no progress for --timeout.
+func (c memberChange) replace(ctx context.Context, reached *client.Client, r replacement) error {
+	timeout := time.Duration(*c.servers.timeout)
+	for progressed, noted := time.Now(), ""; ; {
+		view, step, err := r.plan(ctx, reached, timeout)
+		if err != nil {
+			return err
+		}
+		now := view.Node.Membership
+		if step.change != nil {
+			if step.note != noted {
+				noted = step.note
+				say(c.printer.command, step.note)
+				c.warn(view, *step.change)
+			}
+			if now, step.obstacle = c.attempt(ctx, reached, *step.change); step.obstacle != nil && !isOutdated(step.obstacle) {
+				return step.obstacle
+			}
+		}
+		switch {
+		case step.obstacle == nil && step.last:
+			return c.print(now)
+		case step.obstacle == nil:
+			progressed = time.Now()
+		case time.Since(progressed) > timeout:
+			return step.obstacle
+		}
+		select {
+		case <-time.After(replacePollInterval):
+		case <-ctx.Done():
+			return fmt.Errorf("%s: %w", incomplete, context.Cause(ctx))
+		}
+	}
+}
+
+// plan looks at the cluster, and returns the next step.
+func (r replacement) plan(ctx context.Context, reached *client.Client, timeout time.Duration) (memberView, replaceStep, error) {
+	view, found := viewMembers(ctx, reached, min(timeout, longestStatus))
+	if !found {
+		return view, waitStep("no server at --endpoints knows a leader"), nil
+	}
+	step, err := r.next(view)
+	return view, step, err
+}
+
+func (c memberChange) attempt(ctx context.Context, reached *client.Client, change raft.Change) (raft.Membership, error) {
+	ctx, cancel := c.servers.within(ctx)
+	defer cancel()
+	changed, err := reached.ChangeMembers(ctx, server.ChangeMembers{Change: change})
+	return changed.Membership, err
+}
+
+// isOutdated reports whether a change may have failed because it was made already: by an attempt whose answer was lost,
+// or by an entry that the view lacked. The next view tells.
+func isOutdated(err error) bool {
+	refused, is := errors.AsType[*client.RefusedError](err)
+	return is && refused.Reason == server.Invalid || errors.Is(err, client.ErrUnknownOutcome)
+}
