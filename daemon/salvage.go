@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -82,7 +81,7 @@ const maxVersionsAhead = 6
 // ExamineSnapshot reads a snapshot that a client has saved. Errors wrap ErrNoSnapshot, ErrDamagedSnapshot, a
 // *lockfsm.VersionError, or an error of the operating system.
 func ExamineSnapshot(path string) (*Salvage, error) {
-	content, err := os.ReadFile(path)
+	content, err := readSavedSnapshot(path)
 	if err != nil {
 		return nil, fmt.Errorf("saved snapshot: %w", err)
 	}

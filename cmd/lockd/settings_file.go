@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,12 +14,17 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockd/internal/smallfile"
 )
+
+// maxSettingsMiB bounds the configuration file.
+const maxSettingsMiB = 1
 
 // readFile reads the settings of a YAML file as people save it: in UTF-8 or, with its byte-order mark, UTF-16, with any
 // line ends, tabs and no-break spaces. A key may be written in capitals and with underscores. An error names its line.
 func readFile(path string, known []string) (map[string]*yaml.Node, error) {
-	content, err := os.ReadFile(path)
+	content, err := smallfile.Read(path, maxSettingsMiB)
 	if err != nil {
 		return nil, usageError("configuration: %w", err)
 	}

@@ -7,11 +7,15 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"lockd/internal/smallfile"
 )
+
+// maxFileMiB bounds each file. A bundle of all public CAs has about a quarter of a mebibyte.
+const maxFileMiB = 8
 
 const (
 	settledPolls = 2  // with the same result: the files are complete
@@ -48,7 +52,7 @@ func (s *source) read() ([][]byte, []fingerprint, error) {
 	texts, prints := make([][]byte, len(s.paths)), make([]fingerprint, len(s.paths))
 	var errs []error
 	for i, path := range s.paths {
-		text, err := os.ReadFile(path)
+		text, err := smallfile.Read(path, maxFileMiB)
 		if err != nil {
 			errs = append(errs, err)
 			text = []byte(err.Error())

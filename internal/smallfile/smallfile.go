@@ -1,0 +1,28 @@
+// Package smallfile reads files that should be small, such as settings and certificates. A path that names a disk image
+// or an endless device by mistake gives an error, and does not exhaust the memory.
+package smallfile
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// Read returns the content of a file, a pipe or a device, or an error if that is longer than limitMiB mebibytes.
+func Read(path string, limitMiB int) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	limit := limitMiB << 20
+	content, err := io.ReadAll(io.LimitReader(file, int64(limit)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > limit {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("the file is larger than the limit of %d MiB: is it the right one?", limitMiB)}
+	}
+	return content, nil
+}
