@@ -34,7 +34,7 @@ func (p *printer) printLocks(locks []lockRow) error {
 	return p.print(map[string][]lockRow{"locks": locks}, func(table io.Writer) {
 		row(table, "NAME", "TOKEN", "SESSION", "LEFT", "WAITERS", "OWNER", "VALUE")
 		for _, l := range locks {
-			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, dash(l.Owner), dash(printable(l.Value)))
+			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, dash(l.Owner), dash(l.Value))
 		}
 	})
 }

@@ -100,7 +100,7 @@ func (s shownLock) text(table io.Writer) {
 	row(table, "token", s.Token)
 	row(table, "left", s.Left)
 	if s.Value != "" {
-		row(table, "value", printable(s.Value))
+		row(table, "value", s.Value)
 	}
 	row(table, "waiters", len(s.Queue))
 	for i, waiter := range s.Queue {

@@ -46,7 +46,7 @@ pipe. With - the snapshot goes to standard output, and the summary to standard e
 				return err
 			}
 			return printer.print(saved, func(table io.Writer) {
-				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", saved.File, saved.Bytes, saved.Index)
+				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", printable(saved.File), saved.Bytes, saved.Index)
 			})
 		})
 	}

@@ -17,7 +17,9 @@ func (s clusterStatus) text(table io.Writer) {
 	}
 	for _, warning := range slices.Concat(s.unreachedWarnings(), s.capacityWarnings(), s.repairWarnings()) {
 		row(table)
-		row(table, warning)
+		for line := range strings.SplitSeq(warning, "\n") {
+			row(table, line)
+		}
 	}
 }
 

@@ -49,9 +49,9 @@ func (l *logging) logger(out io.Writer) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if l.format.value == "json" || l.format.value == "auto" && !isTerminal(out) {
-		return slog.New(slog.NewJSONHandler(out, options))
+		return slog.New(slog.NewJSONHandler(escapingWriter{out}, options))
 	}
-	return slog.New(slog.NewTextHandler(out, options))
+	return slog.New(slog.NewTextHandler(escapingWriter{out}, options))
 }
 
 func isTerminal(out io.Writer) bool {

@@ -12,7 +12,7 @@ import (
 // say writes a warning or an error to standard error. A command that runs a node waits for no longer than logTimeout:
 // the reader of its log must keep it neither from starting nor from exiting with its code.
 func say(command *cobra.Command, text string) {
-	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+text) }
+	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+printable(text)) }
 	if !hasLog(command) {
 		write()
 		return

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 )
@@ -31,22 +30,26 @@ func newPrinter(command *cobra.Command) *printer {
 func (p *printer) print(value any, text func(table io.Writer)) error {
 	out := p.command.OutOrStdout()
 	if p.format.value == "json" {
-		encoder := json.NewEncoder(out)
+		encoder := json.NewEncoder(escapingWriter{out})
 		encoder.SetEscapeHTML(false)
 		return encoder.Encode(value)
 	}
+	var lines strings.Builder
+	text(&lines)
 	table := newTable(out)
-	text(table)
+	if _, err := io.WriteString(table, printableLines(lines.String())); err != nil {
+		return err
+	}
 	return table.Flush()
 }
 
 func newTable(out io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(out, 0, 8, 2, ' ', 0) }
 
-// row is one line of a table.
+// row is one line of a table, whatever its cells contain.
 func row(table io.Writer, cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
-		texts[i] = fmt.Sprint(cell)
+		texts[i] = printable(fmt.Sprint(cell))
 	}
 	fmt.Fprintln(table, strings.Join(texts, "\t"))
 }
@@ -81,15 +84,4 @@ func dash(text string) string {
 		return "-"
 	}
 	return text
-}
-
-// printable replaces control characters in text that another user wrote, so that it stays on its line and can't control
-// the terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(text, "?"))
 }

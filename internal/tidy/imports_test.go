@@ -78,7 +78,7 @@ var allowedImports = map[string][]string{
 	"lockd/internal/testtune":        {},
 	"lockd/internal/connlimit":       {},
 	"lockd/internal/socket":          {},
-	"lockd/internal/smallfile": {},
+	"lockd/internal/smallfile":       {},
 	"lockd/internal/poller":          {"lockd/internal/uring"},
 	"lockd/internal/uring":           {},
 	"lockd/internal/processors":      {},

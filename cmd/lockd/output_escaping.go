@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+)
+
+// isUnsafe reports whether a character could control a terminal, begin a line, or reorder the text around it. Joiners
+// are safe: emoji and several scripts need them.
+func isUnsafe(r rune) bool {
+	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// escape writes an unsafe character as Go and JSON do. All of them have four hexadecimal digits.
+func escape(r rune) string { return fmt.Sprintf(`\u%04x`, r) }
+
+// replaceUnsafe replaces the unsafe characters that are not among those to keep, and bytes that are not UTF-8.
+func replaceUnsafe(text, keep string, replacement func(rune) string) string {
+	var safe strings.Builder
+	for _, r := range strings.ToValidUTF8(text, "?") {
+		if isUnsafe(r) && !strings.ContainsRune(keep, r) {
+			safe.WriteString(replacement(r))
+		} else {
+			safe.WriteRune(r)
+		}
+	}
+	return safe.String()
+}
+
+// printable returns text that a user or another member wrote in a form that stays on its line and in its cell.
+func printable(text string) string { return replaceUnsafe(text, "", blankOrEscape) }
+
+// printableLines is printable for whole tables: it keeps line ends and tabs.
+func printableLines(text string) string { return replaceUnsafe(text, "\n\t", blankOrEscape) }
+
+// blankOrEscape turns a control character into a blank. The other unsafe characters are allowed in names, so they are
+// escaped: two locks must not look the same.
+func blankOrEscape(r rune) string {
+	if unicode.IsControl(r) {
+		return " "
+	}
+	return escape(r)
+}
+
+// escapingWriter escapes the unsafe characters that the encoders of JSON and of logs let through. They occur only in
+// strings, so a JSON parser reads the same values. Each write must consist of whole characters.
+type escapingWriter struct{ out io.Writer }
+
+func (w escapingWriter) Write(lines []byte) (int, error) {
+	if _, err := io.WriteString(w.out, replaceUnsafe(string(lines), "\n", escape)); err != nil {
+		return 0, err
+	}
+	return len(lines), nil
+}
