@@ -28,9 +28,10 @@ func run(arguments, environment []string, out, errors io.Writer) int {
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errors)
-	command, err := root.ExecuteC()
+	err := root.Execute()
 	code := exitCode(err)
 	if _, quiet := err.(quietExit); err != nil && !quiet {
+		command, _, _ := root.Find(arguments) // the root, if the arguments name no command
 		say(command, sentence(err))
 	}
 	return code
