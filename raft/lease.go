@@ -17,9 +17,8 @@ import (
 // that a client that reads once in a second finds a lease.
 const leaseIdle = 10
 
-// unrecordedLease is the longest promise that need not be on disk, if the configured election timeout is not shorter: a
-// restarted member always waits for as long. With the default timeouts nothing is ever written. A longer configured
-// timeout is written, because it may be shorter after the restart.
+// unrecordedLease is the longest promise that need not be on disk: a restarted member always waits for as long,
+// whatever its election timeout is then. With the default timeouts nothing is ever written.
 const unrecordedLease = 300 * time.Millisecond
 
 // maxLease is the longest Lease that a correct leader sends. A longer one has a flipped bit.
@@ -110,7 +109,7 @@ func (n *Node) recordPromise(length time.Duration) time.Duration {
 
 // longestPromise is for how long a promise from before a restart may bind this member.
 func (n *Node) longestPromise() time.Duration {
-	return max(n.disk.longestLease, n.config.ElectionTimeout)
+	return max(n.disk.longestLease, n.config.ElectionTimeout, unrecordedLease)
 }
 
 func (n *Node) onLeaseReply(from ID, m *LeaseReply) {

@@ -176,8 +176,8 @@ func TestARestartedVoterKeepsItsPromise(t *testing.T) {
 	s := bound(t)
 	s.powerLoss()
 	restarted := s.clock
-	require.GreaterOrEqual(t, s.Deadline(), restarted+testTimeout, "nor does it campaign")
-	s.clock = restarted + testTimeout - 1
+	require.GreaterOrEqual(t, s.Deadline(), restarted+unrecordedLease, "nor does it campaign")
+	s.clock = restarted + unrecordedLease - 1
 	require.False(t, s.grantsVote())
 	s.clock++
 	require.True(t, s.grantsVote())
@@ -254,4 +254,21 @@ func TestAFollowersReadByLease(t *testing.T) {
 	require.Empty(t, only[*ReadIndexReply](s.hear(3, &ReadIndex{Term: 2, Ask: 6}), 3))
 	s.clock += testLease
 	require.Empty(t, only[*ReadIndexReply](s.hear(3, &ReadIndex{Term: 2, Ask: 7, Lease: true}), 3), "it falls back to a round")
+}
+
+func TestAPromiseOutlivesAShorterElectionTimeout(t *testing.T) {
+	for _, length := range []time.Duration{unrecordedLease, 2 * unrecordedLease} {
+		s := following(t)
+		s.config.ElectionTimeout = length
+		s.powerLoss()
+		s.hear(2, &Lease{Term: 2, Length: length})
+		s.saved()
+		require.Equal(t, length, one[*LeaseReply](t, s.hear(2, &Lease{Term: 2, Length: length}), 2).Length)
+		s.config.ElectionTimeout = testTimeout
+		s.powerLoss()
+		s.clock += length - 1
+		require.False(t, s.grantsVote())
+		s.clock++
+		require.True(t, s.grantsVote())
+	}
 }

@@ -80,6 +80,10 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 		n.rejoinRuns()
 	}
 	n.resetElectionTimer()
+	if n.now < n.restartGraceUntil && n.logIntact() {
+		// A short wait would be over before the grace is. Members that start together would then campaign together.
+		n.timerStart += max(0, unrecordedLease-config.ElectionTimeout)
+	}
 	return n
 }
 

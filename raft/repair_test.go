@@ -33,7 +33,7 @@ func TestPARVotesAsHoldingWhatItHeld(t *testing.T) {
 		{Position{3, 3}, true},
 	} {
 		s := newSolo(t, damaged(3, 6, 2, 2, 2, 2, 2))
-		s.clock += testTimeout // before its restart, it may have promised a lease
+		s.clock += unrecordedLease // before its restart, it may have promised a lease
 		preVote := one[*PreVoteReply](t, s.hear(2, &PreVote{Term: 3, LastIndex: c.last.Index, LastTerm: c.last.Term, Attempt: 1}), 2)
 		require.Equal(t, c.granted, preVote.Granted, "%+v", c.last)
 		s.hear(2, &Vote{Term: 4, LastIndex: c.last.Index, LastTerm: c.last.Term})

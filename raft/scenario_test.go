@@ -101,6 +101,9 @@ func (s *scenario) start(a *host) {
 	config := s.config
 	config.ID, config.Incarnation, config.Random = a.id, a.incarnation, &a.draws
 	a.node = New(config, a.durable, s.now)
+	if a.node.restartGraceUntil == s.now+unrecordedLease { // that is the default election timeout, and scripts have a shorter one
+		a.node.restartGraceUntil, a.node.timerStart = s.now+config.ElectionTimeout, s.now
+	}
 	a.busy, a.writing = s.now, nil
 	a.known = a.node.Status()
 	if a.known.Hole != (Hole{}) {

@@ -78,7 +78,7 @@ func (s *solo) powerLoss() {
 
 // afterGrace waits until a restarted member may vote again (lease.go).
 func (s *solo) afterGrace() *solo {
-	s.clock += testTimeout
+	s.clock += unrecordedLease
 	return s
 }
 
