@@ -158,7 +158,7 @@ func (c *cluster) run(m *member) {
 		}
 	}
 	for _, reply := range out.Replies {
-		require.NotContains(c.t, c.answers, reply.Call, "a call is answered twice")
+		require.Nil(c.t, c.answers[reply.Call], "a call is answered twice")
 		c.answers[reply.Call] = reply.Answer
 	}
 	for _, queued := range out.Queued {

@@ -127,13 +127,26 @@ func (s *Server) handleCommand(id CallID, command lockfsm.Command) {
 	if acquire, is := command.(lockfsm.Acquire); is {
 		p.command = acquire
 	}
-	if blockingCount(command) > 0 && 2*s.calls.blocking >= s.config.MaxCalls {
+	if s.tooManyWait(command) {
 		s.refuse(id, Overloaded, fmt.Sprintf("%d calls wait for locks at this member, which is the most", s.calls.blocking))
 		return
 	}
 	if err := s.propose(command, p); err != nil {
 		s.refuse(id, reasonOf(err), err.Error())
 	}
+}
+
+// tooManyWait tells whether a command is an Acquire that may wait, and no more calls may wait at this member. An
+// Acquire of a free lock, and the repetition of one that is decided, are answered at once and pass. But many calls for
+// one free lock may be in the log together, and all but one of them will wait. So they have a bound too, a higher one.
+func (s *Server) tooManyWait(command lockfsm.Command) bool {
+	if blockingCount(command) == 0 || 2*s.calls.blocking < s.config.MaxCalls {
+		return false
+	}
+	acquire := command.(lockfsm.Acquire)
+	answer, stored := s.machine.Answer(acquire)
+	waits := s.machine.Current(acquire.Name) != 0 && (!stored || answer.Status == lockfsm.Waiting)
+	return waits || 4*s.calls.blocking >= 3*s.config.MaxCalls
 }
 
 // propose appends a command to the log.

@@ -99,7 +99,11 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		return
 	}
 	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {
-		s.reply(id, Holding{State: HoldLost, Ticket: h.Ticket}) // a cluster that was installed anew repeats tickets
+		s.reply(id, Holding{State: HoldLost, Ticket: h.Ticket}) // a cluster that 0.2.0 has bootstrapped repeats tickets
+		return
+	}
+	if limit := s.limitReached(h); limit != lockfsm.OK {
+		s.reply(id, lockfsm.Result{Status: limit})
 		return
 	}
 	s.holds[id] = &holdCall{Hold: h, began: s.now}
@@ -114,6 +118,23 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		}
 	}
 	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}})
+}
+
+// limitReached returns the limit of the lock machine that keeps a Hold from its lock or its place in the queue, or OK.
+// The machine stores its own refusal, which makes the ticket useless. So the leader refuses before it proposes, and the
+// client may repeat the same call until there is room.
+func (s *Server) limitReached(h Hold) lockfsm.Status {
+	answer, asked := s.machine.Answer(h.acquire())
+	if h.Token != 0 || asked && answer.Status != lockfsm.TooManyLocks && answer.Status != lockfsm.TooManyWaiters {
+		return lockfsm.OK
+	}
+	switch lock := s.machine.Lock(h.Name); {
+	case lock.Token == 0 && s.machine.Counts().Locks >= lockfsm.MaxLocks:
+		return lockfsm.TooManyLocks
+	case !h.NoWait && lock.Waiters >= lockfsm.MaxWaiters:
+		return lockfsm.TooManyWaiters
+	}
+	return lockfsm.OK
 }
 
 func (s *Server) handleUnhold(id CallID, u Unhold) {
@@ -158,10 +179,13 @@ func (s *Server) standing(id CallID, h *holdCall) Answer {
 		return lost
 	case acquired.Status == lockfsm.Waiting:
 		return s.awaitGrant(id, h, acquired.Place, session.TTL)
-	case acquired.Status != lockfsm.OK && h.NoWait:
+	case acquired.Status == lockfsm.Busy:
 		return Holding{State: HoldBusy, Ticket: h.Ticket}
-	case acquired.Status != lockfsm.OK: // a limit of the machine, whose refusal is stored: only a new ticket can succeed
-		return Holding{State: HoldLost, Ticket: h.Ticket, Next: time.Second}
+	case acquired.Status != lockfsm.OK: // another call has reached a limit first
+		if limit := s.limitReached(h.Hold); limit != lockfsm.OK {
+			return lockfsm.Result{Status: limit}
+		}
+		return Holding{State: HoldLost, Ticket: h.Ticket, Next: time.Second} // there is room now, but only for a new ticket
 	case acquired.Current != acquired.Token:
 		return lost
 	}

@@ -128,3 +128,28 @@ func TestHoldNeedsAllMembers(t *testing.T) {
 	c.until(func() bool { return c.inForce(lockfsm.Newest) })
 	c.holder("a")
 }
+
+func TestAFullQueueIsReportedAsALimit(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.MaxCalls, config.SnapshotBytes = 4*lockfsm.MaxWaiters, 1<<30 })
+	holder, crowd := c.holder("a"), c.open(time.Hour)
+	early, late := c.ticket(Hold{Name: "a"}), c.ticket(Hold{Name: "a"})
+	for waiters := range lockfsm.MaxWaiters - 1 {
+		if c.send(c.leader(), acquire(crowd, 0, "a")); waiters%100 == 0 {
+			c.settle()
+		}
+	}
+	c.settle()
+	full := lockfsm.Result{Status: lockfsm.TooManyWaiters}
+	c.send(c.leader(), acquire(crowd, 0, "a"))
+	require.Equal(t, full, c.ask(c.leader(), early), "the last place is taken while its Acquire is in the log")
+	for _, h := range []Hold{early, late, {Name: "a"}} {
+		require.Equal(t, full, c.ask(c.leader(), h))
+	}
+	require.Equal(t, HoldBusy, c.stateOf(c.ticket(Hold{Name: "a", NoWait: true})))
+	require.Equal(t, HoldHeld, c.stateOf(holder))
+
+	c.result(lockfsm.Close{Session: crowd})
+	c.ask(c.leader(), Unhold{Ticket: holder.Ticket})
+	require.Equal(t, HoldHeld, c.stateOf(late))
+	require.Equal(t, HoldLost, c.stateOf(early), "the log has refused this ticket")
+}

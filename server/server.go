@@ -17,8 +17,9 @@ type Config struct {
 	// SnapshotBytes is about how much log may accumulate before the next snapshot. If the last snapshot was larger than
 	// that, its size counts instead.
 	SnapshotBytes int
-	// MaxCalls bounds the calls in flight. Acquires that may wait take at most half of it. However many clients queue
-	// for a lock, its holder can still release it, and all sessions can renew.
+	// MaxCalls bounds the calls in flight. Acquires of held locks take at most half of it, and all Acquires that may
+	// wait three quarters. However many clients queue for a lock, its holder can still release it, and all sessions can
+	// renew.
 	MaxCalls int
 	// ClockInterval is how often an idle leader writes the time into the log while sessions live. Without these
 	// entries, leaders that change again and again would never reach the deadline of a dead session.

@@ -225,6 +225,8 @@ func TestWaitersDoNotLockTheHolderOut(t *testing.T) {
 	first := c.send(leader, acquire(ann, 2, "door"))
 	c.send(leader, acquire(ann, 3, "door"))
 	require.Equal(t, Overloaded, c.ask(leader, acquire(ann, 4, "door")).(Refusal).Reason)
+	require.Equal(t, token, c.result(acquire(ann, 1, "door")).Token, "a repeated grant does not wait")
+	require.Equal(t, lockfsm.OK, c.result(acquire(ann, 5, "window")).Status, "nor does a free lock")
 	require.Equal(t, lockfsm.OK, c.ask(leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ann}}).(lockfsm.Result).Status)
 	require.Equal(t, lockfsm.OK, c.result(lockfsm.Release{Name: "door", Token: token}).Status)
 	require.Equal(t, lockfsm.OK, c.answers[first].(lockfsm.Result).Status)

@@ -13,8 +13,8 @@ import (
 )
 
 // errHoldUnsupported has the code with which an older server answers a Hold, so that clients need one rule for both.
-var errHoldUnsupported = status.Error(codes.Unimplemented, "hold needs a newer lockd on every member: upgrade the cluster. "+
-	"A member that has been down since before the upgrade counts as old: start it, or remove it")
+var errHoldUnsupported = status.Error(codes.Unimplemented, "hold needs a newer lockd on every member, and a member is "+
+	"older or has not run since the cluster was created or upgraded: start it, upgrade it, or remove it")
 
 // holdService is the service lockd.v1.Holds.
 type holdService struct {

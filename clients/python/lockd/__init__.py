@@ -6,7 +6,7 @@ from typing import Any, Optional, Sequence
 class Error(Exception): """The servers refused the request. Also the base of the other errors."""
 class Busy(Error): """The lock was not granted within the wait."""
 class Lost(Error): """The lock was lost before its block ended."""
-class Unavailable(Error): """No server answered."""
+class Unavailable(Error): """No server answered, or a limit of the service is reached."""
 
 def _now() -> float:  # counts while the machine sleeps, which time.monotonic does only on Windows
     if sys.platform == "win32":
@@ -28,6 +28,7 @@ class Lock:
         owner = owner or f"{socket.gethostname()}:{os.getpid()}"
         self._request = {"name": name, "ttl": ttl, "noWait": wait == 0, "owner": owner, "value": value}
         self._failures: dict[str, object] = {}  # by address, since the last answer
+        self._limit = ""  # the limit that the last answer has named
         self._outcome: futures.Future[Optional[Error]] = futures.Future()  # of the wait; None is the grant
         self._ended = threading.Event()
 
@@ -74,6 +75,8 @@ class Lock:
         return self
 
     def _why_not(self) -> Error:
+        if self._limit:
+            return Unavailable(f"lockd refuses the lock {self.name!r} for now: {self._limit}")
         if self._ticket != "0" and set(self._failures) != set(self._urls):
             return Busy(f"the lock {self.name!r} is busy")
         reasons = (f"{url}: {self._failures.get(url, 'no answer yet')}" for url in self._urls)
@@ -85,6 +88,8 @@ class Lock:
             url, sent, request = self._urls[0], _now(), dict(self._request, ticket=self._ticket, token=token)
             status, answer = self._post(url, "hold", request, self._patience / (4 if self.token else 2))
             state = answer.get("state") if status == 200 else None
+            if status in (200, 429):  # other members may be down meanwhile
+                self._limit = answer.get("message", "HTTP 429") if status == 429 else ""
             if state not in ("WAITING", "HELD", "BUSY", "LOST"):
                 self._urls = self._urls[1:] + [url]
                 self._failures[url] = answer.get("message", state or f"HTTP {status}")
