@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +23,8 @@ cluster are higher than all that the old one granted, even after %[1]s was writt
 that compare tokens therefore refuse the old holders.
 
 First stop the other members of the old cluster for good. If they are a majority, they still serve
-clients.
+clients. Then wait for the longest TTL that clients use before you start the new cluster: until then
+an old holder believes in its lease, while the new cluster may grant the same lock.
 
 Without --confirm, the command only prints what will be lost. With it, the command creates the
 directory --into, with a subdirectory for each member of --members. Move each to its member's
@@ -128,18 +130,19 @@ func explainSalvageError(err error) error {
 
 // recoveryReport is what a recovery has found, and what it has made. The counts are of what will be lost.
 type recoveryReport struct {
-	From      string            `json:"from"`
-	Identity  string            `json:"identity"` // of the cluster, or of the saved snapshot
-	Member    number            `json:"member"`   // zero: a saved snapshot
-	Index     number            `json:"index"`
-	Damage    []string          `json:"damage"`
-	Sessions  int               `json:"sessions"`
-	Locks     int               `json:"locks"`
-	Waiters   int               `json:"waiters"`
-	Token     number            `json:"lastToken"`
-	Successor string            `json:"earlierSuccessor,omitempty"` // recovered from the same directory
-	Members   []memberAddress   `json:"members"`                    // of the new cluster
-	New       *newClusterReport `json:"new,omitempty"`
+	From       string            `json:"from"`
+	Identity   string            `json:"identity"` // of the cluster, or of the saved snapshot
+	Member     number            `json:"member"`   // zero: a saved snapshot
+	Index      number            `json:"index"`
+	Damage     []string          `json:"damage"`
+	Sessions   int               `json:"sessions"`
+	Locks      int               `json:"locks"`
+	Waiters    int               `json:"waiters"`
+	Token      number            `json:"lastToken"`
+	LongestTTL float64           `json:"longestTtlSeconds"`          // of these sessions
+	Successor  string            `json:"earlierSuccessor,omitempty"` // recovered from the same directory
+	Members    []memberAddress   `json:"members"`                    // of the new cluster
+	New        *newClusterReport `json:"new,omitempty"`
 }
 
 // memberAddress is a member of the new cluster.
@@ -160,6 +163,7 @@ func describeSalvage(from string, salvage *daemon.Salvage) recoveryReport {
 		From: from, Identity: salvage.Name, Member: number(salvage.Member), Index: number(salvage.Machine.Revision()),
 		Damage: []string{}, Sessions: counts.Sessions, Locks: counts.Locks, Waiters: counts.Waiters, Token: number(salvage.Machine.Last()),
 	}
+	about.LongestTTL = longestTTL(salvage.Machine).Seconds()
 	for _, damage := range salvage.Damage {
 		about.Damage = append(about.Damage, damage.Error())
 	}
@@ -167,6 +171,15 @@ func describeSalvage(from string, salvage *daemon.Salvage) recoveryReport {
 		about.Successor = salvage.Successor.Cluster.String()
 	}
 	return about
+}
+
+// longestTTL returns the longest TTL of the machine's sessions, or zero if it has none.
+func longestTTL(machine *lockfsm.Machine) (longest time.Duration) {
+	sessions, _ := machine.Sessions(0, lockfsm.MaxSessions)
+	for _, session := range sessions {
+		longest = max(longest, session.TTL)
+	}
+	return longest
 }
 
 func (r *recoveryReport) locate(ids []raft.ID, addresses map[raft.ID]string) {
@@ -215,16 +228,27 @@ func (r recoveryReport) text(out io.Writer) {
 		fmt.Fprintf(out, `WILL BE LOST: %s, and everything that was committed after that entry.
 The new tokens will be higher than all old ones, the last of which is %d here.
 If the old cluster was recovered before from other data, give --above the highest token since.
-`, r.losses(), r.Token)
+%s
+`, r.losses(), r.Token, r.leaseWarning())
 		return
 	}
 	fmt.Fprintf(out, `Lost: %s, and everything that was committed after that entry.
 The new cluster is %s. Its tokens are above %d.
+%s
 Move each directory to its member's machine, and start it there, once:
-`, r.losses(), r.New.Cluster, r.New.Above)
+`, r.losses(), r.New.Cluster, r.New.Above, r.leaseWarning())
 	for _, directory := range r.New.Directories {
 		fmt.Fprintf(out, "  %s\n", directory)
 	}
+}
+
+// leaseWarning says for how long old holders may believe in locks that the new cluster grants again.
+func (r recoveryReport) leaseWarning() string {
+	known := "No session is known here, but later ones may exist."
+	if r.LongestTTL > 0 {
+		known = fmt.Sprintf("The longest TTL known here is %gs; later sessions may have longer ones.", r.LongestTTL)
+	}
+	return "OLD LEASES STILL RUN: after the old cluster has stopped, wait for the longest TTL before you start the new one.\n" + known
 }
 
 func (r recoveryReport) losses() string {

@@ -95,6 +95,7 @@ func TestLostMajority(t *testing.T) {
 	got = lockd(nil, recovering...)
 	require.Equal(t, exitUsage, got.code)
 	require.NoDirExists(t, into)
+	require.Contains(t, got.out, `"longestTtlSeconds": 60`)
 	require.Contains(t, got.errors, "nothing was done; to do it: --confirm "+readTold(t, got).Identity)
 	got = lockd(nil, append(recovering, "--confirm", readTold(t, got).Identity)...)
 	require.Zero(t, got.code, got.errors)
@@ -152,14 +153,14 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 	var out strings.Builder
 	about := recoveryReport{
 		From: "/var/lib/lockd", Identity: "c1", Member: 3, Index: 1042, Damage: []string{"a.segment is damaged (entries from 1043 on)"},
-		Sessions: 12, Locks: 4, Waiters: 7, Token: 311, Successor: "c0",
+		Sessions: 12, Locks: 4, Waiters: 7, Token: 311, LongestTTL: 90, Successor: "c0",
 		Members: []memberAddress{{Member: 1}, {Member: 2, Address: "b:1"}, {Member: 4}},
 	}
 	about.text(&out)
 	for _, said := range []string{
 		"/var/lib/lockd is member 3's of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
 		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "the last of which is 311", "--above",
-		"No address is known of the members 1, 4.", "--members 1=HOST:PORT",
+		"No address is known of the members 1, 4.", "--members 1=HOST:PORT", "wait for the longest TTL", "known here is 90s",
 	} {
 		require.Contains(t, out.String(), said)
 	}
