@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"lockd/internal/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -41,14 +42,20 @@ func foundAbove(m raft.Membership, above lockfsm.Token) targetCluster {
 	return c
 }
 
-// foundedBy tells whether these members have founded the cluster, in whatever epoch.
+// foundedBy tells whether these members have founded the cluster, in whatever epoch and at whatever index.
 func foundedBy(m raft.Membership, cluster wal.ClusterID) bool {
 	hash := clusterOf(m)
-	return len(m.Members) > 0 && [8]byte(hash[8:]) == [8]byte(cluster[8:])
+	random, _ := randomStart(m)
+	return len(m.Members) > 0 && (cluster == random || [8]byte(hash[8:]) == [8]byte(cluster[8:]))
 }
 
 // firstSnapshot is what the log of each founder begins with. It follows from the cluster's ID, and from no setting.
 func (c targetCluster) firstSnapshot() raft.Snapshot {
+	if random, draw := randomStart(c.membership); c.cluster == random {
+		first := firstsnapshot.Fresh(draw)
+		first.Membership = c.membership
+		return first
+	}
 	hash := clusterOf(c.membership)
 	epoch := lockfsm.Epoch(binary.BigEndian.Uint64(hash[:8]) ^ binary.BigEndian.Uint64(c.cluster[:8]))
 	if epoch == 0 {

@@ -76,7 +76,7 @@ func (f *formation) checkMember(hello wire.Hello) error {
 	case cluster != wal.ClusterID{} && cluster != f.identity.Cluster:
 		return fmt.Errorf("member %d belongs to another cluster: to %v, and member %d to %v. Correct the addresses "+
 			"in the lists of members. After a recovery, start every member from its new data directory. If "+
-			"they were founded with different --above, found the cluster again in empty data directories",
+			"they were founded with different --above or releases, found the cluster again in empty data directories",
 			hello.From, cluster, f.identity.Member, f.identity.Cluster)
 	case isMember, f.hasNewerMembership(hello):
 		return nil

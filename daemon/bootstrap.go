@@ -23,8 +23,7 @@ func (d *Daemon) bootstrap() {
 				return
 			}
 			d.formation.promised(m)
-			cluster := foundAbove(m, d.config.Above).cluster
-			d.logger.Info("promised to found a cluster", "cluster", cluster.String(), "members", describeMembers(m))
+			d.logger.Info("promised to found a cluster", "members", describeMembers(m))
 			d.peers.Reintroduce()
 		case c := <-d.formation.target:
 			d.enterCluster(c)

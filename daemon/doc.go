@@ -37,7 +37,8 @@
 // A data directory gets an incarnation, a random number, when it is first used. The founding members of a cluster tell
 // each other theirs. Each then promises, for ever, to found no other cluster than that of these directories. When a
 // member knows that all have promised the same, it forms the cluster. founding.go explains why two clusters never share
-// a directory, and above.go how founders agree to begin above the tokens of an earlier cluster.
+// a directory, above.go how founders agree to begin above the tokens of an earlier cluster, and random_start.go how
+// they agree on the first index of the log.
 //
 // The membership contains the incarnation of each member, and the cluster's ID is a hash of the membership. So a member
 // is identified by its data directory. A node that comes back under its old number with an empty directory is refused:

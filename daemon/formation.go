@@ -92,16 +92,16 @@ func (f *formation) setVersion(v lockfsm.Version) {
 func (f *formation) hello(to raft.ID) wire.Hello {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	membership, since := f.identity.Promised, raft.Index(f.above)
+	membership, since, version := f.identity.Promised, raft.Index(f.above), offersRandomStart
 	if f.identity.Formed() {
-		membership, since = f.membership, f.since
+		membership, since, version = f.membership, f.since, f.version
 		if f.peerAddress != "" {
 			membership = membership.Relocated(raft.Member{ID: f.identity.Member, Incarnation: f.identity.Incarnation, Address: f.peerAddress})
 		}
 	}
 	return wire.Hello{
 		Cluster: f.identity.Cluster, From: f.identity.Member, To: to, Incarnation: f.identity.Incarnation,
-		Since: since, Supports: supported, Version: f.version, Membership: membership, Client: f.own.Client, HTTP: f.own.HTTP,
+		Since: since, Supports: supported, Version: version, Membership: membership, Client: f.own.Client, HTTP: f.own.HTTP,
 	}
 }
 

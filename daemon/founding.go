@@ -120,7 +120,7 @@ func (f *formation) advance() {
 		f.promising <- f.chosen
 	}
 	if len(f.identity.Promised.Members) > 0 && len(f.withoutPromise()) == 0 {
-		f.decide(foundAbove(f.chosen, f.above))
+		f.decide(f.clusterToBootstrap(f.chosen))
 	}
 }
 
@@ -179,7 +179,7 @@ func (f *formation) decide(c targetCluster) {
 
 // clusterOf is the ID of the cluster that these members found. It is a hash of their numbers and incarnations. So each
 // member finds the same ID by itself, and a cluster of other directories has another one. A cluster that is
-// founded above a token adds its epoch (above.go).
+// founded above a token adds its epoch (above.go), and one with a random start has another hash (random_start.go).
 func clusterOf(m raft.Membership) (cluster wal.ClusterID) {
 	sum := sha256.Sum256(raft.AppendMembership([]byte("lockd cluster "), m))
 	copy(cluster[:], sum[:])

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"lockd/internal/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -41,7 +42,8 @@ const initialSegmentSize = 64 << 10
 
 // Recover creates the data directories of a new cluster. The new cluster knows no sessions and no lock holders. Its
 // tokens are higher than all that the old cluster can grant, and than those of the old cluster's other known
-// successors. The old directory gets a mark that retires it, and is not changed otherwise.
+// successors. The version in force stays. The old directory gets a mark that retires it, and is not changed
+// otherwise.
 //
 // The members need not agree on the founding by promises over the network (founding.go), because one process writes all
 // directories. Members of the old cluster have another cluster ID, and are refused.
@@ -57,7 +59,7 @@ func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, fmt.Errorf("recovery: %w", err)
 	}
-	first := raft.Snapshot{Index: raft.Index(epoch), Term: 1, Data: lockfsm.NewIn(epoch).Snapshot().Encode()}
+	first := firstsnapshot.Recovered(epoch, r.Machine.Version())
 	addresses := r.Locate(recovery)
 	for _, id := range slices.Sorted(slices.Values(recovery.Members)) {
 		first.Membership.Members = append(first.Membership.Members, raft.Member{ID: id, Incarnation: randomNonzero(), Address: addresses[id]})

@@ -296,3 +296,33 @@ func TestARecoveryKeepsAddresses(t *testing.T) {
 		require.Error(t, err, wrong)
 	}
 }
+
+func TestARecoveredClusterTakesAHoldWhileAMemberIsMissing(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1)
+	await(t, func() bool { return c.status(1).GetVersion() >= uint32(lockfsm.HoldVersion) })
+	c.stop(1)
+	made := recovered(t, examine(t, c.configs[1].Directory), 0, 1, 2, 3)
+	c = newCluster(t, 3)
+	c.move(made.Directories)
+	c.start(1)
+	c.start(2)
+	answer := c.post(c.leader(), "/v1/hold", `{"name": "a"}`)
+	require.Equal(t, "WAITING", answer.State, "%+v", answer)
+}
+
+func TestAClusterThatIsInstalledAgainKnowsNoOldSession(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1)
+	old := c.session(c.clients[c.leader()])
+	c.stop(1)
+	c.wipe(1)
+	c.start(1)
+	leader := c.clients[c.leader()]
+	for range 4 { // the entries before the first session need not be as many as before
+		require.NotEqual(t, old, c.session(leader))
+	}
+	_, err := leader.RenewSession(within(t), &lockdv1.RenewSessionRequest{Session: old})
+	require.Equal(t, lockdv1.Result_UNKNOWN_SESSION, wire.RefusalIn(err).GetResult().GetStatus())
+	require.EqualValues(t, 1, c.acquire("a", c.session(leader), 1))
+}

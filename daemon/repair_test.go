@@ -191,7 +191,8 @@ func TestRotInUseIsFoundAndReplaced(t *testing.T) {
 	for sequence := range uint64(60) {
 		require.NotZero(t, c.acquire(fmt.Sprint("lock-", sequence), session, sequence+1))
 	}
-	for i, file := range []string{firstSegment, "snapshot-0000000000000001"} {
+	firstSnapshot := fmt.Sprintf("snapshot-%016x", c.status(1).GetSnapshot())
+	for i, file := range []string{firstSegment, firstSnapshot} {
 		c.flipBit(1, file, 30)
 		await(t, func() bool {
 			metrics := c.metrics(1)

@@ -105,7 +105,7 @@
 // nothing that an older program cannot read until every member runs a program that can. A program that reads a later
 // version all the same, after a downgrade for example, gets a VersionError that says what to install. A command has the
 // same effect in every version: a request that is repeated after an Upgrade gets its first answer. A recovered cluster
-// starts with Oldest.
+// starts with the version that was in force in the lost one.
 //
 // # Cost
 //

@@ -96,7 +96,7 @@ type storedAnswer struct {
 func newLockModel(w *world) *lockModel {
 	return &lockModel{
 		world: w, sessions: map[lockfsm.SessionID]*modelSession{}, nonces: map[uint64]lockfsm.SessionID{},
-		answers: map[answerKey]*storedAnswer{}, grants: map[lockfsm.Token]grant{}, replica: lockfsm.NewIn(w.epoch), last: lockfsm.Token(w.epoch), version: lockfsm.Oldest,
+		answers: map[answerKey]*storedAnswer{}, grants: map[lockfsm.Token]grant{}, replica: w.firstMachine(), last: lockfsm.Token(w.epoch), version: lockfsm.Oldest,
 	}
 }
 
@@ -205,6 +205,7 @@ func (l *lockModel) open(c lockfsm.Open, born proposalTime) answer {
 		return answer{status: lockfsm.OK, session: id}
 	}
 	id := lockfsm.SessionID(l.index)
+	l.world.judge.checkOpened(id)
 	l.sessions[id] = &modelSession{id: id, nonce: c.Nonce, owner: c.Owner, ttl: c.TTL, deadline: l.now + c.TTL, renewed: born}
 	l.nonces[c.Nonce] = id
 	return answer{status: lockfsm.OK, session: id}

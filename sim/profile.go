@@ -26,6 +26,7 @@ const (
 	Disks        = "disks"
 	Far          = "far"
 	Hold         = "hold"
+	Reinstalled  = "reinstalled"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
 )
@@ -49,5 +50,6 @@ func Profiles() []Profile {
 		{Versions, "everything is drawn, as in swarm; members get programs of later versions, and of older ones", 5, 8, time.Minute},
 		{MembersChange, "everything is drawn, as in swarm; nodes are added, removed and replaced all the time", 6, 8, time.Minute},
 		{Hold, "everything is drawn; clients also take their locks by the call hold, whose requests arrive twice and late", 3, 5, time.Minute},
+		{Reinstalled, "the default, after all servers were wiped: the log begins at a random index, and no session of the old cluster may return", 5, 8, time.Minute},
 	}
 }

@@ -21,15 +21,17 @@ type world struct {
 	hash   draw.Digest
 	events uint64
 
-	members    []*member
-	clients    []*client
-	resource   resource
-	epoch      lockfsm.Epoch // zero, unless the cluster was recovered from a lost one
-	network    network
-	nemesis    *nemesis
-	judge      *judge
-	healed     bool // the phase with faults is over
-	checkDraws draw.Draws
+	members        []*member
+	clients        []*client
+	resource       resource
+	epoch          lockfsm.Epoch       // zero, unless the cluster was recovered from a lost one
+	fresh          *raft.Snapshot      // with which the log begins at a random index; nil: it begins at the epoch
+	formerSessions []lockfsm.SessionID // that clients of a wiped cluster still use
+	network        network
+	nemesis        *nemesis
+	judge          *judge
+	healed         bool // the phase with faults is over
+	checkDraws     draw.Draws
 
 	accidents    map[accident]bool // that the schedule names
 	strikes      []schedule.Strike
@@ -58,6 +60,9 @@ func Run(config Config) (report Report) {
 	}()
 	if w.knobs.recovered {
 		w.takeOver(runPredecessor(config))
+	}
+	if config.Profile == Reinstalled {
+		w.reinstall()
 	}
 	w.begin()
 	w.runUntil(config.Duration, func() bool { return false })

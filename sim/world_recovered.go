@@ -25,10 +25,7 @@ const predecessorTime = 4 * second
 // a function of the seed alone, so that shrinking a schedule does not change it.
 func runPredecessor(config Config) predecessorState {
 	luck := draw.New(config.Seed, "succession")
-	w := newWorld(Config{
-		Seed: luck.Uint64(), Profile: Default, Judge: config.Judge, Members: config.Members, Clients: config.Clients,
-		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel,
-	})
+	w := newPredecessor(config, luck.Uint64())
 	w.begin()
 	w.runUntil(predecessorTime, func() bool { return false })
 	for {
@@ -41,6 +38,14 @@ func runPredecessor(config Config) predecessorState {
 		}
 		w.tell("server %d is lost as well: nothing can be read from its disk", survivor.id)
 	}
+}
+
+// newPredecessor returns the run of a cluster that comes before the one that config describes.
+func newPredecessor(config Config, seed uint64) *world {
+	return newWorld(Config{
+		Seed: seed, Profile: Default, Judge: config.Judge, Members: config.Members, Clients: config.Clients,
+		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel,
+	})
 }
 
 // recoverFrom does what an operator does with the disk of the last server. It may be done several times: then
@@ -91,6 +96,9 @@ const noProcess = ^uint32(0)
 
 // firstSnapshot returns the snapshot with which every log begins, without its members.
 func (w *world) firstSnapshot() raft.Snapshot {
+	if w.fresh != nil {
+		return *w.fresh
+	}
 	if w.epoch == 0 {
 		return raft.Snapshot{Index: 1, Term: 1}
 	}

@@ -38,7 +38,7 @@ type Hello struct {
 	Incarnation uint64          // of From's data directory
 	Since       raft.Index      // the entry that put Membership in force at From; not formed yet: the token to begin above
 	Supports    lockfsm.Version // the latest that From's program can read
-	Version     lockfsm.Version // in force at From; zero: not formed yet
+	Version     lockfsm.Version // in force at From; not formed yet: nonzero if its log can begin at a random index
 	Membership  raft.Membership // as From knows it; empty: not formed yet
 	Client      string          // where From serves clients by gRPC, as host:port; may be empty
 	HTTP        string          // where From serves HTTP, as host:port; may be empty

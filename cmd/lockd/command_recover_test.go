@@ -95,7 +95,7 @@ func TestLostMajority(t *testing.T) {
 	got = lockd(nil, recovering...)
 	require.Equal(t, exitUsage, got.code)
 	require.NoDirExists(t, into)
-	require.Contains(t, got.out, `"longestTtlSeconds": 60`)
+	require.Contains(t, got.out, `"longestTtlSeconds":60`)
 	require.Contains(t, got.errors, "nothing was done; to do it: --confirm "+readTold(t, got).Identity)
 	got = lockd(nil, append(recovering, "--confirm", readTold(t, got).Identity)...)
 	require.Zero(t, got.code, got.errors)

@@ -14,7 +14,7 @@ import (
 )
 
 // pure are the packages that decide. Equal inputs must give equal outputs, on every machine.
-var pure = []string{"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/client/session", "lockd/linearizability"}
+var pure = []string{"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/client/session", "lockd/linearizability", "lockd/internal/firstsnapshot"}
 
 // harmless is what pure packages may import beside each other; permitted limits some of these.
 var harmless = []string{

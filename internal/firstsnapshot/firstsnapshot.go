@@ -1,0 +1,40 @@
+// Package firstsnapshot makes the snapshot with which the log of a new cluster begins. The caller adds the membership.
+package firstsnapshot
+
+import (
+	"fmt"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// startIndexes is the number of indexes at which a fresh log may begin. As many again are left for counting below 2^53,
+// where the next generation begins and a double is no longer exact.
+const startIndexes = 1 << 52
+
+// Fresh returns the first snapshot of a cluster that knows of no earlier one. draw must be 64 random bits.
+//
+// Sessions, tickets and places are log indexes, and a client of an earlier cluster at the same addresses still sends
+// its own. So the log begins at a random index, and that client finds its session unknown. Two clusters that write a
+// and b entries share an index once in 2^52 / (a + b) pairs. Tokens begin with 1.
+func Fresh(draw uint64) raft.Snapshot {
+	machine := lockfsm.New()
+	machine.Advance(1+draw%startIndexes, 0, new(lockfsm.Applied))
+	return snapshotOf(machine)
+}
+
+// Recovered returns the first snapshot of a cluster that succeeds a lost one, in which version was in force. That
+// version stays in force. Otherwise the new cluster would refuse calls that the old one took, until every member has
+// started and told the leader which version it supports.
+func Recovered(epoch lockfsm.Epoch, version lockfsm.Version) raft.Snapshot {
+	machine := lockfsm.NewIn(epoch)
+	upgrade := lockfsm.Oldest.Encode(nil, lockfsm.Upgrade{To: version})
+	if err := machine.Apply(uint64(epoch)+1, 0, upgrade, new(lockfsm.Applied)); err != nil {
+		panic(fmt.Sprintf("firstsnapshot: %v", err))
+	}
+	return snapshotOf(machine)
+}
+
+func snapshotOf(machine *lockfsm.Machine) raft.Snapshot {
+	return raft.Snapshot{Index: raft.Index(machine.Revision()), Term: 1, Data: machine.Snapshot().Encode()}
+}

@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+
+	"lockd/internal/firstsnapshot"
+	"lockd/lockfsm"
+	"lockd/sim/draw"
+)
+
+// A cluster is wiped and installed again at the same addresses, while the clients of the first one still run. They
+// renew, use and close their sessions by number. So no session of the second cluster may have such a number.
+
+// reinstall runs a fresh cluster for a while, and makes this run that of a second fresh cluster. The resource starts
+// empty, since the tokens begin with 1 again.
+func (w *world) reinstall() {
+	luck := draw.New(w.config.Seed, "reinstallation")
+	earlier := newPredecessor(w.config, luck.Uint64())
+	earlier.startFresh(luck.Uint64())
+	earlier.begin()
+	earlier.runUntil(predecessorTime, func() bool { return false })
+	w.tell("all servers are wiped, and bootstrap a new cluster")
+	w.startFresh(luck.Uint64())
+	w.hash = w.hash.Word(uint64(earlier.hash))
+	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.sessions))
+}
+
+// startFresh lets the log begin as that of a real fresh cluster does.
+func (w *world) startFresh(draw uint64) {
+	first := firstsnapshot.Fresh(draw)
+	w.fresh = &first
+	w.judge = newJudge(w)
+}
+
+// firstMachine returns the lock machine before the first entry.
+func (w *world) firstMachine() *lockfsm.Machine {
+	if w.fresh == nil {
+		return lockfsm.NewIn(w.epoch)
+	}
+	machine, err := lockfsm.Restore(w.fresh.Data)
+	must(err)
+	return machine
+}
+
+// checkOpened judges the number of a new session.
+func (j *judge) checkOpened(id lockfsm.SessionID) {
+	if slices.Contains(j.world.formerSessions, id) {
+		j.fail(Belief, "session %d is opened, and a client of the wiped cluster still renews a session of that number", id)
+	}
+}
