@@ -19,7 +19,7 @@ func TestDamageIsRepairedUnderLoad(t *testing.T) {
 	}
 	binary, err := Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	const segment, snapshot = "0000000000000001.segment", "snapshot-0000000000000001"
+	const segment, snapshot = "0000000000000001.segment", "snapshot-*"
 	const repaired, replaced = "the log is repaired", "files that had rotted are replaced"
 	for name, d := range map[string]damage{
 		"a flipped byte in the log":      {file: segment, change: flipByte(40*512 + 100), found: "the log is damaged", repaired: repaired},
@@ -77,7 +77,10 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 
 // inflict changes the file in place, as a disk does.
 func (d damage) inflict(t *testing.T, victim *Node) {
-	path := filepath.Join(victim.data, d.file)
+	paths, err := filepath.Glob(filepath.Join(victim.data, d.file))
+	require.NoError(t, err)
+	require.Len(t, paths, 1)
+	path := paths[0]
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
 	changed := d.change(content)
