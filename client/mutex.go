@@ -73,7 +73,6 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	m.session.client.checkUnit("AtLeast", m.atLeast)
-	m.session.client.checkUnit("wait", wait)
 	a := m.session.attempt(m, wait)
 	event, err := a.granted(ctx)
 	if err != nil {

@@ -274,38 +274,3 @@ func (b breakable) Accept() (net.Conn, error) {
 	}
 	return connection, err
 }
-
-// The leader sees the broken connection as a hang-up, and takes back what the place is granted, perhaps only after it
-// has answered the resumed call.
-func TestAGrantThatTheLeaderMayTakeBackIsNotRelayed(t *testing.T) {
-	accepted := make(chan net.Conn, 100)
-	follower, leader := newRelayMembers(t, func(m *member, c *transport.PeersConfig) {
-		if m.id == 2 {
-			c.Listener = breakable{c.Listener, accepted}
-		}
-	})
-	follower.always = func(server.Request) server.Answer { return *follower.refuse }
-	answered := make(chan *lockdv1.Result, 1)
-	go func() {
-		result, _ := follower.service.Acquire(within(t), &lockdv1.AcquireRequest{Name: "a", Wait: forever})
-		answered <- result
-	}()
-	arrived := func(calls int) { await(t, func() bool { return leader.waiting() == calls || len(answered) == 1 }) }
-	arrived(1)
-	leader.calls[0].Caller.(transport.Waiter).Queued(17)
-	leader.answer(server.Refusal{Reason: server.Unknown}, wire.Address{})
-	arrived(1) // the follower knows the place
-	for range len(accepted) {
-		_ = (<-accepted).Close()
-	}
-	arrived(2)
-	leader.answer(lockfsm.Result{Status: lockfsm.Canceled}, wire.Address{}) // to the call that was hung up
-	leader.answer(granted, wire.Address{})
-	arrived(1)
-	require.Empty(t, answered)
-	require.Equal(t, lockfsm.Release{Name: "a", Token: granted.Token}, leader.calls[0].Request)
-	leader.answer(lockfsm.Result{Status: lockfsm.OK}, wire.Address{})
-	arrived(1)
-	leader.answer(lockfsm.Result{Status: lockfsm.OK, Token: 8}, wire.Address{})
-	require.EqualValues(t, 8, (<-answered).GetToken())
-}

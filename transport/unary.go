@@ -85,9 +85,6 @@ func remote[Request, Response proto.Message](
 	if place := placeIn(header.Get(placeKey)); place != 0 && acquire != nil {
 		acquire.place = place
 	}
-	if acquire != nil {
-		acquire.revocable = acquire.lost == to
-	}
 	switch code := status.Code(err); {
 	case ctx.Err() != nil && err != nil:
 		return response, status.FromContextError(ctx.Err()).Err()
@@ -95,9 +92,6 @@ func remote[Request, Response proto.Message](
 		return response, err // the leader's own answer
 	case reached.Addr == nil:
 		return response, refuse(server.NotLeader, "the leader can't be reached")
-	}
-	if acquire != nil {
-		acquire.lost = to
 	}
 	return response, refuse(server.Unknown, "the connection to the leader was lost before it answered")
 }

@@ -32,11 +32,6 @@ const releaseTimeout = 10 * time.Second
 // HTTP client may have closed only its sending side. So acquireUnsequenced decides once, and what it returns stands.
 type unsequencedAcquire struct {
 	place lockfsm.Place // its last place in the queue; zero: not queued yet
-	// lost is the connection that broke while the Acquire waited at its place. The leader at its other end sees a
-	// hang-up, sooner or later, and takes back whatever that place is granted.
-	lost *relayConnection
-	// revocable says that the last answer came from that leader.
-	revocable bool
 }
 
 type unsequencedKey struct{}
@@ -56,20 +51,16 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
 		result, err := unary(ctx, c, request, services.Acquire)
-		switch token := result.GetToken(); {
-		case token != 0 && ctx.Err() != nil:
+		if token := result.GetToken(); token != 0 && ctx.Err() != nil {
 			go c.releaseUndelivered(ctx, m.GetName(), token)
 			return nil, status.FromContextError(ctx.Err()).Err()
-		case token != 0 && waiting.revocable:
-			c.releaseUndelivered(ctx, m.GetName(), token)
-			result = &lockdv1.Result{Status: lockdv1.Result_CANCELED}
 		}
 		if isRelayed(ctx) || result.GetStatus() != lockdv1.Result_CANCELED {
 			return result, c.withdrawnError(waiting, err)
 		}
 		// No client can cancel this call, so the leader or the connection to it was lost, and the Acquire was given up.
 		// It starts again, with the time that is left.
-		*waiting = unsequencedAcquire{}
+		waiting.place = 0
 		left, over := remaining(m.GetWait(), time.Since(began))
 		if over {
 			result.Status = lockdv1.Result_TIMED_OUT
@@ -117,7 +108,6 @@ func (c *Clients) releaseUndelivered(call context.Context, name string, token ui
 
 // prepare returns the request for this node, and makes the caller release a grant that is not delivered.
 func (u *unsequencedAcquire) prepare(ctx context.Context, c *Clients, acquire lockfsm.Acquire, caller *unaryCaller) server.Request {
-	u.revocable = false
 	caller.queued = make(chan lockfsm.Place, 1)
 	caller.undelivered = func(answer server.Answer) {
 		if result, is := answer.(lockfsm.Result); is && result.Token != 0 {

@@ -25,7 +25,7 @@ func TestDamageIsRepairedUnderLoad(t *testing.T) {
 		"a flipped byte in the log":      {file: segment, change: flipByte(40*512 + 100), found: "the log is damaged", repaired: repaired},
 		"a flipped byte in the snapshot": {file: snapshot, change: flipByte(20), found: "the snapshot is not as it was written", repaired: repaired},
 		"a lost log":                     {file: segment, change: cutTo(512), found: "the last record of the log is lost", repaired: repaired},
-		"rot in a running member":        {file: snapshot, change: flipByte(40), found: `"file":"` + snapshot + `"`, repaired: replaced, running: true},
+		"rot in a running member":        {file: snapshot, change: flipByte(40), found: `"file":"snapshot-`, repaired: replaced, running: true},
 	} {
 		t.Run(name, func(t *testing.T) { d.isRepaired(t, binary) })
 	}

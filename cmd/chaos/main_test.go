@@ -60,7 +60,7 @@ func TestWrongCallsAreUsageErrors(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(`{"seed":1,"profile":"none","nodes":3,"clients":2,"duration":"1s","faults":[]}`), 0o600))
 	for _, line := range []string{
 		"run --nodes 0", "run --nodes 3,x", "run --nodes 10", "run --clients 1001", "run --duration 2h", "run --seeds 0", "run extra", "run --no-such-flag",
-		"run --profile none", "run --profile default,", "run --jobs 0", "run --cpu -1s", "run --shard 0/2", "run --shard 3/2", "run --shard 2", "run --seeds -1",
+		"run --profile none", "run --profile ,", "run --jobs 0", "run --cpu -1s", "run --shard 0/2", "run --shard 3/2", "run --shard 2", "run --seeds -1",
 		"replay", "replay --seed x", "replay --seed 1 extra", "replay " + file, "replay " + file + " --seed 1", "replay " + file + " --nodes 3",
 		"replay no-such-file", "shrink --seed 1", "shrink --seed 1 -o x --calls 0", "shrink -o x", "no-such-command", "profiles extra", "version extra",
 		"explore extra", "explore --nodes 6", "explore --depth 0", "explore --terms 0", "explore --late -1", "explore --changes -1", "explore --time-limit 0s",

@@ -43,7 +43,7 @@ func overloadedServer(t *testing.T) string {
 func TestAWaitThatTheServersRefuseIsNotSilent(t *testing.T) {
 	t.Parallel()
 	const detail = "2 calls wait for locks"
-	p := prepare(t, "lock", "--endpoints", overloadedServer(t), "free", "--", "true").runWithErrorsAsOutput()
+	p := prepare(t, "lock", "--endpoints", overloadedServer(t), "held", "--", "true").runWithErrorsAsOutput()
 	require.Contains(t, p.line(), "lockd: the servers refuse for now (overloaded), still trying: "+detail)
 	p.signal(syscall.SIGTERM)
 	require.Contains(t, p.wait().out, detail, "the error at the end")
