@@ -84,6 +84,22 @@ func (l *loop) noteHole() {
 	l.logger.Warn("entries of the log can't be read and have to come from another member", "first", uint64(now.First), "last", uint64(now.Last))
 }
 
+// noteRollbacks logs that this member runs on an old copy of its data directory, or that a follower does.
+func (l *loop) noteRollbacks(s *raft.Status) {
+	if s.RolledBack && l.rollbacks[s.ID] == 0 {
+		l.rollbacks[s.ID] = s.Term
+		l.logger.Error("the data directory is an old copy, and lacked entries that this member had acknowledged: " +
+			"it abstains until all voters have told it their terms. Never restore a member from a backup; replace it")
+	}
+	for _, f := range l.server.Node().Followers() {
+		if f.RolledBack != 0 && l.rollbacks[f.ID] != s.Term {
+			l.rollbacks[f.ID] = s.Term
+			l.logger.Error("a member has lost entries that it had acknowledged: its data directory is an old copy",
+				"follower", uint64(f.ID), "acknowledged", uint64(f.RolledBack))
+		}
+	}
+}
+
 // noteVersion logs the version in force. From then on, members whose programs are too old for it are refused.
 func (l *loop) noteVersion() {
 	if now := l.server.Machine().Version(); now != l.version {

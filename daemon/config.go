@@ -95,6 +95,9 @@ type Limits struct {
 	StreamCalls   int   // in flight on one Connect stream: 20,000
 	SnapshotBytes int   // of log between two snapshots, approximately: 8 MiB
 	SegmentBytes  int64 // of one file of the log: wal.DefaultSegmentSize
+	// StateBytes is how large the state may grow on this member; the process needs up to eight times as much memory.
+	// The leader refuses new sessions and locks beyond the smallest value of any voter. Zero: no limit.
+	StateBytes int64
 }
 
 // withDefaults fills in the defaults.
@@ -143,7 +146,7 @@ func (c *Config) validate() error {
 		return fmt.Errorf("a heartbeat of %v is more than a third of the election timeout of %v", c.Heartbeat, c.ElectionTimeout)
 	case c.ScrubInterval < 0:
 		return fmt.Errorf("a scrub interval of %v is negative", c.ScrubInterval)
-	case c.Limits.Calls < 0 || c.Limits.StreamCalls < 0 || c.Limits.SnapshotBytes < 0 || c.Limits.SegmentBytes < 0:
+	case c.Limits.Calls < 0 || c.Limits.StreamCalls < 0 || c.Limits.SnapshotBytes < 0 || c.Limits.SegmentBytes < 0 || c.Limits.StateBytes < 0:
 		return errors.New("a limit is negative")
 	}
 	if _, listed := c.Members[c.Member]; !listed {
@@ -226,6 +229,7 @@ func (c *Config) raft(incarnation uint64) raft.Config {
 	config := raft.DefaultConfig(c.Member, incarnation, randomNonzero())
 	config.ElectionTimeout, config.Heartbeat = c.ElectionTimeout, c.Heartbeat
 	config.MaxElectionTimeout, config.MeasureInterval = c.maxElectionTimeout, time.Second
+	config.Budget = c.Limits.StateBytes
 	return config
 }
 

@@ -18,6 +18,8 @@ func (d *Daemon) checkParticipation(s *raft.Status) error {
 	case s.Removed != 0:
 		return fmt.Errorf("removed from the cluster: as of entry %d this node does not belong to it. Stop it, and delete its directory %s",
 			s.Removed, d.config.Directory)
+	case s.Doubt && s.RolledBack:
+		return d.withRefusals(fmt.Errorf("this member's data directory is an old copy: it abstains until all voters have told it their terms, and %s", missingTerms(s)))
 	case s.Doubt:
 		return d.withRefusals(fmt.Errorf("this node's last record is lost: it abstains until all voters have told it their terms, and %s", missingTerms(s)))
 	case s.Leader == 0 && s.Hole.First != 0:

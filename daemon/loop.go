@@ -46,7 +46,8 @@ type loop struct {
 	fail         func(error) // ends the node; nil: it was called
 	abstains     bool        // whether the node abstains from votes, as last logged
 	rejected     rejections
-	removed      bool // whether the node was removed from its cluster, as last logged
+	removed      bool                  // whether the node was removed from its cluster, as last logged
+	rollbacks    map[raft.ID]raft.Term // the members whose rollback was logged, and in which term
 	nextStatus   time.Duration
 	delays       delayWatch // as last logged
 	// explainAt is when to log next why there is no leader. Zero: there is one.
@@ -110,6 +111,7 @@ func (l *loop) watchStatus(now time.Duration) {
 	}
 	l.nextStatus = now + statusInterval
 	status := l.server.Node().Status()
+	l.noteRollbacks(&status)
 	l.noteDelays(now, &status)
 	l.noteLeaderless(now, &status)
 }

@@ -122,6 +122,14 @@ var gauges = []gauge{
 		}
 		return 0
 	}),
+	measured("rolled_back", "1 if this process was started on an old copy of its data directory, which lacked entries that it had acknowledged.", func(v *view) uint64 {
+		if v.status.RolledBack {
+			return 1
+		}
+		return 0
+	}),
+	measured("state_bytes", "An estimate of the memory that sessions, locks, waiters and stored answers take.", func(v *view) uint64 { return uint64(v.stateBytes) }),
+	measured("state_limit_bytes", "Beyond this size of the state, new sessions and locks are refused: the smallest budget of any voter, 0 when there is none.", func(v *view) uint64 { return uint64(v.stateLimit) }),
 	counted("repaired_entries_total", "Entries that were missing from the log and came back from other members.",
 		func(v *view) uint64 { return v.statistics.Repaired }),
 	measured("removed", "1 when the node was removed from the cluster.", func(v *view) uint64 {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"lockd/internal/firstsnapshot"
 	"lockd/lockfsm"
@@ -27,6 +28,9 @@ type Recovery struct {
 	Directory string
 	// Above is a token of another cluster that was recovered from the same old cluster. Zero: there is none.
 	Above lockfsm.Token
+	// GrantDelay is for how long the new cluster grants no lock, counted while it has a leader. With the longest TTL of
+	// the old cluster, no old holder believes in its lease any more by then. At most lockfsm.MaxTTL.
+	GrantDelay time.Duration
 }
 
 // Recovered is a new cluster, ready to be started.
@@ -59,7 +63,7 @@ func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, fmt.Errorf("recovery: %w", err)
 	}
-	first := firstsnapshot.Recovered(epoch, r.Machine.Version())
+	first := firstsnapshot.Recovered(epoch, r.Machine.Version(), lockfsm.Settings{GrantsFrom: recovery.GrantDelay})
 	addresses := r.Locate(recovery)
 	for _, id := range slices.Sorted(slices.Values(recovery.Members)) {
 		first.Membership.Members = append(first.Membership.Members, raft.Member{ID: id, Incarnation: randomNonzero(), Address: addresses[id]})
@@ -145,6 +149,8 @@ func (r *Recovery) validate() error {
 	switch {
 	case len(ids) == 0 || len(ids) > wal.MaxMembers:
 		return fmt.Errorf("a cluster has from 1 to %d members, not %d", wal.MaxMembers, len(ids))
+	case r.GrantDelay < 0 || r.GrantDelay > lockfsm.MaxTTL:
+		return fmt.Errorf("a grant delay is from 0 to %v, not %v", lockfsm.MaxTTL, r.GrantDelay)
 	case ids[0] == 0 || len(slices.Compact(slices.Clone(ids))) < len(ids):
 		return fmt.Errorf("the members %s are not different ones, from 1 on", joinIDs(ids))
 	}

@@ -170,7 +170,7 @@ func (d *Daemon) startLoop(node *server.Server) {
 		setServing: d.clients.SetServing, setLeader: d.clients.SetLeader, setElectionTime: d.setElectionTime,
 		logger: d.logger, began: boottime.Now(), heartbeat: d.config.Heartbeat,
 		callers: map[server.CallID]transport.Caller{}, handoverDone: d.handoverDone, fail: d.fail,
-		delays: delayWatch{}, checkParticipation: d.checkParticipation,
+		delays: delayWatch{}, rollbacks: map[raft.ID]raft.Term{}, checkParticipation: d.checkParticipation,
 	}
 	for _, work := range []func() error{d.disk.run, d.saver.run, d.scrubber.run} {
 		d.writers.Go(func() {

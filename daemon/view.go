@@ -12,21 +12,24 @@ import (
 
 // view is the state of the server between two events.
 type view struct {
-	statistics server.Statistics
-	depths     server.Depths
-	status     raft.Status
-	counts     lockfsm.Counts
-	version    lockfsm.Version
-	behind     uint64 // committed entries that this node has heard of and not applied
-	callers    int
-	renewals   uint64
+	statistics             server.Statistics
+	depths                 server.Depths
+	status                 raft.Status
+	counts                 lockfsm.Counts
+	version                lockfsm.Version
+	behind                 uint64 // committed entries that this node has heard of and not applied
+	stateBytes, stateLimit int64
+	callers                int
+	renewals               uint64
 }
 
 // viewRequest asks the loop for a view of the server. The channel must have room for it.
 type viewRequest chan view
 
 func (l *loop) view() view {
+	_, limit := l.server.Node().SmallestBudget()
 	return view{
+		stateBytes: l.server.Machine().Bytes(), stateLimit: limit,
 		statistics: l.server.Statistics(), depths: l.server.Depths(), status: l.server.Node().Status(),
 		behind: l.server.Behind(),
 		counts: l.server.Machine().Counts(), version: l.server.Machine().Version(), callers: len(l.callers), renewals: l.renewals,

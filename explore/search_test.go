@@ -19,14 +19,14 @@ func TestSmallBoundsAreExhausted(t *testing.T) {
 		states int
 	}{
 		{Bounds{Nodes: 1, Depth: 100, Terms: 3, Proposals: 2, Crashes: 2, Timeouts: 6}, 96},
-		{Bounds{Nodes: 2, Depth: 100, Terms: 3, Proposals: 1, Timeouts: 3}, 815},
-		{Bounds{Nodes: 2, Depth: 100, Terms: 2, Proposals: 1, Crashes: 1, Duplicates: 1, Late: 1, Timeouts: 2}, 17030},
-		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, Timeouts: 2}, 6824},
-		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Crashes: 1, Timeouts: 2}, 5323},
+		{Bounds{Nodes: 2, Depth: 100, Terms: 3, Proposals: 1, Timeouts: 3}, 834},
+		{Bounds{Nodes: 2, Depth: 100, Terms: 2, Proposals: 1, Crashes: 1, Duplicates: 1, Late: 1, Timeouts: 2}, 17459},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, Timeouts: 2}, 7416},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Crashes: 1, Timeouts: 2}, 5335},
 		{Bounds{Nodes: 4, Depth: 100, Terms: 2, Timeouts: 1}, 306},
-		{Bounds{Nodes: 2, Depth: 100, Terms: 3, Changes: 2, Removed: 1, Timeouts: 3}, 734},
+		{Bounds{Nodes: 2, Depth: 100, Terms: 3, Changes: 2, Removed: 1, Timeouts: 3}, 736},
 		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Changes: 1, Removed: 2, Crashes: 1, Timeouts: 1}, 2844},
-		{Bounds{Nodes: 4, Depth: 100, Terms: 2, Changes: 1, Removed: 1, Timeouts: 1}, 1938},
+		{Bounds{Nodes: 4, Depth: 100, Terms: 2, Changes: 1, Removed: 1, Timeouts: 1}, 2014},
 	} {
 		report, err := Explore(small.bounds, time.Hour)
 		require.NoError(t, err)

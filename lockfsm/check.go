@@ -16,6 +16,11 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("session %d: %s", id, broken)
 		}
 	}
+	for id, owner := range m.ending.all() {
+		if broken := m.checkEnding(SessionID(id), owner); broken != "" {
+			return fmt.Errorf("ending session %d: %s", id, broken)
+		}
+	}
 	for name, l := range m.locks.all() {
 		if broken := m.checkLock(string(name), l); broken != "" {
 			return fmt.Errorf("lock %q: %s", string(name), broken)
@@ -44,16 +49,24 @@ func (m *Machine) Check() error {
 // locks with one token.
 func (m *Machine) checkSizes() string {
 	var named, bounded, waiters, requests int
+	var text int64
+	for at := range m.requests.all() {
+		if m.Ending(at.session) {
+			requests++
+		}
+	}
 	for _, s := range m.sessions.all() {
 		requests += s.requests
 		if s.nonce != 0 {
 			named++
 		}
 	}
-	for _, l := range m.locks.all() {
+	for name, l := range m.locks.all() {
 		waiters += l.waiters
+		text += textBytes(string(name), l.value)
 	}
-	for _, w := range m.queue.all() {
+	for at, w := range m.queue.all() {
+		text += textBytes(at.name, w.value)
 		if w.until != Forever {
 			bounded++
 		}
@@ -79,6 +92,23 @@ func (m *Machine) checkSizes() string {
 		return "a lock has a minimum time, and the version in force does not support it"
 	case m.requests.len() != requests:
 		return "answers are stored for a session that has ended"
+	case m.textBytes != text:
+		return "the bytes of names and values are miscounted"
+	case !m.validSettings():
+		return "the settings are not allowed"
+	}
+	return ""
+}
+
+func (m *Machine) checkEnding(id SessionID, owner string) string {
+	_, lives := m.sessions.get(sessionKey(id))
+	switch {
+	case m.version < version6:
+		return "the version in force ends sessions at once"
+	case id == 0 || uint64(id) > m.revision || lives:
+		return "it was never opened, or lives"
+	case len(owner) > MaxOwner || !printable(owner):
+		return "its owner is not allowed"
 	}
 	return ""
 }
@@ -162,11 +192,11 @@ func (m *Machine) checkHolder(name string, l lock) string {
 	end := l.since + asked.length
 	byEnd, kept := m.keptByEnd.get(deadlineKey{end, l.place})
 	switch {
-	case l.session == 0 && end <= m.time:
+	case l.session == 0 && (asked.length == 0 || end <= m.time && m.version < version6):
 		return "nobody holds it, and its minimum time is over"
 	case l.session == 0 && (!kept || byEnd != name):
 		return "it is not found by the end of its minimum time"
-	case l.session != 0 && !lives:
+	case l.session != 0 && !lives && !m.Ending(l.session):
 		return "its holder's session has ended"
 	case l.session != 0 && !held:
 		return "it is not found by its holder"
@@ -183,11 +213,11 @@ func (m *Machine) checkWaiter(at queueKey, w waiter) string {
 	switch {
 	case !held:
 		return "the lock is free"
-	case !lives:
+	case !lives && !m.Ending(w.session):
 		return "its session has ended"
 	case at.place <= l.place || uint64(at.place) > m.revision || w.since < 0 || w.since > m.time:
 		return "it came before the holder, or in the future"
-	case w.until != Forever && w.until <= m.time:
+	case w.until != Forever && w.until <= m.time && m.version < version6:
 		return "its time is over"
 	case len(w.value) > MaxValue:
 		return "its value is not allowed"
@@ -222,7 +252,7 @@ func (m *Machine) checkRequest(at requestKey, kept request) string {
 	s, lives := m.sessions.get(sessionKey(at.session))
 	w, waits := m.queue.get(queueKey{kept.name, kept.place})
 	switch {
-	case !lives || at.sequence == 0:
+	case !lives && !m.Ending(at.session) || at.sequence == 0:
 		return "it has no session or no number"
 	case kept.kind != kindAcquire && kept.kind != kindRelease && kept.kind != kindCancel:
 		return "its kind of command is never stored"
@@ -234,7 +264,7 @@ func (m *Machine) checkRequest(at requestKey, kept request) string {
 		return "it was canceled before it arrived, and has another status"
 	case kept.status == Waiting && (!waits || kept.kind != kindAcquire || w.session != at.session || w.sequence != at.sequence):
 		return "it waits in no queue"
-	case at.sequence > s.highestSequence:
+	case lives && at.sequence > s.highestSequence:
 		return "its number is above all that its session has used"
 	case kept.status != Waiting && at.sequence <= s.acknowledged:
 		return "it is acknowledged and still stored"

@@ -96,7 +96,7 @@ type Withdraw struct {
 	Place Place
 }
 
-// Clock does nothing but carry the entry's time.
+// Clock carries the entry's time, and takes the next step of the work that earlier entries have left.
 type Clock struct{}
 
 // Upgrade raises the version in force to To, if it is lower. Later entries may be written in that version.

@@ -19,10 +19,9 @@
 // Passing time alone ends no session. A Renew after the deadline but before any Expire keeps the session: a lease may
 // last longer than asked, never shorter.
 //
-// A session ends within one entry. Its waiters leave their queues with UnknownSession, its stored answers are deleted,
-// and its locks go to the next waiters, except those that are kept (see Minimum times). If one Expire ends several
-// sessions, all their waiters leave before the first lock is handed over, so that no lock is granted to a session which
-// the same entry ends.
+// A session is dead from the entry that ends it. Its waiters leave their queues with UnknownSession, its stored
+// answers are deleted, and its locks go to the next waiters, except those that are kept (see Minimum times). No lock is
+// granted to a session which the same entry ends. A large session takes several entries (see Work in steps).
 //
 // The index of the entry that opened a session is the session's ID. An Open that is repeated with the same nonce
 // returns the same session as long as that lives. It does not renew the session.
@@ -88,15 +87,27 @@
 //
 // The machine stores a fingerprint of each request. Another command under the same number is refused with
 // SequenceReused. Some refusals are not stored. What Validate refuses is refused again each time, and so is
-// UnknownSession, because session IDs are never reused. TooManyRequests cannot be stored, so a late duplicate of such a
-// request may still be executed: a client that gives up after this refusal must acknowledge the number or cancel it.
-// The same holds for Unsupported, which a server answers without asking the machine.
+// UnknownSession, because session IDs are never reused. Unsupported is answered by a server without asking the machine,
+// so a late duplicate may still be executed: a client that gives up must acknowledge the number or cancel it.
+//
+// If a session has no room for another answer, an Acquire is refused with TooManyRequests, and so is every later copy
+// of it. To try again, the client takes a new number or acknowledges more. A Release or Cancel is executed without
+// storing its answer, so a repeated Release may get StaleToken. Before version 6 all three were refused, and a late
+// duplicate could be executed.
 //
 // Each request carries the highest number up to which its client has received all answers. This mark only rises, even
 // if the request itself is refused. Answers up to the mark are deleted, and a new request with such a number is refused
 // with SequenceForgotten. An Acquire that still waits has no answer yet and stays until it is settled. A session has at
 // most MaxRequests stored requests. A request with sequence number zero is never repeated. Without a session, which
 // only a Release may lack, the number has no meaning.
+//
+// # Work in steps
+//
+// From version 6 on, one entry ends about a thousand waits or grants at most (ending.go), and only a few unless it is a
+// Close, an Expire or a Clock. NextEnd then tells the leader to propose Clocks until the rest is done. In the meantime,
+// a lock whose holder's session has ended is free for every command and for Current, and no lock is granted to a waiter
+// whose session has ended or whose time is up. So the steps show only in the views, and in that a waiter is answered,
+// or a kept lock passes on, some entries later than said above.
 //
 // # Versions
 //

@@ -130,8 +130,8 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		cause error
 	}{
 		{"nothing", "", ErrTruncated},
-		{"a version from the future", "0609", ErrVersion},
-		{"an upgrade to a version from the future", "010a06", ErrVersion},
+		{"a version from the future", "0709", ErrVersion},
+		{"an upgrade to a version from the future", "010a07", ErrVersion},
 		{"no version", "0009", ErrVersion},
 		{"a version without anything behind", "01", ErrTruncated},
 		{"a kind from the future", "010b", ErrKind},

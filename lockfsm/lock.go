@@ -15,11 +15,12 @@ func (m *Machine) lock(name string) *lock {
 	return m.cachedLock.lock
 }
 
-func (m *Machine) acquire(c Acquire) Result {
+func (m *Machine) acquire(c Acquire, applied *Applied) Result {
 	draft := request{kind: kindAcquire, name: c.Name, fingerprint: fingerprintAcquire(c)}
 	if answer, known := m.deduplicate(c.Request, draft, 1); known {
 		return answer.result(c.Session)
 	}
+	m.takeFromEnded(c.Name, applied)
 	result := m.grantOrEnqueue(c)
 	m.storeAnswer(c.Request, draft, result)
 	return result
@@ -64,6 +65,7 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.cachedLock = cachedLock{name, m.locks.set(nameKey(name), granted)}
 	m.lockByToken.set(tokenKey(token), name)
 	m.locksBySession.set(heldKey{w.session, token}, struct{}{})
+	m.textBytes += textBytes(name, w.value)
 	m.totals.grants++
 	return token
 }
@@ -71,6 +73,8 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 // handOver ends a lock's grant and, if the lock has waiters, makes the next grant in the same entry: exactly one waiter
 // is woken, and no other Acquire can get in between.
 func (m *Machine) handOver(name string, applied *Applied) {
+	m.dropDeadWaiters(name, applied)
+	applied.Work++
 	vacant := m.endGrant(name)
 	if vacant.waiters == 0 {
 		m.locks.delete(nameKey(name))
@@ -92,6 +96,7 @@ func (m *Machine) endGrant(name string) lock {
 	m.lockByToken.delete(tokenKey(vacant.token))
 	m.removeHolder(vacant)
 	m.deleteMinimum(name, *vacant)
+	m.textBytes -= textBytes(name, vacant.value)
 	return lock{waiters: vacant.waiters}
 }
 
@@ -112,20 +117,25 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	if w.until != Forever {
 		m.waitersByDeadline.set(deadlineKey{w.until, place}, name)
 	}
+	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
 }
 
-// endWaits ends the bounded waits whose deadline has passed.
+// endWaits ends a step of the bounded waits whose deadline has passed.
 func (m *Machine) endWaits(applied *Applied) {
-	for {
+	for limit := applied.Work + m.step; applied.Work < limit; {
 		due, name, found := m.waitersByDeadline.ceiling(deadlineKey{})
 		if !found || due.until > m.time {
 			return
 		}
-		m.endWait(name, due.place, TimedOut, applied)
-		m.totals.timedOut++
+		m.timeOut(name, due.place, applied)
 	}
+}
+
+func (m *Machine) timeOut(name string, place Place, applied *Applied) {
+	m.endWait(name, place, TimedOut, applied)
+	m.totals.timedOut++
 }
 
 // endWait removes a waiter from its queue without a grant, and settles its Acquire with the reason.
@@ -135,6 +145,7 @@ func (m *Machine) endWait(name string, place Place, why Status, applied *Applied
 	m.dequeue(queueKey{name, place}, w)
 	m.minimums.delete(queueKey{name, place})
 	m.lock(name).waiters--
+	applied.Work++
 	m.settle(name, place, w, Result{Status: why, Session: w.session, Place: place}, applied)
 }
 
@@ -145,7 +156,10 @@ func (m *Machine) dequeue(at queueKey, w waiter) {
 	if w.until != Forever {
 		m.waitersByDeadline.delete(deadlineKey{w.until, at.place})
 	}
-	m.session(w.session).waiting--
+	m.textBytes -= textBytes(at.name, w.value)
+	if s := m.session(w.session); s != nil {
+		s.waiting--
+	}
 }
 
 // settle reports the final answer of an Acquire that had waited, and stores it for repeated requests.
@@ -164,6 +178,7 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 	if answer, known := m.deduplicate(c.Request, draft, 1); known {
 		return answer.result(c.Session)
 	}
+	m.takeFromEnded(c.Name, applied)
 	result := Result{Status: m.checkRelease(c), Session: c.Session}
 	switch {
 	case result.Status != OK:
@@ -218,6 +233,9 @@ func (m *Machine) cancel(c Cancel, applied *Applied) (Result, string) {
 		m.undoAcquire(*found, applied)
 	case m.acknowledged(target):
 		result.Status = SequenceForgotten
+	case m.session(c.Session).requests == MaxRequests:
+		m.session(c.Session).refuse(c.Target)
+		m.totals.cancels++
 	default:
 		m.storeRequest(target, request{kind: kindAcquire, status: Canceled, revision: m.revision})
 		m.totals.cancels++

@@ -10,8 +10,8 @@ type Machine struct {
 	state
 
 	// Scratch space for one entry: empty when the entry begins.
-	settledLocks  []string       // the name of the lock of each Settled of this entry
-	ended         []endedSession // until their locks are given back
+	settledLocks  []string // the name of the lock of each Settled of this entry
+	step          int      // the size of the entry's steps
 	cachedSession cachedSession
 	cachedLock    cachedLock
 }
@@ -42,6 +42,7 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 	if written := Version(command[0]); written > m.version {
 		return fmt.Errorf("entry %d is a command of version %d, and version %d is in force", index, written, m.version)
 	}
+	m.step = m.stepOf(decoded)
 	m.begin(index, at, applied)
 	m.digest = hashText(m.digest, command)
 	if !endsSessions(decoded) {
@@ -54,6 +55,7 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 
 // Advance applies an entry without a command: time passes, and bounded waits end.
 func (m *Machine) Advance(index uint64, at time.Duration, applied *Applied) {
+	m.step = m.stepOf(nil)
 	m.begin(index, at, applied)
 	m.finish(Result{Status: OK}, "", applied)
 }
@@ -99,7 +101,7 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 	case Expire:
 		return m.expire(c, applied), ""
 	case Acquire:
-		return m.acquire(c), c.Name
+		return m.acquire(c, applied), c.Name
 	case Release:
 		return m.release(c, applied), c.Name
 	case Cancel:
@@ -107,6 +109,7 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 	case Withdraw:
 		return m.withdraw(c, applied), c.Name
 	case Clock:
+		m.continueEnding(applied)
 		return Result{Status: OK}, ""
 	case Upgrade:
 		return m.upgrade(c), ""
@@ -146,8 +149,10 @@ func (m *Machine) finish(result Result, subject string, applied *Applied) {
 // that repeats its Acquire, also if that was acknowledged: the session would believe that it still holds the lock.
 func (m *Machine) complete(result Result, subject string) Result {
 	if subject != "" {
-		if held := m.lock(subject); held != nil && (held.session != 0 || held.token != result.Token && result.Status != SequenceForgotten) {
-			result.Current = held.token
+		if l := m.lock(subject); l != nil {
+			if held := m.afterEnd(subject, *l); held.session != 0 || held.token != result.Token && result.Status != SequenceForgotten {
+				result.Current = held.token
+			}
 		}
 	}
 	if result.Revision == 0 {

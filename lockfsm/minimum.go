@@ -19,9 +19,11 @@ func (m *Machine) addMinimum(c Acquire, place Place) {
 
 // giveBack ends a lock's grant, once its minimum time is over.
 func (m *Machine) giveBack(name, owner string, applied *Applied) {
-	if !m.keep(name, owner) {
-		m.handOver(name, applied)
+	if m.keep(name, owner) {
+		applied.Work++
+		return
 	}
+	m.handOver(name, applied)
 }
 
 // revoke ends a lock's grant at once, whatever its minimum time.
@@ -46,9 +48,9 @@ func (m *Machine) keep(name, owner string) bool {
 	return true
 }
 
-// endMinimums frees the kept locks whose minimum time is over, or hands them to their next waiters.
+// endMinimums frees a step of the kept locks whose minimum time is over, or hands them to their next waiters.
 func (m *Machine) endMinimums(applied *Applied) {
-	for {
+	for limit := applied.Work + m.step; applied.Work < limit; {
 		due, name, found := m.keptByEnd.ceiling(deadlineKey{})
 		if !found || due.until > m.time {
 			return

@@ -1,6 +1,7 @@
 package lockfsm
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -26,7 +27,7 @@ func (m *Machine) FindAcquire(name string, place Place, session SessionID) (toke
 	if w, found := m.queue.get(queueKey{name, place}); found {
 		return 0, w.session == session
 	}
-	if held, found := m.locks.get(nameKey(name)); found && held.place == place && held.session == session {
+	if held, found := m.locks.get(nameKey(name)); found && held.place == place && m.afterEnd(name, held).session == session {
 		return held.token, false
 	}
 	return 0, false
@@ -44,7 +45,8 @@ func (m *Machine) Answer(c Acquire) (Result, bool) {
 	}
 	result := first.result(c.Session)
 	result.Last = m.lastToken
-	if held, _ := m.locks.get(nameKey(c.Name)); held.session != 0 || held.token != result.Token {
+	held, _ := m.locks.get(nameKey(c.Name))
+	if held = m.afterEnd(c.Name, held); held.session != 0 || held.token != result.Token {
 		result.Current = held.token
 	}
 	return result, true
@@ -62,7 +64,7 @@ func (m *Machine) Last() Token { return m.lastToken }
 // Current is the token under which a lock is held, or zero if the lock is free.
 func (m *Machine) Current(name string) Token {
 	held, _ := m.locks.get(nameKey(name))
-	return held.token
+	return m.afterEnd(name, held).token
 }
 
 // Lock returns the state of one lock, held or free. The caller must not change Value, which belongs to the machine.
@@ -81,12 +83,12 @@ func (m *Machine) lockView(name string, held lock) LockView {
 		Session: held.session,
 		Value:   held.value,
 		Since:   held.since,
-		Kept:    held.session == 0,
+		Kept:    held.session == 0 || m.Ending(held.session),
 		Waiters: held.waiters,
 	}
 	if view.Kept {
 		asked, _ := m.minimums.get(queueKey{name, held.place})
-		view.Owner, view.Left = asked.owner, held.since+asked.length-m.time
+		view.Session, view.Owner, view.Left = 0, cmp.Or(asked.owner, m.ownerOf(held.session)), max(0, held.since+asked.length-m.time)
 	} else {
 		holder, _ := m.sessions.get(sessionKey(held.session))
 		view.Owner, view.Left = holder.owner, max(0, holder.deadline-m.time)
@@ -121,8 +123,7 @@ func (m *Machine) Waiters(name string, after Place, limit int) (views []WaiterVi
 		if at.name != name || len(views) >= limit {
 			break
 		}
-		s, _ := m.sessions.get(sessionKey(w.session))
-		views = append(views, WaiterView{Place: at.place, Session: w.session, Owner: s.owner, Since: w.since, Until: w.until})
+		views = append(views, WaiterView{Place: at.place, Session: w.session, Owner: m.ownerOf(w.session), Since: w.since, Until: w.until})
 	}
 	return views
 }
@@ -196,9 +197,15 @@ func (m *Machine) Due(dst []Expiry, at time.Duration, limit int) []Expiry {
 	return dst
 }
 
-// NextEnd is the earliest time at which a bounded wait ends, or the minimum time of a kept lock. Any entry with that
-// time or a later one ends it.
+// NextEnd is the earliest time at which a Clock has something to end: a bounded wait, the minimum time of a kept lock,
+// or the time before Settings.GrantsFrom. It is no later than Time if earlier entries have left work for a Clock.
 func (m *Machine) NextEnd() (time.Duration, bool) {
+	if m.ending.len() > 0 {
+		return m.time, true
+	}
+	if m.time < m.settings.GrantsFrom { // no lock was granted yet
+		return m.settings.GrantsFrom, true
+	}
 	wait, _, waits := m.waitersByDeadline.ceiling(deadlineKey{})
 	end, _, keeps := m.keptByEnd.ceiling(deadlineKey{})
 	if !waits || keeps && end.until < wait.until {

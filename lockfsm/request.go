@@ -25,10 +25,30 @@ func (m *Machine) deduplicate(r Request, draft request, room int) (answer reques
 	case r.Sequence == 0:
 		room--
 	}
-	if present.requests+room > MaxRequests {
+	if m.lacksRoom(present, r, draft.kind, room) {
 		return request{status: TooManyRequests}, true
 	}
 	return request{}, false
+}
+
+// lacksRoom reports whether a new request is refused because its answer can't be stored. From version 6 on, a Release
+// or Cancel is executed all the same, and a late copy of a refused Acquire is refused again when there is room.
+func (m *Machine) lacksRoom(s *session, r Request, k kind, room int) bool {
+	full := s.requests+room > MaxRequests
+	switch {
+	case m.version < version6:
+		return full
+	case k != kindAcquire || r.Sequence == 0:
+		return false
+	case full:
+		s.refuse(r.Sequence)
+	}
+	return r.Sequence <= s.refused.sequence && r.Acknowledged <= s.refused.acknowledged
+}
+
+// refuse remembers that no copy of the Acquire with this number may be executed.
+func (s *session) refuse(sequence Sequence) {
+	s.refused = refusal{max(s.refused.sequence, sequence), s.acknowledged}
 }
 
 // firstAnswer returns what is stored under a request's number, or a zero request.
@@ -60,7 +80,7 @@ func (r request) result(session SessionID) Result {
 // storeAnswer stores a request's first answer, refusals such as Busy included. Without them, a duplicate that the
 // network delivers late would be executed after its caller was told that it was refused.
 func (m *Machine) storeAnswer(r Request, draft request, result Result) {
-	if r.Session == 0 || r.Sequence == 0 {
+	if r.Session == 0 || r.Sequence == 0 || m.session(r.Session).requests == MaxRequests {
 		return
 	}
 	draft.status, draft.token, draft.place, draft.revision = result.Status, result.Token, result.Place, m.revision
@@ -126,15 +146,5 @@ func (m *Machine) acknowledge(id SessionID, mark Sequence) {
 			return
 		}
 		at.sequence = next.sequence + 1
-	}
-}
-
-func (m *Machine) deleteRequests(id SessionID) {
-	for {
-		next, _, found := m.requests.ceiling(requestKey{session: id})
-		if !found || next.session != id {
-			return
-		}
-		m.deleteRequest(next)
 	}
 }

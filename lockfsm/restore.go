@@ -15,6 +15,9 @@ func Restore(data []byte) (*Machine, error) {
 	m.version = r.version
 	m.readHeader(r)
 	readTree(r, m.readSession)
+	if r.version >= version6 {
+		readTree(r, m.readEnding)
+	}
 	readTree(r, m.readLock)
 	readTree(r, m.readWaiter)
 	readTree(r, m.readRequest)
@@ -54,6 +57,9 @@ func (m *Machine) readHeader(r *reader) {
 	for _, count := range []*uint64{&m.totals.grants, &m.totals.releases, &m.totals.expiries, &m.totals.timedOut, &m.totals.cancels} {
 		*count = r.unsigned()
 	}
+	if r.version >= version6 {
+		m.settings = Settings{GrantsFrom: time.Duration(r.signed()), Step: int(r.signed())}
+	}
 }
 
 func (m *Machine) readSession(r *reader) (sessionKey, bool) {
@@ -65,12 +71,29 @@ func (m *Machine) readSession(r *reader) (sessionKey, bool) {
 		owner:        r.text(),
 		acknowledged: Sequence(r.unsigned()),
 	}
+	if r.version >= version6 {
+		s.refused = refusal{Sequence(r.unsigned()), Sequence(r.unsigned())}
+	}
 	m.sessions.set(id, s)
 	m.sessionsByDeadline.set(expiryKey{s.deadline, SessionID(id)}, struct{}{})
 	if s.nonce != 0 {
 		m.sessionByNonce.set(numberKey(s.nonce), SessionID(id))
 	}
 	return id, true
+}
+
+func (m *Machine) readEnding(r *reader) (sessionKey, bool) {
+	id := sessionKey(r.unsigned())
+	m.ending.set(id, r.text())
+	return id, true
+}
+
+// countsOf returns the session whose counts a record raises, or nil if there is none. An ending session has no counts.
+func (m *Machine) countsOf(id SessionID) *session {
+	if m.Ending(id) {
+		return new(session)
+	}
+	return m.sessions.edit(sessionKey(id))
 }
 
 func (m *Machine) readLock(r *reader) (nameKey, bool) {
@@ -84,10 +107,11 @@ func (m *Machine) readLock(r *reader) (nameKey, bool) {
 	}
 	m.locks.set(nameKey(name), l)
 	m.lockByToken.set(tokenKey(l.token), name)
+	m.textBytes += textBytes(name, l.value)
 	if l.session == 0 { // kept: Check looks for its minimum time
 		return nameKey(name), true
 	}
-	holder := m.sessions.edit(sessionKey(l.session))
+	holder := m.countsOf(l.session)
 	if holder == nil {
 		return "", false
 	}
@@ -106,12 +130,13 @@ func (m *Machine) readWaiter(r *reader) (queueKey, bool) {
 		until:    time.Duration(r.signed()),
 		value:    r.blob(),
 	}
-	s, l := m.sessions.edit(sessionKey(w.session)), m.locks.edit(nameKey(at.name))
+	s, l := m.countsOf(w.session), m.locks.edit(nameKey(at.name))
 	if s == nil || l == nil {
 		return queueKey{}, false
 	}
 	s.waiting++
 	l.waiters++
+	m.textBytes += textBytes(at.name, w.value)
 	m.queue.set(at, w)
 	m.waitersBySession.set(waitKey{w.session, at.place}, at.name)
 	if w.until != Forever {
@@ -131,7 +156,7 @@ func (m *Machine) readRequest(r *reader) (requestKey, bool) {
 		place:       Place(r.unsigned()),
 		revision:    r.unsigned(),
 	}
-	s := m.sessions.edit(sessionKey(at.session))
+	s := m.countsOf(at.session)
 	if s == nil {
 		return requestKey{}, false
 	}

@@ -75,4 +75,5 @@ type Applied struct {
 	Renewals []Renewal   // of a Renew, in its order
 	Settled  []Settled   // in the order in which they were decided
 	Ended    []SessionID // sessions that the entry ended
+	Work     int         // how many waits, grants and answers of ended sessions the entry has ended
 }

@@ -63,7 +63,7 @@ func (m *Machine) close(c Close, applied *Applied) Result {
 		return Result{Status: UnknownSession, Session: c.Session}
 	}
 	m.removeSession(c.Session, applied)
-	m.releaseEnded(applied)
+	m.clearSessions(applied.Ended, applied)
 	return Result{Status: OK, Session: c.Session}
 }
 
@@ -78,51 +78,20 @@ func (m *Machine) expire(c Expire, applied *Applied) Result {
 			m.totals.expiries++
 		}
 	}
-	m.releaseEnded(applied)
+	m.clearSessions(applied.Ended, applied)
 	return Result{Status: OK}
 }
 
-// removeSession is the first half of a session's end: the session and its answers are deleted, and its waiters leave
-// their queues. releaseEnded hands its locks over after every session that this entry ends was removed. Otherwise a
-// lock could be granted to a waiter whose session the same entry is about to end.
+// removeSession ends a session: no later command finds it. clearSessions deals with its waiters, locks and answers
+// after every session that this entry ends was removed. Otherwise a lock could be granted to a waiter whose session the
+// same entry is about to end.
 func (m *Machine) removeSession(id SessionID, applied *Applied) {
-	s, _ := m.sessions.get(sessionKey(id))
-	m.deleteRequests(id)
-	for {
-		wait, name, found := m.waitersBySession.ceiling(waitKey{session: id})
-		if !found || wait.session != id {
-			break
-		}
-		m.endWait(name, wait.place, UnknownSession, applied)
-	}
-	m.sessions.delete(sessionKey(id))
+	s, _ := m.sessions.delete(sessionKey(id))
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.delete(expiryKey{s.deadline, id})
 	if s.nonce != 0 {
 		m.sessionByNonce.delete(numberKey(s.nonce))
 	}
-	m.ended = append(m.ended, endedSession{id, s.owner})
+	m.ending.set(sessionKey(id), s.owner)
 	applied.Ended = append(applied.Ended, id)
-}
-
-// endedSession is a session that the present entry has removed.
-type endedSession struct {
-	id    SessionID
-	owner string
-}
-
-// releaseEnded gives back the locks of all sessions that this entry has removed.
-func (m *Machine) releaseEnded(applied *Applied) {
-	for _, ended := range m.ended {
-		for {
-			held, _, found := m.locksBySession.ceiling(heldKey{session: ended.id})
-			if !found || held.session != ended.id {
-				break
-			}
-			name, known := m.lockByToken.get(tokenKey(held.token))
-			assert(known, "a lock that a session holds is found by its token")
-			m.giveBack(name, ended.owner, applied)
-		}
-	}
-	m.ended = m.ended[:0]
 }

@@ -17,6 +17,7 @@ type Snapshot struct{ primary }
 func (m *Machine) Snapshot() *Snapshot {
 	frozen := m.primary
 	frozen.sessions = m.sessions.clone()
+	frozen.ending = m.ending.clone()
 	frozen.locks = m.locks.clone()
 	frozen.queue = m.queue.clone()
 	frozen.requests = m.requests.clone()
@@ -49,8 +50,11 @@ func (s *Snapshot) Encode() []byte {
 // Chunks yields the encoding in chunks of about 64 KiB. Each chunk is valid only until the next.
 //
 //	version   byte      the one in force
-//	header              revision, time, last token, digest, totals (five numbers)
-//	sessions  number    how many, then each: id, nonce, TTL, deadline, owner, acknowledged
+//	header              revision, time, last token, digest, totals (five numbers);
+//	                    from version 6 on: the time of the first grant, the size of a step
+//	sessions  number    how many, then each: id, nonce, TTL, deadline, owner, acknowledged;
+//	                    from version 6 on: the refused number, and the acknowledged mark then
+//	ending    number    from version 6 on: how many, then each: id, owner
 //	locks     number    how many, then each: name, token, session, place, since, value
 //	waiters   number    how many, then each: name, place, session, sequence, since, until, value
 //	requests  number    how many, then each: session, sequence, fingerprint, kind, status, name,
@@ -65,12 +69,19 @@ func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 		w := &writer{yield: yield, buffer: make([]byte, 0, min(chunkSize+chunkSize/4, 64*(records+1)))}
 		w.buffer = append(w.buffer, byte(s.version))
 		w.buffer = appendHeader(w.buffer, &s.primary)
-		if writeTree(w, &s.sessions, appendSession) && writeTree(w, &s.locks, appendLock) &&
+		if s.writeSessions(w) && writeTree(w, &s.locks, appendLock) &&
 			writeTree(w, &s.queue, appendWaiter) && writeTree(w, &s.requests, appendStoredRequest) &&
 			(s.version < version4 || writeTree(w, &s.minimums, appendMinimum)) {
 			yield(w.buffer)
 		}
 	}
+}
+
+func (s *Snapshot) writeSessions(w *writer) bool {
+	if s.version < version6 {
+		return writeTree(w, &s.sessions, appendSession)
+	}
+	return writeTree(w, &s.sessions, appendSessionAndRefusal) && writeTree(w, &s.ending, appendEnding)
 }
 
 // writer collects records until they fill a chunk.
@@ -108,6 +119,10 @@ func appendHeader(dst []byte, p *primary) []byte {
 	for _, count := range []uint64{p.totals.grants, p.totals.releases, p.totals.expiries, p.totals.timedOut, p.totals.cancels} {
 		dst = binary.AppendUvarint(dst, count)
 	}
+	if p.version >= version6 {
+		dst = binary.AppendVarint(dst, int64(p.settings.GrantsFrom))
+		dst = binary.AppendVarint(dst, int64(p.settings.Step))
+	}
 	return dst
 }
 
@@ -118,6 +133,15 @@ func appendSession(dst []byte, id sessionKey, s session) []byte {
 	dst = binary.AppendVarint(dst, int64(s.deadline))
 	dst = appendText(dst, s.owner)
 	return binary.AppendUvarint(dst, uint64(s.acknowledged))
+}
+
+func appendSessionAndRefusal(dst []byte, id sessionKey, s session) []byte {
+	dst = binary.AppendUvarint(appendSession(dst, id, s), uint64(s.refused.sequence))
+	return binary.AppendUvarint(dst, uint64(s.refused.acknowledged))
+}
+
+func appendEnding(dst []byte, id sessionKey, owner string) []byte {
+	return appendText(binary.AppendUvarint(dst, uint64(id)), owner)
 }
 
 func appendLock(dst []byte, name nameKey, l lock) []byte {

@@ -21,6 +21,7 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 	sent := filledMachine()
 	restored := restoreUnchecked(t, sent.Snapshot().Encode())
 	compareAndEmpty(audit, &sent.sessions, &restored.sessions)
+	compareAndEmpty(audit, &sent.ending, &restored.ending)
 	compareAndEmpty(audit, &sent.locks, &restored.locks)
 	compareAndEmpty(audit, &sent.queue, &restored.queue)
 	compareAndEmpty(audit, &sent.requests, &restored.requests)
@@ -32,7 +33,7 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 	audit := fieldtest.NewAudit(t, "the snapshot", fieldtest.Exemptions{
 		"lockfsm.state.indexes":         "Restore rebuilds them, and Check compares them with the primary state",
 		"lockfsm.Machine.settledLocks":  "it is scratch space for one entry",
-		"lockfsm.Machine.ended":         "it is scratch space for one entry",
+		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",
 		"lockfsm.Machine.cachedLock":    "it is scratch space for one entry",
 	})
@@ -49,10 +50,11 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 // and the same lock, because they can't be read otherwise. Other invariants don't hold.
 func filledMachine() *Machine {
 	m := New()
-	f := fieldtest.NewFiller(Newest, SessionID(7), sessionKey(7), m.sessions, m.locks, m.queue, m.requests, m.minimums)
+	f := fieldtest.NewFiller(Newest, SessionID(7), sessionKey(7), m.sessions, m.ending, m.locks, m.queue, m.requests, m.minimums)
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
 	m.sessions.set(fieldtest.Fill(f, sessionKey(0)), fieldtest.Fill(f, session{}))
+	m.ending.set(8, fieldtest.Fill(f, ""))
 	m.locks.set(nameKey(inQueue.name), fieldtest.Fill(f, lock{}))
 	m.queue.set(inQueue, fieldtest.Fill(f, waiter{}))
 	m.requests.set(fieldtest.Fill(f, requestKey{}), fieldtest.Fill(f, request{}))
@@ -68,6 +70,7 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	m.version = r.version
 	m.readHeader(r)
 	readTree(r, m.readSession)
+	readTree(r, m.readEnding)
 	readTree(r, m.readLock)
 	readTree(r, m.readWaiter)
 	readTree(r, m.readRequest)

@@ -21,8 +21,10 @@ type primary struct {
 	lastToken Token         // the highest token granted, or the epoch before the first grant
 	digest    hash
 	totals    totals
+	settings  Settings
 
 	sessions tree[sessionKey, session]
+	ending   tree[sessionKey, string]  // the owners of sessions that have ended, and are not cleared yet
 	locks    tree[nameKey, lock]       // held ones
 	queue    tree[queueKey, waiter]    // the waiters of each lock, in order of their places
 	requests tree[requestKey, request] // stored answers, and Acquires that still wait
@@ -38,6 +40,7 @@ type indexes struct {
 	waitersBySession   tree[waitKey, string] // the name of the lock that the session waits for
 	waitersByDeadline  tree[deadlineKey, string]
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
+	textBytes          int64                     // of the names and values of all locks and waiters
 }
 
 // totals count what the machine has done since its first entry.
@@ -55,6 +58,7 @@ type session struct {
 	deadline        time.Duration // the session does not expire before it
 	owner           string
 	acknowledged    Sequence // the client has received every answer up to this number
+	refused         refusal
 	held            int
 	tokens          uint64
 	waiting         int
@@ -62,11 +66,16 @@ type session struct {
 	highestSequence Sequence // no stored request has a higher number; derived, like the counts
 }
 
+// refusal stands for the Acquires of a session that were refused or canceled when no answer could be stored. A copy of
+// one has a number up to sequence, and acknowledges no more than the session had then.
+type refusal struct{ sequence, acknowledged Sequence }
+
 // lock is a held lock. A free lock is not in the state: the next token comes from a counter of the whole machine, so
 // nothing about the lock needs to be stored.
 //
-// Invariants: the session lives, or is zero: then the lock is kept, and its minimum time is not over. waiters is the
-// length of the lock's queue. The token is zero only between the end of one grant and the next, within one entry.
+// Invariants: the session lives or is ending, or is zero: then the lock is kept, and its minimum time is not over or
+// awaits its step. waiters is the length of the lock's queue. The token is zero only between the end of one grant and
+// the next, within one entry.
 type lock struct {
 	token   Token
 	session SessionID // the holder; zero: the lock has none any more, and is kept
@@ -78,8 +87,8 @@ type lock struct {
 
 // waiter is a queued Acquire.
 //
-// Invariants: the session lives. until is Forever or after the machine's time. If sequence is not zero, the request is
-// stored as Waiting at this place.
+// Invariants: the session lives or is ending. until is Forever or after the machine's time, unless the wait's end
+// awaits its step. If sequence is not zero, the request is stored as Waiting at this place.
 type waiter struct {
 	session  SessionID
 	sequence Sequence

@@ -15,7 +15,7 @@ type Version uint8
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
-	Newest = version5
+	Newest = version6
 )
 
 // HoldVersion is the first version in which all members know the call Hold of package server.
@@ -28,6 +28,9 @@ const (
 	version3 Version = 3
 	version4 Version = 4 // an Acquire may ask for a minimum time
 	version5 Version = 5 // has the encoding of version 4: see HoldVersion
+	// version6 has the commands of version 4. It ends sessions, waits and minimum times in steps, remembers requests
+	// that found no room, and has Settings. Members tell each other their memory budgets, and that one was rolled back.
+	version6 Version = 6
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older

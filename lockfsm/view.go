@@ -14,7 +14,7 @@ type LockView struct {
 	Left time.Duration
 	// Kept says that the lock has no holder any more, and stays taken for the minimum time that its Acquire has asked
 	// for: its holder has given it back, or its session has ended. Session is zero then, and Left is the rest of that
-	// time.
+	// time. A lock of a large session that has ended is also shown so, until a step gives it back.
 	Kept    bool
 	Waiters int
 }

@@ -143,6 +143,7 @@ func (n *Node) rebuildPeers() {
 			continue
 		}
 		p := peer{id: member.ID, incarnation: member.Incarnation, next: n.log.last() + 1, heard: n.now, flow: newFlow(&n.config)}
+		p.acknowledged = n.recallAcknowledgement(member)
 		for i := range before {
 			if before[i].id == member.ID && before[i].incarnation == member.Incarnation {
 				p = before[i]

@@ -28,6 +28,7 @@ func (n *Node) Clone() *Node {
 	if n.lostVote != nil {
 		c.lostVote = &lostVote{nonce: n.lostVote.nonce, answers: slices.Clone(n.lostVote.answers)}
 	}
+	c.acknowledged = slices.Clone(n.acknowledged)
 	c.measured.links = slices.Clone(n.measured.links)
 	c.disk.pending, c.disk.held = slices.Clone(n.disk.pending), slices.Clone(n.disk.held)
 	c.outbox, c.reads, c.refused = nil, nil, nil

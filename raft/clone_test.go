@@ -87,6 +87,10 @@ func visit(v reflect.Value, name string, see func(v reflect.Value, name string))
 // notInState lists the fields that AppendState leaves out, and why a node's future does not depend on them.
 var notInState = map[string]string{
 	"Node.config":                  "the same for all members, except ID, which is Node.id",
+	"measuredLink.budget":          "only reported",
+	"budget.member":                "only reported",
+	"budget.bytes":                 "only reported",
+	"rollback.noticed":             "only reported",
 	"Node.now":                     "time",
 	"Node.leaderHeard":             "time",
 	"Node.randomizedTimeout":       "time",

@@ -28,6 +28,9 @@ type Config struct {
 	// Version is the latest version of the state machine's commands and snapshots that this member's program can read.
 	// Members only report it to their leader (FollowerStatus.Version).
 	Version uint8
+	// Budget is how many bytes the state machine may take on this member. Members only report it to each other, when
+	// they measure their links (Node.SmallestBudget). Zero: there is no limit.
+	Budget int64
 	// Random is the source of election timeouts, and of numbers by which a restarted node recognises answers to its
 	// earlier process. So it must be seeded anew at each start.
 	Random rand.Source

@@ -54,6 +54,8 @@ func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 	d.flag(n.stalled())
 	d.damage(n.damage)
 	d.lostVote(n.lostVote)
+	d.flag(n.rollback.marked)
+	d.formerAcknowledgements(n.acknowledged)
 	d.number(uint64(n.removal.since))
 	d.flag(n.now < n.removal.noCampaignUntil)
 	d.id(n.anonymousSender) // its refusals say so
@@ -252,6 +254,17 @@ func (d *digest) lostVote(o *lostVote) {
 	}
 }
 
+func (d *digest) formerAcknowledgements(all []formerAcknowledgement) {
+	all = slices.Clone(all)
+	slices.SortFunc(all, func(a, b formerAcknowledgement) int { return cmp.Compare(d.rename(a.member), d.rename(b.member)) })
+	d.number(uint64(len(all)))
+	for _, a := range all {
+		d.id(a.member)
+		d.number(a.incarnation)
+		d.number(uint64(a.index))
+	}
+}
+
 func (d *digest) peer(n *Node, p *peer) {
 	d.id(p.id)
 	d.number(p.incarnation)
@@ -259,6 +272,9 @@ func (d *digest) peer(n *Node, p *peer) {
 	d.number(uint64(p.match))
 	d.number(uint64(p.next))
 	d.flag(p.probeSent)
+	d.number(uint64(p.acknowledged.index))
+	d.number(p.acknowledged.round)
+	d.number(uint64(p.rolledBack))
 	d.flow(&p.flow)
 	d.flag(n.recentlyActive(p))
 	d.flag(p.answered)

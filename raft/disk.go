@@ -139,6 +139,8 @@ func (n *Node) record() Record {
 		Snapshot: d.snapshot,
 		Entries:  n.log.slice(d.unsaved, n.log.last()),
 		Lease:    d.longestLease,
+
+		RolledBack: n.rollback.marked,
 	}
 	if d.hardStateChanged || d.snapshot != nil {
 		d.hardStateRecord = d.written
@@ -177,6 +179,7 @@ func (n *Node) persisted(sequence uint64) {
 		n.lead.unstable -= cost(n.log.from(before+1, d.stable))
 	}
 	n.release()
+	n.unmarkRollback()
 	if n.role == Leader {
 		n.advanceCommit()
 	}

@@ -68,7 +68,8 @@
 // Status.Rejected).
 //
 // A member whose disk lost a part of its log repairs it with the help of the others (repair.go), and one that may have
-// lost its vote first asks them for their terms (lost_vote.go).
+// lost its vote first asks them for their terms (lost_vote.go). So does one whose leader finds that it runs on an old
+// copy of its disk (rollback.go).
 //
 // A drained node can be cloned, encoded in a canonical form and described (clone.go, digest.go, describe.go), so that
 // package explore can try everything that may happen to a few nodes.

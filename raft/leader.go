@@ -59,6 +59,7 @@ func (n *Node) clearLeaderState() {
 	if n.removed() && !n.members().has(n.id, n.config.Incarnation) { // it may also have led as a learner
 		n.removal.since = n.latestMembershipEntry().index
 	}
+	n.rememberAcknowledgements()
 	n.lead = nil
 	n.leader = 0
 }
@@ -149,6 +150,7 @@ func (n *Node) onAppended(from ID, m *Appended) {
 	}
 	p.diskFull = m.Full
 	p.noteVersion(m)
+	n.noteAcknowledged(p, m.Match)
 	if p.advance(m.Match, m.Round, n.now, &n.config) {
 		n.advanceCommit()
 	}
@@ -162,6 +164,9 @@ func (n *Node) onMismatch(from ID, m *Mismatch) {
 		return
 	}
 	n.releaseReads()
+	if !n.checkRollback(p, m) {
+		return
+	}
 	probe := p.mode == probing && m.PrevIndex == p.next-1
 	if !probe && (p.mode != streaming || m.PrevIndex <= p.match) {
 		return // outdated: a later answer said more
@@ -176,7 +181,7 @@ func (n *Node) onMismatch(from ID, m *Mismatch) {
 	next = min(next, m.PrevIndex)
 	if m.PrevIndex <= p.match {
 		// The follower's disk lost entries that it had acknowledged, and yet its log is not taken for damaged, because
-		// what can be read ends in a later term.
+		// the disk is an old copy, or what can be read ends in a later term.
 		p.match = next - 1
 	}
 	p.probe(max(next, p.match+1))

@@ -36,6 +36,8 @@ type measurements struct {
 	syncs    samples        // of this member's own disk
 	links    []measuredLink // sorted by member
 
+	smallestBudget budget // of any voter
+
 	roundTrip       time.Duration // the longest between two voters
 	electionTimeout time.Duration // for how long a leader may be silent
 	electionTime    time.Duration // how long an election may take
@@ -48,6 +50,7 @@ type measuredLink struct {
 	answered      time.Duration // when it last answered
 	sync          time.Duration // how long its disk takes, as it said
 	reportedTrips []RoundTrip   // of its own links, as it said
+	budget        int64         // its Config.Budget, as it last said
 }
 
 // samples are the last durations of one kind. Their median does not move when a single one took long.
@@ -92,6 +95,7 @@ func (n *Node) ping() {
 		return
 	}
 	n.measured.lastPing = n.now
+	n.updateBudget() // the membership may have changed
 	for _, m := range n.members().All() {
 		if m.ID != n.id {
 			n.outbox = append(n.outbox, n.envelope(m.ID, &Ping{Term: n.term, Sent: n.now}))
@@ -102,7 +106,7 @@ func (n *Node) ping() {
 
 // onPing answers at once, whatever the disk is doing.
 func (n *Node) onPing(from ID, m *Ping) {
-	pong := &Pong{Term: n.term, Sent: m.Sent, Sync: n.measured.syncs.median()}
+	pong := &Pong{Term: n.term, Sent: m.Sent, Sync: n.measured.syncs.median(), Budget: uint64(n.config.Budget)}
 	for i := range n.measured.links {
 		if l := &n.measured.links[i]; n.fresh(l) {
 			pong.RoundTrips = append(pong.RoundTrips, RoundTrip{Member: l.member, Time: l.roundTrips.median()})
@@ -118,6 +122,8 @@ func (n *Node) onPong(from ID, m *Pong) {
 	l := n.measured.link(from)
 	l.roundTrips.add(n.now - m.Sent)
 	l.answered, l.sync, l.reportedTrips = n.now, m.Sync, m.RoundTrips
+	l.budget = int64(m.Budget)
+	n.updateBudget()
 	n.updateTimeouts()
 	if n.role == Leader {
 		n.transferToFaster()

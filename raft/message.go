@@ -26,7 +26,7 @@ func Messages() []Message {
 	return []Message{
 		new(PreVote), new(PreVoteReply), new(Vote), new(VoteReply), new(Append), new(Appended), new(Mismatch), new(Lost), new(Fetch), new(Fetched),
 		new(SnapshotRequest), new(SnapshotPart), new(TermQuery), new(TermReply), new(Chunk), new(ChunkReceived), new(StaleTerm), new(TimeoutNow),
-		new(ReadIndex), new(ReadIndexReply), new(Lease), new(LeaseReply), new(Ping), new(Pong),
+		new(ReadIndex), new(ReadIndexReply), new(Lease), new(LeaseReply), new(Ping), new(Pong), new(RolledBack),
 	}
 }
 
@@ -102,6 +102,12 @@ type Lost struct {
 	Round     uint64
 	PrevIndex Index // as in the Append that is refused
 	Last      Index // where the leader looks next; before PrevIndex
+}
+
+// RolledBack tells a follower that it lacks an entry which it has acknowledged: its disk is an old copy.
+type RolledBack struct {
+	Term  Term
+	Index Index // the last entry that it had acknowledged
 }
 
 // Fetch asks for the entries before one that the sender can read. It is valid in any term and changes nothing.
@@ -240,6 +246,7 @@ type Pong struct {
 	Sync time.Duration // how long a record usually takes on the sender's disk; zero: not known
 	// RoundTrips are those between the sender and the other members.
 	RoundTrips []RoundTrip
+	Budget     uint64 // the sender's Config.Budget; zero from older binaries
 }
 
 // RoundTrip is how long a message to a member and the answer usually take together.
@@ -256,6 +263,7 @@ func (m *Append) term() Term          { return m.Term }
 func (m *Appended) term() Term        { return m.Term }
 func (m *Mismatch) term() Term        { return m.Term }
 func (m *Lost) term() Term            { return m.Term }
+func (m *RolledBack) term() Term      { return m.Term }
 func (m *Fetch) term() Term           { return m.Term }
 func (m *Fetched) term() Term         { return m.Term }
 func (m *SnapshotRequest) term() Term { return m.Term }

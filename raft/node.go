@@ -38,7 +38,9 @@ type Node struct {
 	measured      measurements
 	damage        *damagedLog // nil: the log is intact
 	lostVote      *lostVote   // nil: term and vote are known; else the log is damaged as well
-	removal       removal     // of a Follower only
+	rollback      rollback
+	acknowledged  []formerAcknowledgement // as of the last term that it led; replaced as a whole
+	removal       removal                 // of a Follower only
 
 	anonymousSender ID     // of the last message without an incarnation
 	rejected        uint64 // how many messages no correct member can have sent
@@ -67,6 +69,7 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 	n.role = Follower
 	n.measured.lastPing = now - config.MeasureInterval
 	n.updateTimeouts()
+	n.updateBudget()
 	n.disk.longestLease = stored.Lease
 	if n.term > firstTerm {
 		n.restartGraceUntil = now + n.longestPromise()
@@ -78,6 +81,9 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 			n.restartGraceUntil = now + n.longestPromise()
 		}
 		n.rejoinRuns()
+	}
+	if stored.RolledBack {
+		n.abstainAfterRollback()
 	}
 	n.resetElectionTimer()
 	if n.now < n.restartGraceUntil && n.logIntact() {
@@ -201,7 +207,7 @@ func (n *Node) receive(envelope Envelope) {
 			n.onPong(from, m)
 		}
 		return
-	case *Append, *Chunk, *TimeoutNow, *ReadIndex, *ReadIndexReply, *Lease: // from any node, as all that follow
+	case *Append, *Chunk, *TimeoutNow, *ReadIndex, *ReadIndexReply, *Lease, *RolledBack: // from any node, as all that follow
 	case *PreVote: // changes nothing, not even the term
 		n.onPreVote(from, m)
 		n.tellRemoved(from, envelope.Incarnation)
@@ -275,6 +281,8 @@ func (n *Node) receiveCurrent(from ID, message Message) {
 		n.onMismatch(from, m)
 	case *Lost:
 		n.onLost(from, m)
+	case *RolledBack:
+		n.onRolledBack()
 	case *Chunk:
 		n.onChunk(from, m)
 	case *ChunkReceived:

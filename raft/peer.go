@@ -48,6 +48,9 @@ type peer struct {
 	leaseUntil   time.Duration
 	readRequests []pendingRead // its ReadIndex requests that wait for a round, by their own numbers
 
+	acknowledged acknowledgement
+	rolledBack   Index // it had acknowledged this entry, and has lost it; zero: nothing of the kind is known
+
 	version      uint8  // Config.Version, as it last said; zero: not yet
 	versionRound uint64 // the round in which it said so
 
@@ -92,6 +95,9 @@ func (p *peer) probe(next Index) {
 func (n *Node) replicateTo(p *peer) {
 	if p.next <= n.log.base() && p.mode != installing {
 		p.beginInstall(n.log.snapshot)
+	}
+	if n.lead.heartbeatPending {
+		n.tellRollback(p)
 	}
 	sent, prev := false, p.next-1
 	switch p.mode {

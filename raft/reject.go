@@ -79,7 +79,7 @@ func (n *Node) invalid(e *Envelope) string {
 			return why
 		}
 		return n.otherLeader(e.From, m.Term)
-	case *TimeoutNow, *ReadIndexReply:
+	case *TimeoutNow, *ReadIndexReply, *RolledBack:
 		return n.otherLeader(e.From, e.Message.term())
 	case *LeaseReply:
 		if n.role == Leader && m.Term == n.term && m.Sent > n.lead.leaseAsked {

@@ -160,6 +160,7 @@ func (n *Node) onLost(from ID, m *Lost) {
 		return
 	}
 	n.releaseReads()
+	p.acknowledged.index = min(p.acknowledged.index, m.Last) // the member knows of its loss
 	if p.mode == installing || m.Last >= m.PrevIndex || p.mode == probing && m.PrevIndex != p.next-1 {
 		return // outdated
 	}

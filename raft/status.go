@@ -20,6 +20,9 @@ type Status struct {
 	Transfer   ID    // the member that leadership is being handed to; zero: none
 	Hole       Hole  // the entries that can't be read
 	Doubt      bool  // the last record is lost: the member abstains until all voters have told it their terms
+	// RolledBack says that this process runs on an old copy of its disk, as a leader has found. It stays set when the
+	// log is repaired; until then Doubt or Hole is set too.
+	RolledBack bool
 	// Awaits are the voters whose answers are missing then. The list is also empty while no other voter is known, and
 	// when all known voters have answered but a change of the membership is undecided.
 	Awaits  []ID
@@ -56,7 +59,7 @@ func (n *Node) Status() Status {
 		ID: n.id, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
 		Commit: n.commit, Applied: n.applied, First: n.log.base() + 1, Last: n.log.last(), Stable: n.disk.stable,
 		Snapshot: n.log.snapshot.Index, Membership: *n.members(), Since: n.latestMembershipEntry().index, Hole: n.Hole(), Doubt: n.InDoubt(), Awaits: n.awaitedVoters(), Full: n.disk.full, Stalled: n.stalled(),
-		Removed: n.removal.since, Rejected: n.rejected, Rejection: n.rejection,
+		RolledBack: n.rollback.noticed, Removed: n.removal.since, Rejected: n.rejected, Rejection: n.rejection,
 		ElectionTimeout: n.ElectionTimeout(), ElectionTime: n.ElectionTime(), Sync: n.measured.syncs.median(), Links: n.linkStatus(),
 	}
 	if n.role == Leader && n.lead.transfer != nil {
@@ -89,6 +92,8 @@ type FollowerStatus struct {
 	// leader.
 	Version uint8
 	Told    uint64
+	// RolledBack is an entry that the member has acknowledged to this node and then lost. Zero: there is none.
+	RolledBack Index
 }
 
 // Followers is how a leader sees the others. It is empty at any other member.
@@ -102,7 +107,7 @@ func (n *Node) Followers() []FollowerStatus {
 		followers = append(followers, FollowerStatus{
 			ID: p.id, Match: p.match, Installing: p.mode == installing,
 			Active: n.recentlyActive(p), Full: p.diskFull, Learner: p.catchUp != nil, Slow: p.catchUp != nil && p.catchUp.slow(),
-			Version: p.version, Told: p.versionRound,
+			Version: p.version, Told: p.versionRound, RolledBack: p.rolledBack,
 		})
 	}
 	return followers

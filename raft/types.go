@@ -71,6 +71,8 @@ type Stored struct {
 	Damage *Damage
 	// Lease is the longest Record.Lease. Zero: there was none.
 	Lease time.Duration
+	// RolledBack is that of the last record.
+	RolledBack bool
 }
 
 // Bootstrap founds a cluster of these members, in any order. Each of them starts for the first time with what it
@@ -97,6 +99,8 @@ type Record struct {
 	// Lease is the longest promise to elect nobody else (Lease.Length) that must be remembered. It only rises, and
 	// comes back as Stored.Lease. Zero: there is none.
 	Lease time.Duration
+	// RolledBack says that the disk is an old copy, whose log is not repaired yet. It comes back as Stored.RolledBack.
+	RolledBack bool
 }
 
 // Read is a linearizable read that may now be served from any state that has applied Index.

@@ -73,6 +73,8 @@ const (
 
 	// A member's disk is full for a while, also for writes to reserved space, since its file system copies on write.
 	FullCOWDisk
+	// A member's disk is copied; the next such fault puts the copy back.
+	Rollback
 
 	// Faults is the number of fault kinds. It grows by design when a release adds a kind, and so do the arrays
 	// that have this length.
@@ -90,7 +92,7 @@ var names = [Faults]string{
 	ClientClockStrobe: "client-clock-strobe", ClientClockFreeze: "client-clock-freeze", WallJump: "wall-jump",
 	SlowDisk: "slow-disk", LostWrite: "lost-write", TornWrite: "torn-write", LostName: "lost-name", WriteError: "write-error",
 	FailedSync: "failed-sync", FullDisk: "full-disk", BitRot: "bit-rot", Misdirected: "misdirected", Wipe: "wipe",
-	Members: "members", Upgrade: "upgrade", FullCOWDisk: "full-cow-disk",
+	Members: "members", Upgrade: "upgrade", FullCOWDisk: "full-cow-disk", Rollback: "rollback",
 }
 
 func (f Fault) String() string { return names[f] }

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -10,6 +12,14 @@ import (
 // entryOverhead is about how many bytes an entry takes besides its data, on disk and in memory.
 const entryOverhead = 64
 
+const (
+	// defaultDrainWork is the default of Config.DrainWork. It takes some tens of milliseconds.
+	defaultDrainWork = 32 << 10
+	// maxUnapplied bounds the committed entries that wait for later Drains. A member that is slower than its leader
+	// applies what exceeds it at once, and so slows down what it is sent.
+	maxUnapplied = 1 << 20
+)
+
 // apply applies committed entries to the lock machine, and answers the calls that waited for them.
 func (s *Server) apply() {
 	if install := s.output.Install; install != nil {
@@ -17,17 +27,33 @@ func (s *Server) apply() {
 		if err != nil {
 			panic(err.Error()) // the leader's snapshot can't be read: going on would only spread the damage
 		}
-		s.machine, s.bytesSinceSnapshot = machine, 0
+		s.machine, s.bytesSinceSnapshot, s.unapplied = machine, 0, nil
 		if s.pendingSnapshot != nil { // an older snapshot, not handed out yet
 			s.pendingSnapshot, s.snapshotInProgress = nil, false
 		}
 	}
+	if len(s.unapplied) == 0 {
+		s.unapplied = slices.Clip(s.output.Commit) // the log's own memory
+	} else {
+		s.unapplied = append(s.unapplied, s.output.Commit...)
+	}
+	s.applySome()
+	s.answerClosing()
+}
+
+// applySome applies entries until the work of one Drain is done.
+func (s *Server) applySome() {
 	before := s.machine.Counts()
-	for i := range s.output.Commit {
-		s.applyEntry(&s.output.Commit[i])
-		if !s.baseline.precedes(&s.output.Commit[i]) {
+	left := cmp.Or(s.config.DrainWork, defaultDrainWork)
+	for ; len(s.unapplied) > 0 && (left > 0 || len(s.unapplied) > maxUnapplied); s.unapplied = s.unapplied[1:] {
+		s.applyEntry(&s.unapplied[0])
+		left -= 1 + s.applied.Work + len(s.applied.Renewals)
+		if !s.baseline.precedes(&s.unapplied[0]) {
 			before = s.machine.Counts()
 		}
+	}
+	if len(s.unapplied) == 0 {
+		s.unapplied = nil
 	}
 	s.count(before, s.machine.Counts())
 }
@@ -48,7 +74,7 @@ func (s *Server) applyEntry(e *raft.Entry) {
 	}
 	if e.Kind == raft.KindEmpty && e.Term == s.leaderTerm {
 		s.collectOrphans()
-		s.versionUpgrade.appliedAll = true
+		s.versionUpgrade.appliedAll, s.inheritedGrowth = true, 0
 	}
 	s.answer(e.Index)
 	s.expiry.applied(e.Index)
@@ -84,10 +110,13 @@ func (s *Server) answer(index raft.Index) {
 func (s *Server) answerProposal(p proposal) {
 	result := s.applied.Result
 	acquire, _ := p.command.(lockfsm.Acquire)
+	_, closes := p.command.(lockfsm.Close)
 	switch {
 	case p.abandoned && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting):
 		s.withdraw(lockfsm.Withdraw{Name: acquire.Name, Place: lockfsm.Place(p.index)})
 	case p.call == 0:
+	case closes && s.machine.Ending(result.Session):
+		s.calls.closing[p.call] = result
 	case result.Status == lockfsm.Waiting:
 		s.calls.addWaiter(result.Place, waiter{p.call, acquire})
 		if acquire.Sequence == 0 {

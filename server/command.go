@@ -124,8 +124,13 @@ func (s *Server) handleCommand(id CallID, command lockfsm.Command) {
 		return
 	}
 	p := proposal{call: id}
-	if acquire, is := command.(lockfsm.Acquire); is {
-		p.command = acquire
+	switch command.(type) {
+	case lockfsm.Acquire, lockfsm.Close:
+		p.command = command
+	}
+	if why := s.obstacle(command); why != "" {
+		s.refuse(id, Overloaded, why)
+		return
 	}
 	if s.tooManyWait(command) {
 		s.refuse(id, Overloaded, fmt.Sprintf("%d calls wait for locks at this member, which is the most", s.calls.blocking))
@@ -144,8 +149,8 @@ func (s *Server) tooManyWait(command lockfsm.Command) bool {
 		return false
 	}
 	acquire := command.(lockfsm.Acquire)
-	answer, stored := s.machine.Answer(acquire)
-	waits := s.machine.Current(acquire.Name) != 0 && (!stored || answer.Status == lockfsm.Waiting)
+	answer, _ := s.machine.Answer(acquire)
+	waits := s.machine.Current(acquire.Name) != 0 && (s.machine.Growth(acquire) > 0 || answer.Status == lockfsm.Waiting)
 	return waits || 4*s.calls.blocking >= 3*s.config.MaxCalls
 }
 
@@ -157,6 +162,10 @@ func (s *Server) propose(command lockfsm.Command, p proposal) error {
 		return err
 	}
 	p.index = index
+	switch command.(type) {
+	case lockfsm.Open, lockfsm.Acquire:
+		p.growth = fixedGrowth + int64(len(s.encoded))
+	}
 	s.calls.addProposal(p)
 	s.statistics.Proposed++
 	s.renewals.entryPending = true
@@ -250,7 +259,8 @@ func (s *Server) failCalls() {
 		s.changeCall = 0
 	}
 	s.renewals = renewals{waiting: s.renewals.waiting[:0]}
-	s.calls.proposed, s.calls.blocking = nil, 0
+	s.failClosing()
+	s.calls.proposed, s.calls.blocking, s.calls.growth = nil, 0, 0
 	clear(s.calls.placeOf)
 	s.withdrawals = nil // the next leader finds the orphaned waits by itself: see collectOrphans
 }

@@ -52,8 +52,9 @@
 //
 // # Bounds
 //
-// The calls in flight and the bytes proposed are bounded. Beyond the bounds, calls are refused as Overloaded. While the
-// disk is full, commands are refused as DiskFull.
+// The calls in flight and the bytes proposed are bounded. Beyond the bounds, calls are refused as Overloaded. So are
+// new sessions and locks when the state would outgrow the memory of a voter (admission.go). While the disk is full,
+// commands are refused as DiskFull. The work of one Drain is bounded too (apply.go).
 //
 // # What is left out
 //

@@ -49,6 +49,9 @@ func (s *Server) expire() {
 	switch {
 	case len(s.expiry.due) > 0:
 		s.proposeTimeEntry(lockfsm.Expire{Sessions: s.expiry.due})
+		if ends && end <= s.machine.Time() { // a stream of expiries must not hold up the steps that are left
+			s.proposeTimeEntry(lockfsm.Clock{})
+		}
 	case ends && end <= clock, s.now >= s.expiry.clockDue && s.awaitsTime():
 		s.proposeTimeEntry(lockfsm.Clock{})
 	}

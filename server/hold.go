@@ -106,6 +106,10 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		s.reply(id, lockfsm.Result{Status: limit})
 		return
 	}
+	if why := s.obstacle(h.acquire()); why != "" && h.Token == 0 {
+		s.refuse(id, Overloaded, why)
+		return
+	}
 	s.holds[id] = &holdCall{Hold: h, began: s.now}
 	if h.Ticket == 0 {
 		s.handleCommand(id, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})

@@ -148,7 +148,8 @@ func TestAFullQueueIsReportedAsALimit(t *testing.T) {
 	require.Equal(t, HoldBusy, c.stateOf(c.ticket(Hold{Name: "a", NoWait: true})))
 	require.Equal(t, HoldHeld, c.stateOf(holder))
 
-	c.result(lockfsm.Close{Session: crowd})
+	closing := c.send(c.leader(), lockfsm.Close{Session: crowd})
+	c.until(func() bool { return c.answers[closing] != nil })
 	c.ask(c.leader(), Unhold{Ticket: holder.Ticket})
 	require.Equal(t, HoldHeld, c.stateOf(late))
 	require.Equal(t, HoldLost, c.stateOf(early), "the log has refused this ticket")

@@ -78,11 +78,17 @@ func invalidName(name string) string {
 	return ""
 }
 
-// answerQueries answers the queries whose reads are confirmed. All committed entries are applied by now.
+// answerQueries answers the queries whose reads are confirmed and applied.
 func (s *Server) answerQueries() {
-	for _, r := range s.output.Reads {
+	reads := append(s.confirmed, s.output.Reads...)
+	s.confirmed = reads[:0]
+	for _, r := range reads {
 		if uint64(r.Index) > s.machine.Revision() {
-			panic("server: a read was confirmed at an index that is not applied")
+			if len(s.unapplied) == 0 {
+				panic("server: a read was confirmed at an index that is not committed")
+			}
+			s.confirmed = append(s.confirmed, r)
+			continue
 		}
 		switch request := s.calls.takeQuery(CallID(r.ID)).(type) {
 		case nil: // the caller has hung up

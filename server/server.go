@@ -30,6 +30,9 @@ type Config struct {
 	// LeaderWait is how long, at least, a member that has lost its leader holds commands until it knows the next one.
 	// Zero: such commands are refused at once.
 	LeaderWait time.Duration
+	// DrainWork is about how many entries one Drain applies; an entry counts once more for each session that it renews
+	// and each wait or grant that it ends. The rest is left to the next Drain, which is due at once. Zero: 32,768.
+	DrainWork int
 }
 
 // Server is one node. It is not safe for concurrent use. Make it with New.
@@ -45,14 +48,15 @@ type Server struct {
 	holds        map[CallID]*holdCall
 	holdTimeouts []holdTimeout // by their time; some calls are answered already
 	// withdrawals are proposed as soon as the log has room.
-	withdrawals    []lockfsm.Withdraw
-	orphans        orphans
-	expiry         expiry
-	handover       handover
-	versionUpgrade versionUpgrade
-	outdatedBy     error  // why this node can't go on; nil: it can
-	changeCall     CallID // the call that waits for a membership change; zero: none
-	diskFull       bool
+	withdrawals     []lockfsm.Withdraw
+	orphans         orphans
+	expiry          expiry
+	handover        handover
+	versionUpgrade  versionUpgrade
+	outdatedBy      error  // why this node can't go on; nil: it can
+	changeCall      CallID // the call that waits for a membership change; zero: none
+	diskFull        bool
+	inheritedGrowth int64 // see countInherited; zero once the leader has applied those entries
 
 	damagedThrough     raft.Index    // a snapshot up to here is to replace a damaged file; zero: none is damaged
 	bytesSinceSnapshot int           // log written since the last snapshot, approximately
@@ -63,6 +67,9 @@ type Server struct {
 	leaderTerm         raft.Term // the term in which this node leads; zero: it does not lead
 	lastTerm           raft.Term
 	statistics         Statistics
+
+	unapplied []raft.Entry // committed, and left to the next Drain
+	confirmed []raft.Read  // reads that wait for those entries
 
 	replies []Reply
 	queued  []Queued
@@ -191,6 +198,9 @@ func (s *Server) Drain(out *Output) {
 
 // Deadline is when the next raft.Timeout is due.
 func (s *Server) Deadline() time.Duration {
+	if len(s.unapplied) > 0 {
+		return s.now
+	}
 	due := s.node.Deadline()
 	if s.leads() {
 		due = min(due, s.nextExpiry(), s.nextUnsupported())
@@ -226,6 +236,7 @@ func (s *Server) noteRole() {
 		s.leaderTerm = s.node.Term()
 		s.versionUpgrade = versionUpgrade{unsureUntil: s.now + s.node.ElectionTimeout()}
 		s.expiry = expiry{clockDue: s.now + s.config.ClockInterval}
+		s.countInherited()
 		s.statistics.Elected++
 		s.setBaseline()
 	case !s.leads() && s.leaderTerm != 0:
@@ -266,7 +277,7 @@ func (s *Server) noteCommitted(e raft.Envelope) {
 // Behind is the number of entries that are committed, as far as this node has heard, and that it has not applied yet.
 func (s *Server) Behind() uint64 {
 	status := s.node.Status()
-	return uint64(max(s.leaderCommit, status.Commit) - status.Applied)
+	return uint64(max(s.leaderCommit, status.Commit)-status.Applied) + uint64(len(s.unapplied))
 }
 
 func (s *Server) reply(id CallID, answer Answer) {

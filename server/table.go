@@ -8,7 +8,7 @@ import (
 	"lockd/raft"
 )
 
-// table holds the calls that wait for consensus. Each is in exactly one of proposed, waiting and reading.
+// table holds the calls that wait for consensus. Each is in exactly one of proposed, waiting, reading and closing.
 type table struct {
 	// proposed are commands that are in the log and not applied yet, in the order of their entries.
 	proposed []proposal
@@ -18,10 +18,14 @@ type table struct {
 	// call in flight, because consensus still holds its read. Otherwise callers that hang up and call again could
 	// exceed the bound.
 	reading map[CallID]Request
+	// closing are the answers of Close calls whose sessions are not cleared yet.
+	closing map[CallID]lockfsm.Result
 
 	placeOf map[CallID]lockfsm.Place // the place of each waiting call; zero for a proposed one
 	// blocking counts the Acquires that may wait for their lock, perhaps for ever.
 	blocking int
+	// growth bounds what the proposed commands add to the lock machine's bytes.
+	growth int64
 }
 
 // proposal is a log entry that calls wait for.
@@ -30,7 +34,8 @@ type proposal struct {
 	call  CallID // zero: the node proposed the entry for itself, or the caller has hung up
 	// abandoned says that the caller of an Acquire without a sequence number has hung up. What it gets is withdrawn.
 	abandoned bool
-	command   lockfsm.Command // kept for an Acquire, and for the Withdraw of a wait that a caller wanted to resume
+	growth    int64
+	command   lockfsm.Command // kept for an Acquire, a Close, and for the Withdraw of a wait that a caller wanted to resume
 	renewals  []renewal       // of a Renew
 }
 
@@ -44,16 +49,18 @@ func newTable() table {
 	return table{
 		waiting: map[lockfsm.Place][]waiter{},
 		reading: map[CallID]Request{},
+		closing: map[CallID]lockfsm.Result{},
 		placeOf: map[CallID]lockfsm.Place{},
 	}
 }
 
 // size is the number of calls in flight.
-func (t *table) size() int { return len(t.placeOf) + len(t.reading) }
+func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.closing) }
 
 // addProposal files calls under the entry that they wait for.
 func (t *table) addProposal(p proposal) {
 	t.proposed = append(t.proposed, p)
+	t.growth += p.growth
 	if p.call != 0 {
 		t.placeOf[p.call] = 0
 		t.blocking += blockingCount(p.command)
@@ -82,6 +89,7 @@ func (t *table) takeProposal(index raft.Index) (proposal, bool) {
 	p := t.proposed[0]
 	t.proposed[0] = proposal{}
 	t.proposed = t.proposed[1:]
+	t.growth -= p.growth
 	if p.call != 0 {
 		delete(t.placeOf, p.call)
 		t.blocking -= blockingCount(p.command)
@@ -126,6 +134,7 @@ func (t *table) hangup(id CallID) (abandoned lockfsm.Withdraw, found bool) {
 		t.reading[id] = nil
 		return abandoned, false
 	}
+	delete(t.closing, id)
 	place, known := t.placeOf[id]
 	delete(t.placeOf, id)
 	switch {

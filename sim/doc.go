@@ -48,12 +48,14 @@
 //
 // # Profiles
 //
-// Four profiles change more than rates and chances. In "recovered" another cluster ran first and lost all its servers
+// Some profiles change more than rates and chances. In "recovered" another cluster ran first and lost all its servers
 // but one; this run continues from what that server's disk tells (world_recovered.go). In "reinstalled" another cluster
 // ran first and was wiped, while its clients keep their sessions (world_reinstalled.go). In "versions" the members run
 // programs of different versions, which are replaced during the run, also by older ones (fault_upgrade.go). In "far"
 // the members are in different regions and their disks are slow without being broken (knobs_distance.go): nothing is
 // wrong there, so a leader that does as well as any other member must keep its post (judge_stability.go).
+// In "limits" a client fills the state (client_hoarder.go), and in "rollbacks" a disk is replaced by an old copy
+// (fault_rollback.go).
 //
 // # Judges
 //

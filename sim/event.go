@@ -29,6 +29,7 @@ const (
 	clockFaultSteps // a clock fault changes the clock's rate, or ends
 	voterKilled     // a follower that has promised a lease is killed
 	scrubDue        // a member scrubs the next part of its disk
+	hoarderActs
 )
 
 // event is something that happens at a place at an instant. The meaning of its fields depends on the kind. An event

@@ -23,10 +23,12 @@ import (
 type storage struct {
 	lostWriteSite, tornWriteSite, lostNameSite site
 
-	rottenFiles     []string       // files with a flipped bit
-	damageNoticed   bool           // a process has reported the damage
-	lastOldSegment  int            // segments up to this one may be left from before a damaged log began anew
-	wipes           int            // counts the disks that were destroyed
+	rottenFiles     []string  // files with a flipped bit
+	damageNoticed   bool      // a process has reported the damage
+	lastOldSegment  int       // segments up to this one may be left from before a damaged log began anew
+	wipes           int       // counts the disks that were destroyed
+	diskCopy        *diskCopy // that a rollback may put back; nil: none
+	rollbacks       int
 	replacements    int            // counts the disks replaced while the node did not belong to the cluster
 	fullUntil       time.Duration  // the disk is full until then; zero: it is not
 	fullFault       schedule.Fault // the fault that made it full
@@ -84,7 +86,7 @@ func (k *knobs) atlasSize(members int) int {
 
 // damaged reports whether durable data was destroyed here, noticed or not. Nothing may depend on such a member.
 func (m *member) damaged() bool {
-	return m.wipes > 0 || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
+	return m.wipes > 0 || m.rollbacks > 0 || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
 }
 
 // destructible reports whether durable data may be destroyed here.

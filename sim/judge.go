@@ -53,8 +53,10 @@ type memberView struct {
 	durable          shadow        // what its disk must hold
 	leaderClock      leaderClock
 	pending          []raft.Record
-	damagedLog       *damagedLog              // what its disk held, and has lost; nil: nothing
-	voteRequests     map[raft.ID]candidateLog // the candidates that asked for its vote
+	rollback         *rollback                 // nil: its disk lacks nothing because of one
+	acknowledged     [mostMembers]acknowledged // by each member
+	damagedLog       *damagedLog               // what its disk held, and has lost; nil: nothing
+	voteRequests     map[raft.ID]candidateLog  // the candidates that asked for its vote
 	stickiness       stickiness
 	promiseEnds      time.Duration // in true time: the lease that its previous process had promised
 	recordedLease    time.Duration // the longest lease that any of its records has had
@@ -96,7 +98,7 @@ func newJudge(w *world) *judge {
 	model := newLockModel(w)
 	return &judge{
 		world: w, views: make([]memberView, w.config.Members), leaders: map[raft.Term]raft.Member{}, base: w.firstSnapshot().Index - 1,
-		committed: []committedEntry{{}, {term: 1, state: model.replica.Digest(), version: lockfsm.Oldest}},
+		committed: []committedEntry{{}, {term: 1, state: model.replica.Digest(), version: model.version}},
 		proposals: map[proposalID]proposalTime{}, releasedElsewhere: map[lockfsm.Token]uint64{},
 		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}},
 		wallClockGrants: map[string]time.Duration{}, model: model,
@@ -307,6 +309,7 @@ func (j *judge) notePersisted(m *member, sequence uint64) {
 	}
 	v.pending = append(v.pending[:0], v.pending[done:]...)
 	j.noteRepaired(m)
+	j.noteRollbackRepaired(m)
 }
 
 // checkPromise judges a record that has become durable: the term never falls, and the vote of a term never changes.
@@ -336,6 +339,7 @@ func (j *judge) noteStopped(m *member) {
 	if until := v.stickiness.promise.end(); until != 0 {
 		v.promiseEnds = j.world.now + until - m.now()
 	}
+	clear(v.acknowledged[:])
 	v.term, v.commit, v.applied, v.role, v.removed, v.stickiness, v.voteRequests = 0, 0, 0, 0, 0, stickiness{}, nil
 }
 
@@ -343,6 +347,7 @@ func (j *judge) noteStopped(m *member) {
 func (j *judge) noteStarted(m *member) {
 	j.view(m).leaderClock.begin(j.world.now, m.now())
 	j.inheritPromise(m)
+	j.checkRollbackKnown(m)
 	j.checkMachine(m)
 }
 

@@ -16,6 +16,10 @@ type damagedLog struct {
 func (j *judge) checkRecovered(m *member, stored *raft.Stored, fresh bool) {
 	v := j.view(m)
 	doubts := stored.Damage != nil && stored.Damage.Doubt
+	if v.rollback != nil && v.rollback.unread {
+		v.rollback.unread, v.pending = false, v.pending[:0]
+		v.durable.adopt(stored)
+	}
 	if stored.Damage == nil && (v.damagedLog == nil || !fresh) {
 		j.checkIntactDisk(m, stored)
 	} else if !doubts {
@@ -107,7 +111,7 @@ func (v *memberView) countsAsHolding(e *raft.Entry) bool {
 			return true
 		}
 	}
-	return v.durable.has(e.Index, e.Term)
+	return v.durable.has(e.Index, e.Term) || v.rollback != nil && v.rollback.had.has(e.Index, e.Term)
 }
 
 // claimOf returns where a member claims that its log ends.

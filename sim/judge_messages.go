@@ -20,6 +20,10 @@ func (j *judge) checkSent(m *member, envelope raft.Envelope) {
 		}
 	case *raft.LeaseReply:
 		j.checkLeasePromised(m, s)
+	case *raft.RolledBack:
+		j.checkRollbackAlarm(m, envelope.To, s)
+	case *raft.Append:
+		j.checkRepairAnnounced(m, envelope.To, s)
 	case *raft.TermQuery:
 		j.noteTermQuery(m, s)
 	case *raft.Vote:
@@ -94,6 +98,10 @@ func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
 		l.heardFrom(envelope.From, s.Term >= node.Term(), m.now())
 	case *raft.Chunk:
 		l.heardFrom(envelope.From, s.Term >= node.Term(), m.now())
+	case *raft.Appended:
+		if had := &j.view(m).acknowledged[envelope.From-1]; s.Term == node.Term() && node.Role() == raft.Leader && j.views[envelope.From-1].rollback == nil && (had.term < s.Term || had.index < s.Match) {
+			*had = acknowledged{s.Term, s.Match, j.world.members[envelope.From-1].rollbacks}
+		}
 	case *raft.TimeoutNow:
 		j.view(m).toldToCampaign = s.Term
 	case *raft.Vote:

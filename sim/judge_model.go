@@ -27,6 +27,9 @@ type lockModel struct {
 	answers  map[answerKey]*storedAnswer
 	grants   map[lockfsm.Token]grant // all grants ever made
 
+	ending []lockfsm.SessionID // sessions that have ended, and are not cleared yet
+
+	step, work    int // of the present entry
 	settled       []lockfsm.Settled
 	ended         []lockfsm.SessionID
 	holdersBefore []*holder // before the present entry
@@ -45,6 +48,9 @@ type modelSession struct {
 	renewed           proposalTime  // of its last renewal
 	renewalProposedBy time.Duration // the latest time at which the last renewal was proposed
 	acknowledged      lockfsm.Sequence
+	stored            int // answers
+	// Acquires up to refused found no room, the last one when the session had acknowledged up to refusedAt.
+	refused, refusedAt lockfsm.Sequence
 }
 
 // holder holds a lock. Session zero: it is gone, and the lock is kept for its minimum time.
@@ -94,9 +100,10 @@ type storedAnswer struct {
 }
 
 func newLockModel(w *world) *lockModel {
+	first := w.firstMachine()
 	return &lockModel{
 		world: w, sessions: map[lockfsm.SessionID]*modelSession{}, nonces: map[uint64]lockfsm.SessionID{},
-		answers: map[answerKey]*storedAnswer{}, grants: map[lockfsm.Token]grant{}, replica: w.firstMachine(), last: lockfsm.Token(w.epoch), version: lockfsm.Oldest,
+		answers: map[answerKey]*storedAnswer{}, grants: map[lockfsm.Token]grant{}, replica: first, last: lockfsm.Token(w.epoch), version: first.Version(),
 	}
 }
 
@@ -108,8 +115,10 @@ func (l *lockModel) apply(e *raft.Entry, born proposalTime) uint64 {
 	l.index, l.now, l.born = uint64(e.Index), e.Time, born
 	l.settled, l.ended = l.settled[:0], l.ended[:0]
 	l.holdersBefore = append(l.holdersBefore[:0], l.holders...)
-	l.endOverdueWaits()
+	l.work = 0
 	if e.Kind != raft.KindCommand {
+		l.step = l.stepOf(nil)
+		l.endOverdueWaits()
 		l.endMinimumTimes()
 		l.replica.Advance(l.index, e.Time, &l.applied)
 		l.compare(l.holdersBefore, answer{status: lockfsm.OK}, nil)
@@ -122,12 +131,15 @@ func (l *lockModel) apply(e *raft.Entry, born proposalTime) uint64 {
 	if written := lockfsm.Version(e.Data[0]); written > l.version {
 		l.world.judge.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, l.version)
 	}
+	l.step = l.stepOf(command)
+	l.endOverdueWaits()
 	expected := l.execute(command, born)
 	l.endMinimumTimes()
 	if err := l.replica.Apply(l.index, e.Time, e.Data, &l.applied); err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
 	l.compare(l.holdersBefore, expected, command)
+	l.checkLimits()
 	return l.replica.Digest()
 }
 
@@ -166,6 +178,8 @@ func (l *lockModel) execute(command lockfsm.Command, born proposalTime) answer {
 		return l.cancel(c)
 	case lockfsm.Withdraw:
 		l.withdraw(c)
+	case lockfsm.Clock:
+		l.continueEnding()
 	case lockfsm.Upgrade:
 		l.upgrade(c)
 	}
@@ -185,7 +199,7 @@ func (l *lockModel) upgrade(c lockfsm.Upgrade) {
 
 // endOverdueWaits ends the waits whose time is over at this entry, the most overdue first.
 func (l *lockModel) endOverdueWaits() {
-	for {
+	for limit := l.work + l.step; l.work < limit; {
 		var due *waiter
 		for _, w := range l.queue {
 			if w.until != lockfsm.Forever && w.until <= l.now && (due == nil || w.until < due.until) {
@@ -248,35 +262,19 @@ func (l *lockModel) expire(c lockfsm.Expire, born proposalTime) {
 	l.endSessions(over...)
 }
 
-// endSessions ends sessions. First all their waits end, then their locks are handed over.
+// endSessions ends sessions, and takes the first step of clearing them.
 func (l *lockModel) endSessions(sessions ...lockfsm.SessionID) {
 	for _, id := range sessions {
-		for _, w := range slices.Clone(l.queue) {
-			if w.session == id {
-				l.world.hit(waiterEnded)
-				l.endWait(w, lockfsm.UnknownSession)
-			}
-		}
 		delete(l.nonces, l.sessions[id].nonce)
 		delete(l.sessions, id)
-		l.ended = append(l.ended, id)
 	}
-	for _, id := range sessions {
-		for _, h := range slices.Clone(l.holders) {
-			if h.session == id {
-				l.giveBack(h)
-			}
-		}
-	}
-	for key := range l.answers {
-		if l.sessions[key.session] == nil {
-			delete(l.answers, key)
-		}
-	}
+	l.ended, l.ending = append(l.ended, sessions...), append(l.ending, sessions...)
+	l.clearSessions(sessions)
 }
 
 func (l *lockModel) endWait(w *waiter, why lockfsm.Status) {
 	l.queue = slices.DeleteFunc(l.queue, func(other *waiter) bool { return other == w })
+	l.work++
 	l.settle(w, why, 0)
 }
 
@@ -287,6 +285,7 @@ func (l *lockModel) settle(w *waiter, status lockfsm.Status, token lockfsm.Token
 		a.status, a.token = status, token
 		if s := l.sessions[w.session]; s != nil && w.sequence <= s.acknowledged {
 			delete(l.answers, key)
+			s.stored--
 		}
 	}
 }
@@ -296,6 +295,7 @@ func (l *lockModel) giveBack(h *holder) {
 	if h.minimumEnd > l.now {
 		l.world.hit(lockKept)
 		h.session = 0
+		l.work++
 		return
 	}
 	l.handOver(h)
@@ -303,7 +303,7 @@ func (l *lockModel) giveBack(h *holder) {
 
 // endMinimumTimes passes on the kept locks whose minimum time is over at this entry, the most overdue first.
 func (l *lockModel) endMinimumTimes() {
-	for {
+	for limit := l.work + l.step; l.work < limit; {
 		var due *holder
 		for _, h := range l.holders {
 			if h.session == 0 && h.minimumEnd <= l.now && (due == nil || h.minimumEnd < due.minimumEnd || h.minimumEnd == due.minimumEnd && h.place < due.place) {
@@ -325,12 +325,11 @@ func (l *lockModel) endMinimumTimes() {
 func (l *lockModel) handOver(h *holder) {
 	l.world.judge.checkTicketGrantEnded(h.token)
 	l.holders = slices.DeleteFunc(l.holders, func(other *holder) bool { return other == h })
-	at := slices.IndexFunc(l.queue, func(w *waiter) bool { return w.name == h.name })
-	if at < 0 {
+	l.work++
+	w := l.nextWaiter(h.name)
+	if w == nil {
 		return
 	}
-	w := l.queue[at]
-	l.queue = slices.Delete(l.queue, at, at+1)
 	l.world.hit(waiterServed)
 	if w.client != h.client && !l.world.healed { // the probe lock passes between all clients anyway
 		l.world.hit(lockPassed)
@@ -340,6 +339,7 @@ func (l *lockModel) handOver(h *holder) {
 
 func (l *lockModel) grant(w *waiter) lockfsm.Token {
 	l.last++
+	l.world.judge.checkOldLeasesOver(l.last)
 	l.holders = append(l.holders, &holder{
 		name: w.name, token: l.last, session: w.session, place: w.place, client: w.client,
 		granted: l.born, minimum: w.minimum, minimumEnd: l.now + w.minimum,
@@ -379,6 +379,7 @@ func (l *lockModel) findAnswer(r lockfsm.Request, command draw.Digest, acquire b
 		for key, a := range l.answers {
 			if key.session == s.id && key.sequence <= s.acknowledged && a.status != lockfsm.Waiting {
 				delete(l.answers, key)
+				s.stored--
 			}
 		}
 	}
@@ -392,6 +393,8 @@ func (l *lockModel) findAnswer(r lockfsm.Request, command draw.Digest, acquire b
 		return answer{status: lockfsm.SequenceReused, session: r.Session}, true
 	case a == nil && r.Sequence <= s.acknowledged:
 		return answer{status: lockfsm.SequenceForgotten, session: r.Session}, true
+	case a == nil && acquire && l.lacksRoom(s, r):
+		return answer{status: lockfsm.TooManyRequests, session: r.Session}, true
 	case a == nil:
 		return answer{}, false
 	}
@@ -399,8 +402,23 @@ func (l *lockModel) findAnswer(r lockfsm.Request, command draw.Digest, acquire b
 	return answer{a.status, r.Session, a.token, a.place}, true
 }
 
+// lacksRoom reports whether a new Acquire finds its session full, or is a copy of one that did. Only the hoarder fills
+// a session, and its runs begin in a version that remembers such refusals.
+func (l *lockModel) lacksRoom(s *modelSession, r lockfsm.Request) bool {
+	if s.stored == lockfsm.MaxRequests {
+		s.refused, s.refusedAt = max(s.refused, r.Sequence), s.acknowledged
+		return true
+	}
+	late := r.Sequence <= s.refused && r.Acknowledged <= s.refusedAt
+	if late {
+		l.world.hit(refusedCopyRefused)
+	}
+	return late
+}
+
 func (l *lockModel) storeAnswer(r lockfsm.Request, a storedAnswer) answer {
-	if r.Session != 0 && r.Sequence != 0 {
+	if s := l.sessions[r.Session]; s != nil && r.Sequence != 0 && s.stored < lockfsm.MaxRequests {
+		s.stored++
 		l.answers[answerKey{r.Session, r.Sequence}] = &a
 	}
 	return answer{a.status, r.Session, a.token, a.place}
@@ -411,6 +429,7 @@ func (l *lockModel) acquire(c lockfsm.Acquire) answer {
 	if known, is := l.findAnswer(c.Request, command, true, c.Name); is {
 		return known
 	}
+	l.takeFromEnded(c.Name)
 	w := &waiter{name: c.Name, place: lockfsm.Place(l.index), session: c.Session, sequence: c.Sequence, until: lockfsm.Forever, client: l.clientOf(c.Session), minimum: c.AtLeast}
 	if c.Wait != lockfsm.Forever {
 		w.until = l.now + c.Wait
@@ -435,6 +454,7 @@ func (l *lockModel) release(c lockfsm.Release) answer {
 			return known
 		}
 	}
+	l.takeFromEnded(c.Name)
 	a := storedAnswer{command: command, name: c.Name, status: lockfsm.StaleToken}
 	at := slices.IndexFunc(l.holders, func(h *holder) bool { return h.token == c.Token })
 	switch {
@@ -466,16 +486,19 @@ func (l *lockModel) cancel(c lockfsm.Cancel) answer {
 	}
 	a := storedAnswer{command: command, status: lockfsm.OK}
 	key := answerKey{c.Session, c.Target}
-	target := l.answers[key]
+	target, s := l.answers[key], l.sessions[c.Session]
 	switch {
 	case target != nil && !target.acquire:
 		a.status = lockfsm.WrongName
 	case target != nil:
 		l.undoAcquire(target.place, false)
-	case c.Target <= l.sessions[c.Session].acknowledged:
+	case c.Target <= s.acknowledged:
 		a.status = lockfsm.SequenceForgotten
+	case s.stored == lockfsm.MaxRequests:
+		s.refused, s.refusedAt = max(s.refused, c.Target), s.acknowledged
 	default:
 		l.world.hit(cancelFirst)
+		s.stored++
 		l.answers[key] = &storedAnswer{acquire: true, status: lockfsm.Canceled}
 	}
 	return l.storeAnswer(c.Request, a)

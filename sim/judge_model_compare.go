@@ -54,8 +54,11 @@ func (l *lockModel) compare(before []*holder, expected answer, command lockfsm.C
 // repeated, the answer must show whether its session still holds the lock: a kept lock has no holder any more.
 func (l *lockModel) compareCurrent(c lockfsm.Acquire, result lockfsm.Result) {
 	current := lockfsm.Token(0)
-	if h := l.holder(c.Name); h != nil && (h.session != 0 || h.token != result.Token && result.Status != lockfsm.SequenceForgotten) {
-		current = h.token
+	if h := l.holder(c.Name); h != nil {
+		held, kept := l.sessions[h.session] != nil, h.session == 0 || h.minimumEnd > l.now
+		if held || kept && h.token != result.Token && result.Status != lockfsm.SequenceForgotten {
+			current = h.token
+		}
 	}
 	if result.Current != current {
 		l.world.judge.fail(Reply, "entry %d tells session %d that token %d holds lock %s, and should name token %d",

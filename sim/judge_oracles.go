@@ -34,8 +34,10 @@ const (
 	EarlyExpiry Oracle = "early-expiry"
 	// No lock is free or passes on before the minimum time is over that was asked for, in true time, within the drift.
 	MinimumTime Oracle = "minimum-time"
-	Belief      Oracle = "belief" // no client believes in a lock that the servers have taken from it
-	Reply       Oracle = "reply"  // clients are told what the log decided, and nothing else
+	// No entry does more than a step of work, and the state fits into the memory of every voter.
+	Bounded Oracle = "bounded"
+	Belief  Oracle = "belief" // no client believes in a lock that the servers have taken from it
+	Reply   Oracle = "reply"  // clients are told what the log decided, and nothing else
 	// The version in force never falls, and no log holds what its member's program can't read.
 	InForce Oracle = "version-in-force"
 	// The resource accepts no lower token after a higher one, and no update is lost.
@@ -52,7 +54,7 @@ const (
 // Judges are the oracles that Config.Judge may name.
 var Judges = []Oracle{
 	Election, Completeness, Matching, StateMachine, Monotonic, Loyalty, Stability, Removal, Leasing, Durability,
-	Tokens, Exclusion, FirstCome, DeadSession, ExactlyOnce, EarlyExpiry, MinimumTime, Belief, Reply, InForce, Fencing, Linearizable, Sweep,
+	Tokens, Exclusion, FirstCome, DeadSession, ExactlyOnce, EarlyExpiry, MinimumTime, Bounded, Belief, Reply, InForce, Fencing, Linearizable, Sweep,
 }
 
 // violation is the panic of a check that failed. It ends the run.

@@ -72,6 +72,10 @@ type knobs struct {
 	founders      int  // servers that form the cluster; zero: all
 	recovered     bool // the run continues from a lost cluster
 	tickets       bool // each client also takes locks by the call Hold
+
+	hoards          bool  // a client runs into the limits (client_hoarder.go)
+	step, drainWork int   // of the lock machine and of a server; zero: the default
+	budget          int64 // bytes of state that the smallest member has room for; zero: no limit
 }
 
 // drawKnobs draws what the profile leaves open.
@@ -119,6 +123,10 @@ func drawKnobs(c Config) knobs {
 		k.slowEverything(draw.New(c.Seed, Slow))
 	case Disks:
 		k.damageDisks(draw.New(c.Seed, Disks))
+	case Limits:
+		k.reachLimits(draw.New(c.Seed, Limits))
+	case Rollbacks:
+		k.rollBackOften(draw.New(c.Seed, Rollbacks))
 	case Hold:
 		k.useTickets(draw.New(c.Seed, Hold))
 	case Far:
@@ -181,7 +189,7 @@ func (k *knobs) drawTurnover(c Config) {
 // drawSuccession makes one swarm run in sixteen continue from a lost cluster.
 func (k *knobs) drawSuccession(c Config) {
 	sometimes := draw.New(c.Seed, "succession?").Chance(draw.Million / 16)
-	k.recovered = c.Profile == Recovered || c.Profile == Swarm && sometimes
+	k.recovered = c.Profile == Recovered || c.Profile == Delayed || c.Profile == Swarm && sometimes
 }
 
 // drawFaults draws which faults the run has, and how often they come. One run in sixteen is calm, and one has all
@@ -276,7 +284,7 @@ func (k *knobs) drawClients(d draw.Draws) {
 func (k *knobs) raft(id raft.ID, incarnation uint64, source draw.Draws) raft.Config {
 	return raft.Config{
 		ID: id, Incarnation: incarnation, ElectionTimeout: k.election, MaxElectionTimeout: k.longest, MeasureInterval: k.measure,
-		Heartbeat: k.heartbeat, Drift: k.drift, Random: source,
+		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
 		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: 1 << 20, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,
 	}

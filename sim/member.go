@@ -172,6 +172,9 @@ func (m *member) receiveMessage(e event) {
 	}
 	must(err)
 	envelope.Incarnation = e.senderIncarnation
+	if m.world.judge.mayVoteUnnoticed(m, envelope) {
+		return // it was sent before the rollback
+	}
 	m.world.judge.noteReceived(m, envelope)
 	m.step(raft.Receive{Envelope: envelope})
 }
@@ -216,7 +219,9 @@ func (m *member) drain() {
 	}
 	for _, envelope := range m.output.Send {
 		m.world.judge.checkSent(m, envelope)
-		m.world.network.send(m.place, envelope)
+		if !m.world.judge.mayVoteUnnoticed(m, envelope) {
+			m.world.network.send(m.place, envelope)
+		}
 	}
 	m.sendReplies()
 	if m.output.Snapshot != nil {

@@ -81,7 +81,7 @@ func (m *member) start() {
 	config := server.Config{
 		Raft:    w.knobs.raft(m.id, recovered.Identity.Incarnation, draw.New(w.config.Seed, "election", m.place, int(m.boot))),
 		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: second,
-		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait,
+		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
 	}
 	m.server, err = server.New(config, recovered.Stored, m.now())
 	if err != nil {
@@ -202,6 +202,9 @@ func (m *member) append() (votes bool) {
 		}
 		if !m.survives(err) {
 			return votes
+		}
+		if record.RolledBack {
+			m.world.judge.noteRollbackMark(m)
 		}
 		if record.Snapshot != nil {
 			m.released = max(m.released, record.Snapshot.Index)

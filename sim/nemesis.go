@@ -42,6 +42,7 @@ var attacks = [schedule.Faults]func(*nemesis, *attack) bool{
 	schedule.ClientClockJump: (*nemesis).jumpClock, schedule.ClientClockStrobe: (*nemesis).strobeClock,
 	schedule.ClientClockFreeze: (*nemesis).freezeClock, schedule.WallJump: (*nemesis).jumpWall,
 	schedule.Members: (*nemesis).changeMembers, schedule.Upgrade: (*nemesis).installProgram, schedule.FullCOWDisk: (*nemesis).harmDisk,
+	schedule.Rollback: (*nemesis).rollBack,
 }
 
 func newNemesis(w *world) *nemesis {

@@ -54,6 +54,8 @@ const (
 	commitRepeated
 	lockKept
 	minimumRefused
+	endedInSteps
+	refusedCopyRefused
 	probes
 )
 
@@ -109,6 +111,8 @@ var probeNames = [probes]string{
 	commitRepeated:       "a commit finds no room, and is repeated",
 	lockKept:             "a lock is kept for its minimum time",
 	minimumRefused:       "a minimum time is refused, because a program is too old",
+	endedInSteps:         "a session ends in several steps",
+	refusedCopyRefused:   "a late copy of a request that found no room is refused",
 }
 
 func (w *world) hit(p probe) { w.probes[p]++ }

@@ -27,6 +27,9 @@ const (
 	Far          = "far"
 	Hold         = "hold"
 	Reinstalled  = "reinstalled"
+	Limits       = "limits"
+	Rollbacks    = "rollbacks"
+	Delayed      = "delayed"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
 )
@@ -51,5 +54,8 @@ func Profiles() []Profile {
 		{MembersChange, "everything is drawn, as in swarm; nodes are added, removed and replaced all the time", 6, 8, time.Minute},
 		{Hold, "everything is drawn; clients also take their locks by the call hold, whose requests arrive twice and late", 3, 5, time.Minute},
 		{Reinstalled, "the default, after all servers were wiped: the log begins at a random index, and no session of the old cluster may return", 5, 8, time.Minute},
+		{Limits, "sessions end in small steps, memory is short, and one client hoards locks and answers", 3, 5, 30 * time.Second},
+		{Rollbacks, "a member's disk is replaced by an old copy again and again, while messages are reordered", 3, 5, 30 * time.Second},
+		{Delayed, "as recovered, with grants held back until the old cluster's leases are over", 5, 8, time.Minute},
 	}
 }

@@ -30,6 +30,9 @@ func TestWorldsPass(t *testing.T) {
 		if seed%10 == 9 {
 			config.Profile = MembersChange
 		}
+		if seed%50 == 48 {
+			config.Profile = Rollbacks
+		}
 		report := Run(config)
 		require.Equal(t, Pass, report.Verdict, "seed %d: %s: %s", seed, report.Oracle, report.Message)
 		grants += report.Grants

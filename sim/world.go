@@ -23,9 +23,11 @@ type world struct {
 
 	members        []*member
 	clients        []*client
+	hoarder        hoarder
+	formerLease    time.Duration // the longest TTL of the lost cluster, if grants are held back for it
 	resource       resource
 	epoch          lockfsm.Epoch       // zero, unless the cluster was recovered from a lost one
-	fresh          *raft.Snapshot      // with which the log begins at a random index; nil: it begins at the epoch
+	fresh          *raft.Snapshot      // with which the log begins; nil: an empty machine at the epoch
 	formerSessions []lockfsm.SessionID // that clients of a wiped cluster still use
 	network        network
 	nemesis        *nemesis
@@ -63,6 +65,9 @@ func Run(config Config) (report Report) {
 	}
 	if config.Profile == Reinstalled {
 		w.reinstall()
+	}
+	if w.knobs.hoards {
+		w.startHoarding()
 	}
 	w.begin()
 	w.runUntil(config.Duration, func() bool { return false })
@@ -207,6 +212,8 @@ func (w *world) handle(e event) {
 		}
 	case resourceAsked:
 		w.serveResource(e)
+	case hoarderActs:
+		w.fillState()
 	case faultEnds:
 		w.nemesis.stepPartition(int(e.number))
 	case leaderStruck:

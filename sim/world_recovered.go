@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"time"
+
+	"lockd/internal/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -11,10 +14,11 @@ import (
 // predecessorState is what a lost cluster leaves to its successor: what one disk holds, what the resource has seen, and
 // what clients were told.
 type predecessorState struct {
-	epoch    lockfsm.Epoch
-	resource resource
-	told     lockfsm.Token
-	hash     draw.Digest
+	epoch      lockfsm.Epoch
+	resource   resource
+	told       lockfsm.Token
+	hash       draw.Digest
+	longestTTL time.Duration // of its live sessions
 }
 
 // predecessorTime is how long the cluster runs whose majority is then lost: long enough for grants and faults in most
@@ -34,7 +38,7 @@ func runPredecessor(config Config) predecessorState {
 		survivor.disk.SetCapacity(0) // the mark needs room
 		if epoch, granted, found := recoverFrom(survivor, luck); found {
 			w.tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
-			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.hash}
+			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.hash, longestTTL: w.judge.model.longestTTL()}
 		}
 		w.tell("server %d is lost as well: nothing can be read from its disk", survivor.id)
 	}
@@ -74,12 +78,30 @@ func (w *world) takeOver(left predecessorState) {
 	w.epoch, w.resource = left.epoch, left.resource
 	w.hash = w.hash.Word(uint64(left.hash))
 	w.judge = newJudge(w)
+	if w.config.Profile == Delayed {
+		w.formerLease = left.longestTTL
+		w.startFrom(firstsnapshot.Recovered(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}))
+	}
 	w.judge.highestTold, w.resource.formerToken = left.told, left.told
 	if lockfsm.Token(w.epoch) < left.told {
 		fail(Tokens, "the tokens of a recovered cluster begin above %d, and a client of the old one was told %d", w.epoch, left.told)
 	}
 	for _, r := range w.resource.registers {
 		r.value = 0
+	}
+}
+
+func (l *lockModel) longestTTL() (longest time.Duration) {
+	for _, s := range l.sessions {
+		longest = max(longest, s.ttl)
+	}
+	return longest
+}
+
+// checkOldLeasesOver judges a grant of a cluster that holds its grants back: no lease of the lost one runs any more.
+func (j *judge) checkOldLeasesOver(token lockfsm.Token) {
+	if w := j.world; w.formerLease > 0 && w.now < earliestExpiry(0, w.formerLease, j.clusterAhead, w.knobs.drift) {
+		j.fail(Belief, "token %d is granted %v after the recovery, and a lease of the lost cluster lasts %v", token, w.now, w.formerLease)
 	}
 }
 

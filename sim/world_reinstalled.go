@@ -6,6 +6,7 @@ import (
 
 	"lockd/internal/firstsnapshot"
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/sim/draw"
 )
 
@@ -17,18 +18,17 @@ import (
 func (w *world) reinstall() {
 	luck := draw.New(w.config.Seed, "reinstallation")
 	earlier := newPredecessor(w.config, luck.Uint64())
-	earlier.startFresh(luck.Uint64())
+	earlier.startFrom(firstsnapshot.Fresh(luck.Uint64()))
 	earlier.begin()
 	earlier.runUntil(predecessorTime, func() bool { return false })
 	w.tell("all servers are wiped, and bootstrap a new cluster")
-	w.startFresh(luck.Uint64())
+	w.startFrom(firstsnapshot.Fresh(luck.Uint64()))
 	w.hash = w.hash.Word(uint64(earlier.hash))
 	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.sessions))
 }
 
-// startFresh lets the log begin as that of a real fresh cluster does.
-func (w *world) startFresh(draw uint64) {
-	first := firstsnapshot.Fresh(draw)
+// startFrom lets the log begin with a snapshot as that of a real cluster does.
+func (w *world) startFrom(first raft.Snapshot) {
 	w.fresh = &first
 	w.judge = newJudge(w)
 }

@@ -38,7 +38,7 @@
 //   - A record reaches its segment at the next Sync, or earlier, when its segment is sealed or the one before it is
 //     deleted.
 //   - A received snapshot, and a lease longer than any before it, are durable when the Append of their record returns.
-//     The lease is kept in the identity.
+//     The lease is kept in the identity, and so is the mark of a rollback, which changes as early.
 //   - The mark (below) is written at the end of Form, Join and Open, and when the log has been idle for a moment. It is
 //     not synced.
 //   - identity, snapshots and successor are written under another name, synced and renamed, and the directory is

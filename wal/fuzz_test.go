@@ -100,7 +100,7 @@ func TestSnapshotChunksCannotBeExchangedOrLeftOut(t *testing.T) {
 
 func TestANewerFormatIsToldFromDamage(t *testing.T) {
 	file := encodeIdentity(Identity{Member: 1, Incarnation: 1})
-	file[len(identityMagic)] = leaseFormat + 1
+	file[len(identityMagic)] = rollbackFormat + 1
 	_, _, err := decodeIdentity(file[:sectorSize])
 	require.NotErrorIs(t, err, ErrNewerFormat, "the check is wrong: this is a flipped bit")
 	_, _, err = decodeIdentity(resealed(file))
@@ -114,6 +114,7 @@ func TestOnlyALeaseTakesANewerFormat(t *testing.T) {
 	}
 	require.EqualValues(t, 1, format(Identity{Member: 1, Incarnation: 1}))
 	require.EqualValues(t, 2, format(Identity{Member: 1, Incarnation: 1, lease: 1}))
+	require.EqualValues(t, 3, format(Identity{Member: 1, Incarnation: 1, rolledBack: true}))
 }
 
 // resealed returns the identity file with a matching check.

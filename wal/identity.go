@@ -26,7 +26,8 @@ type Identity struct {
 	// there is no promise, or the cluster is formed.
 	Promised raft.Membership
 
-	lease time.Duration // the longest raft.Record.Lease
+	lease      time.Duration // the longest raft.Record.Lease
+	rolledBack bool          // raft.Record.RolledBack
 }
 
 // Formed reports whether the cluster exists and this directory belongs to it.
@@ -39,6 +40,7 @@ func (i Identity) Formed() bool { return i.Cluster != ClusterID{} }
 //
 // The length is that of the promised membership, in bytes, encoded as in a log's entry. The lease is in nanoseconds. A
 // file without a lease has format 1, with zeros in its place. A program that would forget the lease refuses format 2.
+// Format 3 has the same fields, and says that the directory is an old copy whose log is not repaired yet.
 // The check is the CRC32C of everything before it. Magic, format and check keep their places in every later format, so
 // that a flipped bit is never mistaken for a newer version.
 const (
@@ -47,8 +49,9 @@ const (
 	identitySize  = 2 * sectorSize
 	leaseOffset   = sectorSize - 4 - 8
 
-	formatVersion = 1
-	leaseFormat   = 2
+	formatVersion  = 1
+	leaseFormat    = 2
+	rollbackFormat = 3
 )
 
 // MaxMembers is how many members a promised membership may have: as many as fit into the sector.
@@ -61,6 +64,9 @@ func encodeIdentity(identity Identity) []byte {
 	format := uint32(formatVersion)
 	if identity.lease > 0 {
 		format = leaseFormat
+	}
+	if identity.rolledBack {
+		format = rollbackFormat
 	}
 	buffer := make([]byte, 0, sectorSize)
 	buffer = append(buffer, identityMagic...)
@@ -107,10 +113,12 @@ func decodeIdentitySector(file []byte) (Identity, error) {
 		return Identity{}, damaged
 	}
 	in := decoder{rest: file[len(identityMagic):]}
-	if format := in.uint32(); format > leaseFormat {
-		return Identity{}, fmt.Errorf("%w: its format is %d, this version reads up to %d", ErrNewerFormat, format, leaseFormat)
+	format := in.uint32()
+	if format > rollbackFormat {
+		return Identity{}, fmt.Errorf("%w: its format is %d, this version reads up to %d", ErrNewerFormat, format, rollbackFormat)
 	}
 	identity := Identity{Cluster: ClusterID(in.bytes(16)), Member: raft.ID(in.uint64()), Incarnation: in.uint64()}
+	identity.rolledBack = format == rollbackFormat
 	promised, err := raft.DecodeStoredMembership(in.bytes(int(min(in.uint32(), maxPromise+1))))
 	identity.Promised, identity.lease = promised, time.Duration(binary.LittleEndian.Uint64(file[leaseOffset:]))
 	if err != nil || identity.Member == 0 || identity.Incarnation == 0 || identity.lease < 0 {

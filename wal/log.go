@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"lockd/raft"
 )
@@ -119,7 +118,7 @@ func (l *Log) Append(r raft.Record) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if err := l.saveLease(r.Lease); err != nil {
+	if err := l.updateIdentity(&r); err != nil {
 		return l.noteFailure(err)
 	}
 	content := record{term: r.Term, vote: r.Vote, entries: r.Entries}
@@ -132,13 +131,14 @@ func (l *Log) Append(r raft.Record) error {
 	return l.noteFailure(l.append(content))
 }
 
-// saveLease makes the longest lease that the member has promised durable.
-func (l *Log) saveLease(length time.Duration) error {
+// updateIdentity makes the parts of a record durable that the identity holds: the longest lease that the member has
+// promised, and whether the directory is an old copy.
+func (l *Log) updateIdentity(r *raft.Record) error {
 	identity := l.Identity()
-	if length <= identity.lease {
+	if r.Lease <= identity.lease && r.RolledBack == identity.rolledBack {
 		return nil
 	}
-	identity.lease = length
+	identity.lease, identity.rolledBack = max(identity.lease, r.Lease), r.RolledBack
 	return l.setIdentity(identity)
 }
 

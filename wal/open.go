@@ -153,7 +153,7 @@ func (l *Log) recover(files files) (Recovered, error) {
 	}
 	stored := raft.Stored{
 		Term: l.term, Vote: l.vote, Snapshot: snapshot, Entries: reading.replay.entries, Damage: reading.replay.damage,
-		Lease: l.Identity().lease,
+		Lease: l.Identity().lease, RolledBack: l.Identity().rolledBack,
 	}
 	return Recovered{Identity: l.Identity(), Stored: stored, Damaged: damaged}, nil
 }

@@ -40,6 +40,9 @@ func TestEveryEnvelopeComesBackAsItWas(t *testing.T) {
 
 // clearLaterFields clears the fields that a version does not have yet.
 func clearLaterFields(message raft.Message, v lockfsm.Version) {
+	if pong, is := message.(*raft.Pong); is && v < budgeted {
+		pong.Budget = 0
+	}
 	if v >= measured {
 		return
 	}
@@ -147,6 +150,8 @@ var envelopes = []struct {
 		"17 0000000000000001 0000000000000002 03 04 05 06 07 03 02 00 01 14 04 6c6f636b 02 0e 02 06 00 03 00 03 00 01 ff"},
 	{packed, &raft.Appended{Term: 3, Round: 4, Match: 5, Full: true, Version: 2}, "18 0000000000000001 0000000000000002 03 04 05 01 02"},
 	{measured, &raft.Ping{Term: 3, Sent: 4}, "1d 0000000000000001 0000000000000002 03 08"},
+	{budgeted, &raft.Pong{Term: 3, Sent: 4, Sync: 5, Budget: 6}, "21 0000000000000001 0000000000000002 03 08 0a 00 06"},
+	{budgeted, &raft.RolledBack{Term: 3, Index: 4}, "22 0000000000000001 0000000000000002 03 04"},
 	{measured, &raft.Pong{Term: 3, Sent: 4, Sync: 5}, "1e 0000000000000001 0000000000000002 03 08 0a 00"},
 	{measured, &raft.Pong{Term: 3, Sent: 4, Sync: 5, RoundTrips: []raft.RoundTrip{{Member: 6, Time: 700}, {Member: 8, Time: 9}}},
 		"1e 0000000000000001 0000000000000002 03 08 0a 02 06 f80a 08 12"},

@@ -137,5 +137,11 @@ func (c *cursor) message(message raft.Message) {
 		c.duration(&m.Sent)
 		c.duration(&m.Sync)
 		c.roundTrips(&m.RoundTrips)
+		if c.version >= budgeted {
+			number(c, &m.Budget)
+		}
+	case *raft.RolledBack:
+		number(c, &m.Term)
+		number(c, &m.Index)
 	}
 }

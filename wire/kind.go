@@ -37,12 +37,14 @@ const (
 	kindSnapshotPart    kind = 28
 	kindPing            kind = 29
 	kindPong            kind = 30
+	kindRolledBack      kind = 34
 )
 
 // The versions that changed the messages between members.
 const (
 	packed   lockfsm.Version = 2 // Append and Appended, the most frequent messages, take fewer bytes
 	measured lockfsm.Version = 3 // members measure each other, and a lease names its length
+	budgeted lockfsm.Version = 6 // members tell their memory budgets, and that one was rolled back
 )
 
 // laterKinds are the kinds of later versions: those of new messages, and those of messages whose fields have changed.
@@ -58,6 +60,8 @@ var laterKinds = []struct {
 	{measured, kindPong, kindPong},
 	{measured, kindLease, 31},
 	{measured, kindLeaseReply, 32},
+	{budgeted, kindPong, 33},
+	{budgeted, kindRolledBack, kindRolledBack},
 }
 
 // forms has the message of each kind, by its first kind, and the first version that has the kind. kinds is the inverse:
@@ -144,6 +148,8 @@ func kindOf(message raft.Message) kind {
 		return kindPing
 	case *raft.Pong:
 		return kindPong
+	case *raft.RolledBack:
+		return kindRolledBack
 	}
 	panic(fmt.Sprintf("wire: a %T has no kind: every raft message needs one", message))
 }
@@ -199,6 +205,8 @@ func newMessage(k kind) raft.Message {
 		return new(raft.Ping)
 	case kindPong:
 		return new(raft.Pong)
+	case kindRolledBack:
+		return new(raft.RolledBack)
 	}
 	return nil
 }

@@ -40,6 +40,7 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 	data := command.Flags().String("data", "", "`directory` for data (default: a temporary one, removed at the end)")
 	base := command.Flags().Uint16("base-port", devBasePort, "the first port")
 	above, hosts := addAboveFlag(command.Flags()), addHTTPHostsFlag(command)
+	memory := addMemoryFlag(command.Flags())
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if *base > 65535-devStride*(devNodes-1)-2 || *base == 0 {
 			return usageError("--base-port %d is out of range: choose a port from 1 to %d", *base, 65535-devStride*(devNodes-1)-2)
@@ -47,6 +48,7 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 		logger, finish := logging.open(command.ErrOrStderr())
 		defer finish()
 		config := daemon.Config{Above: *above, HTTPHosts: *hosts, Logger: logger}
+		config.Limits.StateBytes = memory.keep(devNodes)
 		return runDev(printer, config, *data, int(*base))
 	}
 	return command

@@ -23,8 +23,8 @@ cluster are higher than all that the old one granted, even after %[1]s was writt
 that compare tokens therefore refuse the old holders.
 
 First stop the other members of the old cluster for good. If they are a majority, they still serve
-clients. Then wait for the longest TTL that clients use before you start the new cluster: until then
-an old holder believes in its lease, while the new cluster may grant the same lock.
+clients. An old holder believes in its lease for up to a TTL after that. So give --grant-delay the
+longest TTL that clients use, or wait that long before you start the new cluster.
 
 Without --confirm, the command only prints what will be lost. With it, the command creates the
 directory --into, with a subdirectory for each member of --members. Move each to its member's
@@ -59,10 +59,11 @@ func newSnapshotRestore() *cobra.Command {
 
 // newClusterFlags are the flags that describe the new cluster.
 type newClusterFlags struct {
-	members memberAddresses
-	into    string
-	above   uint64
-	confirm string
+	members    memberAddresses
+	into       string
+	above      uint64
+	confirm    string
+	grantDelay *durationFlag
 }
 
 func newClusterCommand(command *cobra.Command, examine func(path string) (*daemon.Salvage, error)) *cobra.Command {
@@ -72,6 +73,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member")
 	flags.Uint64Var(&s.above, "above", 0, "the highest `token` of an earlier recovery of the old cluster, if there was one")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
+	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "let the new cluster grant no lock for this long; give the longest TTL that clients use")
 	printer := newPrinter(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) (err error) {
 		if len(s.members.ids) == 0 || s.into == "" {
@@ -92,6 +94,8 @@ func (s *newClusterFlags) carryOut(printer *printer, report recoveryReport, salv
 		return usageError("--confirm: this is %s, not %q", report.Identity, s.confirm)
 	}
 	recovery := daemon.Recovery{Members: s.members.ids, Addresses: s.members.addresses, Directory: s.into, Above: lockfsm.Token(s.above)}
+	recovery.GrantDelay = time.Duration(*s.grantDelay)
+	report.GrantDelay = recovery.GrantDelay.Seconds()
 	if err := salvage.Check(recovery); err != nil {
 		return err
 	}
@@ -139,7 +143,8 @@ type recoveryReport struct {
 	Locks      int               `json:"locks"`
 	Waiters    int               `json:"waiters"`
 	Token      number            `json:"lastToken"`
-	LongestTTL float64           `json:"longestTtlSeconds"`          // of these sessions
+	LongestTTL float64           `json:"longestTtlSeconds"` // of these sessions
+	GrantDelay float64           `json:"grantDelaySeconds"`
 	Successor  string            `json:"earlierSuccessor,omitempty"` // recovered from the same directory
 	Members    []memberAddress   `json:"members"`                    // of the new cluster
 	New        *newClusterReport `json:"new,omitempty"`
@@ -248,7 +253,10 @@ func (r recoveryReport) leaseWarning() string {
 	if r.LongestTTL > 0 {
 		known = fmt.Sprintf("The longest TTL known here is %gs; later sessions may have longer ones.", r.LongestTTL)
 	}
-	return "OLD LEASES STILL RUN: after the old cluster has stopped, wait for the longest TTL before you start the new one.\n" + known
+	if r.GrantDelay > 0 && r.GrantDelay >= r.LongestTTL {
+		return fmt.Sprintf("The new cluster waits for the old leases, and grants no lock in its first %gs.\n%s", r.GrantDelay, known)
+	}
+	return "OLD LEASES STILL RUN: wait for the longest TTL before you start the new cluster, or give it as --grant-delay.\n" + known
 }
 
 func (r recoveryReport) losses() string {

@@ -34,6 +34,7 @@ type serveFlags struct {
 	electionTimeout, heartbeat     *durationFlag
 	timed                          func() bool // one of these two was given, by a flag, a variable or the file
 	scrubInterval                  *durationFlag
+	memory                         *memoryFlag
 	logging                        *logging
 }
 
@@ -66,6 +67,7 @@ SIGTERM and SIGINT hand leadership over and stop the node. A second signal ends 
 		if err != nil {
 			return err
 		}
+		config.Limits.StateBytes = s.memory.keep(1)
 		return serve(config, s.renewals)
 	}
 	return command
@@ -98,6 +100,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 		"how long a leader may be silent; the same at all members. The default adapts to slow links and disks, unless --heartbeat is given")
 	s.heartbeat = addDurationFlag(flags, "heartbeat", 50*time.Millisecond, "how often a leader sends heartbeats; the same at all members")
 	s.timed = func() bool { return flags.Changed("election-timeout") || flags.Changed("heartbeat") }
+	s.memory = addMemoryFlag(flags)
 	s.scrubInterval = addDurationFlag(flags, "scrub-interval", time.Hour, "how often all files at rest are read, to find damage")
 	return s
 }

@@ -42,6 +42,8 @@ type nodeRow struct {
 	Supports int `json:"supports,omitempty"`
 	// InDoubt says that the member has lost its last record, and abstains.
 	InDoubt bool `json:"in_doubt,omitempty"`
+	// RolledBack says that the member was started on an old copy of its data directory.
+	RolledBack bool `json:"rolled_back,omitempty"`
 	// Removed is the entry as of which the member does not belong to the cluster; zero: it has not heard so.
 	Removed number `json:"removed,omitempty"`
 	// Unreached are the members to which this one can't send.
@@ -198,7 +200,7 @@ func nodeOf(endpoint string, i inspection, lags map[raft.ID]number) nodeRow {
 	r := nodeRow{
 		Endpoint: endpoint, Member: number(node.ID), Role: node.Role.String(), Term: number(node.Term),
 		Commit: number(node.Commit), Applied: number(node.Applied),
-		MissingFirst: number(node.Hole.First), MissingLast: number(node.Hole.Last), InDoubt: node.Doubt, Removed: number(node.Removed),
+		MissingFirst: number(node.Hole.First), MissingLast: number(node.Hole.Last), InDoubt: node.Doubt, RolledBack: node.RolledBack, Removed: number(node.Removed),
 		Version: int(i.answer.Version), Supports: int(i.answer.Supports),
 		Disk: measured(node.Sync), Links: linksOf(&node), ElectionTimeout: measured(node.ElectionTimeout),
 	}

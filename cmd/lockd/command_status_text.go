@@ -85,6 +85,11 @@ func (s clusterStatus) repairWarnings() (warnings []string) {
 		switch {
 		case n.Removed != 0:
 			warnings = append(warnings, fmt.Sprintf("member %d was removed from the cluster, as of entry %d: stop it, and delete its data directory", n.Member, n.Removed))
+		case n.RolledBack && n.InDoubt:
+			warnings = append(warnings, fmt.Sprintf(`member %d runs on an old copy of its data directory, and does not vote until all other voters have told it their terms.
+Start those that do not run. If that can't be done, or another member abstains too, see lockd recover --help.`, n.Member))
+		case n.RolledBack && n.MissingFirst == 0:
+			warnings = append(warnings, fmt.Sprintf("member %d was started on an old copy of its data directory; its log has been repaired", n.Member))
 		case n.InDoubt:
 			warnings = append(warnings, fmt.Sprintf(`member %d has lost its last record, and does not vote until all other voters have told it their terms.
 Start those that do not run, or replace them.`, n.Member))

@@ -25,13 +25,17 @@ func Fresh(draw uint64) raft.Snapshot {
 
 // Recovered returns the first snapshot of a cluster that succeeds a lost one, in which version was in force. That
 // version stays in force. Otherwise the new cluster would refuse calls that the old one took, until every member has
-// started and told the leader which version it supports.
-func Recovered(epoch lockfsm.Epoch, version lockfsm.Version) raft.Snapshot {
+// started and told the leader which version it supports. Settings raise the version to one that has them.
+func Recovered(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings) raft.Snapshot {
+	if settings != (lockfsm.Settings{}) {
+		version = max(version, lockfsm.SettingsVersion)
+	}
 	machine := lockfsm.NewIn(epoch)
 	upgrade := lockfsm.Oldest.Encode(nil, lockfsm.Upgrade{To: version})
 	if err := machine.Apply(uint64(epoch)+1, 0, upgrade, new(lockfsm.Applied)); err != nil {
 		panic(fmt.Sprintf("firstsnapshot: %v", err))
 	}
+	machine.Configure(settings)
 	return snapshotOf(machine)
 }
 

@@ -30,7 +30,7 @@ func TestAFreshSnapshotIsTheSameInEveryRelease(t *testing.T) {
 func TestARecoveredClusterKeepsTheVersion(t *testing.T) {
 	const epoch = 1<<53 + 7
 	for version := lockfsm.Oldest; version <= lockfsm.Newest; version++ {
-		first := Recovered(epoch, version)
+		first := Recovered(epoch, version, lockfsm.Settings{})
 		machine, err := lockfsm.Restore(first.Data)
 		require.NoError(t, err)
 		require.Equal(t, version, machine.Version())

@@ -2856,7 +2856,9 @@ type StatusResponse struct {
 	// What this member has measured of the others.
 	Links []*Link `protobuf:"bytes,31,rep,name=links,proto3" json:"links,omitempty"`
 	// How long an election may take now. Absent: a server of an older version.
-	ElectionTime  *durationpb.Duration `protobuf:"bytes,32,opt,name=election_time,json=electionTime,proto3" json:"election_time,omitempty"`
+	ElectionTime *durationpb.Duration `protobuf:"bytes,32,opt,name=election_time,json=electionTime,proto3" json:"election_time,omitempty"`
+	// This member's process runs on an old copy of its data directory, which lacked entries that it had acknowledged.
+	RolledBack    bool `protobuf:"varint,33,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3113,6 +3115,13 @@ func (x *StatusResponse) GetElectionTime() *durationpb.Duration {
 		return x.ElectionTime
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetRolledBack() bool {
+	if x != nil {
+		return x.RolledBack
+	}
+	return false
 }
 
 // Link is what a member knows of the way to another one, and of that one's disk.
@@ -4089,7 +4098,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04left\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\"\x0f\n" +
-	"\rStatusRequest\"\xcf\t\n" +
+	"\rStatusRequest\"\xf0\t\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1d.lockd.v1.StatusResponse.RoleR\x04role\x12\x12\n" +
@@ -4124,7 +4133,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x10election_timeout\x18\x1d \x01(\v2\x19.google.protobuf.DurationR\x0felectionTimeout\x12-\n" +
 	"\x04sync\x18\x1e \x01(\v2\x19.google.protobuf.DurationR\x04sync\x12$\n" +
 	"\x05links\x18\x1f \x03(\v2\x0e.lockd.v1.LinkR\x05links\x12>\n" +
-	"\relection_time\x18  \x01(\v2\x19.google.protobuf.DurationR\felectionTime\"S\n" +
+	"\relection_time\x18  \x01(\v2\x19.google.protobuf.DurationR\felectionTime\x12\x1f\n" +
+	"\vrolled_back\x18! \x01(\bR\n" +
+	"rolledBack\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +

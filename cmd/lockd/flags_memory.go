@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"lockd/internal/memory"
+)
+
+const (
+	// minMemory is the memory that a process needs beside its state, for connections, calls and entries in flight.
+	minMemory = 64 << 20
+	// stateShare is how many times as much memory as its state a member may need: for the state, the log since the last
+	// snapshot, that snapshot, the next one twice while it is encoded, and garbage.
+	stateShare = 8
+)
+
+// memoryFlag is a number of bytes. Zero: it was not given.
+type memoryFlag int64
+
+func addMemoryFlag(flags *pflag.FlagSet) *memoryFlag {
+	value := new(memoryFlag)
+	flags.Var(value, "memory", "memory that this process may use, as in 512MiB or 2GB; new sessions and locks are refused "+
+		"before it runs out (default: the least of RAM, the cgroup's limit, resource limits and GOMEMLIMIT)")
+	return value
+}
+
+func (m *memoryFlag) String() string { return strconv.FormatInt(int64(*m), 10) }
+func (*memoryFlag) Type() string     { return "bytes" }
+
+var byteUnits = map[string]float64{
+	"": 1, "k": 1e3, "m": 1e6, "g": 1e9, "t": 1e12, "ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
+}
+
+func (m *memoryFlag) Set(text string) error {
+	text = strings.TrimSuffix(strings.ToLower(text), "b")
+	digits := strings.TrimRight(text, "kmgti")
+	count, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
+	unit, known := byteUnits[text[len(digits):]]
+	switch bytes := count * unit; {
+	case err != nil || !known || math.IsNaN(bytes) || bytes >= math.MaxInt64:
+		return errors.New("a size is a number of bytes, or has a unit, as in 512MiB or 2GB")
+	case bytes != 0 && bytes < 2*minMemory:
+		return errors.New("lockd needs at least 128MiB")
+	default:
+		*m = memoryFlag(bytes)
+		return nil
+	}
+}
+
+// keep makes the process stay within its memory, and returns the budget for the state of each of its members.
+func (m *memoryFlag) keep(members int64) int64 {
+	limit := int64(*m)
+	if limit == 0 {
+		limit = memory.Limit()
+	}
+	memory.Keep(limit)
+	return stateBudget(limit, members)
+}
+
+// stateBudget returns how large the state may grow in a process with that much memory and that many members.
+func stateBudget(limit int64, members int64) int64 {
+	if limit == 0 {
+		return 0
+	}
+	return max(limit-minMemory, limit/2) / stateShare / members
+}

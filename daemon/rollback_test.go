@@ -1,0 +1,47 @@
+package daemon_test
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+)
+
+// Only the leader and the rolled-back member had the last grant. If that member voted now, a leader without the grant
+// could be elected, and would grant its token again.
+func TestAMemberOnAnOldCopyAbstainsUntilAllHaveAnswered(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	leader, victim := c.leader(), c.follower()
+	third := raft.ID(6) - leader - victim
+	directory, old := c.configs[victim].Directory, t.TempDir()
+	session := c.session(c.clients[leader])
+	c.stop(victim)
+	require.NoError(t, os.CopyFS(old, os.DirFS(directory)))
+	c.start(victim)
+	c.awaitReady(victim)
+	c.stop(third)
+	token := c.acquire("a", session, 1)
+	if c.leader() == victim { // an election has come between, and only a leader can tell
+		t.Skip("the member to roll back has become the leader")
+	}
+
+	c.stop(victim)
+	c.wipe(victim)
+	require.NoError(t, os.CopyFS(directory, os.DirFS(old)))
+	c.start(victim)
+	c.awaitLog(victim, "the data directory is an old copy")
+	require.ErrorContains(t, c.nodes[victim].Ready(context.Background()), "is an old copy")
+	c.stop(victim)
+	c.start(victim)
+	require.True(t, c.status(victim).GetInDoubt(), "a restart does not end the abstention")
+	require.True(t, c.status(victim).GetRolledBack())
+	require.Contains(t, c.metrics(victim), "\nlockd_rolled_back 1\n")
+
+	c.start(third)
+	c.awaitReady(victim)
+	require.Greater(t, c.acquire("b", session, 2), token)
+}

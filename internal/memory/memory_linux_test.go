@@ -1,0 +1,25 @@
+package memory
+
+import (
+	"runtime/debug"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheSmallestLimitCounts(t *testing.T) {
+	machine := Limit()
+	require.Positive(t, machine)
+
+	var before syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_DATA, &before))
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: uint64(machine - 1), Max: before.Max}))
+	defer func() { require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &before)) }()
+	require.Equal(t, machine-1, Limit())
+
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(machine - 2))
+	require.Equal(t, machine-2, Limit())
+	Keep(300 << 20)
+	require.EqualValues(t, 200<<20, debug.SetMemoryLimit(-1))
+}

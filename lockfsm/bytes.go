@@ -1,0 +1,74 @@
+package lockfsm
+
+// What a record takes in memory at most, with its share of the trees and indexes, beside a lock's name and value.
+const (
+	sessionBytes = 256 + MaxOwner
+	lockBytes    = 256
+	waiterBytes  = 512 // with its call at the leader
+	requestBytes = 128 + MaxName
+	minimumBytes = 128 + MaxOwner
+)
+
+// fewRequests is how many unacknowledged answers a session may store before Growth counts its idle releases.
+const fewRequests = 64
+
+// Bytes estimates the memory that the state takes.
+func (m *Machine) Bytes() int64 {
+	return m.textBytes + sessionBytes*int64(m.sessions.len()+m.ending.len()) + lockBytes*int64(m.locks.len()) +
+		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + minimumBytes*int64(m.minimums.len())
+}
+
+// Growth returns by how much a command may raise Bytes. It is zero for what a server must accept when memory is short:
+// renewals, repetitions of executed requests, and releases and cancels. The exception is a Release or Cancel that gives
+// nothing back, in a session that stores many answers and acknowledges none: a loop of those would fill any memory.
+func (m *Machine) Growth(command Command) int64 {
+	switch c := command.(type) {
+	case Open:
+		if _, repeated := m.sessionByNonce.get(numberKey(c.Nonce)); !repeated {
+			return sessionBytes
+		}
+	case Acquire:
+		s, lives := m.sessions.get(sessionKey(c.Session))
+		// A holder repeats its acknowledged Acquire to learn whether another client has released the lock.
+		forgotten := c.Sequence != 0 && c.Sequence <= max(s.acknowledged, c.Acknowledged)
+		mayLive := lives || uint64(c.Session) > m.revision // an entry that is not applied here may have opened it
+		if mayLive && !forgotten && !m.stores(c.Session, c.Sequence) {
+			return max(0, waiterBytes+requestBytes+minimumBytes+textBytes(c.Name, c.Value)-m.acknowledgedBytes(c.Request))
+		}
+	case Release:
+		if c.Sequence != 0 && m.hoards(c.Request) && m.Current(c.Name) != c.Token {
+			return requestBytes
+		}
+	case Cancel:
+		if m.hoards(c.Request) && !m.stores(c.Session, c.Target) {
+			return 2 * requestBytes
+		}
+	}
+	return 0
+}
+
+// acknowledgedBytes returns the bytes of the answers that a request deletes by acknowledging them.
+func (m *Machine) acknowledgedBytes(r Request) (bytes int64) {
+	for at, kept := range m.requests.from(requestKey{session: r.Session}) {
+		if at.session != r.Session || at.sequence > r.Acknowledged {
+			break
+		}
+		if kept.status != Waiting {
+			bytes += requestBytes
+		}
+	}
+	return bytes
+}
+
+func (m *Machine) stores(id SessionID, sequence Sequence) bool {
+	_, found := m.requests.get(requestKey{id, sequence})
+	return found
+}
+
+// hoards reports whether a request is new, and acknowledges none of the many answers that its session stores.
+func (m *Machine) hoards(r Request) bool {
+	s, _ := m.sessions.get(sessionKey(r.Session))
+	return s.requests >= fewRequests && r.Acknowledged <= s.acknowledged && !m.stores(r.Session, r.Sequence)
+}
+
+func textBytes(name string, value []byte) int64 { return int64(len(name) + len(value)) }

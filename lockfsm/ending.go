@@ -1,0 +1,154 @@
+package lockfsm
+
+import "cmp"
+
+// A session may hold millions of locks, and as many waits or minimum times may end at one moment. From version 6 on, an
+// entry does only a step of such work, and later entries do the rest: see "Work in steps" in doc.go.
+
+const (
+	// defaultStep is the work of a step: so many waits, grants or stored answers end. It takes a few milliseconds.
+	defaultStep = 1024
+	// smallSteps is how many times smaller the steps of other commands than Close, Expire and Clock are. Hundreds of
+	// those may be in the log ahead of a renewal.
+	smallSteps = 64
+	// unlimited is the step of earlier versions.
+	unlimited = 1 << 30
+)
+
+// stepOf returns the size of the steps that an entry with this command takes. command is nil for an entry without one.
+func (m *Machine) stepOf(command Command) int {
+	if m.version < version6 {
+		return unlimited
+	}
+	step := cmp.Or(m.settings.Step, defaultStep)
+	switch command.(type) {
+	case Close, Expire, Clock:
+		return step
+	}
+	return max(1, step/smallSteps)
+}
+
+// clearSessions takes one step for sessions that have ended. Their waiters leave first and their locks are given back
+// next, because other clients wait for that.
+func (m *Machine) clearSessions(sessions []SessionID, applied *Applied) {
+	limit := applied.Work + m.step
+	for _, id := range sessions {
+		m.endWaitsOf(id, limit, applied)
+	}
+	for _, id := range sessions {
+		m.giveBackLocksOf(id, limit, applied)
+	}
+	limit = applied.Work + max(m.step, MaxRequests) // one session's answers never hold up the next session's locks
+	for _, id := range sessions {
+		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) {
+			m.ending.delete(sessionKey(id))
+		}
+	}
+}
+
+// continueEnding takes the next step for the sessions that earlier entries have not cleared, the oldest first.
+func (m *Machine) continueEnding(applied *Applied) {
+	var sessions []SessionID
+	for id := range m.ending.all() {
+		if sessions = append(sessions, SessionID(id)); len(sessions) == m.step {
+			break
+		}
+	}
+	m.clearSessions(sessions, applied)
+}
+
+func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
+	for applied.Work < limit {
+		wait, name, found := m.waitersBySession.ceiling(waitKey{session: id})
+		if !found || wait.session != id {
+			return
+		}
+		m.endWait(name, wait.place, UnknownSession, applied)
+	}
+}
+
+func (m *Machine) giveBackLocksOf(id SessionID, limit int, applied *Applied) {
+	owner := m.ownerOf(id)
+	for applied.Work < limit {
+		held, _, found := m.locksBySession.ceiling(heldKey{session: id})
+		if !found || held.session != id {
+			return
+		}
+		name, known := m.lockByToken.get(tokenKey(held.token))
+		assert(known, "a lock that a session holds is found by its token")
+		m.giveBack(name, owner, applied)
+	}
+}
+
+// deleteRequestsOf deletes a session's stored answers, and reports whether none is left.
+func (m *Machine) deleteRequestsOf(id SessionID, limit int, applied *Applied) bool {
+	for ; ; applied.Work++ {
+		next, _, found := m.requests.ceiling(requestKey{session: id})
+		if !found || next.session != id {
+			return true
+		}
+		if applied.Work >= limit {
+			return false
+		}
+		m.requests.delete(next)
+	}
+}
+
+func (m *Machine) holdsOrWaits(id SessionID) bool {
+	held, _, holds := m.locksBySession.ceiling(heldKey{session: id})
+	wait, _, waits := m.waitersBySession.ceiling(waitKey{session: id})
+	return holds && held.session == id || waits && wait.session == id
+}
+
+// takeFromEnded gives a lock back whose holder's session has ended, so that a command need not wait for its step.
+func (m *Machine) takeFromEnded(name string, applied *Applied) {
+	if held := m.lock(name); held != nil && m.Ending(held.session) {
+		m.giveBack(name, m.ownerOf(held.session), applied)
+	}
+}
+
+// dropDeadWaiters removes the waiters at the head of a queue that wait only for their step: their session has ended, or
+// their time is up. MaxWaiters bounds this work.
+func (m *Machine) dropDeadWaiters(name string, applied *Applied) {
+	for m.lock(name).waiters > 0 {
+		first, w, _ := m.queue.ceiling(queueKey{name: name})
+		switch {
+		case m.Ending(w.session):
+			m.endWait(name, first.place, UnknownSession, applied)
+		case w.until != Forever && w.until <= m.time:
+			m.timeOut(name, first.place, applied)
+		default:
+			return
+		}
+	}
+}
+
+// afterEnd returns a lock as answers describe it: one whose holder's session has ended is kept or free already.
+func (m *Machine) afterEnd(name string, l lock) lock {
+	if !m.Ending(l.session) {
+		return l
+	}
+	if asked, _ := m.minimums.get(queueKey{name, l.place}); l.since+asked.length <= m.time {
+		l.token = 0
+	}
+	l.session = 0
+	return l
+}
+
+// ownerOf returns the owner of a session that lives or is ending.
+func (m *Machine) ownerOf(id SessionID) string {
+	if owner, ending := m.ending.get(sessionKey(id)); ending {
+		return owner
+	}
+	s, _ := m.sessions.get(sessionKey(id))
+	return s.owner
+}
+
+// Ending reports whether a session has ended, and some of its waiters, locks or stored answers are not cleared yet.
+func (m *Machine) Ending(id SessionID) bool {
+	if m.ending.len() == 0 {
+		return false
+	}
+	_, ending := m.ending.get(sessionKey(id))
+	return ending
+}

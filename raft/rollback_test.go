@@ -1,0 +1,28 @@
+package raft
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyAnAnswerToALaterRoundShowsARollback(t *testing.T) {
+	s := established(t, 3)
+	last, round := s.log.last(), s.lead.round
+	s.hear(2, &Appended{Term: s.Term(), Round: round, Match: last})
+	lacks := func(round uint64) []Envelope {
+		return s.hear(2, &Mismatch{Term: s.Term(), Round: round, PrevIndex: last, Last: last - 1})
+	}
+	require.Empty(t, only[*RolledBack](lacks(round), 2), "the acknowledgement may have overtaken this answer")
+	later := one[*Append](t, s.wait(s.config.Heartbeat), 2).Round
+	require.Equal(t, last, one[*RolledBack](t, lacks(later), 2).Index)
+	require.Len(t, only[*RolledBack](s.wait(s.config.Heartbeat), 2), 1, "messages are lost")
+}
+
+func TestARolledBackMemberAbstainsAndMarksItsDisk(t *testing.T) {
+	s := following(t)
+	s.step(Receive{Envelope: Envelope{From: 2, To: 1, Incarnation: s.members().find(2).Incarnation, Message: &RolledBack{Term: 2, Index: 9}}})
+	require.True(t, s.InDoubt())
+	require.True(t, s.writing[len(s.writing)-1].RolledBack)
+	require.True(t, New(s.config, Stored{Term: 2, Snapshot: s.durable.Snapshot, RolledBack: true}, 0).InDoubt())
+}

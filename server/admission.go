@@ -1,0 +1,55 @@
+package server
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// obstacle says why the leader does not propose a command for now. Empty: it does.
+func (s *Server) obstacle(command lockfsm.Command) string {
+	if _, acquires := command.(lockfsm.Acquire); acquires {
+		if left := s.machine.Settings().GrantsFrom - s.machine.Time(); left > 0 {
+			return fmt.Sprintf("the cluster was recovered, and grants no lock for another %v, until the old leases are over",
+				max(left.Round(time.Second), time.Second))
+		}
+	}
+	return s.lackOfMemory(command)
+}
+
+// lackOfMemory says that a command might let the state outgrow the smallest budget of any voter. Empty: it fits.
+func (s *Server) lackOfMemory(command lockfsm.Command) string {
+	member, budget := s.node.SmallestBudget()
+	// Commands that are proposed and not applied yet may add to the state as well.
+	used := s.machine.Bytes() + s.calls.growth + s.inheritedGrowth
+	if budget == 0 || used+maxGrowth <= budget {
+		return ""
+	}
+	limit := budget
+	switch command.(type) {
+	case lockfsm.Release, lockfsm.Cancel:
+		// Even one that frees nothing lets its client go on, such as the Cancel of an Acquire that was refused here.
+		limit += budget / 2
+	}
+	if growth := s.machine.Growth(command); growth == 0 || used+growth <= limit {
+		return ""
+	}
+	return fmt.Sprintf("the memory limit is reached: member %d has room for %d bytes of sessions and locks. "+
+		"Try again when some are released, or give it more memory", member, budget)
+}
+
+// countInherited bounds what the entries of earlier leaders add to the state, which a new leader has not applied yet.
+func (s *Server) countInherited() {
+	s.inheritedGrowth = 0
+	for _, e := range s.node.Entries(raft.Index(s.machine.Revision()) + 1) {
+		s.inheritedGrowth += fixedGrowth + int64(len(e.Data))
+	}
+}
+
+// maxGrowth is more than any command adds to the state.
+const maxGrowth = fixedGrowth + lockfsm.MaxName + lockfsm.MaxValue
+
+// fixedGrowth is more than any command adds to the state beside the bytes of its entry.
+const fixedGrowth = 1536

@@ -1,0 +1,111 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/internal/firstsnapshot"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// hoarder is a client that runs into the limits. It takes lock after lock with large values, acknowledges no answer
+// until it is refused, repeats old requests, and closes its session with all that it holds. It calls the leader
+// directly and reads no answer: the lock model judges each of its entries.
+type hoarder struct {
+	draws    draw.Draws
+	nonce    uint64
+	sequence lockfsm.Sequence
+	refused  []lockfsm.Acquire // requests that were sent beyond the session's room
+}
+
+const (
+	fillInterval = 50 * time.Millisecond
+	fillBatch    = 16
+)
+
+// maxStateBytes returns how large the state may become. A leader may know only its own budget, which is an eighth
+// larger. Releases and cancels pass up to half as much again, and beyond that those that give something back.
+func maxStateBytes(budget int64) int64 { return budget*9/8*3/2 + 64<<10 }
+
+// reachLimits makes the steps of the lock machine and of a drain small, and adds a hoarder. In half of the runs memory
+// is so short that the hoarder fills it.
+func (k *knobs) reachLimits(d draw.Draws) {
+	k.useProduction()
+	k.hoards, k.step, k.drainWork = true, draw.Pick(d, 1, 3, 200), draw.Pick(d, 2, 100, 0)
+	k.budget = draw.Pick[int64](d, 0, 256<<10)
+	k.workers, k.closes, k.longHold = 4, 50_000, 50_000
+	k.snapshotBytes, k.chunkBytes = 1<<20, 256<<10
+}
+
+// startHoarding begins a cluster whose lock machine takes small steps, and starts the hoarder.
+func (w *world) startHoarding() {
+	w.hoarder = hoarder{draws: draw.New(w.config.Seed, "hoarder"), nonce: 1}
+	w.startFrom(firstsnapshot.Recovered(0, lockfsm.Newest, lockfsm.Settings{Step: w.knobs.step}))
+	w.agenda.Add(fillInterval, event{kind: hoarderActs})
+}
+
+// fillState makes the hoarder's next calls. After the healing it only closes its session.
+func (w *world) fillState() {
+	h, leader := &w.hoarder, w.leader()
+	w.agenda.Add(w.now+fillInterval, event{kind: hoarderActs})
+	if leader == nil || leader.paused {
+		return
+	}
+	for _, request := range h.next(w) {
+		if leader.up() {
+			leader.lastCall++
+			leader.step(server.Call{ID: leader.lastCall, Request: request})
+		}
+	}
+}
+
+func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
+	session, open := w.judge.model.nonces[h.nonce]
+	switch {
+	case !open && w.healed:
+		return nil
+	case !open:
+		h.sequence, h.refused = 0, nil
+		return []lockfsm.Command{lockfsm.Open{Nonce: h.nonce, TTL: time.Minute, Owner: "hoarder"}}
+	case w.healed || h.draws.Chance(draw.Million/200):
+		return []lockfsm.Command{lockfsm.Close{Session: session}}
+	case len(h.refused) > 2*fillBatch:
+		return h.repeatRefused(session)
+	}
+	for range fillBatch {
+		h.sequence++
+		acquire := lockfsm.Acquire{Request: lockfsm.Request{Session: session, Sequence: h.sequence}, Name: fmt.Sprint("hoard/", h.draws.Below(100))}
+		if w.knobs.budget > 0 {
+			acquire.Value = make([]byte, lockfsm.MaxValue)
+		}
+		if h.draws.Chance(draw.Million / 16) {
+			acquire.Wait = second
+		}
+		if h.sequence > lockfsm.MaxRequests {
+			h.refused = append(h.refused, acquire)
+		}
+		requests = append(requests, acquire)
+	}
+	return requests
+}
+
+// repeatRefused cancels in the full session, makes room there, and then sends a late copy of a refused request.
+func (h *hoarder) repeatRefused(session lockfsm.SessionID) []lockfsm.Command {
+	h.sequence += 2
+	return []lockfsm.Command{
+		lockfsm.Cancel{Request: lockfsm.Request{Session: session, Sequence: h.sequence - 1}, Target: lockfsm.Sequence(1 + h.draws.Below(int(h.sequence-2)))},
+		lockfsm.Acquire{Request: lockfsm.Request{Session: session, Sequence: h.sequence, Acknowledged: 100}, Name: "hoard/0"},
+		h.refused[h.draws.Below(len(h.refused))],
+	}
+}
+
+// budgetOf returns the memory budget of a member. One member has the smallest, which the leader has to learn.
+func (k *knobs) budgetOf(id raft.ID) int64 {
+	if id == 1 {
+		return k.budget
+	}
+	return k.budget + k.budget/8
+}
