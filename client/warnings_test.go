@@ -21,7 +21,7 @@ func TestADurationWithoutItsUnitIsWarnedOfOnce(t *testing.T) {
 	}
 	require.Equal(t, 1, strings.Count(log.String(), "argument=AtLeast duration=30ns"))
 	require.NoError(t, open(t, c).Mutex("c").LockWithin(within(t), 5))
-	require.Contains(t, log.String(), "argument=wait duration=5ns")
+	require.NotContains(t, log.String(), "5ns", "a wait may be what is left until a deadline")
 }
 
 // logLines passes each line of a log to a channel.

@@ -42,6 +42,7 @@ func (s *snapshotTransfer) start(t testing.TB) {
 		c.ChunkBytes, c.ChunkPause, c.KeepBytes = 256<<10/64, 4*time.Millisecond, 0
 	}
 	s.leader = established(t, 3, tune)
+	s.leader.lead.peer(2).acknowledged = acknowledgement{} // the follower is a new one, and has lost nothing
 	snapshot := s.leader.SnapshotAt(2)
 	snapshot.Data = make([]byte, snapshotSize)
 	s.leader.step(Snapshotted{snapshot})

@@ -302,7 +302,10 @@ func TestLateRepliesSetNoFollowerBack(t *testing.T) {
 	require.Equal(t, Index(6), s.Followers()[0].Match)
 	require.Equal(t, Index(6), one[*Append](t, s.propose("b"), 2).PrevIndex)
 	late := &Mismatch{Term: 2, PrevIndex: 7, Last: 1}
-	require.Equal(t, Index(6), one[*Append](t, s.hear(2, late), 2).PrevIndex, "no further than to what it is known to have")
+	require.Empty(t, s.hear(2, late), "it is older than the acknowledgement")
+	require.Equal(t, Index(6), s.Followers()[0].Match)
+	lost := &Mismatch{Term: 2, PrevIndex: 7, Last: 6}
+	require.Equal(t, Index(6), one[*Append](t, s.hear(2, lost), 2).PrevIndex, "no further than to what it is known to have")
 }
 
 // A mismatch that arrives twice, or after a later one, does not cause another probe.

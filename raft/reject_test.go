@@ -168,6 +168,7 @@ var nodeStates = []struct {
 		s.step(Snapshotted{snapshot})
 		s.durable = Stored{Term: s.durable.Term, Vote: s.durable.Vote, Snapshot: snapshot}
 		s.step(Unreachable{3})
+		s.lead.peer(3).acknowledged = acknowledgement{} // or the next answer would show a rollback
 		s.hear(3, &Mismatch{Term: s.term, PrevIndex: 2, Last: 1})
 		require.Equal(t, installing, s.lead.peer(3).mode)
 		return s

@@ -241,6 +241,7 @@ func TestPARAWholeMemberMayLackWhatItAcknowledged(t *testing.T) {
 	leader.takeLead()
 	leader.appended(2, 5)
 	leader.step(Unreachable{Member: 2})
+	said.Round = leader.lead.round // of the probe
 	sent := leader.hear(2, said)
 	require.Less(t, one[*Append](t, sent, 2).PrevIndex, Index(5), "it goes back")
 }

@@ -260,17 +260,3 @@ func TestASessionIsOpenedOnceThoughItsLeaderIsLost(t *testing.T) {
 	follower.answer(lockfsm.Result{Status: lockfsm.OK, Session: 5}, wire.Address{})
 	require.NoError(t, <-opened)
 }
-
-// breakable is a listener whose connections a test can break.
-type breakable struct {
-	net.Listener
-	accepted chan net.Conn
-}
-
-func (b breakable) Accept() (net.Conn, error) {
-	connection, err := b.Listener.Accept()
-	if err == nil {
-		b.accepted <- connection
-	}
-	return connection, err
-}
