@@ -104,8 +104,8 @@ func (l *lockModel) nextWaiter(name string) *waiter {
 // checkLimits judges the machine after an entry: the entry has done a bounded amount of work, and the state fits into
 // the memory of the members.
 func (l *lockModel) checkLimits() {
-	// An entry takes a step of waits, two of minimum times, and one each of an ended session's locks and answers. Beside
-	// that it drops the dead waiters of the locks that it hands over, and its command may end two grants.
+	// An entry takes a step of waits, two of minimum times, and one each of an ended session's locks and answers.
+	// Beside that it drops the dead waiters of the locks that it hands over, and its command may end two grants.
 	steps := 4*int64(l.step) + int64(max(l.step, lockfsm.MaxRequests))
 	if most := steps + int64(len(l.applied.Settled)) + 2; int64(l.applied.Work) > most {
 		l.world.judge.fail(Bounded, "entry %d ends %d waits, grants and answers, and may end %d", l.index, l.applied.Work, most)
