@@ -160,12 +160,16 @@ func TestMemberInDoubtIsJudgedByWhatItPromised(t *testing.T) {
 	says := func(message raft.Message) Oracle {
 		return judgeThatFires(func() { j.checkSent(m, raft.Envelope{From: m.id, To: 2, Message: message}) })
 	}
-	require.Empty(t, says(&raft.TermQuery{}))
+	require.Empty(t, says(&raft.TermQuery{Nonce: 7}))
 	require.Equal(t, Durability, says(&raft.VoteReply{Term: 9}))
 	require.Equal(t, Durability, says(&raft.Appended{Term: 9}))
-	reply := &raft.TermReply{Settled: true, Since: j.memberships.last().index}
+	reply := &raft.TermReply{Nonce: 7, Settled: true, Since: j.memberships.last().index}
 	j.noteReceived(m, raft.Envelope{From: w.members[(m.place+1)%len(w.members)].id, To: m.id, Message: reply})
-	require.Equal(t, Durability, judgeThatFires(func() { j.checkVoteRegained(m, had+raft.TermGap+10) }), "only one has answered")
+	late := &raft.TermReply{Nonce: 6}
+	for _, other := range w.members {
+		j.noteReceived(m, raft.Envelope{From: other.id, To: m.id, Message: late})
+	}
+	require.Equal(t, Durability, judgeThatFires(func() { j.checkVoteRegained(m, had+raft.TermGap+10) }), "only one has answered this process")
 	for _, other := range w.members {
 		j.noteReceived(m, raft.Envelope{From: other.id, To: m.id, Message: reply})
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"lockd/raft"
@@ -28,7 +29,15 @@ type leasePromise struct {
 	// inherited is the end of what an earlier process has promised. It stops binding when a confirmed leader says that
 	// it relies on no lease.
 	inherited time.Duration
+	// The first and the last ReadIndex of this process. An answer to an earlier process may be older than the promise.
+	firstAsk, lastAsk uint64
 }
+
+func (p *leasePromise) noteQuestion(ask uint64) {
+	p.firstAsk, p.lastAsk = cmp.Or(p.firstAsk, ask), max(p.lastAsk, ask)
+}
+
+func (p *leasePromise) asked(ask uint64) bool { return p.firstAsk <= ask && ask <= p.lastAsk }
 
 func (p *leasePromise) end() time.Duration { return max(p.until, p.inherited) }
 

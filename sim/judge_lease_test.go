@@ -98,13 +98,16 @@ func TestAPromisedLeaseForbidsAPreVote(t *testing.T) {
 	w.judge.noteStopped(voter)
 	w.judge.noteStarted(voter)
 	require.Equal(t, Leasing, grants(), "the promise outlives the process")
-	answer := func(leased bool) {
-		w.judge.noteReceived(voter, raft.Envelope{From: leader.id, Message: &raft.ReadIndexReply{Term: leader.server.Node().Term(), Leased: leased}})
+	w.judge.checkSent(voter, raft.Envelope{To: leader.id, Message: &raft.ReadIndex{Ask: 50}})
+	answer := func(ask uint64, leased bool) {
+		w.judge.noteReceived(voter, raft.Envelope{From: leader.id, Message: &raft.ReadIndexReply{Term: leader.server.Node().Term(), Ask: ask, Leased: leased}})
 	}
-	answer(true)
+	answer(49, false)
+	require.Equal(t, Leasing, grants(), "the answer is to an earlier process")
+	answer(50, true)
 	require.Equal(t, Leasing, grants(), "the leader may rely on it")
 	inherited := w.judge.view(voter).stickiness.promise
-	answer(false)
+	answer(50, false)
 	require.Empty(t, grants(), "the leader relies on no lease")
 	w.judge.view(voter).stickiness.promise = inherited
 	w.now += 2 * second / 10

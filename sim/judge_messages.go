@@ -20,6 +20,8 @@ func (j *judge) checkSent(m *member, envelope raft.Envelope) {
 		}
 	case *raft.LeaseReply:
 		j.checkLeasePromised(m, s)
+	case *raft.ReadIndex:
+		j.view(m).stickiness.promise.noteQuestion(s.Ask)
 	case *raft.RolledBack:
 		j.checkRollbackAlarm(m, envelope.To, s)
 	case *raft.Append:
@@ -113,7 +115,7 @@ func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
 			l.promise.noteRequest(s, m.now())
 		}
 	case *raft.ReadIndexReply:
-		if !s.Leased && s.Term >= node.Term() {
+		if !s.Leased && s.Term >= node.Term() && l.promise.asked(s.Ask) {
 			l.promise.inherited, j.view(m).promiseEnds = 0, 0
 		}
 	case *raft.TermReply:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -58,11 +59,21 @@ func (m *throughputLoad) longestGap(ctx context.Context) (longest time.Duration)
 	return longest
 }
 
+// watchGaps observes the load until the function that it returns is called. That returns the longest gap.
+func (m *throughputLoad) watchGaps(ctx context.Context) func() time.Duration {
+	watching, stop := context.WithCancel(ctx)
+	gap := make(chan time.Duration, 1)
+	go func() { gap <- m.longestGap(watching) }()
+	return sync.OnceValue(func() time.Duration {
+		stop()
+		return <-gap
+	})
+}
+
 // loadSample is how a load fared over a period.
 type loadSample struct {
 	rate       float64       // pairs a second
 	cpuPerPair time.Duration // of the leader
-	longestGap time.Duration
 }
 
 // measure observes the load and the leader while period runs.
@@ -71,18 +82,13 @@ func (m *throughputLoad) measure(ctx context.Context, leader *Node, period func(
 	if err != nil {
 		return loadSample{}, err
 	}
-	watching, stop := context.WithCancel(ctx)
-	gap := make(chan time.Duration, 1)
-	go func() { gap <- m.longestGap(watching) }()
 	start, done := time.Now(), m.pairs.Load()
 	err = period()
-	stop()
 	cpuAfter, cpuErr := leader.cpuTime(ctx)
 	pairs := m.pairs.Load() - done
 	return loadSample{
 		rate:       float64(pairs) / time.Since(start).Seconds(),
 		cpuPerPair: (cpuAfter - cpuBefore) / time.Duration(max(1, pairs)),
-		longestGap: <-gap,
 	}, errors.Join(err, cpuErr)
 }
 

@@ -86,7 +86,7 @@ const (
 	maxLeaderCost    = 2.0
 	minCatchUpShare  = 0.9
 	minShareIfShared = 0.25
-	minOwnProcessors = 8 // two for each member, and two for the clients
+	ownProcessors    = 2 // what each member needs, and the clients together, so that they don't share processors
 )
 
 // BrokenCatchUpBounds names the bounds that the runs of CatchUp have broken.
@@ -128,6 +128,8 @@ func (c *Cluster) catchUp(ctx context.Context, load *throughputLoad, watcher *cl
 	if err := c.awaitLag(ctx, watcher, laggard, progress, func(lag uint64) bool { report.Behind = lag; return lag >= entries }); err != nil {
 		return report, err
 	}
+	longestGap := load.watchGaps(ctx)
+	defer longestGap()
 	during, err := load.measure(ctx, leader, func() (err error) {
 		report.Took, err = c.restartAndCatchUp(ctx, watcher, laggard, progress)
 		sleep(ctx, minMeasureTime-report.Took)
@@ -139,8 +141,8 @@ func (c *Cluster) catchUp(ctx context.Context, load *throughputLoad, watcher *cl
 	after, err := load.measure(ctx, leader, steady)
 	report.Before, report.During, report.After = before.rate, during.rate, after.rate
 	report.LeaderCPU, report.LeaderCPUDuring = (before.cpuPerPair+after.cpuPerPair)/2, during.cpuPerPair
-	report.Longest = max(during.longestGap, after.longestGap)
-	report.sharedProcessors = runtime.GOMAXPROCS(0) < minOwnProcessors
+	report.Longest = longestGap()
+	report.sharedProcessors = runtime.GOMAXPROCS(0) < ownProcessors*(len(c.Nodes)+1)
 	seen, statusErr := watcher.Status(ctx, leader.Client)
 	report.leaderChanged = seen.Node.Role != raft.Leader || seen.Node.Term != elected.Node.Term
 	return report, errors.Join(err, statusErr)

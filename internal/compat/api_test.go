@@ -78,7 +78,7 @@ func describeGrownArray(change string) string {
 		return change
 	}
 	before, _ := strconv.Atoi(found[2])
-	if after, _ := strconv.Atoi(found[4]); after < before {
+	if after, _ := strconv.Atoi(found[4]); after <= before {
 		return change
 	}
 	return found[1] + ": array grown"
