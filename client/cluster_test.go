@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"lockd/internal/freeport"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -73,7 +74,9 @@ func newCluster(t *testing.T, size int) *cluster {
 	}
 	c.apply(lockfsm.Upgrade{To: lockfsm.Newest}, func(server.Answer) {})
 	for i := range size {
-		m := &member{cluster: c, number: i, address: "127.0.0.1:0"}
+		addresses, err := freeport.Addresses(1)
+		require.NoError(t, err)
+		m := &member{cluster: c, number: i, address: addresses[0]}
 		c.members = append(c.members, m)
 		m.start()
 		t.Cleanup(m.stop)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"lockd/daemon"
+	"lockd/internal/freeport"
 	"lockd/raft"
 	"lockd/wire/lockdv1"
 )
@@ -64,7 +65,7 @@ func newCluster(t testing.TB, size int) *cluster {
 	directory := t.TempDir()
 	listeners := map[raft.ID]net.Listener{}
 	for id := raft.ID(1); id <= raft.ID(size); id++ {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", c.freeAddress())
 		require.NoError(t, err)
 		listeners[id], c.members[id] = listener, listener.Addr().String()
 	}
@@ -72,7 +73,7 @@ func newCluster(t testing.TB, size int) *cluster {
 		c.logs[id] = &logBuffer{}
 		c.configs[id] = daemon.Config{
 			Member: id, Members: c.members, Directory: filepath.Join(directory, string('0'+rune(id))),
-			PeerListener: listener, ClientAddress: "127.0.0.1:0", HTTPAddress: "127.0.0.1:0",
+			PeerListener: listener, ClientAddress: c.freeAddress(), HTTPAddress: c.freeAddress(),
 			Limits: daemon.Limits{SegmentBytes: 256 << 10},
 			Logger: slog.New(slog.NewTextHandler(c.logs[id], nil)),
 		}
@@ -88,6 +89,13 @@ func newCluster(t testing.TB, size int) *cluster {
 		}
 	})
 	return c
+}
+
+// freeAddress returns an address that is still free when its member restarts, which one with port 0 may not be.
+func (c *cluster) freeAddress() string {
+	addresses, err := freeport.Addresses(1)
+	require.NoError(c.t, err)
+	return addresses[0]
 }
 
 // startCluster starts all members, and waits until each is ready.

@@ -19,13 +19,13 @@ import (
 
 // newcomer prepares a node with an empty directory that is to join. The other members are not told of it.
 func (c *cluster) newcomer(id raft.ID) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", c.freeAddress())
 	require.NoError(c.t, err)
 	config := c.configs[1]
 	config.Member, config.Join, config.Members = id, true, maps.Clone(c.members)
 	config.Members[id] = listener.Addr().String()
 	config.Directory = filepath.Join(c.t.TempDir(), "newcomer")
-	config.PeerListener, config.PeerAddress, config.ClientAddress, config.HTTPAddress = listener, "", "127.0.0.1:0", "127.0.0.1:0"
+	config.PeerListener, config.PeerAddress, config.ClientAddress, config.HTTPAddress = listener, "", c.freeAddress(), c.freeAddress()
 	c.logs[id] = &logBuffer{}
 	config.Logger = slog.New(slog.NewTextHandler(c.logs[id], nil))
 	c.configs[id] = config
@@ -224,7 +224,7 @@ func TestARollingRestartAfterARestoreWithAddedMembers(t *testing.T) {
 
 // relocate gives a stopped member a new address in its own configuration. The other members are not told.
 func (c *cluster) relocate(id raft.ID) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", c.freeAddress())
 	require.NoError(c.t, err)
 	config := c.configs[id]
 	config.Members = maps.Clone(config.Members)
@@ -308,7 +308,7 @@ func (c *cluster) misdirect(id raft.ID, others ...raft.ID) {
 	config := c.configs[id]
 	config.Members = maps.Clone(config.Members)
 	for _, other := range others {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", c.freeAddress())
 		require.NoError(c.t, err)
 		config.Members[other] = listener.Addr().String()
 		require.NoError(c.t, listener.Close())

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/raft"
+	"lockd/wire/lockdv1"
 )
 
 // Only the leader and the rolled-back member had the last grant. If that member voted now, a leader without the grant
@@ -24,10 +25,11 @@ func TestAMemberOnAnOldCopyAbstainsUntilAllHaveAnswered(t *testing.T) {
 	c.start(victim)
 	c.awaitReady(victim)
 	c.stop(third)
-	token := c.acquire("a", session, 1)
-	if c.leader() == victim { // an election has come between, and only a leader can tell
-		t.Skip("the member to roll back has become the leader")
+	if c.leader() == victim { // after an election; only a leader can tell that another member was rolled back
+		_, err := c.clients[victim].TransferLeader(t.Context(), &lockdv1.TransferLeaderRequest{To: uint64(leader)})
+		require.NoError(t, err)
 	}
+	token := c.acquire("a", session, 1)
 
 	c.stop(victim)
 	c.wipe(victim)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/testtune"
 )
 
 // queue is the history of locks for which many clients always wait. Each client is granted the lock in turn, checks its
@@ -61,9 +63,7 @@ func TestHotLock(t *testing.T) {
 
 // A million operations of a thousand clients are checked within seconds, and a single wrong one among them is found.
 func TestMillionOperations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a few seconds")
-	}
+	testtune.Sweep(t)
 	const limit = 10 * time.Second
 	h := queue(1000, 1_000_000, 12)
 	begun := time.Now()

@@ -153,6 +153,7 @@ var notInState = map[string]string{
 	"catchUp.started":              "time",
 	"sentBytes.round":              "as its time",
 	"sentBytes.at":                 "time: it sizes the window, which is of one size in explorations",
+	"samples.middle":               "time",
 	"flow.fastest":                 "time",
 	"flow.lastOnTime":              "time",
 	"flow.lastHalved":              "time",

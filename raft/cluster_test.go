@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/testtune"
 )
 
 // world has a few nodes, with their disks and the network between them. A random schedule, drawn from a seed, decides
@@ -565,6 +567,7 @@ func (w *world) heal() {
 //
 //	go test ./raft -run 'RandomSchedules/seed=29$'
 func TestRandomSchedules(t *testing.T) {
+	testtune.Sweep(t)
 	runs, chosen, served, installs, changes, removals := uint64(0), 0, 0, 0, 0, 0
 	for seed := range *seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

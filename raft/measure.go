@@ -55,25 +55,22 @@ type measuredLink struct {
 
 // samples are the last durations of one kind. Their median does not move when a single one took long.
 type samples struct {
-	last  [8]time.Duration
-	count int
+	last   [8]time.Duration
+	count  int
+	middle time.Duration
 }
 
 func (s *samples) add(took time.Duration) {
 	s.last[s.count%len(s.last)] = took
 	s.count++
+	sorted := s.last
+	known := sorted[:min(s.count, len(sorted))]
+	slices.Sort(known)
+	s.middle = known[len(known)/2]
 }
 
 // median is zero if there are no samples.
-func (s *samples) median() time.Duration {
-	sorted := s.last
-	known := sorted[:min(s.count, len(sorted))]
-	if len(known) == 0 {
-		return 0
-	}
-	slices.Sort(known)
-	return known[len(known)/2]
-}
+func (s *samples) median() time.Duration { return s.middle }
 
 // ElectionTimeout is how long a leader may be silent before others campaign. It is Config.ElectionTimeout, or longer
 // where links are slow, up to Config.MaxElectionTimeout.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/testtune"
 )
 
 // These tests are about protocol-aware recovery (Alagappan et al., FAST 2018): what a member may do after its disk has
@@ -265,6 +267,7 @@ func TestPARUnknownNodesMayHelp(t *testing.T) {
 // TestRandomSchedulesWithRot is TestRandomSchedules with damaged disks. They lose parts of logs or their last records,
 // on a minority of members at a time. Nothing is lost, and the cluster makes progress.
 func TestRandomSchedulesWithRot(t *testing.T) {
+	testtune.Sweep(t)
 	rotted, lapses, bared := 0, 0, 0
 	for seed := range *seeds / 2 {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

@@ -1,6 +1,9 @@
 package raft
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Status is how a node sees itself.
 type Status struct {
@@ -71,7 +74,7 @@ func (n *Node) Status() Status {
 func (n *Node) linkStatus() (links []LinkStatus) {
 	for i := range n.measured.links {
 		if l := &n.measured.links[i]; n.fresh(l) {
-			links = append(links, LinkStatus{Member: l.member, RoundTrip: l.roundTrips.median(), Sync: l.sync})
+			links = append(slices.Grow(links, len(n.measured.links)-i), LinkStatus{Member: l.member, RoundTrip: l.roundTrips.median(), Sync: l.sync})
 		}
 	}
 	return links

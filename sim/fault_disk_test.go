@@ -341,6 +341,7 @@ func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 // A failed write or sync ends the process. What the next process reads is on the disk before it sends a message, so a
 // power loss then takes nothing.
 func TestDiskFailureEndsTheProcess(t *testing.T) {
+	t.Parallel()
 	for fault, fail := range map[schedule.Fault]func(*member, draw.Draws) bool{
 		schedule.WriteError: (*member).failWrite, schedule.FailedSync: (*member).failSync,
 	} {

@@ -12,6 +12,7 @@ import (
 // Runs with changes of the membership reach every situation that a change may lead to, and every client is served in
 // the end.
 func TestMembershipChanges(t *testing.T) {
+	t.Parallel()
 	var hits [probes]uint64
 	for seed := range uint64(25) {
 		config := small(seed)

@@ -14,6 +14,7 @@ import (
 
 // Runs with upgrades reach every situation that an upgrade may lead to, and every client is served in the end.
 func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
+	t.Parallel()
 	var hits [probes]uint64
 	for seed := range uint64(40) {
 		config := small(seed)

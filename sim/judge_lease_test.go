@@ -17,6 +17,7 @@ func leaseWorld(seed uint64, profile string) Config {
 // With clocks at the limit of the allowed drift, leaders that hear no other member, and voters that restart, no read by
 // lease is stale, and there are many.
 func TestLeasesHoldWithinTheBound(t *testing.T) {
+	t.Parallel()
 	var hits [probes]uint64
 	for seed := range uint64(30) {
 		report := Run(leaseWorld(seed, Leases))
@@ -31,6 +32,7 @@ func TestLeasesHoldWithinTheBound(t *testing.T) {
 
 // With clocks beyond the limit reads by lease are stale, and the judge of the history notices.
 func TestLeasesBreakBeyondTheBound(t *testing.T) {
+	t.Parallel()
 	config := leaseWorld(0, BeyondLeases)
 	config.Judge = Sweep
 	for ; config.Seed < 300; config.Seed++ {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/testtune"
 	"lockd/schedule"
 )
 
@@ -22,6 +23,8 @@ func small(seed uint64) Config {
 
 // Every seed passes. All seeds together show each fault, and many grants.
 func TestWorldsPass(t *testing.T) {
+	testtune.Sweep(t)
+	t.Parallel()
 	var grants uint64
 	var faults [schedule.Faults]Count
 	// A write is torn in one world of two hundred.
@@ -68,6 +71,7 @@ func TestSmallClusters(t *testing.T) {
 // A seed determines the run: the same events in the same order with the same bytes, on one processor or several, alone
 // or beside other runs.
 func TestSeedGivesOneRun(t *testing.T) {
+	t.Parallel()
 	config := func(seed int) Config {
 		config := small(1000 + uint64(seed))
 		config.Duration = 2 * time.Second
@@ -105,6 +109,8 @@ func TestTracingDoesNotChangeTheRun(t *testing.T) {
 
 // If clocks or disks break every promise, no client gets a wrong answer. A cluster with destroyed disks reports them.
 func TestBeyondWhatIsPromised(t *testing.T) {
+	testtune.Sweep(t)
+	t.Parallel()
 	refused := 0
 	for seed := range uint64(40) {
 		for _, profile := range []string{BeyondClocks, BeyondDisks} {

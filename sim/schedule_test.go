@@ -19,6 +19,7 @@ func asSchedule(config Config, strikes []schedule.Strike) Config {
 
 // A run that follows the schedule recorded of another run is the same run.
 func TestRecordedScheduleGivesTheSameRun(t *testing.T) {
+	t.Parallel()
 	strikes := 0
 	for seed := range uint64(30) {
 		config := small(seed)
@@ -37,6 +38,7 @@ func TestRecordedScheduleGivesTheSameRun(t *testing.T) {
 
 // Removing faults from a schedule leaves the others where they were.
 func TestRemovingAFaultMovesNoOther(t *testing.T) {
+	t.Parallel()
 	attacks := func(strikes []schedule.Strike) (kept []schedule.Strike) {
 		for _, s := range strikes {
 			if s.Place == "" && s.Fault == schedule.ClientCrash {

@@ -18,6 +18,7 @@ func recoveredWorld(seed uint64) Config {
 // A majority is lost, the recovered cluster has faults of its own, and the old holders return: the resource still sees
 // only rising tokens.
 func TestRecoveredClustersPass(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(60) {
 		report := Run(recoveredWorld(seed))
 		require.Equal(t, Pass, report.Verdict, "seed %d: %s: %s", seed, report.Oracle, report.Message)

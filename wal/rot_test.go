@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"lockd/internal/testtune"
 	"lockd/raft"
 	"lockd/sim/disk"
 	"lockd/wal"
@@ -72,6 +73,7 @@ func rottingLog(t *testing.T) (image, raft.Stored) {
 }
 
 func TestNoFlippedBitEverShortensTheLog(t *testing.T) {
+	testtune.Sweep(t)
 	rotting, stored := rottingLog(t)
 	for name, content := range rotting {
 		directory := rotting.disk(t)

@@ -1,5 +1,5 @@
 // Package testtune changes the defaults of go test for a package, to shorten the run on a machine with few processors.
-// Call its functions in TestMain, before m.Run.
+// Call MostlyWaits and MostlyComputes in TestMain, before m.Run.
 package testtune
 
 import (
@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"testing"
 )
 
 // MostlyWaits lets more parallel tests run at once than there are processors, because they wait for leases and
@@ -34,5 +35,14 @@ func MostlyComputes() {
 	flag.Parse()
 	if os.Getenv("GOGC") == "" && flag.Lookup("test.bench").Value.String() == "" {
 		debug.SetGCPercent(800)
+	}
+}
+
+// Sweep marks a test that goes through thousands of seeds or inputs. It runs if LOCKD_SWEEPS is set, as it is in CI, or
+// if -run selects it.
+func Sweep(t *testing.T) {
+	t.Helper()
+	if os.Getenv("LOCKD_SWEEPS") == "" && flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("a long sweep: set LOCKD_SWEEPS=1, or select it with -run")
 	}
 }
