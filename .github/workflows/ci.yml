@@ -26,6 +26,8 @@ jobs:
         lane: ${{ fromJSON(needs.list.outputs.lanes) }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: ${{ matrix.lane == 'released' && '0' || '1' }} # that lane builds the releases from the history
       - uses: actions/setup-go@v5
         with:
           go-version: "1.26" # any patch release; go.mod names the oldest that works

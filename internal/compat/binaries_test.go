@@ -1,0 +1,260 @@
+//go:build unix
+
+package compat
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/trials"
+)
+
+// forEachBinary runs a subtest with the lockd of each release. The lane "released" builds them.
+func forEachBinary(t *testing.T, test func(t *testing.T, released build)) {
+	directory := os.Getenv("RELEASED_BINARIES")
+	if directory == "" {
+		t.Skip("needs RELEASED_BINARIES, a directory with VERSION/lockd for each release")
+	}
+	forEachRelease(t, func(t *testing.T, r release, _ facts) {
+		test(t, build{directory: filepath.Join(directory, string(r))})
+	})
+}
+
+// mixedCluster is three members, each of which can have another binary.
+type mixedCluster struct {
+	*trials.Cluster
+	t      *testing.T
+	folder string
+}
+
+// startMixed bootstraps a cluster whose members run these builds. Package trials starts one program for all members,
+// so that program is a script which runs the binary of the member in "serve --id N".
+func startMixed(t *testing.T, builds ...build) mixedCluster {
+	c := mixedCluster{t: t, folder: t.TempDir()}
+	for i, b := range builds {
+		c.install(i+1, b)
+	}
+	script, err := filepath.Abs("_scripts/member.sh")
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(script, filepath.Join(c.folder, "lockd")))
+	c.Cluster, err = trials.Start(t.Context(), filepath.Join(c.folder, "lockd"), c.folder, len(builds))
+	require.NoError(t, err)
+	t.Cleanup(c.Stop)
+	return c
+}
+
+// install sets the binary that a member runs from its next start on.
+func (c mixedCluster) install(id int, b build) {
+	link := filepath.Join(c.folder, fmt.Sprint("lockd-", id))
+	require.NoError(c.t, os.RemoveAll(link))
+	require.NoError(c.t, os.Symlink(filepath.Join(b.directory, "lockd"), link))
+}
+
+// start starts members that have exited, and waits until they serve.
+func (c mixedCluster) start(nodes ...*trials.Node) {
+	for _, n := range nodes {
+		require.NoError(c.t, n.Start())
+	}
+	for _, n := range nodes {
+		require.NoError(c.t, n.AwaitReady(c.t.Context()))
+	}
+}
+
+// reinstall bootstraps a new cluster at the same addresses.
+func (c mixedCluster) reinstall() {
+	c.Stop()
+	for _, n := range c.Nodes {
+		require.NoError(c.t, os.RemoveAll(filepath.Join(c.folder, fmt.Sprint("node-", n.ID))))
+	}
+	c.start(c.Nodes...)
+}
+
+// through returns the cluster for the client commands of a build.
+func (c mixedCluster) through(b build) *cluster { return &cluster{build: b, endpoints: c.Endpoints()} }
+
+// ask runs a client command, and decodes its JSON.
+func ask[T any](t *testing.T, c *cluster, name string, arguments ...string) (answer T) {
+	t.Helper()
+	text := succeed(t, c.client(name, append(arguments, "--output", "json")...))
+	require.NoError(t, json.Unmarshal([]byte(text), &answer), text)
+	return answer
+}
+
+// holder is a running `lockd lock`, whose command prints its token and exits when its input is closed.
+type holder struct {
+	t       *testing.T
+	process *exec.Cmd
+	input   io.Closer
+	output  *bufio.Reader
+}
+
+const exitLost = 74
+
+func startHolder(t *testing.T, c *cluster, name string) *holder {
+	process := c.client("lock", "--ttl", "20s", name, "--", "sh", "-c", "echo $LOCKD_TOKEN; exec cat")
+	process.Stderr = t.Output()
+	input, err := process.StdinPipe()
+	require.NoError(t, err)
+	output, err := process.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, process.Start())
+	// A holder that hangs is killed, and then fails the test by its exit code.
+	timeout := time.AfterFunc(time.Minute, func() { _ = process.Process.Kill() })
+	t.Cleanup(func() { _, _, _ = timeout.Stop(), process.Process.Kill(), process.Wait() })
+	return &holder{t, process, input, bufio.NewReader(output)}
+}
+
+// token waits for the grant.
+func (h *holder) token() string {
+	line, err := h.output.ReadString('\n')
+	require.NoError(h.t, err)
+	return strings.TrimSpace(line)
+}
+
+func (h *holder) signal(s syscall.Signal) { require.NoError(h.t, h.process.Process.Signal(s)) }
+
+// finish lets the command exit.
+func (h *holder) finish() *holder {
+	require.NoError(h.t, h.input.Close())
+	return h
+}
+
+func (h *holder) exitCode() int {
+	_ = h.process.Wait() // The state has the code.
+	return h.process.ProcessState.ExitCode()
+}
+
+func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
+	forEachBinary(t, func(t *testing.T, released build) {
+		current := currentBuild(t)
+		members := startMixed(t, current, current, current)
+		c := members.through(released)
+		first := startHolder(t, c, "job")
+		require.Equal(t, "1", first.token())
+		second := startHolder(t, c, "job")
+		type shown struct {
+			Session string
+			Queue   []struct{}
+		}
+		require.Eventually(t, func() bool { return len(ask[shown](t, c, "show", "job").Queue) == 1 }, time.Minute, pollInterval)
+		session := ask[shown](t, members.through(current), "show", "job").Session
+		require.Greater(t, len(session), len("16777216"), "the log begins at a random index")
+		require.Equal(t, session, ask[shown](t, c, "show", "job").Session)
+		require.Contains(t, succeed(t, c.client("sessions")), session)
+		require.Contains(t, succeed(t, c.client("list")), "job")
+		for _, name := range []string{"status", "member list", "transfer-leader"} {
+			succeed(t, c.client(name))
+		}
+		succeed(t, c.client("snapshot save", filepath.Join(t.TempDir(), "snapshot")))
+		succeed(t, c.client("check", "job", "1"))
+
+		require.Zero(t, first.finish().exitCode())
+		require.Equal(t, "2", second.token())
+		require.Zero(t, second.finish().exitCode())
+		third, err := c.acquire("job", "")
+		require.NoError(t, err)
+		succeed(t, c.client("release", "job", third.token()))
+		require.Empty(t, ask[struct{ Locks []grant }](t, c, "list").Locks)
+	})
+}
+
+func TestReleasedBinaryLeavesAReinstalledClusterAlone(t *testing.T) {
+	forEachBinary(t, func(t *testing.T, released build) {
+		current := currentBuild(t)
+		members := startMixed(t, current, current, current)
+		c := members.through(released)
+		// After the reinstallation, one of them first renews its session, and the other first releases its lock.
+		renewing := startHolder(t, c, "renewed")
+		require.Equal(t, "1", renewing.token())
+		releasing := startHolder(t, c, "released")
+		require.Equal(t, "2", releasing.token())
+		renewing.signal(syscall.SIGSTOP)
+		releasing.signal(syscall.SIGSTOP)
+
+		members.reinstall()
+		require.Equal(t, "1", startHolder(t, c, "renewed").token())
+		require.Equal(t, "2", startHolder(t, c, "released").token())
+		releasing.finish().signal(syscall.SIGCONT)
+		renewing.signal(syscall.SIGCONT)
+		require.Equal(t, exitLost, renewing.exitCode())
+		require.Contains(t, []int{0, exitLost}, releasing.exitCode())
+		succeed(t, c.client("check", "renewed", "1"))
+		succeed(t, c.client("check", "released", "2"))
+	})
+}
+
+func TestReleasedBinaryBootstrapsWithThisOneAndIsUpgraded(t *testing.T) {
+	forEachBinary(t, func(t *testing.T, released build) {
+		for old := 1; old <= 3; old++ {
+			t.Run(strconv.Itoa(old)+" of 3", func(t *testing.T) {
+				t.Parallel()
+				bootstrapAndUpgrade(t, released, old)
+			})
+		}
+	})
+}
+
+// bootstrapAndUpgrade holds a lock in a cluster whose first old members run a release, while the leader is killed and
+// those members are upgraded.
+func bootstrapAndUpgrade(t *testing.T, released build, old int) {
+	current := currentBuild(t)
+	members := startMixed(t, append(slices.Repeat([]build{released}, old), slices.Repeat([]build{current}, 3-old)...)...)
+	c := members.through(current)
+	h := startHolder(t, members.through(released), "job")
+	token := h.token()
+	awaitAgreement(t, c)
+
+	leader := members.Node(leaderOf(t, c))
+	leader.Kill()
+	succeed(t, c.client("check", "job", token))
+	members.start(leader)
+	for _, n := range members.Nodes[:old] {
+		n.Terminate()
+		<-n.Ended()
+		members.install(n.ID, current)
+		members.start(n)
+	}
+	_, err := c.awaitNewestVersion()
+	require.NoError(t, err)
+	awaitAgreement(t, c)
+	for _, n := range members.Nodes {
+		if leaderOf(t, c) != n.ID {
+			succeed(t, c.client("transfer-leader", strconv.Itoa(n.ID)))
+		}
+		succeed(t, c.client("check", "job", token))
+		require.Empty(t, n.Deaths())
+	}
+	require.Zero(t, h.finish().exitCode())
+}
+
+func leaderOf(t *testing.T, c *cluster) int {
+	return ask[struct {
+		Leader int `json:",string"`
+	}](t, c, "status").Leader
+}
+
+// awaitAgreement waits until all three members have applied the log up to the same index.
+func awaitAgreement(t *testing.T, c *cluster) {
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		text, err := output(c.client("status", "--output", "json"))
+		require.NoError(t, err)
+		var status struct{ Nodes []struct{ Applied string } }
+		require.NoError(t, json.Unmarshal([]byte(text), &status))
+		require.NotEmpty(t, status.Nodes[0].Applied)
+		require.Equal(t, slices.Repeat(status.Nodes[:1], 3), status.Nodes)
+	}, time.Minute, pollInterval)
+}
