@@ -49,6 +49,8 @@ func (r *reader) read(f *File) error {
 		}
 	}
 	switch err := lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("line %d: it is longer than the limit of %d MiB: is this file a history?", r.line, maxLine>>20)
 	case err != nil:
 		return fmt.Errorf("line %d: reading a history: %w", r.line, err)
 	case f.version == 0 && !f.merged: // one of several clients may have been killed before it wrote anything

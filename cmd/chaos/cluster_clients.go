@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/smallfile"
 	"lockd/trials"
 )
 
@@ -122,13 +123,15 @@ func (t *trialFlags) languages() *cobra.Command {
 	}
 }
 
+const maxManualMiB = 8
+
 func (t *trialFlags) proxies() *cobra.Command {
 	var manual string
 	command := &cobra.Command{
 		Use: "proxies", Args: cobra.NoArgs,
 		Short: "Use a cluster through HAProxy and nginx, configured as in the manual",
 		RunE: func(*cobra.Command, []string) error {
-			page, err := os.ReadFile(manual)
+			page, err := smallfile.Read(manual, maxManualMiB)
 			if err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"lockd/internal/exitcode"
+	"lockd/internal/plaintext"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/trials"
@@ -130,7 +131,7 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	if err != nil {
 		return err
 	}
-	out := messagesBeside(os.Stdout, t.save, t.history)
+	out := messagesBeside(plaintext.EscapingText(os.Stdout), t.save, t.history)
 	rules := exitcode.Pass
 	if t.driver != "" {
 		if rules, err = tryRules(ctx, out, setup, t.driver); err != nil {

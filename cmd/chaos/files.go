@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -27,7 +26,7 @@ func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 // files is standard output.
 func messagesBeside(out io.Writer, files ...string) io.Writer {
 	if slices.ContainsFunc(files, atomicfile.IsStdout) {
-		return os.Stderr
+		return stderr()
 	}
 	return out
 }

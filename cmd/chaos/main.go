@@ -19,6 +19,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
 
@@ -26,6 +27,7 @@ import (
 
 	"lockd/internal/campaign"
 	"lockd/internal/exitcode"
+	"lockd/internal/plaintext"
 )
 
 func main() {
@@ -43,6 +45,8 @@ func rootCommand() *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	root.SetOut(plaintext.EscapingText(os.Stdout))
+	root.SetErr(stderr())
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(
@@ -64,7 +68,7 @@ func execute(arguments []string) int {
 	case errors.As(err, &code):
 		return int(code)
 	}
-	fmt.Fprintln(os.Stderr, "chaos:", err)
+	warn("%v", err)
 	var broken harnessError
 	if errors.As(err, &broken) {
 		return exitcode.Harness
@@ -74,5 +78,8 @@ func execute(arguments []string) int {
 
 // warn prints a message that does not end the command.
 func warn(format string, arguments ...any) {
-	fmt.Fprintf(os.Stderr, "chaos: "+format+"\n", arguments...)
+	fmt.Fprintf(stderr(), "chaos: "+format+"\n", arguments...)
 }
+
+// stderr is standard error for messages, which may quote files that anybody wrote.
+func stderr() io.Writer { return plaintext.EscapingText(os.Stderr) }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"slices"
 	"text/tabwriter"
@@ -26,7 +25,7 @@ type mutantSearch struct {
 }
 
 func mutantsCommand() *cobra.Command {
-	x := mutantSearch{Run: mutation.Run{Report: func(r mutation.Result) { fmt.Fprintln(os.Stderr, r) }, Progress: os.Stderr}}
+	x := mutantSearch{Run: mutation.Run{Report: func(r mutation.Result) { fmt.Fprintln(stderr(), r) }, Progress: stderr()}}
 	command := &cobra.Command{
 		Use:   "mutants",
 		Short: "Build the service with known bugs, one at a time, and check that each is found",

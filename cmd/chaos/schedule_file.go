@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
-	"os"
 
 	"lockd/internal/campaign"
+	"lockd/internal/plaintext"
+	"lockd/internal/smallfile"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/trials"
@@ -17,13 +19,15 @@ type scheduleFile struct {
 	name string
 }
 
+// maxScheduleMiB is enough for about a million faults.
+const maxScheduleMiB = 128
+
 func readSchedule(name string) (scheduleFile, error) {
-	text, err := os.Open(name)
+	text, err := smallfile.Read(name, maxScheduleMiB)
 	if err != nil {
 		return scheduleFile{}, err
 	}
-	defer text.Close()
-	file, err := schedule.Parse(asUTF8(text))
+	file, err := schedule.Parse(asUTF8(bytes.NewReader(text)))
 	if err != nil {
 		return scheduleFile{}, fmt.Errorf("%s: %w", name, err)
 	}
@@ -34,7 +38,7 @@ func readSchedule(name string) (scheduleFile, error) {
 func stamped(s schedule.Schedule) func(io.Writer) error {
 	build := campaign.ThisBuild()
 	s.Commit, s.GoVersion = build.Commit, build.GoVersion
-	return s.Write
+	return func(out io.Writer) error { return s.Write(plaintext.Escaping(out)) }
 }
 
 // locate puts the file and the line before a mistake.

@@ -9,6 +9,7 @@ import (
 
 	"lockd/client"
 	"lockd/internal/atomicfile"
+	"lockd/internal/plaintext"
 )
 
 type savedSnapshot struct {
@@ -46,7 +47,7 @@ pipe. With - the snapshot goes to standard output, and the summary to standard e
 				return err
 			}
 			return printer.print(saved, func(table io.Writer) {
-				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", printable(saved.File), saved.Bytes, saved.Index)
+				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", plaintext.Line(saved.File), saved.Bytes, saved.Index)
 			})
 		})
 	}

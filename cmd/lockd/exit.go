@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"lockd/client"
+	"lockd/internal/plaintext"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -142,7 +143,7 @@ func sentence(err error) string {
 
 func oneLine(err error) string {
 	lines := strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' || r == '\r' })
-	return printable(strings.Join(lines, "; "))
+	return plaintext.Line(strings.Join(lines, "; "))
 }
 
 func hint(err error) string {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"lockd/internal/logqueue"
+	"lockd/internal/plaintext"
 	"lockd/internal/signals"
 )
 
@@ -49,9 +50,9 @@ func (l *logging) logger(out io.Writer) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if l.format.value == "json" || l.format.value == "auto" && !isTerminal(out) {
-		return slog.New(slog.NewJSONHandler(escapingWriter{out}, options))
+		return slog.New(slog.NewJSONHandler(plaintext.Escaping(out), options))
 	}
-	return slog.New(slog.NewTextHandler(escapingWriter{out}, options))
+	return slog.New(slog.NewTextHandler(plaintext.Escaping(out), options))
 }
 
 func isTerminal(out io.Writer) bool {

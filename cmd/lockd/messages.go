@@ -6,13 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/plaintext"
 	"lockd/internal/signals"
 )
 
 // say writes a warning or an error to standard error. A command that runs a node waits for no longer than logTimeout:
 // the reader of its log must keep it neither from starting nor from exiting with its code.
 func say(command *cobra.Command, text string) {
-	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+printable(text)) }
+	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+plaintext.Line(text)) }
 	if !hasLog(command) {
 		write()
 		return

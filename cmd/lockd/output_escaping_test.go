@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/plaintext"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -68,5 +69,5 @@ func TestErrorsAndLogsArePrintedAsText(t *testing.T) {
 
 func TestOrdinaryTextIsPrintedUnchanged(t *testing.T) {
 	const text = "größe/שלום/می\u200cخواهم/👩\u200d💻 C:\\jobs"
-	require.Equal(t, text, printable(text))
+	require.Equal(t, text, plaintext.Line(text))
 }

@@ -3,12 +3,13 @@ package mutation
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"lockd/internal/smallfile"
 )
 
 // Mutant is a bug that can be put into the service, as a unified diff:
@@ -94,8 +95,11 @@ func ReadAll(folder, only string) ([]Mutant, error) {
 	return mutants, nil
 }
 
+// maxFileMiB bounds patches and tables.
+const maxFileMiB = 8
+
 func readFile(path string) (Mutant, error) {
-	text, err := os.ReadFile(path)
+	text, err := smallfile.Read(path, maxFileMiB)
 	if err != nil {
 		return Mutant{}, err
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"lockd/internal/atomicfile"
+	"lockd/internal/smallfile"
 )
 
 // Table is the published list of mutants, by name: a Markdown file that people read, and with which later searches
@@ -48,7 +49,7 @@ go run ./cmd/chaos mutants --bases 5 --shrink --markdown docs/mutants.md
 
 // ReadTable reads a published table.
 func ReadTable(name string) (Table, error) {
-	content, err := os.ReadFile(name)
+	content, err := smallfile.Read(name, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}

@@ -17,12 +17,20 @@ func Read(path string, limitMiB int) ([]byte, error) {
 	}
 	defer file.Close()
 	limit := limitMiB << 20
+	if info, err := file.Stat(); err == nil && info.Size() > int64(limit) {
+		return nil, tooLarge(path, limitMiB)
+	}
 	content, err := io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	if err != nil {
 		return nil, err
 	}
 	if len(content) > limit {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("the file is larger than the limit of %d MiB: is it the right one?", limitMiB)}
+		return nil, tooLarge(path, limitMiB)
 	}
 	return content, nil
+}
+
+func tooLarge(path string, limitMiB int) error {
+	cause := fmt.Errorf("the file is larger than the limit of %d MiB: is it the right one?", limitMiB)
+	return &fs.PathError{Op: "read", Path: path, Err: cause}
 }

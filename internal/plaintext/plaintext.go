@@ -1,4 +1,6 @@
-package main
+// Package plaintext makes text from users, files and other members safe to print: it can't control a terminal, or
+// reorder the text around it.
+package plaintext
 
 import (
 	"fmt"
@@ -29,11 +31,11 @@ func replaceUnsafe(text, keep string, replacement func(rune) string) string {
 	return safe.String()
 }
 
-// printable returns text that a user or another member wrote in a form that stays on its line and in its cell.
-func printable(text string) string { return replaceUnsafe(text, "", blankOrEscape) }
+// Line returns text that a user or another member wrote in a form that stays on its line and in its cell.
+func Line(text string) string { return replaceUnsafe(text, "", blankOrEscape) }
 
-// printableLines is printable for whole tables: it keeps line ends and tabs.
-func printableLines(text string) string { return replaceUnsafe(text, "\n\t", blankOrEscape) }
+// Lines is Line for whole tables: it keeps line ends and tabs.
+func Lines(text string) string { return replaceUnsafe(text, "\n\t", blankOrEscape) }
 
 // blankOrEscape turns a control character into a blank. The other unsafe characters are allowed in names, so they are
 // escaped: two locks must not look the same.
@@ -44,12 +46,20 @@ func blankOrEscape(r rune) string {
 	return escape(r)
 }
 
-// escapingWriter escapes the unsafe characters that the encoders of JSON and of logs let through. They occur only in
-// strings, so a JSON parser reads the same values. Each write must consist of whole characters.
-type escapingWriter struct{ out io.Writer }
+// Escaping returns a writer that escapes the unsafe characters which the encoders of JSON and of logs let through. They
+// occur only in strings, so a JSON parser reads the same values. Each write must consist of whole characters.
+func Escaping(out io.Writer) io.Writer { return escapingWriter{out, "\n"} }
+
+// EscapingText is Escaping for messages, which may also have tabs.
+func EscapingText(out io.Writer) io.Writer { return escapingWriter{out, "\n\t"} }
+
+type escapingWriter struct {
+	out  io.Writer
+	keep string
+}
 
 func (w escapingWriter) Write(lines []byte) (int, error) {
-	if _, err := io.WriteString(w.out, replaceUnsafe(string(lines), "\n", escape)); err != nil {
+	if _, err := io.WriteString(w.out, replaceUnsafe(string(lines), w.keep, escape)); err != nil {
 		return 0, err
 	}
 	return len(lines), nil
