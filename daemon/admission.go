@@ -99,6 +99,10 @@ func (f *formation) wasRemoved(hello wire.Hello) bool {
 // joinAdvice says how a node becomes a new member.
 const joinAdvice = "start it with an empty data directory and join: true, and run the command that it logs"
 
+// replaceAdvice is for a node whose number the cluster knows by another data directory.
+const replaceAdvice = "start it with an empty data directory and join: true, and run lockd member replace with the " +
+	"incarnation that it logs"
+
 // removalError is the error of a member that was removed. The member itself makes the same text, and recognises it
 // (removedBy). From it the member learns that the membership in the hello before is committed. If another version words
 // the error differently, the member does not recognise it, and is refused all the same.
@@ -118,8 +122,7 @@ func (f *formation) removedBy(hello wire.Hello, reason string) bool {
 // as a new one.
 func lostDirectoryError(id raft.ID, has, expected uint64) error {
 	return fmt.Errorf("member %d lost its data directory: this one has the incarnation %016x, and the cluster "+
-		"expects %016x. Start the member from its old directory. If that is gone, run lockd member remove %d, start "+
-		"it with join: true, and run the command that it logs", id, has, expected, id)
+		"expects %016x. Start the member from its old directory. If that is gone, %s", id, has, expected, replaceAdvice)
 }
 
 // hasNewerMembership tells whether the sender belongs to a later membership of this cluster than this member knows. The
@@ -142,12 +145,12 @@ func (f *formation) checkClusterToJoin(hello wire.Hello) error {
 			self, hello.From)
 	case !found:
 		err = fmt.Errorf("member %d waits to be added to the cluster %v, and member %d does not know of it yet. To "+
-			"add it, run %s",
-			self, wal.ClusterID(hello.Cluster), hello.From, f.addCommand())
+			"add it, run lockd member add %s",
+			self, wal.ClusterID(hello.Cluster), hello.From, f.asNewMember())
 	case m.Incarnation != f.identity.Incarnation:
 		err = fmt.Errorf("the cluster %v knows member %d by another data directory: this one has the incarnation "+
-			"%016x, and the cluster expects %016x. Run lockd member remove %d, then %s",
-			wal.ClusterID(hello.Cluster), self, f.identity.Incarnation, m.Incarnation, self, f.addCommand())
+			"%016x, and the cluster expects %016x. Run lockd member replace %d %s",
+			wal.ClusterID(hello.Cluster), self, f.identity.Incarnation, m.Incarnation, self, f.asNewMember())
 	default:
 		err = checkAbove(self, f.above, hello.Since)
 	}
@@ -159,8 +162,8 @@ func (f *formation) checkClusterToJoin(hello wire.Hello) error {
 	return nil
 }
 
-// addCommand is the command that adds this node to a cluster.
-func (f *formation) addCommand() string {
-	return fmt.Sprintf("lockd member add %d=%s --incarnation %016x",
+// asNewMember returns the arguments that name this node in lockd member add and lockd member replace.
+func (f *formation) asNewMember() string {
+	return fmt.Sprintf("%d=%s --incarnation %016x",
 		f.identity.Member, cmp.Or(f.peerAddress, "HOST:PORT"), f.identity.Incarnation)
 }

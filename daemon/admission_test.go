@@ -20,7 +20,7 @@ func TestAWipedMemberIsToldOnBothSides(t *testing.T) {
 	ofA, ofWiped := meet(a, wiped)
 	require.ErrorContains(t, ofWiped, "member 2 lost its data directory")
 	require.ErrorContains(t, ofA, "member 2 lost its data directory")
-	require.ErrorContains(t, wiped.pending(), "run lockd member remove 2, start it with join: true")
+	require.ErrorContains(t, wiped.pending(), "join: true, and run lockd member replace")
 }
 
 func TestAForeignClusterIsRefused(t *testing.T) {
@@ -98,7 +98,7 @@ func TestANodeThatWaitsNamesTheNextCommand(t *testing.T) {
 	a, _, _ := formedTrio(t)
 	waits := newFormation(wal.Identity{Member: 3, Incarnation: 99}, raft.Membership{}, nil, 0, "c:7401", wire.Address{})
 	require.ErrorContains(t, waits.pending(), command)
-	require.ErrorContains(t, waits.admit(a.hello(3)), "Run lockd member remove 3, then "+command)
+	require.ErrorContains(t, waits.admit(a.hello(3)), "Run lockd member replace 3 3=c:7401 --incarnation 0000000000000063")
 	two := a.membership
 	two.Members = two.Members[:2]
 	a.setMembership(two, 9, true, two.All())

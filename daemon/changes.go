@@ -89,7 +89,8 @@ func (l *loop) noteRollbacks(s *raft.Status) {
 	if s.RolledBack && l.rollbacks[s.ID] == 0 {
 		l.rollbacks[s.ID] = s.Term
 		l.logger.Error("the data directory is an old copy, and lacked entries that this member had acknowledged: " +
-			"it abstains until all voters have told it their terms. Never restore a member from a backup; replace it")
+			"it abstains until all voters have told it their terms. Never restore a member from a backup: " +
+			"see lockd member replace --help")
 	}
 	for _, f := range l.server.Node().Followers() {
 		if f.RolledBack != 0 && l.rollbacks[f.ID] != s.Term {

@@ -116,7 +116,7 @@ func (f *formation) pending() error {
 		return errors.New("the cluster is not formed: " + f.obstacle)
 	}
 	if len(f.configured) == 0 {
-		return errors.New("this node waits to be added to a cluster: " + f.addCommand())
+		return errors.New("this node waits to be added to a cluster: lockd member add " + f.asNewMember())
 	}
 	if len(f.chosen.Members) == 0 {
 		if missing := f.unheard(); len(missing) > 0 {

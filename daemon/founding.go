@@ -105,9 +105,8 @@ func (f *formation) checkFoundedCluster(hello wire.Hello) error {
 		return lostDirectoryError(self, f.identity.Incarnation, expected)
 	}
 	return fmt.Errorf("member %d has formed a cluster with member %d, but this data directory never agreed to it: it "+
-		"is an old copy. Start member %d from its newest directory. If that is gone, run lockd member remove %d, "+
-		"then %s",
-		hello.From, self, self, self, joinAdvice)
+		"is an old copy. Start member %d from its newest directory. If that is gone, %s",
+		hello.From, self, self, replaceAdvice)
 }
 
 // advance takes the next step that is possible: to choose a promise, or to found the cluster that all have promised.

@@ -118,7 +118,7 @@ func TestAnEmptyDirectoryIsNoMemberOfARecoveredCluster(t *testing.T) {
 	}
 	c.awaitLog(2, "member 2 lost its data directory")
 	c.awaitReady(1)
-	require.ErrorContains(t, c.nodes[2].Ready(context.Background()), "run lockd member remove 2")
+	require.ErrorContains(t, c.nodes[2].Ready(context.Background()), "run lockd member replace")
 }
 
 func TestAClusterOfOneGoesOnAtOnce(t *testing.T) {

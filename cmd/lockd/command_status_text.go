@@ -92,7 +92,7 @@ Start those that do not run. If that can't be done, or another member abstains t
 			warnings = append(warnings, fmt.Sprintf("member %d was started on an old copy of its data directory; its log has been repaired", n.Member))
 		case n.InDoubt:
 			warnings = append(warnings, fmt.Sprintf(`member %d has lost its last record, and does not vote until all other voters have told it their terms.
-Start those that do not run, or replace them.`, n.Member))
+Start those that do not run, or replace them with lockd member replace.`, n.Member))
 		case n.MissingFirst != 0:
 			warnings = append(warnings, fmt.Sprintf(`member %d can't read its log from entry %d on, up to %d at most.
 It gets these entries from the other members. If no member has them, lockd transfer-leader ends the repair.`,

@@ -25,8 +25,8 @@ var stops = []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 func explainStart(err error, ports string) error {
 	if _, damaged := errors.AsType[*wal.DamageError](err); damaged {
 		return fail(exitSystem, "%w: the node can't start, because it may have forgotten votes and entries. Never restore a backup. "+
-			"Repair this disk, or replace the member: lockd member remove, then start it with an empty --data and --join (see lockd "+
-			"help member). If most members are lost for good, use lockd recover", err)
+			"Repair this disk, or replace the member: start it with an empty --data and --join, and run lockd member "+
+			"replace. If most members are lost for good, use lockd recover", err)
 	}
 	switch {
 	case errors.Is(err, daemon.ErrNotAbove):

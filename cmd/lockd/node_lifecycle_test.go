@@ -238,7 +238,7 @@ func TestADamagedDirectoryIsToldWithWhatCanBeDone(t *testing.T) {
 	err := explainStart(fmt.Errorf("data directory: %w", &wal.DamageError{File: "identity", Reason: "the file is missing"}), "")
 	require.Equal(t, exitSystem, exitCode(err))
 	require.Contains(t, err.Error(), "identity is damaged at byte 0: the file is missing: the node can't start, because it may have forgotten votes and entries")
-	require.Contains(t, err.Error(), "or replace the member: lockd member remove")
+	require.Contains(t, err.Error(), "--join, and run lockd member replace")
 }
 
 func TestAFullDiskIsToldWithWhatCanBeDone(t *testing.T) {
