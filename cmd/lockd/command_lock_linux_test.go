@@ -198,6 +198,7 @@ func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
 	if err != nil || exec.Command(setpriv, "--bounding-set=-kill", "--reuid=65534", "true").Run() != nil {
 		t.Skip("this needs setpriv, and the right to change the user")
 	}
+	const termDenied = "SIGTERM did not reach the command: operation not permitted"
 	for name, c := range map[string]struct {
 		strike func(p *process, token string)
 		says   string
@@ -205,6 +206,11 @@ func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
 		"lost":     {func(_ *process, token string) { require.Zero(t, ask(t, "release", "denied/lost", token).code) }, "it ran on"},
 		"watchdog": {func(p *process, _ string) { require.NoError(t, unix.Kill(watchdogOf(t, p), unix.SIGKILL)) }, "it ran on"},
 		"lockd":    {func(p *process, _ string) { p.signal(unix.SIGKILL) }, ""},
+		"term": {func(p *process, token string) {
+			p.signal(unix.SIGTERM)
+			require.Contains(t, p.line(), termDenied)
+			require.Zero(t, ask(t, "release", "denied/term", token).code) // the loss causes a second TERM
+		}, "it ran on"},
 	} {
 		p := prepare(t, "lock", "--endpoints", strings.Join(sharedCluster(t), ","), "--ttl", "2s", "denied/"+name, "--",
 			setpriv, "--reuid=65534", "sh", "-c", "echo $LOCKD_TOKEN; read line")
@@ -215,7 +221,11 @@ func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
 		t.Cleanup(func() { _, _ = reading.Close(), writing.Close() })
 		p.command.Stdin = reading
 		c.strike(p.runWithErrorsAsOutput(), p.line())
-		require.Contains(t, p.line(), "the command is STILL RUNNING", name)
+		warning := p.line()
+		if name == "lost" && strings.Contains(warning, termDenied) { // unless KILL followed at once
+			warning = p.line()
+		}
+		require.Contains(t, warning, "the command is STILL RUNNING", name)
 		require.NoError(t, writing.Close())
 		got := p.wait()
 		require.NotZero(t, got.code, name)

@@ -24,6 +24,14 @@ type processTree struct {
 	onChange func(process int, status unix.WaitStatus) // is called when a process has ended or was stopped
 	denials  int                                       // how often in a row kill has found a process that it may not signal
 	survived bool                                      // kill has given its warning
+	request  endRequest
+}
+
+// endRequest is the latest signal that asked the command to end.
+type endRequest struct {
+	signal syscall.Signal
+	probes int  // how many more probes must be denied before the signal counts as denied; zero: none is due
+	warned bool // of this or an earlier signal
 }
 
 // shell is what runs scripts that name no interpreter.
@@ -73,7 +81,8 @@ func (t *processTree) reapOne(which int) (changed, exists bool) {
 }
 
 // signal reaches the group, and the processes that have left it as far as they can be seen. Some can't be signalled,
-// and that is no error: those that have just ended, and programs that run as another user, which kill reports.
+// and that is no error: those that have just ended, and programs that run as another user, which is reported
+// by kill and probeRequest.
 func (t *processTree) signal(s syscall.Signal) {
 	if t.ownsGroup() {
 		checkSignalled(s, unix.Kill(-t.leader, s))
@@ -110,6 +119,29 @@ func (t *processTree) kill() {
 	if t.denials >= maxDenials && !t.survived {
 		t.survived = true
 		go fmt.Fprint(os.Stderr, survivorWarning) // a full pipe must not keep other processes from being killed
+	}
+}
+
+const denialWarning = "lockd: WARNING: %s did not reach the command: operation not permitted. " +
+	"It runs as another user, as with sudo.\n"
+
+// requestEnd sends a signal that asks the command to end. The caller then calls probeRequest while probes are due.
+func (t *processTree) requestEnd(s syscall.Signal) {
+	t.signal(s)
+	if !t.request.warned {
+		t.request = endRequest{signal: s, probes: maxDenials}
+	}
+}
+
+// probeRequest warns once on standard error if a process stays that the request could not reach.
+func (t *processTree) probeRequest() {
+	if !t.deniesSignals() {
+		t.request.probes = 0
+		return
+	}
+	if t.request.probes--; t.request.probes == 0 {
+		t.request.warned = true
+		go fmt.Fprintf(os.Stderr, denialWarning, unix.SignalName(t.request.signal)) // a full pipe must not delay the kill
 	}
 }
 

@@ -119,7 +119,7 @@ func (w *watchdog) timeout() int {
 		return int(maxSleep.Milliseconds())
 	case w.tree == nil || w.allEnded:
 		return -1
-	case w.killing || w.tree.ended:
+	case w.killing || w.tree.ended || w.tree.request.probes > 0:
 		return int(killInterval.Milliseconds())
 	}
 	left := max(0, w.deadline-boottime.Reading())
@@ -133,10 +133,18 @@ func (w *watchdog) handle(m message) {
 	case setDeadline:
 		w.deadline = time.Duration(m.value)
 	case sendSignal:
-		w.killing = w.killing || syscall.Signal(m.value) == unix.SIGKILL
-		if !w.allEnded {
-			w.tree.signal(syscall.Signal(m.value))
-		}
+		w.signal(syscall.Signal(m.value))
+	}
+}
+
+func (w *watchdog) signal(s syscall.Signal) {
+	w.killing = w.killing || s == unix.SIGKILL
+	switch {
+	case w.allEnded:
+	case s == unix.SIGTERM || s == unix.SIGINT || s == unix.SIGHUP || s == unix.SIGQUIT:
+		w.tree.requestEnd(s)
+	default:
+		w.tree.signal(s)
 	}
 }
 
@@ -168,6 +176,8 @@ func (w *watchdog) check(now time.Duration) {
 	}
 	if w.killing {
 		w.tree.kill()
+	} else if w.tree.request.probes > 0 {
+		w.tree.probeRequest()
 	}
 }
 
