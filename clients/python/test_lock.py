@@ -28,6 +28,8 @@ class Member(http.server.BaseHTTPRequestHandler):
         elif request["ticket"] != "0":
             self.server.asked.set()
         answer = dict(state=state, ticket="7", token="35" if state == "HELD" else "0", leaseMs=600_000, nextMs=10)
+        if state == "FULL" and self.path == "/v1/hold":
+            return self.wfile.write(b'HTTP/1.0 429 Too Many Requests\r\n\r\n{"message": "too many"}')
         self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(answer).encode())
 
 
@@ -63,6 +65,10 @@ class Locks(unittest.IsolatedAsyncioTestCase):
             while task.cancel():
                 await asyncio.sleep(0)
             self.assertTrue(task.cancelled() and not lock.held and server.unheld.wait(HANG))
+
+    def test_a_limit_is_reported_as_a_limit(self):
+        with self.assertRaisesRegex(lockd.Unavailable, "refuses the lock 'a' for now: too many$"):
+            lockd.lock("a", urls=self.serve("FULL").url, ttl=1).__enter__()
 
     async def test_a_loss_is_raised_but_hides_no_other_error(self):
         for expected in lockd.Lost, KeyError:

@@ -15,6 +15,7 @@ async function serve(t, state, status = 200) {
     else if (body.ticket !== "0") server.emit("asked");
     const token = state === "HELD" ? "9007199254740993" : "0";
     const answer = status === 200 ? { state, ticket: "7", token, leaseMs: 600_000, nextMs: 10 } : {};
+    if (state === "FULL" && request.url === "/v1/hold") return response.writeHead(429).end('{"message": "too many"}');
     response.writeHead(status).end(JSON.stringify(answer));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -57,6 +58,16 @@ test("errors name their cause", async (t) => {
   for (const bad of [{ ttlMs: 10 }, { ttlMs: NaN }, { ttlMs: Infinity }, { waitMs: -1 }]) {
     await assert.rejects(lock("a", { urls: a.urls, ...bad }), RangeError);
   }
+});
+
+test("a limit is reported as a limit, though other members are down", async (t) => {
+  const full = await serve(t, "FULL"), down = await serve(t, "", 503), urls = [full.urls, down.urls];
+  const limit = { code: "unavailable", message: "lockd: unavailable: a: too many" };
+  await assert.rejects(lock("a", { urls, ttlMs: 1000 }), limit);
+  const waiting = lock("a", { urls, ttlMs: 45_000, waitMs: 600_000 });
+  for (let calls = 0; calls < 2; calls++) await once(full, "asked");
+  t.mock.method(performance, "now", () => 1e9);
+  await assert.rejects(waiting, limit);
 });
 
 test("a holder renews while its loop is blocked, and can exit", async (t) => {

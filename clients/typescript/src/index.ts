@@ -11,7 +11,7 @@ export class LockError extends Error {
   constructor(readonly code: Code, detail: string) { super(`lockd: ${code}: ${detail}`); }
 }
 
-type News = { failures?: Map<string, string>; end?: Code; crash?: Error };
+type News = { failures?: Map<string, string>; limit?: string; end?: Code; crash?: Error };
 const waiters = new Map<number, (news: News) => void>();
 let worker: Worker | undefined, lastId = 0;
 
@@ -51,13 +51,14 @@ function granted(ticket: Ticket, waitMs: number, signal?: AbortSignal): Promise<
   worker.unref();
   const timer = setInterval(() => waiters.get(id)?.({}), 50); // also keeps the process alive while it waits
   return new Promise<void>((resolve, reject) => waiters.set(id, (news) => {
-    const { failures, end, crash } = Object.assign(known, news);
+    const { failures, limit, end, crash } = Object.assign(known, news), { name } = order.request;
     if (crash || signal?.aborted) return reject(crash ?? signal?.reason);
     if (ticket.get("token")) return resolve();
     if (!end && performance.now() < until) return;
+    if (limit && (!end || end === "unavailable")) return reject(new LockError("unavailable", `${name}: ${limit}`));
     const code = end ?? (ticket.get("ticket") && order.urls.some((to) => !failures?.has(to)) ? "busy" : "unavailable");
     const urls = order.urls.filter((url) => code === "unavailable" || failures?.has(url));
     const reasons = urls.map((url) => `; ${url}: ${failures?.get(url) ?? "no answer yet"}`);
-    reject(new LockError(code, order.request.name + reasons.join("")));
+    reject(new LockError(code, name + reasons.join("")));
   })).finally(() => { clearInterval(timer); waiters.delete(id); });
 }

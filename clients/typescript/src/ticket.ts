@@ -30,10 +30,10 @@ export class Ticket {
     return this.get("ended") !== 0n;
   }
 
-  /** Waits and renews. After each call of the wait it reports the failures since the last answer, by address. */
-  async hold(report: (failures: Map<string, string>) => void): Promise<Code> {
+  /** Waits and renews. After each call of the wait it reports the failures since the last answer, and any limit. */
+  async hold(report: (failures: Map<string, string>, limit?: string) => void): Promise<Code> {
     const failures = new Map<string, string>();
-    for (let token = "0", giveUp = Infinity; !this.ended();) {
+    for (let token = "0", giveUp = Infinity, limit: string | undefined; !this.ended();) {
       const url = this.url(), holding = this.get("token") !== 0n, sent = steady(), sentSleepless = sleepless();
       const request = { ...this.order.request, ticket: String(this.get("ticket")), token };
       const { status, state, ...answer } = await post(`${url}/v1/hold`, request, this.patience() / (holding ? 4 : 2));
@@ -41,20 +41,20 @@ export class Ticket {
       if (state === "WAITING" || state === "HELD" || state === "LOST") {
         if (this.ended() || (holding && state === "LOST")) break;
         failures.clear();
-        [token, giveUp] = [answer.token, Infinity];
+        [token, giveUp, limit] = [answer.token, Infinity, undefined];
         this.set("ticket", state === "LOST" ? 0 : answer.ticket);
       } else {
         const hint = status === 404 || status === 501 ? "no call hold, upgrade every lockd server: " : "";
         failures.set(url, hint + (answer.message ?? state ?? `HTTP ${status}`));
         this.set("member", Number(this.get("member")) + 1);
-        giveUp = Math.min(giveUp, steady() + this.patience());
+        [giveUp, limit] = [Math.min(giveUp, steady() + this.patience()), status === 429 ? failures.get(url) : limit];
       }
       if (state === "HELD") {
         this.set("steadyEnd", Math.max(0, sent + answer.leaseMs - TICK));
         this.set("sleeplessEnd", sentSleepless + answer.leaseMs - TICK);
         if (this.left() > 0) this.set("token", token);
       }
-      if (!holding) report(failures);
+      if (!holding) report(failures, limit);
       if (!holding && refuses(status)) return "refused";
       if (!holding && steady() >= giveUp && this.order.urls.every((url) => failures.has(url))) return "unavailable";
       await new Promise((wake) => setTimeout(wake, failures.size ? 100 : Math.max(0, sent + answer.nextMs - steady())));
@@ -80,6 +80,6 @@ function post(url: string, request: object, timeoutMs: number): Promise<Answer &
 }
 
 if (workerData?.lockdOrigin) parentPort?.on("message", async ({ id, order, memory }) => {
-  const end = await new Ticket(order, memory).hold((failures) => parentPort?.postMessage({ id, failures }));
-  parentPort?.postMessage({ id, end });
+  const tell = (news: object) => parentPort?.postMessage({ id, ...news });
+  tell({ end: await new Ticket(order, memory).hold((failures, limit) => tell({ failures, limit })) });
 });
