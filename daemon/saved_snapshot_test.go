@@ -56,3 +56,12 @@ func TestAHugeFileThatIsNoSnapshotIsNotReadToItsEnd(t *testing.T) {
 		require.ErrorContains(t, err, "saved snapshot", name)
 	}
 }
+
+func TestAPipeThatHasNoSnapshotIsNotReadToItsEnd(t *testing.T) {
+	pipe, written := filepath.Join(t.TempDir(), "pipe"), make(chan error, 1)
+	require.NoError(t, unix.Mkfifo(pipe, 0o600))
+	go func() { written <- os.WriteFile(pipe, make([]byte, 16<<20), 0o600) }()
+	_, err := ExamineSnapshot(pipe)
+	require.ErrorContains(t, err, "saved snapshot")
+	require.ErrorIs(t, <-written, unix.EPIPE)
+}
