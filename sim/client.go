@@ -27,6 +27,7 @@ type client struct {
 
 	balancer *balancer     // nil: the client knows all members
 	tickets  *ticketClient // nil: the client makes no Holds
+	bulk     *bulkHolder   // nil: the client has workers instead
 
 	boot           uint32
 	clock          clock
@@ -68,6 +69,10 @@ func newClient(w *world, place int) *client {
 	c.balancer = newBalancer(c)
 	c.sent, c.directCalls = map[session.Correlation]int{}, map[uint64]int{}
 	c.frames = make([][]wire.Call, w.config.Members)
+	if w.knobs.bulk && place == 0 {
+		c.bulk = newBulkHolder(c)
+		return c
+	}
 	for i := range w.knobs.workers {
 		c.workers = append(c.workers, &worker{client: c, number: i})
 	}
@@ -95,6 +100,9 @@ func (c *client) open() {
 	}, c.now())
 	for _, worker := range c.workers {
 		worker.begin()
+	}
+	if c.bulk != nil {
+		c.bulk.begin()
 	}
 	c.drain()
 }
@@ -138,6 +146,8 @@ func (c *client) handle(e event) {
 		if w := c.workers[e.from]; c.session != nil && e.number == w.turn {
 			w.act()
 		}
+	case bulkHolderActs:
+		c.bulk.act(e.number)
 	case resourceAnswers:
 		if answer := decodeResourceCall(e.bytes); c.session != nil && e.boot == c.boot {
 			answer.recordAnswer(c.world)
@@ -168,14 +178,13 @@ func (c *client) drain() {
 		c.frames[member] = append(c.frames[member], wire.Call{ID: uint64(send.Correlation), Request: send.Command})
 	}
 	for member, calls := range c.frames {
-		if len(calls) == 0 {
-			continue
+		for part := range slices.Chunk(calls, wire.MaxFrameCalls) {
+			frame, refused := wire.EncodeCalls(nil, part)
+			if len(refused) > 0 {
+				panic("sim: a client made a call that can't be carried")
+			}
+			c.world.network.call(c.place, member, frame)
 		}
-		frame, refused := wire.EncodeCalls(nil, calls)
-		if len(refused) > 0 {
-			panic("sim: a client made a call that can't be carried")
-		}
-		c.world.network.call(c.place, member, frame)
 		c.frames[member] = calls[:0]
 	}
 	c.pauseBehindRenewal()
@@ -286,6 +295,9 @@ func (c *client) receive(e event) {
 
 // handleEvent handles an event of the session.
 func (c *client) handleEvent(told session.Event) {
+	if c.bulk != nil && c.bulk.told(told) {
+		return
+	}
 	switch t := told.(type) {
 	case session.Changed:
 		c.stateChanged(t.State)

@@ -55,7 +55,9 @@
 // the members are in different regions and their disks are slow without being broken (knobs_distance.go): nothing is
 // wrong there, so a leader that does as well as any other member must keep its post (judge_stability.go).
 // In "limits" a client fills the state (client_hoarder.go), and in "rollbacks" a disk is replaced by an old copy
-// (fault_rollback.go).
+// (fault_rollback.go). "Delayed" is "recovered" with grants held back for the old leases. In "bulk" one session gives
+// back more locks than its request window has numbers (client_bulk.go). In "retuned" members restart with other
+// election timeouts (knobs_timeouts.go).
 //
 // # Judges
 //

@@ -30,6 +30,7 @@ const (
 	voterKilled     // a follower that has promised a lease is killed
 	scrubDue        // a member scrubs the next part of its disk
 	hoarderActs
+	bulkHolderActs
 )
 
 // event is something that happens at a place at an instant. The meaning of its fields depends on the kind. An event

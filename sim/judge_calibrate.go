@@ -116,6 +116,26 @@ func passesKept(at time.Duration) func() {
 	}
 }
 
+// worksInOneEntry returns a case in which an entry ends so many waits, grants and answers, with steps of one.
+func worksInOneEntry(work int) func() {
+	return func() {
+		b := modelWithWaiters()
+		b.step, b.applied = 1, lockfsm.Applied{Work: work}
+		b.checkLimits()
+	}
+}
+
+// fillsMemory returns a case in which locks with values of 256 KiB in all are granted, whatever the members' budget is.
+func fillsMemory(budget int64) func() {
+	return func() {
+		b := modelWithWaiters()
+		b.world.knobs.budget = budget
+		for i := range 256 << 10 / lockfsm.MaxValue {
+			b.apply(entry(8+i, 0, lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: fmt.Sprint(i), Value: make([]byte, lockfsm.MaxValue)}), proposalTime{})
+		}
+	}
+}
+
 func calibrationCases() []calibrationCase {
 	return []calibrationCase{
 		{"nothing is wrong", "", comparison(func(*lockModel) {})},
@@ -150,6 +170,10 @@ func calibrationCases() []calibrationCase {
 			b.holders[0].session = 0
 			b.applied.Settled = append(b.applied.Settled, settled(6, 3, 2))
 		})},
+		{"an entry takes every step that it may", "", worksInOneEntry(lockfsm.MaxRequests + 6)},
+		{"an entry does more", Bounded, worksInOneEntry(lockfsm.MaxRequests + 7)},
+		{"the state fits into the members' memory", "", fillsMemory(512 << 10)},
+		{"the state outgrows it", Bounded, fillsMemory(64 << 10)},
 		{"a write replaces the value that was read", "", resourceWrite(4, 7)},
 		{"a write replaces another value", Fencing, resourceWrite(4, 8)},
 		{"a write shows a lower token than was seen", Fencing, resourceWrite(5, 7)},

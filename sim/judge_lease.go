@@ -51,7 +51,7 @@ func (p *leasePromise) noteRequest(lease *raft.Lease, now time.Duration) {
 // or for as long as a record says, so a longer promise needs such a record.
 func (j *judge) checkLeasePromised(m *member, reply *raft.LeaseReply) {
 	v := j.view(m)
-	if reply.Length > max(j.world.knobs.election, v.recordedLease) {
+	if reply.Length > max(m.election, v.recordedLease) {
 		j.fail(Leasing, "server %d promises a lease of %v, and has recorded none that long", m.id, reply.Length)
 	}
 	if p := &v.stickiness.promise; reply.Sent == p.sent {
@@ -65,6 +65,9 @@ func (j *judge) inheritPromise(m *member) {
 	v := j.view(m)
 	if left := v.promiseEnds - j.world.now; left > 0 && j.world.knobs.attacksLeases && !m.damaged() {
 		v.stickiness.promise.inherited = m.now() + left
+		if left > m.election && m.election < j.world.knobs.election {
+			j.world.hit(promiseOutlastsTimeout)
+		}
 	}
 }
 

@@ -115,3 +115,15 @@ func TestAPromisedLeaseForbidsAPreVote(t *testing.T) {
 	w.now += 2 * second / 10
 	require.Empty(t, grants(), "the promise lasts as long as the reply says")
 }
+
+func TestMembersRestartWithATimeoutShorterThanTheirPromise(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(30) {
+		report := Run(leaseWorld(seed, Retuned))
+		require.Equal(t, Pass, report.Verdict, "seed %d: %s: %s", seed, report.Oracle, report.Message)
+		if report.Probes[promiseOutlastsTimeout].Hits > 0 {
+			return
+		}
+	}
+	t.Fatal("no member did")
+}

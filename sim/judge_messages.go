@@ -128,7 +128,7 @@ func (j *judge) notePreVoteRequest(m *member, asked preVoteRequest) {
 	l := &j.view(m).stickiness
 	var violated Oracle
 	switch {
-	case l.leader != 0 && m.server.Node().Status().Leader == l.leader && m.now() < l.at+j.world.knobs.election:
+	case l.leader != 0 && m.server.Node().Status().Leader == l.leader && m.now() < l.at+m.election:
 		violated = Loyalty
 	case m.now() < l.promise.end():
 		violated = Leasing

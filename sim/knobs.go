@@ -72,6 +72,8 @@ type knobs struct {
 	founders      int  // servers that form the cluster; zero: all
 	recovered     bool // the run continues from a lost cluster
 	tickets       bool // each client also takes locks by the call Hold
+	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
+	retunes       bool // members restart with other election timeouts
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
 	step, drainWork int   // of the lock machine and of a server; zero: the default
@@ -125,6 +127,8 @@ func drawKnobs(c Config) knobs {
 		k.damageDisks(draw.New(c.Seed, Disks))
 	case Limits:
 		k.reachLimits(draw.New(c.Seed, Limits))
+	case Bulk:
+		k.holdInBulk()
 	case Rollbacks:
 		k.rollBackOften(draw.New(c.Seed, Rollbacks))
 	case Hold:
@@ -281,9 +285,9 @@ func (k *knobs) drawClients(d draw.Draws) {
 	k.contention = draw.Million / 2
 }
 
-func (k *knobs) raft(id raft.ID, incarnation uint64, source draw.Draws) raft.Config {
+func (k *knobs) raft(id raft.ID, incarnation uint64, election time.Duration, source draw.Draws) raft.Config {
 	return raft.Config{
-		ID: id, Incarnation: incarnation, ElectionTimeout: k.election, MaxElectionTimeout: k.longest, MeasureInterval: k.measure,
+		ID: id, Incarnation: incarnation, ElectionTimeout: election, MaxElectionTimeout: k.longest, MeasureInterval: k.measure,
 		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
 		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: 1 << 20, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,

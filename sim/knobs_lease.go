@@ -24,6 +24,9 @@ func (k *knobs) drawLeases(c Config) {
 	case Leases:
 		k.readByLease(d)
 		k.drawLeaseDistances(c)
+	case Retuned:
+		k.readByLease(d)
+		k.retune(d)
 	case BeyondLeases:
 		k.readByLease(d)
 		k.drift, k.maxDrift = 1000, 500_000

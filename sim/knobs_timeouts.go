@@ -23,11 +23,35 @@ func (k *knobs) drawTimeouts(c Config) {
 	d := draw.New(c.Seed, "timeouts")
 	every, longest := draw.Pick(d, 0, 200*millisecond, second, second), draw.Pick(d, 0, 2*k.election, 3*second, 3*second)
 	switch c.Profile {
-	case Swarm, MembersChange, Versions, CatchUp, Slow, Disks, Leases, BeyondLeases:
+	case Swarm, MembersChange, Versions, CatchUp, Slow, Disks, Leases, BeyondLeases, Retuned:
 		if k.farthest(mostMembers) == 0 { // with distant members no leader lasts without measurements
 			k.measure, k.longest = every, longest
 		}
 	}
+}
+
+// retune lets members restart with other election timeouts, as when an operator edits the setting. Most runs begin with
+// the default, whose promises are not recorded: a record would bind every later process, whatever its timeout.
+func (k *knobs) retune(d draw.Draws) {
+	k.retunes, k.think = true, 300*millisecond
+	k.election, k.heartbeat = draw.Pick[time.Duration](d, 300, 300, 300, 600)*millisecond, 30*millisecond
+}
+
+// drawElectionTimeout draws the election timeout with which a member's process is configured. It is the shortest that
+// the heartbeat allows mostly when that matters: while most of a promise of the previous process is left.
+func (m *member) drawElectionTimeout() time.Duration {
+	w, k := m.world, &m.world.knobs
+	if !k.retunes || m.boot == 0 {
+		return k.election
+	}
+	chance := 50_000
+	if w.judge.view(m).promiseEnds-w.now > k.election/2 {
+		chance = 900_000
+	}
+	if draw.New(w.config.Seed, Retuned, m.place, int(m.boot)).Chance(chance) {
+		return 3 * k.heartbeat
+	}
+	return k.election
 }
 
 // timeout returns about how long an election timeout is after the members have measured their distances.

@@ -35,10 +35,11 @@ type member struct {
 	storage // the faults of its disk (fault_disk.go)
 
 	// Of the present process. A member that is down has a nil server.
-	boot   uint32
-	clock  clock
-	log    *wal.Log
-	server *server.Server
+	boot     uint32
+	clock    clock
+	election time.Duration // its configured election timeout
+	log      *wal.Log
+	server   *server.Server
 
 	paused  bool
 	backlog []event // events that arrived during the pause

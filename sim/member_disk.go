@@ -78,8 +78,9 @@ func (m *member) start() {
 	m.log = log
 	m.clock = newClock(m.processDraws.Between(0, time.Hour), w.drawDrift(m.processDraws, 1), w.knobs.drift)
 	m.batch, m.troubledAt = 1, w.now
+	m.election = m.drawElectionTimeout()
 	config := server.Config{
-		Raft:    w.knobs.raft(m.id, recovered.Identity.Incarnation, draw.New(w.config.Seed, "election", m.place, int(m.boot))),
+		Raft:    w.knobs.raft(m.id, recovered.Identity.Incarnation, m.election, draw.New(w.config.Seed, "election", m.place, int(m.boot))),
 		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: second,
 		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
 	}
@@ -178,7 +179,7 @@ func (m *member) write() {
 // noteStall counts records for which the leader's disk takes so long that the leader steps down
 // (raft/transfer_stalled.go), by the fastest clock allowed.
 func (m *member) noteStall() {
-	halfTimeout := m.world.knobs.election / 2 * 9 / 10
+	halfTimeout := m.election / 2 * 9 / 10
 	if m.syncEnds-m.queuedSince >= halfTimeout && m.server.Node().Role() == raft.Leader {
 		m.world.leaderStalls++
 	}

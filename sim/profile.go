@@ -30,6 +30,8 @@ const (
 	Limits       = "limits"
 	Rollbacks    = "rollbacks"
 	Delayed      = "delayed"
+	Bulk         = "bulk"
+	Retuned      = "retuned"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
 )
@@ -57,5 +59,7 @@ func Profiles() []Profile {
 		{Limits, "sessions end in small steps, memory is short, and one client hoards locks and answers", 3, 5, 30 * time.Second},
 		{Rollbacks, "a member's disk is replaced by an old copy again and again, while messages are reordered", 3, 5, 30 * time.Second},
 		{Delayed, "as recovered, with grants held back until the old cluster's leases are over", 5, 8, time.Minute},
+		{Bulk, "one session holds over a thousand locks, and gives them back while it waits for another", 3, 3, 10 * time.Second},
+		{Retuned, "as leases, and members restart with shorter and longer election timeouts", 3, 8, 30 * time.Second},
 	}
 }

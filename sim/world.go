@@ -188,7 +188,7 @@ func (w *world) handle(e event) {
 		} else {
 			w.clients[int(e.place)-len(w.members)].deliver(e)
 		}
-	case repliesArrive, clientTimer, clientStarts, workerActs, resourceAnswers:
+	case repliesArrive, clientTimer, clientStarts, workerActs, bulkHolderActs, resourceAnswers:
 		w.clientAt(e).deliver(e)
 	case memberStarts:
 		if m := w.members[e.place]; m.boot == e.boot && !m.up() {

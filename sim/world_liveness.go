@@ -46,7 +46,7 @@ func electionsBetween(before, after raft.Term) int {
 // members have caught up, and the removed ones know that they were removed.
 func (w *world) converged() bool {
 	for _, c := range w.clients {
-		if c.awaitsTicketProbe() {
+		if c.awaitsTicketProbe() || c.awaitsBulkRound() {
 			return false
 		}
 		for _, worker := range c.workers {
@@ -106,6 +106,9 @@ func (w *world) whyNotConverged() string {
 	for _, c := range w.clients {
 		if c.awaitsTicketProbe() {
 			return fmt.Sprintf("client %d was not granted the probe by a ticket", c.place+1)
+		}
+		if c.awaitsBulkRound() {
+			return c.bulk.whyNotServed()
 		}
 		for _, worker := range c.workers {
 			switch {

@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockd/client/session"
+	"lockd/lockfsm"
+	"lockd/sim/draw"
+)
+
+// bulkHolder is the application of a client that holds more locks in one session than the request window has numbers.
+// It takes the place of that client's workers. In each round it takes the locks, queues for one of them, and gives all
+// others back while that Acquire waits. It frees the awaited lock last, so a Release or Cancel that waits for the
+// Acquire never gets through, and the run is stuck. Its locks are not in the history: the lock model judges them.
+type bulkHolder struct {
+	client *client
+	draws  draw.Draws
+	turn   uint64 // counts its planned steps: only the latest is taken
+	served bool   // it has ended a round after the healing
+
+	phase      bulkPhase
+	batch      int             // most inputs in one step
+	inputs     []session.Input // that the phase has still to make
+	unanswered map[session.Handle]bool
+	gate       session.Handle // holds the lock for which it queues; the round's other handles follow
+	locks      int            // that it holds beside the gate
+}
+
+// bulkPhase is a part of a round. It ends when all its inputs have their outcomes.
+type bulkPhase uint8
+
+const (
+	bulkRests bulkPhase = iota
+	bulkTakes
+	bulkGivesBack
+	bulkOpensGate
+)
+
+const bulkInterval = 20 * millisecond
+
+// holdInBulk makes the first client a bulk holder, with leases that are long enough for a round.
+func (k *knobs) holdInBulk() {
+	k.useProduction()
+	k.bulk = true
+	k.ttlLow, k.ttlHigh = 5*second, 15*second
+	k.snapshotBytes, k.segmentBytes = 1<<20, 64<<10
+}
+
+func newBulkHolder(c *client) *bulkHolder {
+	return &bulkHolder{client: c, draws: draw.New(c.world.config.Seed, Bulk), unanswered: map[session.Handle]bool{}}
+}
+
+// begin forgets the round of an earlier session.
+func (b *bulkHolder) begin() {
+	b.phase, b.inputs = bulkRests, nil
+	clear(b.unanswered)
+	b.actAfter(bulkInterval)
+}
+
+func (b *bulkHolder) actAfter(pause time.Duration) {
+	b.turn++
+	c := b.client
+	c.world.agenda.Add(c.world.now+pause, event{kind: bulkHolderActs, place: c.eventPlace(), number: b.turn})
+}
+
+// act makes the next inputs, or begins the next phase.
+func (b *bulkHolder) act(turn uint64) {
+	if turn != b.turn || b.client.session == nil || b.served {
+		return
+	}
+	b.actAfter(bulkInterval)
+	if b.sessionUsable() && len(b.inputs) == 0 && len(b.unanswered) == 0 {
+		b.nextPhase()
+	}
+	for range b.batch {
+		if !b.sessionUsable() || len(b.inputs) == 0 || b.phase == bulkTakes && b.client.session.Room() <= 0 {
+			return
+		}
+		input := b.inputs[0]
+		b.inputs = b.inputs[1:]
+		b.awaitOutcome(input)
+		b.client.step(input)
+	}
+}
+
+func (b *bulkHolder) sessionUsable() bool {
+	return b.client.session != nil && b.client.session.Until() != 0
+}
+
+// awaitOutcome notes that the phase needs the outcome of an input. It does not need that of an Acquire that waits.
+func (b *bulkHolder) awaitOutcome(input session.Input) {
+	switch i := input.(type) {
+	case session.Acquire:
+		if i.Wait == lockfsm.NoWait {
+			b.unanswered[i.Handle] = true
+		}
+	case session.Release:
+		b.unanswered[i.Handle] = true
+	case session.Cancel:
+		b.unanswered[i.Handle] = true
+	}
+}
+
+func (b *bulkHolder) nextPhase() {
+	b.batch = draw.Pick(b.draws, 30, 300, 3000)
+	switch b.phase {
+	case bulkRests:
+		b.phase, b.inputs = bulkTakes, b.planTaking()
+	case bulkTakes:
+		b.phase, b.inputs = bulkGivesBack, b.planGivingBack()
+	case bulkGivesBack:
+		b.checkOnlyGateLeft()
+		b.phase, b.inputs = bulkOpensGate, []session.Input{session.Release{Handle: b.gate}, session.Cancel{Handle: b.waiter()}}
+	case bulkOpensGate:
+		b.phase, b.served = bulkRests, b.client.world.healed
+		b.actAfter(b.draws.Between(second, 10*second))
+	}
+}
+
+func (b *bulkHolder) newHandle() session.Handle {
+	b.client.lastHandle++
+	return b.client.lastHandle
+}
+
+// waiter returns the handle of the Acquire that waits until the end of the round.
+func (b *bulkHolder) waiter() session.Handle { return b.gate + session.Handle(b.locks) + 1 }
+
+// bulkName returns the name of a handle's lock. No name comes twice, since an earlier session may still hold its locks.
+func bulkName(handle session.Handle) string { return fmt.Sprint("bulk/", handle) }
+
+func (b *bulkHolder) planTaking() (inputs []session.Input) {
+	b.gate, b.locks = b.client.lastHandle+1, lockfsm.MaxRequests+b.draws.Below(200)
+	for range 1 + b.locks {
+		handle := b.newHandle()
+		inputs = append(inputs, session.Acquire{Handle: handle, Name: bulkName(handle), Wait: lockfsm.NoWait})
+	}
+	return inputs
+}
+
+// planGivingBack queues some Acquires for the gate. Then it cancels all but the first, and releases the other locks, in
+// a drawn order.
+func (b *bulkHolder) planGivingBack() (inputs []session.Input) {
+	for range draw.Pick(b.draws, 1, 10, 100) {
+		inputs = append(inputs, session.Acquire{Handle: b.newHandle(), Name: bulkName(b.gate), Wait: lockfsm.Forever})
+	}
+	waiters := len(inputs)
+	insert := func(input session.Input) {
+		inputs = slices.Insert(inputs, waiters+b.draws.Below(len(inputs)-waiters+1), input)
+	}
+	for handle := b.gate + 1; handle < b.waiter(); handle++ {
+		insert(session.Release{Handle: handle})
+	}
+	for handle := b.waiter() + 1; handle <= b.client.lastHandle; handle++ {
+		insert(session.Cancel{Handle: handle})
+	}
+	return inputs
+}
+
+// told handles an event of the session, and reports whether it was the outcome of a request.
+func (b *bulkHolder) told(event session.Event) bool {
+	var handle session.Handle
+	switch e := event.(type) {
+	case session.Granted:
+		handle = e.Handle
+		b.client.world.grants++
+	case session.Released:
+		handle = e.Handle
+		b.client.world.releases++
+	case session.Canceled:
+		handle = e.Handle
+	case session.Refused:
+		handle = e.Handle
+	case session.Rejected:
+		handle = e.Handle
+	case session.Lost:
+		handle = e.Handle
+	case session.Unknown:
+		handle = e.Handle
+	default:
+		return false
+	}
+	delete(b.unanswered, handle)
+	return true
+}
+
+// checkOnlyGateLeft judges that the log has all the Releases and Cancels whose outcomes the client was told.
+func (b *bulkHolder) checkOnlyGateLeft() {
+	c, j := b.client, b.client.world.judge
+	for _, h := range j.model.holders {
+		if h.session == c.session.ID() && h.name != bulkName(b.gate) && j.model.sessions[h.session] != nil {
+			j.fail(Reply, "client %d has given lock %s back, and its session still holds it as token %d", c.place+1, h.name, h.token)
+		}
+	}
+	waits := 0
+	for _, w := range j.model.queue {
+		if w.session == c.session.ID() && j.model.sessions[w.session] != nil {
+			waits++
+		}
+	}
+	if waits > 1 {
+		j.fail(Reply, "client %d has canceled all Acquires but one, and %d of them still wait", c.place+1, waits)
+	}
+	if waits == 1 {
+		c.world.hit(waiterPassed)
+	}
+}
+
+// awaitsBulkRound reports whether the client has still to end a round after the healing.
+func (c *client) awaitsBulkRound() bool { return c.bulk != nil && !c.bulk.served }
+
+// whyNotServed describes the round that has not ended.
+func (b *bulkHolder) whyNotServed() string {
+	if b.phase == bulkGivesBack {
+		return fmt.Sprintf("client %d has no answer to %d Releases and Cancels, while it waits for lock %s",
+			b.client.place+1, len(b.unanswered), bulkName(b.gate))
+	}
+	return fmt.Sprintf("client %d has not taken its locks and given them back: %d requests have no answer", b.client.place+1, len(b.unanswered))
+}
