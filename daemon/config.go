@@ -96,7 +96,8 @@ type Limits struct {
 	SnapshotBytes int   // of log between two snapshots, approximately: 8 MiB
 	SegmentBytes  int64 // of one file of the log: wal.DefaultSegmentSize
 	// StateBytes is how large the state may grow on this member; the process needs up to eight times as much memory.
-	// The leader refuses new sessions and locks beyond the smallest value of any voter. Zero: no limit.
+	// The leader refuses new sessions and locks beyond the smallest value of any voter. The memory for the
+	// connections of the whole process follows from it, too. Zero: no limit.
 	StateBytes int64
 }
 

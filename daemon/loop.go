@@ -29,9 +29,10 @@ type loop struct {
 	setElectionTime func(time.Duration) // is told how long an election may take
 	logger          *slog.Logger
 
-	began     time.Duration // the zero of the server's clock
-	heartbeat time.Duration
-	timer     *time.Timer
+	began       time.Duration // the zero of the server's clock
+	heartbeat   time.Duration
+	stateBudget int64 // Limits.StateBytes
+	timer       *time.Timer
 	// graceUntil is how long an overdue Timeout is put off. Zero: none is put off.
 	graceUntil time.Duration
 
@@ -53,6 +54,7 @@ type loop struct {
 	// explainAt is when to log next why there is no leader. Zero: there is one.
 	explainAt          time.Duration
 	checkParticipation func(*raft.Status) error // says why the node takes no part in its cluster
+	connectionMemory   int64                    // as last passed on
 	stopping           bool
 	handoverDone       chan struct{} // closed when a Stop was asked for, and there is nothing left to hand over
 }
@@ -101,6 +103,7 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	}
 	l.carryOut()
 	l.watchStatus(now)
+	l.shareMemory()
 	l.meters.turn.Observe(time.Since(began).Seconds())
 }
 

@@ -169,7 +169,8 @@ var (
 		"longer --election-timeout.", []string{"peer"}, nil)
 
 	streamsDesc = prometheus.NewDesc("lockd_client_streams", "Connect streams and framed connections that are open.", nil, nil)
-	evictedDesc = prometheus.NewDesc("lockd_connections_evicted_total", "Connections that this process has closed to stay below its limit of open files.", nil, nil)
+	evictedDesc = prometheus.NewDesc("lockd_connections_evicted_total", "Connections that this process has closed to stay below its limits of open files and memory.", nil, nil)
+	heldDesc    = prometheus.NewDesc("lockd_connection_bytes", "Estimate of the memory that this process holds for connections of clients.", nil, nil)
 
 	peerRefusedDesc   = prometheus.NewDesc("lockd_peer_refusals_total", "Handshakes with other members that ended in a refusal.", nil, nil)
 	peerDamagedDesc   = prometheus.NewDesc("lockd_peer_damages_total", "Connections of other members that were closed because of damaged data.", nil, nil)
@@ -206,6 +207,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	emit(rotHealedDesc, prometheus.CounterValue, healed)
 	emit(streamsDesc, prometheus.GaugeValue, uint64(d.clients.Streams()))
 	emit(evictedDesc, prometheus.CounterValue, connlimit.Process().Clients.Evictions()+connlimit.Process().Handshakes.Evictions())
+	emit(heldDesc, prometheus.GaugeValue, uint64(connlimit.Process().Clients.Memory()))
 	c.collectPeers(emit)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -168,7 +168,7 @@ func (d *Daemon) startLoop(node *server.Server) {
 		server: node, inbox: d.inbox, disk: d.disk, saver: d.saver, peers: d.peers, meters: d.meters,
 		formation: d.formation, peerAddresses: d.peerAddresses, clientAddresses: d.clientAddresses,
 		setServing: d.clients.SetServing, setLeader: d.clients.SetLeader, setElectionTime: d.setElectionTime,
-		logger: d.logger, began: boottime.Now(), heartbeat: d.config.Heartbeat,
+		logger: d.logger, began: boottime.Now(), heartbeat: d.config.Heartbeat, stateBudget: d.config.Limits.StateBytes,
 		callers: map[server.CallID]transport.Caller{}, handoverDone: d.handoverDone, fail: d.fail,
 		delays: delayWatch{}, rollbacks: map[raft.ID]raft.Term{}, checkParticipation: d.checkParticipation,
 	}

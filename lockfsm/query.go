@@ -9,16 +9,12 @@ import (
 // Unnumbered appends a Withdraw for each waiter whose Acquire had no sequence number, in the order of names and places.
 // It visits every waiter.
 func (m *Machine) Unnumbered(dst []Withdraw) []Withdraw {
-	for at := (queueKey{}); ; at.place++ {
-		next, w, found := m.queue.ceiling(at)
-		if !found {
-			return dst
-		}
+	for at, w := range m.queue.all() {
 		if w.sequence == 0 {
-			dst = append(dst, Withdraw{Name: next.name, Place: next.place})
+			dst = append(dst, Withdraw{Name: at.name, Place: at.place})
 		}
-		at = next
 	}
+	return dst
 }
 
 // FindAcquire returns the state of a session's Acquire at a place: the token if it holds the lock, or waits if it is

@@ -16,7 +16,25 @@ func (s *Server) obstacle(command lockfsm.Command) string {
 				max(left.Round(time.Second), time.Second))
 		}
 	}
+	if s.crowdsOut(command) {
+		return "too many requests for sessions and locks are in flight at this member"
+	}
 	return s.lackOfMemory(command)
+}
+
+// crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
+// the last eighth of the calls in flight, or the second half of the entries that may be uncommitted.
+func (s *Server) crowdsOut(command lockfsm.Command) bool {
+	return addsToState(command) && (8*s.inFlight() >= 7*s.config.MaxCalls || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
+}
+
+// addsToState tells whether a command asks for a session or a lock.
+func addsToState(command lockfsm.Command) bool {
+	switch command.(type) {
+	case lockfsm.Open, lockfsm.Acquire:
+		return true
+	}
+	return false
 }
 
 // lackOfMemory says that a command might let the state outgrow the smallest budget of any voter. Empty: it fits.

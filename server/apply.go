@@ -18,6 +18,8 @@ const (
 	// maxUnapplied bounds the committed entries that wait for later Drains. A member that is slower than its leader
 	// applies what exceeds it at once, and so slows down what it is sent.
 	maxUnapplied = 1 << 20
+	// maxCopies bounds the calls that wait for the answer of one Acquire.
+	maxCopies = 16
 )
 
 // apply applies committed entries to the lock machine, and answers the calls that waited for them.
@@ -118,7 +120,7 @@ func (s *Server) answerProposal(p proposal) {
 	case closes && s.machine.Ending(result.Session):
 		s.calls.closing[p.call] = result
 	case result.Status == lockfsm.Waiting:
-		s.calls.addWaiter(result.Place, waiter{p.call, acquire})
+		s.addWaiter(result.Place, waiter{p.call, acquire})
 		if acquire.Sequence == 0 {
 			s.queued = append(s.queued, Queued{p.call, result.Place})
 		}
@@ -128,6 +130,17 @@ func (s *Server) answerProposal(p proposal) {
 		}
 		s.reply(p.call, result)
 	}
+}
+
+// addWaiter lets a call wait at a place. If its client has repeated it many times without hanging up, the oldest copy
+// is answered.
+func (s *Server) addWaiter(place lockfsm.Place, w waiter) {
+	if copies := s.calls.waiting[place]; len(copies) >= maxCopies {
+		oldest := copies[0].call
+		s.calls.hangup(oldest) // it has a sequence number, so nothing is to be withdrawn
+		s.refuse(oldest, Unknown, "the request was repeated, and the newer calls wait for the lock in its place")
+	}
+	s.calls.addWaiter(place, w)
 }
 
 // takeSnapshot takes a snapshot when the log has grown enough, or when a damaged file has to be replaced. It returns

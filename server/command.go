@@ -38,7 +38,7 @@ func (s *Server) dispatch(c Call) {
 	}
 	switch r := c.Request.(type) {
 	case lockfsm.Command:
-		s.handleCommand(c.ID, r)
+		s.submit(c.ID, r)
 	case Hold:
 		s.handleHold(c.ID, r)
 	case Unhold:
@@ -72,7 +72,7 @@ func (s *Server) refusalReason(commands bool) Reason {
 
 // inFlight is the number of calls that have no answer yet.
 func (s *Server) inFlight() int {
-	return s.calls.size() + len(s.renewals.waiting) + len(s.leaderless.held) + len(s.versionUpgrade.held)
+	return s.calls.size() + len(s.renewals.waiting) + len(s.leaderless.held) + len(s.versionUpgrade.held) + len(s.backlog.calls)
 }
 
 func (s *Server) refuse(id CallID, reason Reason, detail string) {
@@ -162,9 +162,8 @@ func (s *Server) propose(command lockfsm.Command, p proposal) error {
 		return err
 	}
 	p.index = index
-	switch command.(type) {
-	case lockfsm.Open, lockfsm.Acquire:
-		p.growth = fixedGrowth + int64(len(s.encoded))
+	if addsToState(command) {
+		p.growth, p.bytes = fixedGrowth+int64(len(s.encoded)), entryOverhead+len(s.encoded)
 	}
 	s.calls.addProposal(p)
 	s.statistics.Proposed++
@@ -194,6 +193,7 @@ func clientMessage(err error) string {
 // hangup forgets a call. An Acquire that can't be repeated is withdrawn.
 func (s *Server) hangup(id CallID) {
 	delete(s.holds, id)
+	delete(s.backlog.calls, id)
 	if _, held := s.leaderless.held[id]; held {
 		delete(s.leaderless.held, id)
 		return
@@ -260,6 +260,8 @@ func (s *Server) failCalls() {
 	}
 	s.renewals = renewals{waiting: s.renewals.waiting[:0]}
 	s.failClosing()
+	s.failBacklog()
+	s.calls.bytes = 0
 	s.calls.proposed, s.calls.blocking, s.calls.growth = nil, 0, 0
 	clear(s.calls.placeOf)
 	s.withdrawals = nil // the next leader finds the orphaned waits by itself: see collectOrphans

@@ -24,7 +24,7 @@ func (s *Server) awaitGrant(id CallID, h *holdCall, place lockfsm.Place, ttl tim
 	if 2*s.calls.blocking >= s.config.MaxCalls {
 		return Holding{State: HoldWaiting, Ticket: h.Ticket, Next: wait}
 	}
-	s.calls.addWaiter(place, waiter{id, h.acquire()})
+	s.addWaiter(place, waiter{id, h.acquire()})
 	due := h.began + wait
 	at := sort.Search(len(s.holdTimeouts), func(i int) bool { return s.holdTimeouts[i].due > due })
 	s.holdTimeouts = slices.Insert(s.holdTimeouts, at, holdTimeout{due, id})

@@ -102,3 +102,89 @@ func TestNoLockIsGrantedBeforeTheDelayIsOver(t *testing.T) {
 	c.pass(time.Second)
 	c.grant(ann, 1, "a")
 }
+
+func TestListingsDelayNoOtherCall(t *testing.T) {
+	c := newCluster(t, 1)
+	ann, leader := c.open(time.Hour), c.leader()
+	for i := range maxPage {
+		c.grant(ann, 0, fmt.Sprint(i))
+	}
+	var listings []CallID
+	for range 1000 {
+		listings = append(listings, c.send(leader, List{}))
+	}
+	renewal, check := c.send(leader, renew(ann)), c.send(leader, Check{Name: "0"})
+	c.settle()
+	require.Equal(t, lockfsm.OK, c.answers[renewal].(lockfsm.Result).Status)
+	require.IsType(t, Checked{}, c.answers[check])
+	require.Contains(t, c.answers[listings[125]].(Refusal).Detail, "too many listings")
+	require.NotContains(t, c.answers, listings[20], "one Drain collects only a few pages")
+
+	leader.inbox = append(leader.inbox, Hangup{listings[100]})
+	c.until(func() bool { return c.answers[listings[124]] != nil })
+	require.Len(t, c.answers[listings[124]].(Listed).Locks, maxPage)
+	require.NotContains(t, c.answers, listings[100])
+	require.Zero(t, leader.server.calls.pages)
+	require.Zero(t, leader.server.inFlight())
+}
+
+func TestOnlyTheNewestCopiesOfAnAcquireWait(t *testing.T) {
+	c := newCluster(t, 1)
+	ann, bob, leader := c.open(time.Hour), c.open(time.Hour), c.leader()
+	c.grant(ann, 1, "a")
+	repeated := acquire(bob, 1, "a")
+	repeated.Wait = lockfsm.Forever
+	var copies []CallID
+	for range 100 {
+		copies = append(copies, c.send(leader, repeated))
+	}
+	c.settle()
+	require.Equal(t, maxCopies, leader.server.inFlight())
+	c.result(lockfsm.Close{Session: ann})
+	require.Equal(t, Unknown, c.answers[copies[0]].(Refusal).Reason)
+	require.EqualValues(t, 2, c.answers[copies[99]].(lockfsm.Result).Token)
+}
+
+func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
+	for _, valueBytes := range []int{0, lockfsm.MaxValue} { // the calls in flight run out first, or the log's room
+		c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 256 << 10 })
+		ann, bob, leader := c.open(time.Hour), c.open(time.Hour), c.leader()
+		release := lockfsm.Release{Name: "a", Token: c.grant(ann, 1, "a")}
+		var last CallID
+		for i := range 3000 {
+			flood := acquire(bob, 0, fmt.Sprint(i))
+			flood.Value = make([]byte, valueBytes*(1-i/100%2)) // small ones fill the room that large ones leave
+			last = c.send(leader, flood)
+		}
+		spared := []CallID{c.send(leader, renew(ann)), c.send(leader, release)}
+		c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+		require.Equal(t, Overloaded, c.answers[last].(Refusal).Reason)
+		for _, id := range spared {
+			require.IsType(t, lockfsm.Result{}, c.answers[id])
+		}
+	}
+}
+
+func TestARenewalOvertakesLargeRequests(t *testing.T) {
+	c := newFarCluster(t, 3, 20*time.Millisecond)
+	opening, leader := c.send(c.leader(), lockfsm.Open{TTL: time.Hour}), c.leader()
+	c.until(func() bool { return c.answers[opening] != nil })
+	ann := c.answers[opening].(lockfsm.Result).Session
+	var large []CallID
+	for i := range 100 {
+		request := acquire(ann, 0, fmt.Sprint(i))
+		request.Value = make([]byte, lockfsm.MaxValue)
+		large = append(large, c.send(leader, request))
+	}
+	renewal := c.send(leader, renew(ann))
+	leader.inbox = append(leader.inbox, Hangup{large[20]})
+	c.until(func() bool { return c.answers[renewal] != nil })
+	require.NotContains(t, c.answers, large[10])
+
+	c.until(func() bool { return c.answers[large[30]] != nil })
+	require.EqualValues(t, 30, c.answers[large[30]].(lockfsm.Result).Token, "in their order, without the one that has hung up")
+	leader.cut = true
+	c.until(func() bool { return c.answers[large[99]] != nil })
+	require.Equal(t, NotLeader, c.answers[large[99]].(Refusal).Reason)
+	require.Zero(t, leader.server.inFlight())
+}

@@ -5,10 +5,6 @@ import (
 	"lockd/raft"
 )
 
-// maxPage bounds the number of items in one answer. A page of the longest names, owners and values fits into a gRPC
-// message of the default size, 4 MiB.
-const maxPage = 500
-
 // handleQuery starts a query. Any member can answer: consensus confirms how far this node must have applied the log,
 // and the answer follows when it has.
 func (s *Server) handleQuery(id CallID, request Request) {
@@ -33,11 +29,16 @@ func (s *Server) handleQuery(id CallID, request Request) {
 		s.refuse(id, Invalid, detail)
 		return
 	}
+	if pageCount(request) > 0 && s.tooManyPages() {
+		s.refuse(id, Overloaded, "too many listings are in flight at this member")
+		return
+	}
 	if err := s.node.Read(s.now, uint64(id), confirmation(request)); err != nil {
 		s.refuse(id, reasonOf(err), clientMessage(err))
 		return
 	}
 	s.calls.reading[id] = request
+	s.calls.pages += pageCount(request)
 	s.statistics.Queried++
 }
 
@@ -90,6 +91,10 @@ func (s *Server) answerQueries() {
 			s.confirmed = append(s.confirmed, r)
 			continue
 		}
+		if pageCount(s.calls.reading[CallID(r.ID)]) > 0 {
+			s.duePages = append(s.duePages, CallID(r.ID))
+			continue
+		}
 		switch request := s.calls.takeQuery(CallID(r.ID)).(type) {
 		case nil: // the caller has hung up
 		case Resume:
@@ -124,13 +129,6 @@ func (s *Server) readMachine(request Request) Answer {
 		return BackedUp{Snapshot: s.node.SnapshotAt(raft.Index(m.Revision())), Machine: m.Snapshot()}
 	}
 	panic("server: a query without an answer")
-}
-
-func page(limit int) int {
-	if limit <= 0 || limit > maxPage {
-		return maxPage
-	}
-	return limit
 }
 
 // inspect is this node's own view, which no other member has confirmed.

@@ -45,6 +45,9 @@ func (s *Server) renew(id CallID, c lockfsm.Renew) {
 			r.due = due
 		}
 		r.waiting = append(r.waiting, renewal{id, c.Sessions[0]})
+		if len(r.waiting) == maxRenewals {
+			s.proposeRenewals()
+		}
 	}
 }
 
@@ -62,23 +65,22 @@ func (s *Server) maxRenewalDelay(id lockfsm.SessionID) time.Duration {
 // renewalsDue tells whether the waiting renewals are to be proposed now.
 func (s *Server) renewalsDue() bool {
 	r := &s.renewals
-	return len(r.waiting) > 0 && (s.now >= r.due || r.entryPending || len(r.waiting) >= maxRenewals)
+	return len(r.waiting) > 0 && (s.now >= r.due || r.entryPending)
 }
 
 func (s *Server) proposeRenewals() {
-	if len(s.renewals.waiting) == 0 {
+	batch := s.renewals.waiting
+	if len(batch) == 0 {
 		return
 	}
-	for batch := range slices.Chunk(s.renewals.waiting, maxRenewals) {
-		command := lockfsm.Renew{Sessions: make([]lockfsm.SessionID, len(batch))}
-		for i, r := range batch {
-			command.Sessions[i] = r.session
-		}
-		if err := s.propose(command, proposal{renewals: slices.Clone(batch)}); err != nil {
-			for _, r := range batch {
-				s.refuse(r.call, reasonOf(err), err.Error())
-			}
+	command := lockfsm.Renew{Sessions: make([]lockfsm.SessionID, len(batch))}
+	for i, r := range batch {
+		command.Sessions[i] = r.session
+	}
+	if err := s.propose(command, proposal{renewals: slices.Clone(batch)}); err != nil {
+		for _, r := range batch {
+			s.refuse(r.call, reasonOf(err), err.Error())
 		}
 	}
-	s.renewals.waiting, s.renewals.batchUntil = s.renewals.waiting[:0], s.now+s.config.RenewalDelay
+	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
 }

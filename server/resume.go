@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"time"
 
 	"lockd/lockfsm"
@@ -15,22 +14,31 @@ const resumeElections = 3
 // orphans are the waiting Acquires without a sequence number that a new leader has found. They were made at an earlier
 // leader, and can't be repeated. Each caller either resumes the wait by its place, or is gone.
 type orphans struct {
-	due   time.Duration // when the rest is withdrawn
-	waits []lockfsm.Withdraw
+	due       time.Duration // when the rest is withdrawn
+	waits     []lockfsm.Withdraw
+	unclaimed map[lockfsm.Place]bool // the waits that no caller has resumed
 }
 
 // collectOrphans finds the waits that were made at earlier leaders.
 func (s *Server) collectOrphans() {
-	s.orphans = orphans{s.now + resumeElections*s.node.ElectionTime(), s.machine.Unnumbered(nil)}
+	s.orphans = orphans{s.now + resumeElections*s.node.ElectionTime(), s.machine.Unnumbered(nil), map[lockfsm.Place]bool{}}
+	for _, w := range s.orphans.waits {
+		s.orphans.unclaimed[w.Place] = true
+	}
 }
 
 // withdrawOrphans withdraws the waits that no caller has resumed. If one of them was granted meanwhile, its lock is
 // released.
 func (s *Server) withdrawOrphans() {
-	if s.now >= s.orphans.due {
-		s.withdrawals = append(s.withdrawals, s.orphans.waits...)
-		s.orphans.waits = nil
+	if s.now < s.orphans.due {
+		return
 	}
+	for _, w := range s.orphans.waits {
+		if s.orphans.unclaimed[w.Place] {
+			s.withdraw(w)
+		}
+	}
+	s.orphans = orphans{}
 }
 
 // resume answers a caller that waited at an earlier leader. All that was committed before the call is applied by now.
@@ -48,14 +56,14 @@ func (s *Server) resume(id CallID, r Resume) {
 		s.reply(id, s.resumeResult(r, lockfsm.Canceled, 0))
 		return
 	}
-	found := len(s.orphans.waits)
-	s.orphans.waits = slices.DeleteFunc(s.orphans.waits, func(w lockfsm.Withdraw) bool { return w.Place == r.Place })
+	orphaned := s.orphans.unclaimed[r.Place]
+	delete(s.orphans.unclaimed, r.Place)
 	earlier := s.calls.takeWaiters(r.Place)
 	for _, w := range earlier {
 		s.refuse(w.call, Unknown, "another call has resumed the wait")
 	}
 	switch {
-	case found == len(s.orphans.waits) && len(earlier) == 0:
+	case !orphaned && len(earlier) == 0:
 		s.withdrawResumed(id, r)
 	case waits:
 		s.calls.addWaiter(r.Place, waiter{id, r.Acquire})

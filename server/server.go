@@ -18,8 +18,8 @@ type Config struct {
 	// that, its size counts instead.
 	SnapshotBytes int
 	// MaxCalls bounds the calls in flight. Acquires of held locks take at most half of it, and all Acquires that may
-	// wait three quarters. However many clients queue for a lock, its holder can still release it, and all sessions can
-	// renew.
+	// wait three quarters. Listings take at most an eighth, and new sessions and locks leave an eighth. However many
+	// clients queue for a lock, its holder can still release it, and all sessions can renew.
 	MaxCalls int
 	// ClockInterval is how often an idle leader writes the time into the log while sessions live. Without these
 	// entries, leaders that change again and again would never reach the deadline of a dead session.
@@ -43,6 +43,7 @@ type Server struct {
 	now     time.Duration
 
 	calls        table
+	backlog      backlog
 	renewals     renewals
 	leaderless   leaderless
 	holds        map[CallID]*holdCall
@@ -70,6 +71,7 @@ type Server struct {
 
 	unapplied []raft.Entry // committed, and left to the next Drain
 	confirmed []raft.Read  // reads that wait for those entries
+	duePages  []CallID     // listings that are confirmed and applied, and left to the next Drain
 
 	replies []Reply
 	queued  []Queued
@@ -176,6 +178,7 @@ func (s *Server) Drain(out *Output) {
 	s.dispatchHeld()
 	s.dispatchUnsupported()
 	s.proposeWithdrawals()
+	s.submitBacklog()
 	if s.renewalsDue() {
 		s.proposeRenewals()
 	}
@@ -183,6 +186,7 @@ func (s *Server) Drain(out *Output) {
 	s.node.Drain(&s.output)
 	s.apply()
 	s.answerQueries()
+	s.answerPages()
 	s.endHoldWaits()
 	s.noteHandover()
 	s.noteChange()
@@ -198,7 +202,7 @@ func (s *Server) Drain(out *Output) {
 
 // Deadline is when the next raft.Timeout is due.
 func (s *Server) Deadline() time.Duration {
-	if len(s.unapplied) > 0 {
+	if len(s.unapplied) > 0 || len(s.duePages) > 0 || s.backlogDue() {
 		return s.now
 	}
 	due := s.node.Deadline()
@@ -207,7 +211,7 @@ func (s *Server) Deadline() time.Duration {
 		if len(s.renewals.waiting) > 0 {
 			due = min(due, s.renewals.due)
 		}
-		if len(s.orphans.waits) > 0 {
+		if len(s.orphans.unclaimed) > 0 {
 			due = min(due, s.orphans.due)
 		}
 	}

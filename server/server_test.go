@@ -166,7 +166,7 @@ func TestAnExpiryIsProposedOnce(t *testing.T) {
 }
 
 func TestThousandDeadSessionsEndInBoundedEntries(t *testing.T) {
-	c := newCluster(t, 3, func(config *Config) { config.MaxCalls = 2000 })
+	c := newCluster(t, 3, func(config *Config) { config.MaxCalls, config.Raft.MaxUncommittedBytes = 2000, 16<<20 })
 	for range 1000 {
 		c.send(c.leader(), lockfsm.Open{TTL: 2 * time.Second})
 	}

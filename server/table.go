@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -21,11 +22,17 @@ type table struct {
 	// closing are the answers of Close calls whose sessions are not cleared yet.
 	closing map[CallID]lockfsm.Result
 
-	placeOf map[CallID]lockfsm.Place // the place of each waiting call; zero for a proposed one
+	// placeOf finds a proposed call by the index of its entry, and a waiting one by its place. A place is the index of
+	// an entry that was applied, so the two can't be confused.
+	placeOf map[CallID]lockfsm.Place
+	// pages counts the queries in reading that ask for a page of a listing.
+	pages int
 	// blocking counts the Acquires that may wait for their lock, perhaps for ever.
 	blocking int
 	// growth bounds what the proposed commands add to the lock machine's bytes.
 	growth int64
+	// bytes is the size in the log of the proposed requests for sessions and locks.
+	bytes int
 }
 
 // proposal is a log entry that calls wait for.
@@ -35,6 +42,7 @@ type proposal struct {
 	// abandoned says that the caller of an Acquire without a sequence number has hung up. What it gets is withdrawn.
 	abandoned bool
 	growth    int64
+	bytes     int
 	command   lockfsm.Command // kept for an Acquire, a Close, and for the Withdraw of a wait that a caller wanted to resume
 	renewals  []renewal       // of a Renew
 }
@@ -61,12 +69,13 @@ func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.clos
 func (t *table) addProposal(p proposal) {
 	t.proposed = append(t.proposed, p)
 	t.growth += p.growth
+	t.bytes += p.bytes
 	if p.call != 0 {
-		t.placeOf[p.call] = 0
+		t.placeOf[p.call] = lockfsm.Place(p.index)
 		t.blocking += blockingCount(p.command)
 	}
 	for _, r := range p.renewals {
-		t.placeOf[r.call] = 0
+		t.placeOf[r.call] = lockfsm.Place(p.index)
 	}
 }
 
@@ -90,6 +99,7 @@ func (t *table) takeProposal(index raft.Index) (proposal, bool) {
 	t.proposed[0] = proposal{}
 	t.proposed = t.proposed[1:]
 	t.growth -= p.growth
+	t.bytes -= p.bytes
 	if p.call != 0 {
 		delete(t.placeOf, p.call)
 		t.blocking -= blockingCount(p.command)
@@ -121,6 +131,7 @@ func (t *table) takeWaiters(place lockfsm.Place) []waiter {
 // takeQuery removes a query, and returns its request. Nil: the caller has hung up.
 func (t *table) takeQuery(id CallID) Request {
 	request := t.reading[id]
+	t.pages -= pageCount(request)
 	delete(t.reading, id)
 	return request
 }
@@ -130,18 +141,19 @@ func (t *table) places() []lockfsm.Place { return slices.Sorted(maps.Keys(t.wait
 
 // hangup removes a call, and returns the Acquire that has to be withdrawn, if any.
 func (t *table) hangup(id CallID) (abandoned lockfsm.Withdraw, found bool) {
-	if _, reading := t.reading[id]; reading {
+	if request, reading := t.reading[id]; reading {
+		t.pages -= pageCount(request)
 		t.reading[id] = nil
 		return abandoned, false
 	}
 	delete(t.closing, id)
 	place, known := t.placeOf[id]
 	delete(t.placeOf, id)
-	switch {
-	case !known:
+	if !known {
 		return abandoned, false
-	case place == 0:
-		t.detach(id)
+	}
+	if p := t.proposalAt(raft.Index(place)); p != nil {
+		t.detach(p, id)
 		return abandoned, false
 	}
 	at := slices.IndexFunc(t.waiting[place], func(w waiter) bool { return w.call == id })
@@ -154,22 +166,23 @@ func (t *table) hangup(id CallID) (abandoned lockfsm.Withdraw, found bool) {
 	return lockfsm.Withdraw{Name: gone.Name, Place: place}, gone.Sequence == 0
 }
 
-// detach removes the caller from a command that is not applied yet.
-func (t *table) detach(id CallID) {
-	for i := range t.proposed {
-		p := &t.proposed[i]
-		if p.call == id {
-			p.call = 0
-			t.blocking -= blockingCount(p.command)
-			acquire, is := p.command.(lockfsm.Acquire)
-			p.abandoned = is && acquire.Sequence == 0
-			return
-		}
-		for j := range p.renewals {
-			if p.renewals[j].call == id {
-				p.renewals[j].call = 0
-				return
-			}
-		}
+// proposalAt returns the proposal with that index, or nil.
+func (t *table) proposalAt(index raft.Index) *proposal {
+	at, found := slices.BinarySearchFunc(t.proposed, index, func(p proposal, index raft.Index) int { return cmp.Compare(p.index, index) })
+	if !found {
+		return nil
 	}
+	return &t.proposed[at]
+}
+
+// detach removes the caller from a command that is not applied yet.
+func (t *table) detach(p *proposal, id CallID) {
+	if p.call != id {
+		p.renewals[slices.IndexFunc(p.renewals, func(r renewal) bool { return r.call == id })].call = 0
+		return
+	}
+	p.call = 0
+	t.blocking -= blockingCount(p.command)
+	acquire, is := p.command.(lockfsm.Acquire)
+	p.abandoned = is && acquire.Sequence == 0
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -111,6 +112,7 @@ type Clients struct {
 	ended   sync.WaitGroup
 
 	snapshotTurn chan struct{} // full while a snapshot is sent
+	pageTurn     chan struct{} // full while a page of a listing is encoded
 }
 
 // served is a gRPC server with its listener.
@@ -121,20 +123,23 @@ type served struct {
 
 // NewClients starts the service. Its health status is "not serving" until SetServing, but it answers calls.
 func NewClients(config ClientsConfig) *Clients {
-	c := &Clients{config: config, health: health.NewServer(), closing: make(chan struct{}), snapshotTurn: make(chan struct{}, 1)}
+	c := &Clients{
+		config: config, health: health.NewServer(), closing: make(chan struct{}),
+		snapshotTurn: make(chan struct{}, 1), pageTurn: make(chan struct{}, 1),
+	}
 	c.SetServing(false)
 	if config.Peers != nil {
 		c.relay = newRelay(config.Peers, config.MaxRelayed, c.closing)
 		c.SetLeaderTimeout(config.LeaderTimeout)
-		c.serve(config.Peers.relayed, nil, grpc.NewServer(append(commonOptions(), grpc.UnaryInterceptor(markRelayed))...))
+		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.UnaryInterceptor(markRelayed))...))
 	}
 	c.framed = newFramedService(c)
-	c.serve(config.Listener, budget().Clients, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
+	c.serve(config.Listener, budget().Clients.Admit, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
 	return c
 }
 
-func (c *Clients) serve(listener net.Listener, pool *connlimit.Pool, server *grpc.Server) {
-	s := &served{server, newTrackedListener(listener, pool)}
+func (c *Clients) serve(listener net.Listener, admit func(io.Closer) *connlimit.Slot, server *grpc.Server) {
+	s := &served{server, newTrackedListener(listener, admit)}
 	c.servers = append(c.servers, s)
 	lockdv1.RegisterLockdServer(server, c)
 	lockdv1.RegisterHoldsServer(server, holdService{clients: c})
@@ -153,6 +158,7 @@ func options() []grpc.ServerOption {
 func commonOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.NewCodec()),
+		grpc.InTapHandle(chargeCall),
 		grpc.MaxRecvMsgSize(MaxRequest),
 		grpc.MaxSendMsgSize(MaxResponse),
 		grpc.StaticStreamWindowSize(streamWindow),

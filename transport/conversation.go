@@ -35,11 +35,12 @@ type conversation struct {
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
 	replies      []wire.Reply
+	pages        []wire.Reply               // replies that are pages of listings
 	open         map[server.CallID]callCost // calls that the node has not answered
 	used         callCost                   // the sum over open
-	unsentPages  int                        // the pages among replies
-	ended        bool                       // the client has disconnected
-	unsentGrants map[uint64]grant           // by clientID: locks granted without a sequence number, until the reply is sent
+	memory       connlimit.Meter
+	ended        bool             // the client has disconnected
+	unsentGrants map[uint64]grant // by clientID: locks granted without a sequence number, until the reply is sent
 }
 
 func (c *Clients) newConversation(slot *connlimit.Slot, wake func()) *conversation {
@@ -54,9 +55,7 @@ func (t *conversation) take(frame []byte) ([]Call, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(frame) > 0 { // a leaked client pings, too
-		t.slot.Use()
-	}
+	noteFrame(t.slot, frame)
 	calls, overloaded := t.admit(requests)
 	t.reply(append(refused, overloaded...)...)
 	return calls, nil
@@ -80,18 +79,21 @@ type grant struct {
 type callCost struct {
 	waits int // 1: may wait for a lock. At most half of the calls may, so that there is always room for renewals
 	pages int // 1: asks for a page of locks, waiters or sessions. At most maxPages may
+	bytes int // of its value
 }
 
 func costOf(request server.Request) callCost {
 	switch r := request.(type) {
 	case lockfsm.Acquire:
 		if r.Wait != lockfsm.NoWait {
-			return callCost{waits: 1}
+			return callCost{waits: 1, bytes: len(r.Value)}
 		}
+		return callCost{bytes: len(r.Value)}
 	case server.Hold:
 		if r.Ticket != 0 && r.Token == 0 && !r.NoWait {
-			return callCost{waits: 1}
+			return callCost{waits: 1, bytes: len(r.Value)}
 		}
+		return callCost{bytes: len(r.Value)}
 	case server.Show, server.List, server.Sessions:
 		return callCost{pages: 1}
 	}
@@ -109,7 +111,7 @@ func (t *conversation) awaitReader() {
 
 // full returns whether too many replies wait to be sent. The caller holds the mutex.
 func (t *conversation) full() bool {
-	return len(t.replies) >= t.clients.config.MaxStreamCalls || t.unsentPages >= maxPages
+	return len(t.replies) >= t.clients.config.MaxStreamCalls || len(t.pages) >= maxPages
 }
 
 // hangUpLate hangs up calls that reached the node when the client had already disconnected. The hang-up of all open
@@ -148,13 +150,24 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		t.open[id] = claim
 		t.countWaits(claim.waits)
 		t.used.pages += claim.pages
+		t.used.bytes += claim.bytes
 		call := Call{ID: id, Request: r.Request, Caller: &streamCall{t, id, r.ID}}
 		if acquire, is := r.Request.(lockfsm.Acquire); is && acquire.Sequence == 0 {
 			call.Caller = &unsequencedCall{streamCall{t, id, r.ID}, acquire.Name}
 		}
 		calls = append(calls, call)
 	}
+	t.chargeMemory()
 	return calls, refused
+}
+
+// chargeMemory charges the connection with the open calls and the queued replies. The caller holds the mutex.
+func (t *conversation) chargeMemory() {
+	bytes := 0
+	if !t.ended {
+		bytes = len(t.open)*callBytes + t.used.bytes + len(t.replies)*replyBytes + len(t.pages)*pageBytes
+	}
+	t.memory.Set(t.slot, bytes)
 }
 
 // countWaits changes the number of calls that may wait, and tells the slot whether there are any. The caller holds the
@@ -192,8 +205,14 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	delete(t.open, s.id)
 	t.countWaits(-claim.waits)
 	t.used.pages -= claim.pages
-	t.unsentPages += claim.pages
-	t.replies = append(t.replies, wire.Reply{ID: s.clientID, Answer: answer, Leader: leader})
+	t.used.bytes -= claim.bytes
+	switch reply := (wire.Reply{ID: s.clientID, Answer: answer, Leader: leader}); {
+	case !isPage(answer):
+		t.replies = append(t.replies, reply)
+	case !t.ended:
+		t.pages = append(t.pages, reply)
+	}
+	t.chargeMemory()
 	t.mutex.Unlock()
 }
 
@@ -270,14 +289,15 @@ func (t *conversation) releaseUnsent() {
 }
 
 // reply queues replies. Their number is bounded even if the client reads none: MaxStreamCalls for the calls in flight,
-// MaxStreamCalls that were queued when awaitReader let the last frame in, and MaxFrameCalls refusals for that frame. At
-// most twice maxPages of them are pages.
+// MaxStreamCalls that were queued when awaitReader let the last frame in, and MaxFrameCalls refusals for that frame.
+// Likewise there are at most twice maxPages pages.
 func (t *conversation) reply(replies ...wire.Reply) {
 	if len(replies) == 0 {
 		return
 	}
 	t.mutex.Lock()
 	t.replies = append(t.replies, replies...)
+	t.chargeMemory()
 	t.mutex.Unlock()
 	t.wake()
 }
@@ -286,60 +306,35 @@ func (t *conversation) reply(replies ...wire.Reply) {
 func (t *conversation) idle() bool {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	return len(t.open) == 0 && len(t.replies) == 0
+	return len(t.open) == 0 && len(t.replies) == 0 && len(t.pages) == 0
 }
 
-// next takes the replies to send now: all up to the first page. Replies behind a page stay queued until the page is on
-// its way. So only one page at a time is encoded for a slow client, however many it has asked for.
-func (t *conversation) next() (replies []wire.Reply, more bool) {
+// next takes the replies to send now, with one page at the end if withPage is set. So only one page at a time is
+// encoded for a slow client, however many it has asked for, and its other replies overtake them.
+func (t *conversation) next(withPage bool) (replies []wire.Reply, more bool) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	defer t.sent.Signal()
-	replies = t.replies
-	if t.unsentPages > 1 {
-		page := slices.IndexFunc(replies, func(r wire.Reply) bool { return isPage(r.Answer) })
-		if more = page >= 0 && page+1 < len(replies); more {
-			t.replies = replies[page+1:]
-			t.unsentPages--
-			return replies[:page+1], true
-		}
+	replies, t.replies = t.replies, nil
+	if withPage && len(t.pages) > 0 {
+		replies = append(replies, t.pages[0])
+		t.pages = slices.Delete(t.pages, 0, 1)
 	}
-	t.replies, t.unsentPages = nil, 0
-	return replies, false
+	t.chargeMemory()
+	t.sent.Signal()
+	return replies, len(t.pages) > 0
 }
 
-// frames splits replies into frames. A page is the last reply in its frame.
+// frames splits replies into frames.
 func frames(replies []wire.Reply) iter.Seq[[]wire.Reply] {
-	return func(yield func([]wire.Reply) bool) {
-		begin := 0
-		for i := range replies {
-			if !isPage(replies[i].Answer) && i+1-begin < maxFrameReplies {
-				continue
-			}
-			if !yield(replies[begin : i+1]) {
-				return
-			}
-			begin = i + 1
-		}
-		if begin < len(replies) {
-			yield(replies[begin:])
-		}
-	}
-}
-
-func isPage(answer server.Answer) bool {
-	switch answer.(type) {
-	case server.Shown, server.Listed, server.SessionsListed:
-		return true
-	}
-	return false
+	return slices.Chunk(replies, maxFrameReplies)
 }
 
 // hangUp tells the node that the client no longer waits for its open calls.
 func (t *conversation) hangUp() {
 	t.mutex.Lock()
 	t.countWaits(-t.used.waits)
-	t.ended = true
+	t.ended, t.pages = true, nil
+	t.chargeMemory()
 	t.sent.Signal()
 	ids := make([]server.CallID, 0, len(t.open))
 	for id := range t.open {

@@ -57,7 +57,7 @@ func TestTheLastAnswersAreSentWhenTheNodeStops(t *testing.T) {
 
 // newTestStream returns a conversation whose goroutines do not run.
 func newTestStream(sheet *fakeStream, config ClientsConfig) *stream {
-	return (&Clients{config: config}).newStream(sheet, nil)
+	return (&Clients{config: config, pageTurn: make(chan struct{}, 1)}).newStream(sheet, nil)
 }
 
 func asking(t *testing.T) wire.Frame {
@@ -114,9 +114,9 @@ func TestPagesAreLimitedAndEachEndsItsFrame(t *testing.T) {
 	for _, call := range calls {
 		call.Caller.Answer(server.Listed{}, wire.Address{})
 	}
-	require.Equal(t, maxPages, talk.unsentPages, "nothing more is read before these are sent")
+	require.Len(t, talk.pages, maxPages, "nothing more is read before these are sent")
 	require.NoError(t, talk.flush())
-	require.Zero(t, talk.unsentPages)
+	require.Empty(t, talk.pages)
 	require.Len(t, sheet.sent, maxPages)
 }
 

@@ -134,10 +134,11 @@ type framedConnection struct {
 	connection net.Conn // the socket, or the tls.Conn above it
 	socket     *clientConn
 	frames     wire.Splitter
-	idleChecks atomic.Int32 // in a row that found no new data
-	pinged     atomic.Bool  // an empty frame, which is a ping, must be answered
-	closing    atomic.Bool  // close the connection for writing once all answers are sent
-	queued     atomic.Bool  // in the outbox
+	unsent     connlimit.Meter // used by the outbox alone
+	idleChecks atomic.Int32    // in a row that found no new data
+	pinged     atomic.Bool     // an empty frame, which is a ping, must be answered
+	closing    atomic.Bool     // close the connection for writing once all answers are sent
+	queued     atomic.Bool     // in the outbox
 }
 
 // start begins to read. Package tls may have read data beyond the preface already.
@@ -195,7 +196,10 @@ func (f *framedConnection) decrypt(arrived []byte) error {
 
 // receive decodes calls. Those before a damaged frame are executed.
 func (f *framedConnection) receive(data []byte) error {
+	incomplete := len(data)
+	defer func() { f.slot.Received(incomplete) }()
 	return f.frames.Split(data, func(frame []byte) error {
+		incomplete = 0
 		calls, err := f.take(frame)
 		f.service.gather(calls)
 		if len(frame) == 0 {
@@ -218,21 +222,23 @@ func (f *framedConnection) end() {
 	f.service.connected.Done()
 }
 
-// write sends the next replies, unless the client has not taken the last ones yet. It returns whether there are more.
-func (f *framedConnection) write(b *buffers) (more bool) {
+// write sends the next replies, unless the client has not taken the last ones yet. It returns how many bytes
+// it has written, and whether there are more replies.
+func (f *framedConnection) write(b *buffers, withPage bool) (written int, more bool) {
 	if f.socket.polled.Blocked() {
-		return false // the poller calls wake when there is room
+		return 0, false // the poller calls wake when there is room
 	}
 	b.frames = b.frames[:0]
 	if f.pinged.Swap(false) {
 		b.frames = wire.AppendFrame(b.frames, nil)
 	}
-	replies, more := f.next()
+	replies, more := f.next(withPage)
 	for frame := range frames(replies) {
 		b.payload = wire.EncodeReplies(b.payload[:0], frame)
 		b.frames = wire.AppendFrame(b.frames, b.payload)
 	}
-	if len(b.frames) > 0 {
+	if written = len(b.frames); written > 0 {
+		f.unsent.Set(f.slot, written)
 		_ = f.send(replies, func() error { // it fails only if the connection has ended
 			_, err := f.connection.Write(b.frames)
 			return err
@@ -245,7 +251,7 @@ func (f *framedConnection) write(b *buffers) (more bool) {
 	if !more && f.idle() && f.closing.Swap(false) {
 		f.closeWrite()
 	}
-	return more
+	return written, more
 }
 
 // closeWrite tells the client that no more replies come. The client then disconnects, or close does it.
@@ -254,52 +260,4 @@ func (f *framedConnection) closeWrite() {
 		_ = secure.CloseWrite() // as above
 	}
 	f.socket.polled.CloseWrite()
-}
-
-// outbox lists the framed connections that have something to send.
-type outbox struct {
-	poller *poller.Poller
-	woken  chan struct{}
-	ended  chan struct{}
-	mutex  sync.Mutex
-	queue  []*framedConnection
-}
-
-func (o *outbox) add(f *framedConnection) {
-	if f.queued.Swap(true) {
-		return
-	}
-	o.mutex.Lock()
-	o.queue = append(o.queue, f)
-	o.mutex.Unlock()
-	signal(o.woken)
-}
-
-// run writes to all connections.
-func (o *outbox) run() {
-	var due []*framedConnection
-	var written []*poller.Conn
-	var b buffers
-	for {
-		select {
-		case <-o.woken:
-		case <-o.ended:
-			o.poller.Close()
-			return
-		}
-		o.mutex.Lock()
-		due, o.queue = o.queue, due[:0]
-		o.mutex.Unlock()
-		for _, f := range due {
-			f.queued.Store(false)
-			if f.write(&b) {
-				o.add(f) // after the others
-			}
-			written = append(written, f.socket.polled)
-		}
-		o.poller.Flush(written)
-		clear(due)
-		clear(written)
-		written = written[:0]
-	}
 }

@@ -157,6 +157,9 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b.refuseRoute(w, r, allowed)
 		return
 	}
+	slot, room := slotIn(r.Context()), roomForBody(r)
+	slot.Hold(room)
+	defer slot.Hold(-room)
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(bodyTimeout)) // fails only if the connection is closed, and then the read fails, too
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
@@ -174,6 +177,7 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	r.URL.RawQuery = query
 	answer := &longPoll{ResponseWriter: w}
+	defer answer.endTurn()
 	b.gateway.ServeHTTP(answer, r.WithContext(context.WithValue(r.Context(), longPollKey{}, answer)))
 	if answer.failed {
 		answer.abort(r)

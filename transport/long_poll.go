@@ -25,6 +25,7 @@ const keepAliveInterval = 20 * time.Second
 // client takes the response for a success, and one that repeats the call gets the status.
 type longPoll struct {
 	http.ResponseWriter
+	turn chan struct{} // to be emptied when the response is encoded (pageResponse); nil: it has taken no turn
 
 	mutex      sync.Mutex
 	timer      *time.Timer
@@ -86,8 +87,16 @@ func (a *longPoll) WriteHeader(code int) {
 // Write implements http.ResponseWriter. The time that the client has for reading starts now, however long the call has
 // waited.
 func (a *longPoll) Write(data []byte) (int, error) {
+	a.endTurn()
 	_ = http.NewResponseController(a.ResponseWriter).SetWriteDeadline(time.Now().Add(sendTimeout)) // if it fails, so does the write
 	return a.ResponseWriter.Write(data)
+}
+
+func (a *longPoll) endTurn() {
+	if a.turn != nil {
+		<-a.turn
+		a.turn = nil
+	}
 }
 
 // Unwrap lets http.ResponseController find the original writer.

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"lockd/internal/connlimit"
 	"lockd/wire"
 )
 
@@ -51,6 +52,7 @@ func (e framedOrGRPC) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthI
 		return nil, nil, err
 	}
 	if secure, is := info.(credentials.TLSInfo); is && secure.State.NegotiatedProtocol != wire.FramedProtocol {
+		tracked.slot.Hold(grpcConnectionBytes - connlimit.ConnectionBytes)
 		return connection, info, nil
 	}
 	said, err := readPreface(connection)
@@ -59,12 +61,14 @@ func (e framedOrGRPC) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthI
 	}
 	if said == wire.FramedPreface {
 		slot := tracked.handOver()
+		slot.Hold(framedConnectionBytes - connlimit.ConnectionBytes)
 		if err := e.framed.serve(connection, socket, slot); err != nil {
 			slot.Release()
 			return nil, nil, err
 		}
 		return nil, nil, credentials.ErrConnDispatched
 	}
+	tracked.slot.Hold(grpcConnectionBytes - connlimit.ConnectionBytes)
 	return &prefixedConnection{connection, io.MultiReader(strings.NewReader(said), connection)}, info, nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"lockd/internal/connlimit"
 	"lockd/wire"
 )
 
@@ -64,14 +63,15 @@ func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) err
 	if err != nil {
 		return err
 	}
+	slot := slotIn(ctx)
 	go func() {
-		if err := pass(stream, leader, slotIn(ctx)); err == io.EOF {
+		if err := pass(stream, leader, func(frame wire.Frame) { noteFrame(slot, frame) }); err == io.EOF {
 			_ = leader.CloseSend() // it never fails
 		} else {
 			cancel() // the client or the leader is gone: this ends the other direction, too
 		}
 	}()
-	switch err := pass(leader, stream, nil); status.Code(err) {
+	switch err := pass(leader, stream, func(frame wire.Frame) { slot.Queue(len(frame)) }); status.Code(err) {
 	case codes.Canceled, codes.Unavailable:
 		return errLeaderChanged
 	default:
@@ -82,16 +82,14 @@ func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) err
 	}
 }
 
-// pass forwards messages until receiving or sending fails. Each one that is not empty counts as a use of the slot.
-func pass(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }, slot *connlimit.Slot) error {
+// pass forwards messages until receiving or sending fails. It shows each one to observe first.
+func pass(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }, observe func(wire.Frame)) error {
 	for {
 		var frame wire.Frame
 		if err := from.RecvMsg(&frame); err != nil {
 			return err
 		}
-		if len(frame) > 0 {
-			slot.Use()
-		}
+		observe(frame)
 		if err := to.SendMsg(frame); err != nil {
 			return err
 		}

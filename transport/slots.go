@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"crypto/tls"
+	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -25,7 +26,7 @@ type slotAddress struct {
 
 type slotKey struct{}
 
-// slotIn returns the slot of the connection on which a call arrived. It is nil for a call that a member has relayed.
+// slotIn returns the slot of the connection on which a call arrived.
 func slotIn(ctx context.Context) *connlimit.Slot {
 	if from, is := peer.FromContext(ctx); is {
 		address, _ := from.LocalAddr.(slotAddress)
@@ -39,6 +40,13 @@ func slotIn(ctx context.Context) *connlimit.Slot {
 func noteUse(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	slotIn(ctx).Use()
 	return handler(ctx, request)
+}
+
+// noteFrame records a frame of calls as a use of its connection. An empty one is a ping, which leaked clients send too.
+func noteFrame(slot *connlimit.Slot, frame []byte) {
+	if len(frame) > 0 {
+		slot.Use()
+	}
 }
 
 // httpSlots keeps the connections of an HTTP server in a pool. It uses the server's hooks, because net/http treats a
@@ -66,6 +74,8 @@ func (h *httpSlots) noteState(connection net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateActive:
 		slot.Use()
+	case http.StateIdle:
+		slot.Written(math.MaxInt32)
 	case http.StateClosed, http.StateHijacked: // a connection is hijacked only to be reset
 		h.slots.Delete(connection)
 		slot.Release()

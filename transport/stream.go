@@ -100,13 +100,29 @@ func (s *stream) write(ended <-chan error) error {
 func (s *stream) flush() error {
 	for more := true; more; {
 		var replies []wire.Reply
-		replies, more = s.next()
+		replies, more = s.next(true)
 		for frame := range frames(replies) {
-			encoded := wire.EncodeReplies(make([]byte, 0, roomForReply*len(frame)), frame)
+			encoded, err := s.encode(frame)
+			if err != nil {
+				return err
+			}
 			if err := s.send(frame, func() error { return s.rpc.SendMsg(wire.Frame(encoded)) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// encode encodes a frame, and charges the connection with it.
+func (s *stream) encode(frame []wire.Reply) ([]byte, error) {
+	if isPage(frame[len(frame)-1].Answer) {
+		if err := s.clients.awaitPageTurn(s.rpc.Context()); err != nil {
+			return nil, err
+		}
+		defer func() { <-s.clients.pageTurn }()
+	}
+	encoded := wire.EncodeReplies(make([]byte, 0, roomForReply*len(frame)), frame)
+	s.slot.Queue(len(encoded))
+	return encoded, nil
 }

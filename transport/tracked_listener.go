@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,15 +14,15 @@ import (
 // itself: it learns of a connection only after the handshake, and waits for handshakes when it stops.
 type trackedListener struct {
 	net.Listener
-	pool *connlimit.Pool // nil: the connections come from members, and are not limited
+	admit func(io.Closer) *connlimit.Slot
 
 	mutex sync.Mutex
 	ended bool
 	open  map[net.Conn]struct{}
 }
 
-func newTrackedListener(listener net.Listener, pool *connlimit.Pool) *trackedListener {
-	return &trackedListener{Listener: listener, pool: pool, open: map[net.Conn]struct{}{}}
+func newTrackedListener(listener net.Listener, admit func(io.Closer) *connlimit.Slot) *trackedListener {
+	return &trackedListener{Listener: listener, admit: admit, open: map[net.Conn]struct{}{}}
 }
 
 // Accept implements net.Listener.
@@ -31,10 +32,7 @@ func (a *trackedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	connection = socket.Raw(connection)
-	tracked := &trackedConnection{Conn: connection, listener: a}
-	if a.pool != nil {
-		tracked.slot = a.pool.Admit(connection)
-	}
+	tracked := &trackedConnection{Conn: connection, listener: a, slot: a.admit(connection)}
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	if a.ended {
@@ -61,6 +59,20 @@ type trackedConnection struct {
 	listener   *trackedListener
 	slot       *connlimit.Slot
 	handedOver atomic.Bool // another owner releases the slot
+}
+
+// Read implements net.Conn.
+func (c *trackedConnection) Read(data []byte) (int, error) {
+	n, err := c.Conn.Read(data)
+	c.slot.Received(n)
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c *trackedConnection) Write(data []byte) (int, error) {
+	n, err := c.Conn.Write(data)
+	c.slot.Written(n)
+	return n, err
 }
 
 // LocalAddr implements net.Conn.

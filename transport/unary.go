@@ -64,6 +64,9 @@ func local[Response proto.Message](ctx context.Context, c *Clients, request prot
 		var none Response
 		return none, err
 	}
+	if isPage(a.answer) {
+		return pageResponse[Response](ctx, c, a.answer)
+	}
 	return wire.Response[Response](a.answer, a.leader)
 }
 
@@ -105,6 +108,7 @@ func refuse(reason server.Reason, detail string) error {
 type relayedKey struct{}
 
 func markRelayed(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	slotIn(ctx).Use()
 	return handler(context.WithValue(ctx, relayedKey{}, true), request)
 }
 

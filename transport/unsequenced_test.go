@@ -99,7 +99,7 @@ func TestAConversationTakesBackOnlyGrantsThatItDoesNotSend(t *testing.T) {
 			talk := clients.newConversation(nil, func() {})
 			calls, _ := talk.admit([]wire.Call{{ID: 1, Request: lockfsm.Acquire{Name: "a"}}})
 			talk.post(calls)
-			replies, _ := talk.next()
+			replies, _ := talk.next(true)
 			if c.hangUpFirst {
 				talk.hangUp()
 			}

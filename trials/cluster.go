@@ -180,6 +180,9 @@ func (c *Cluster) Node(id int) *Node { return c.Nodes[id-1] }
 // FreeAddresses finds loopback ports on which no process listens at the moment.
 func FreeAddresses(count int) ([]string, error) { return freeport.Addresses(count) }
 
+// PeerAddress is where the member listens for the other members.
+func (n *Node) PeerAddress() string { return n.peer }
+
 // Start starts the process. It appends to the member's log file.
 func (n *Node) Start() error {
 	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)

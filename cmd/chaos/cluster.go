@@ -38,7 +38,7 @@ func clusterCommand() *cobra.Command {
 	command.PersistentFlags().StringVar(&t.setup.Binary, "lockd", "", "the lockd binary to run (default: built from this module)")
 	command.PersistentFlags().IntVar(&t.setup.Members, "nodes", 3, "members of the cluster (without a subcommand or --client: 5)")
 	command.PersistentFlags().DurationVar(&t.limit, "time-limit", 20*time.Minute, "end a subcommand after this time")
-	command.AddCommand(t.kills(), t.failover(), t.far(), t.slow(), t.rolling(), t.replace(), t.join(), t.catchUp(), t.fullDisk(), t.queue(), t.cutoff(), t.pause(), t.cron(), t.languages(), t.rules(), t.proxies(), holderCommand(), cronMachineCommand(), clientGroupCommand())
+	command.AddCommand(t.kills(), t.failover(), t.far(), t.slow(), t.rolling(), t.replace(), t.join(), t.catchUp(), t.fullDisk(), t.misuse(), t.queue(), t.cutoff(), t.pause(), t.cron(), t.languages(), t.rules(), t.proxies(), holderCommand(), cronMachineCommand(), clientGroupCommand())
 	return command
 }
 

@@ -13,9 +13,9 @@ import (
 
 const (
 	// minMemory is the memory that a process needs beside its state, for connections, calls and entries in flight.
-	minMemory = 64 << 20
+	minMemory = 128 << 20
 	// stateShare is how many times as much memory as its state a member may need: for the state, the log since the last
-	// snapshot, that snapshot, the next one twice while it is encoded, and garbage.
+	// snapshot, that snapshot, the next one twice while it is encoded, connections, and garbage.
 	stateShare = 8
 )
 
@@ -44,7 +44,7 @@ func (m *memoryFlag) Set(text string) error {
 	switch bytes := count * unit; {
 	case err != nil || !known || math.IsNaN(bytes) || bytes >= math.MaxInt64:
 		return errors.New("a size is a number of bytes, or has a unit, as in 512MiB or 2GB")
-	case bytes != 0 && bytes < 2*minMemory:
+	case bytes != 0 && bytes < minMemory:
 		return errors.New("lockd needs at least 128MiB")
 	default:
 		*m = memoryFlag(bytes)

@@ -15,6 +15,6 @@ func TestMemoryIsGivenWithAUnit(t *testing.T) {
 	for _, text := range []string{"", "512", "-1G", "much", "1mg", "nan", "1e30"} {
 		require.Error(t, m.Set(text), text)
 	}
-	require.EqualValues(t, 120<<20, stateBudget(1<<30, 1))
+	require.EqualValues(t, 112<<20, stateBudget(1<<30, 1))
 	require.Zero(t, stateBudget(0, 1))
 }

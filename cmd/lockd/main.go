@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/grpclog"
 
 	"lockd/internal/supervise"
 )
@@ -15,6 +16,10 @@ import (
 func main() {
 	if supervise.RunWatchdog(os.Args) {
 		return
+	}
+	// gRPC logs straight to stderr, which could block a member, and it logs each client that hangs up.
+	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" {
+		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	}
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }

@@ -1,5 +1,5 @@
 // Package connlimit bounds the connections that a process accepts, so that file descriptors are left for its disk and
-// its peers.
+// its peers, and memory for its state (memory.go).
 //
 // A full pool does not refuse a new connection: whoever has leaked the others would then lock out every client and
 // probe. It evicts the connection that is least likely to be missed. A client that was wrongly chosen connects again,
@@ -8,6 +8,7 @@ package connlimit
 
 import (
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 )
@@ -31,11 +32,12 @@ type Pool struct {
 	open      map[*Slot]struct{}
 	closing   int // evicted, and not yet released
 	protected int // slots that are exempt from eviction: at most three quarters of the limit
+	memory    memory
 }
 
 // NewPool returns a pool for limit connections, which must be at least one.
 func NewPool(limit int) *Pool {
-	p := &Pool{limit: limit, open: map[*Slot]struct{}{}}
+	p := &Pool{limit: limit, open: map[*Slot]struct{}{}, memory: memory{limit: math.MaxInt64, heavy: map[*Slot]struct{}{}}}
 	p.released.L = &p.mutex
 	return p
 }
@@ -46,13 +48,21 @@ func (p *Pool) Evictions() uint64 { return p.evictions.Load() }
 // Admit adds a connection, and evicts another one if the pool is full. The caller releases the slot when the
 // connection is closed.
 func (p *Pool) Admit(connection io.Closer) *Slot {
+	s := p.AdmitMember(connection)
+	if evict := p.add(s); evict != nil {
+		evict()
+	}
+	s.Hold(ConnectionBytes)
+	return s
+}
+
+// AdmitMember adds a connection on which another member relays calls. Its descriptor is from the reserve, so it is
+// evicted only for the memory that it holds.
+func (p *Pool) AdmitMember(connection io.Closer) *Slot {
 	s := &Slot{pool: p}
 	s.close = func() {
 		_ = connection.Close() // its reader returns
 		s.Release()
-	}
-	if evict := p.add(s); evict != nil {
-		evict()
 	}
 	return s
 }
@@ -65,19 +75,31 @@ func (p *Pool) add(s *Slot) (evict func()) {
 		p.released.Wait()
 	}
 	if len(p.open) >= p.limit {
-		victim := p.victim()
-		delete(p.open, victim)
-		victim.evicted, evict = true, victim.close
-		p.closing++
-		p.evictions.Add(1)
+		evict = p.evict(p.victim())
 	}
 	s.lastUse.Store(p.clock.Add(2) - 1) // before any use that follows
 	p.open[s] = struct{}{}
 	return evict
 }
 
+// evict takes a slot out of the pool, and returns the function that closes its connection.
+func (p *Pool) evict(s *Slot) (closeConnection func()) {
+	p.remove(s)
+	s.evicted = true
+	p.closing++
+	p.evictions.Add(1)
+	return s.close
+}
+
+func (p *Pool) remove(s *Slot) {
+	s.unprotect()
+	delete(p.open, s)
+	p.memory.charge(s, -s.bytes)
+}
+
 // victim returns the least recently used connection of a sample. It prefers connections that were used once at most,
 // which is what a leak looks like, unless they are few: then they are new ones that need time for their first call.
+// It returns nil if all are exempt.
 func (p *Pool) victim() *Slot {
 	var oldest, oldestUnproven *Slot
 	sampled, unproven := 0, 0

@@ -12,8 +12,11 @@ type Slot struct {
 	lastUse atomic.Uint64 // by the pool's clock
 	uses    atomic.Uint32 // stops counting at provenUses
 
+	received, unsent atomic.Int64 // parts of bytes: see Received and Queue
+
 	// The pool's mutex guards the rest.
 	close                        func()
+	bytes                        int64 // of memory
 	waits                        int
 	protected, evicted, released bool
 }
@@ -27,10 +30,13 @@ func (s *Slot) Use() {
 	if s.uses.Load() < provenUses {
 		s.uses.Add(1)
 	}
+	if s.received.Load() > 0 {
+		s.Hold(-int(s.received.Swap(0)))
+	}
 }
 
 // BeginWait records that a call waits on the connection, which is silent for a good reason until EndWait. That exempts
-// it from eviction, unless three quarters of the pool are exempt already.
+// it from eviction, unless three quarters of the pool are exempt already, or three quarters of its memory are in use.
 func (s *Slot) BeginWait() {
 	if s == nil {
 		return
@@ -39,7 +45,7 @@ func (s *Slot) BeginWait() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	s.waits++
-	if !s.protected && !s.released && p.protected < p.limit*3/4 {
+	if !s.protected && !s.released && !s.evicted && p.protected < p.limit*3/4 && p.memory.used < p.memory.limit/4*3 {
 		s.protected = true
 		p.protected++
 	}
@@ -92,8 +98,7 @@ func (s *Slot) Release() {
 		return
 	}
 	s.released = true
-	s.unprotect()
-	delete(p.open, s)
+	p.remove(s)
 	if s.evicted {
 		p.closing--
 	}

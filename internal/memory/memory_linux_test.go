@@ -16,10 +16,10 @@ func TestTheSmallestLimitCounts(t *testing.T) {
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_DATA, &before))
 	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: uint64(machine - 1), Max: before.Max}))
 	defer func() { require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &before)) }()
-	require.Equal(t, machine-1, Limit())
+	require.Less(t, Limit(), machine-threadStacks, "what is mapped already counts against the limit, too")
 
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(machine - 2))
-	require.Equal(t, machine-2, Limit())
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(400 << 20))
+	require.EqualValues(t, 400<<20, Limit())
 	Keep(300 << 20)
 	require.EqualValues(t, 200<<20, debug.SetMemoryLimit(-1))
 }

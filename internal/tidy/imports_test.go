@@ -55,6 +55,7 @@ var allowedImports = map[string][]string{
 	"lockd/cmd/chaos":                nil,
 	"lockd/trials":                   {"lockd/client", "lockd/fence", "lockd/raft", "lockd/server", "lockd/linearizability", "lockd/schedule", "lockd/internal/freeport"},
 	"lockd/cluster":                  {"lockd/trials"},
+	"lockd/internal/misuse":          {"lockd/client", "lockd/lockfsm", "lockd/server", "lockd/trials", "lockd/wire", "lockd/wire/lockdv1"},
 	"lockd/internal/firstsnapshot":   {"lockd/lockfsm", "lockd/raft"},
 	"lockd/internal/memory":          {},
 	"lockd/internal/exitcode":        {"lockd/sim"},

@@ -1,0 +1,142 @@
+package misuse
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/trials"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// habit is what a slow, stuck or looping client does again and again, each time on a new connection.
+type habit struct {
+	name     string
+	interval time.Duration
+	// once does it one time. Its connection stays open until ctx ends.
+	once func(ctx context.Context, member *trials.Node) error
+}
+
+const (
+	often  = 4 * time.Millisecond
+	seldom = 100 * time.Millisecond
+	// maxOpen is how many connections one habit keeps open to one member: more than the member has descriptors.
+	maxOpen = Descriptors + 32
+	// manyCalls is how many calls a client has in flight on one gRPC connection.
+	manyCalls = 1000
+)
+
+var habits = []habit{
+	{"silent connections to all ports", often, leakSilently},
+	{"HTTP connections that are left open", often, func(ctx context.Context, n *trials.Node) error {
+		return leak(ctx, n.HTTP, []byte("GET /v1/status HTTP/1.1\r\nHost: lockd\r\n\r\n"))
+	}},
+	{"HTTP requests that are never finished", often, func(ctx context.Context, n *trials.Node) error {
+		return leak(ctx, n.HTTP, halfRequest)
+	}},
+	{"frames that are never finished", 5 * often, func(ctx context.Context, n *trials.Node) error {
+		return leak(ctx, n.Client, halfFrame)
+	}},
+	{"listings over HTTP that are not read", 5 * often, func(ctx context.Context, n *trials.Node) error {
+		return leak(ctx, n.HTTP, []byte(strings.Repeat("GET /v1/locks HTTP/1.1\r\nHost: lockd\r\n\r\n", 8)))
+	}},
+	{"listings in frames that are not read", 5 * often, func(ctx context.Context, n *trials.Node) error {
+		return leak(ctx, n.Client, wire.AppendFrame([]byte(wire.FramedPreface), listings))
+	}},
+	{"listings over gRPC that are not read", seldom, stuckCalls(lockdv1.Lockd_List_FullMethodName, manyCalls, &lockdv1.ListRequest{})},
+	{"relayed streams that are not read", seldom, stuckCalls(lockdv1.Lockd_Connect_FullMethodName, 16, wire.Frame(listings))},
+	{"snapshots that are not read", seldom, stuckCalls(lockdv1.Lockd_SaveSnapshot_FullMethodName, 16, &lockdv1.SaveSnapshotRequest{})},
+	{"gRPC calls whose request never comes", seldom, stuckCalls(lockdv1.Lockd_Status_FullMethodName, manyCalls, nil)},
+	{"floods of commands, then a hang-up", seldom, flood},
+}
+
+// What the habits send.
+var (
+	listings    = encode(64, func(int) server.Request { return server.List{} })
+	halfRequest = []byte("POST /v1/hold HTTP/1.1\r\nHost: lockd\r\nContent-Length: 65000\r\n\r\n" + strings.Repeat(" ", 64000))
+	// largestFrame has calls that fail, and so add to the log but not to the state.
+	largestFrame = wire.AppendFrame([]byte(wire.FramedPreface), encode(wire.MaxFrameCalls, func(int) server.Request {
+		return lockfsm.Acquire{Request: lockfsm.Request{Session: 1}, Name: "flood", Value: largestValue}
+	}))
+	halfFrame = largestFrame[:len(largestFrame)-1]
+)
+
+// repeat practices the habit until ctx ends. Being cut off is what such a client has to expect, so it fails only if the
+// habit has never succeeded.
+func (h habit) repeat(ctx context.Context, member *trials.Node) error {
+	var open []context.CancelFunc
+	failure := context.DeadlineExceeded
+	for pause(ctx, h.interval) {
+		if len(open) == maxOpen {
+			open[0]()
+			open = open[1:]
+		}
+		connection, hangUp := context.WithCancel(ctx)
+		open = append(open, hangUp)
+		if err := h.once(connection, member); failure != nil {
+			failure = err
+		}
+	}
+	if failure != nil {
+		return fmt.Errorf("%s never reached member %d: %w", h.name, member.ID, failure)
+	}
+	return nil
+}
+
+func leak(ctx context.Context, address string, data []byte) error {
+	_, err := dial(ctx, address, data)
+	return err
+}
+
+func leakSilently(ctx context.Context, n *trials.Node) error {
+	for _, address := range []string{n.Client, n.HTTP, n.PeerAddress()} {
+		if err := leak(ctx, address, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stuckCalls returns a habit that starts calls on one gRPC connection, and reads no response. A nil request is not
+// sent.
+func stuckCalls(method string, calls int, request any) func(context.Context, *trials.Node) error {
+	return func(ctx context.Context, n *trials.Node) error {
+		connection, err := grpc.NewClient(n.Client, grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithStaticStreamWindowSize(64<<10), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.NewCodec())))
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(ctx, func() { _ = connection.Close() }) // nothing is expected of it
+		relayed := metadata.AppendToOutgoingContext(ctx, "lockd-relay", "1")
+		for range calls {
+			stream, err := connection.NewStream(relayed, &grpc.StreamDesc{ServerStreams: true, ClientStreams: request == nil}, method)
+			if err == nil && request != nil {
+				err = stream.SendMsg(request)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// flood sends a full frame of commands, and hangs up when the first is answered.
+func flood(ctx context.Context, n *trials.Node) error {
+	connection, err := dial(ctx, n.Client, largestFrame)
+	if err != nil {
+		return err
+	}
+	defer connection.Close() //nolint:errcheck // hanging up is the point
+	_, err = io.ReadFull(connection, make([]byte, 1))
+	return err
+}

@@ -1,0 +1,166 @@
+package misuse
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/trials"
+)
+
+// batch is how many calls a filler sends at a time.
+const batch = 100
+
+var largestValue = bytes.Repeat([]byte("v"), lockfsm.MaxValue)
+
+func lockName(number int) string { return fmt.Sprintf("fill/%07d", number) }
+
+// filler is a habit that makes the state grow.
+type filler struct {
+	name string
+	// step adds to the state, and returns the answers that have come.
+	step func(f *filling) ([]server.Answer, error)
+	// keeps says that its sessions stay open when it has been refused.
+	keeps bool
+}
+
+var fillers = []filler{
+	{name: "waiters with the largest values", step: (*filling).queue},
+	{name: "answers that are never acknowledged", step: (*filling).storeAnswers},
+	{name: "sessions that are never closed", step: (*filling).openSessions},
+	{name: "locks with the largest values", step: (*filling).takeLocks, keeps: true},
+}
+
+// filling is the progress of a filler.
+type filling struct {
+	*framed
+	steps    int
+	sessions []lockfsm.SessionID
+}
+
+// untilRefused fills the state until the leader says that memory is short. It returns nil only then.
+func (f filler) untilRefused(ctx context.Context, leader *trials.Node) error {
+	connection, err := dialFramed(ctx, leader.Client)
+	if err != nil {
+		return err
+	}
+	progress := &filling{framed: connection}
+	if _, err := progress.open(); err != nil {
+		return err
+	}
+	for refused := false; !refused; progress.steps++ {
+		answers, err := f.step(progress)
+		if err != nil {
+			return fmt.Errorf("it was not refused for lack of memory: %w", err)
+		}
+		refused = slices.ContainsFunc(answers, lacksMemory)
+	}
+	if f.keeps {
+		return nil
+	}
+	return closeSessions(ctx, leader, progress.sessions)
+}
+
+func lacksMemory(answer server.Answer) bool {
+	refusal, _ := answer.(server.Refusal)
+	return refusal.Reason == server.Overloaded && strings.Contains(refusal.Detail, "memory limit")
+}
+
+// exchange sends calls, and reads their answers. It notes the sessions that they open.
+func (f *filling) exchange(count int, request func(i int) server.Request) ([]server.Answer, error) {
+	if err := f.send(count, request); err != nil {
+		return nil, err
+	}
+	answers, err := f.receive(count)
+	if _, opens := request(0).(lockfsm.Open); opens {
+		for _, answer := range answers {
+			if result, is := answer.(lockfsm.Result); is && result.Status == lockfsm.OK {
+				f.sessions = append(f.sessions, result.Session)
+			}
+		}
+	}
+	return answers, err
+}
+
+func longSession(int) server.Request {
+	return lockfsm.Open{TTL: time.Hour, Owner: strings.Repeat("o", lockfsm.MaxName)}
+}
+
+func (f *filling) open() ([]server.Answer, error) { return f.exchange(1, longSession) }
+
+func (f *filling) openSessions() ([]server.Answer, error) { return f.exchange(batch, longSession) }
+
+func (f *filling) takeLocks() ([]server.Answer, error) {
+	return f.exchange(batch, func(i int) server.Request {
+		return lockfsm.Acquire{Request: lockfsm.Request{Session: f.sessions[0]}, Name: lockName(f.steps*batch + i), Value: largestValue}
+	})
+}
+
+// storeAnswers tries a bystander's lock in a new session, as often as the session keeps the answers.
+func (f *filling) storeAnswers() ([]server.Answer, error) {
+	if answers, err := f.open(); err != nil || lacksMemory(answers[0]) {
+		return answers, err
+	}
+	return f.exchange(lockfsm.MaxRequests, func(i int) server.Request {
+		return lockfsm.Acquire{Request: f.numbered(i), Name: "framed"}
+	})
+}
+
+// queue waits for the bystanders' locks in a new session, and hangs up. Numbered waiters stay in their queues.
+func (f *filling) queue() ([]server.Answer, error) {
+	if answers, err := f.open(); err != nil || lacksMemory(answers[0]) {
+		return answers, err
+	}
+	waiter, err := dialFramed(context.Background(), f.RemoteAddr().String())
+	if err != nil {
+		return nil, err
+	}
+	defer waiter.Close() //nolint:errcheck // hanging up is the point
+	err = waiter.send(batch+1, func(i int) server.Request {
+		acquire := lockfsm.Acquire{Request: f.numbered(i), Name: "framed", Value: largestValue, Wait: lockfsm.Forever}
+		if i == batch { // it is answered when the others are queued
+			acquire.Wait = lockfsm.NoWait
+		}
+		return acquire
+	})
+	if err != nil {
+		return nil, err
+	}
+	return waiter.receive(1)
+}
+
+func (f *filling) numbered(i int) lockfsm.Request {
+	return lockfsm.Request{Session: f.sessions[len(f.sessions)-1], Sequence: lockfsm.Sequence(i + 1)}
+}
+
+func closeSessions(ctx context.Context, leader *trials.Node, sessions []lockfsm.SessionID) error {
+	connection, err := dialFramed(ctx, leader.Client)
+	if err != nil {
+		return err
+	}
+	closing := filling{framed: connection}
+	for some := range slices.Chunk(sessions, batch) {
+		if _, err := closing.exchange(len(some), func(i int) server.Request { return lockfsm.Close{Session: some[i]} }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// closeOwnerOf closes the session that holds a lock.
+func closeOwnerOf(ctx context.Context, leader *trials.Node, name string) error {
+	connection, err := dialFramed(ctx, leader.Client)
+	if err != nil {
+		return err
+	}
+	shown, err := ask[server.Shown](connection, server.Show{Name: name})
+	if err != nil {
+		return err
+	}
+	return closeSessions(ctx, leader, []lockfsm.SessionID{shown.Lock.Session})
+}

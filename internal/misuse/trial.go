@@ -1,0 +1,245 @@
+// Package misuse is the trial in which badly behaved clients meet members that have little memory and few file
+// descriptors. No member may exit, and bystanders with a short TTL must keep their locks.
+//
+// Each habit has a turn of its own, because one habit can hide another: connections that are evicted for their number
+// never get to fill the memory. Then all run together. The habits that fill the state (state.go) come first, and go on
+// until they are refused. The others (connections.go) then meet a cluster whose state is as large as it may be.
+package misuse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"lockd/client"
+	"lockd/trials"
+)
+
+// The limits of each member's process, which finds them out by itself.
+const (
+	Memory      = 512 << 20 // as RLIMIT_DATA: an allocation beyond it ends the process
+	Descriptors = 512
+)
+
+const (
+	turn         = 3 * time.Second  // how long a habit has a member to itself
+	fillTimeout  = 30 * time.Second // a habit that fills the state must be refused by then
+	serveTimeout = 10 * time.Second // a new client must get a lock by then, once all habits have ended
+)
+
+// Report is what the trial saw.
+type Report struct {
+	Took       time.Duration
+	Turns      []Turn
+	Violations []string
+}
+
+// Turn is what a habit did to the members.
+type Turn struct {
+	Habit string
+	Usage
+}
+
+// Run starts a cluster under the limits, and runs the trial.
+func Run(ctx context.Context, setup trials.Setup, progress io.Writer) (report Report, err error) {
+	if setup.Binary, err = confine(setup.Binary, setup.Folder); err != nil {
+		return report, err
+	}
+	err = setup.WithCluster(ctx, func(cluster *trials.Cluster) error {
+		watcher, err := client.New(cluster.Endpoints())
+		if err != nil {
+			return err
+		}
+		defer watcher.Close() //nolint:errcheck // its locks end with the cluster
+		t := &trial{cluster: cluster, watcher: watcher, progress: progress}
+		start := time.Now()
+		err = t.run(ctx)
+		report = Report{Took: time.Since(start), Turns: t.turns, Violations: t.violations}
+		if len(report.Violations) == 0 {
+			report.Violations = strayLogLines(setup.Folder)
+		}
+		return err
+	})
+	return report, err
+}
+
+// confine writes a script that runs the binary under the limits, and returns its path.
+func confine(binary, folder string) (string, error) {
+	path := filepath.Join(folder, "lockd-confined")
+	quoted := "'" + strings.ReplaceAll(binary, "'", `'\''`) + "'"
+	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d && ulimit -n %d && exec %s \"$@\"\n", Memory>>10, Descriptors, quoted)
+	return path, os.WriteFile(path, []byte(script), 0o755)
+}
+
+// strayLogLines names the first line in each member's log that has bypassed its logger. Such a write blocks if nobody
+// reads the log.
+func strayLogLines(folder string) (stray []string) {
+	logs, _ := fs.Glob(os.DirFS(folder), "*.log") // the pattern is valid
+	for _, name := range logs {
+		text, _ := os.ReadFile(filepath.Join(folder, name)) // it was just listed
+		for line := range strings.Lines(string(text)) {
+			if !strings.HasPrefix(line, "{") {
+				stray = append(stray, fmt.Sprintf("%s has a line that is not JSON: %q", name, line))
+				break
+			}
+		}
+	}
+	return stray
+}
+
+type trial struct {
+	cluster    *trials.Cluster
+	watcher    *client.Client
+	progress   io.Writer
+	bystanders []*bystander
+	turns      []Turn
+	violations []string
+}
+
+// errViolated ends the trial early: there are violations.
+var errViolated = errors.New("a promise was broken")
+
+func (t *trial) run(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if t.bystanders, err = startBystanders(ctx, t.cluster); err != nil {
+		return err
+	}
+	for _, step := range []func(context.Context) error{t.fillState, t.abuseConnections, t.serveNewClient} {
+		if err = step(ctx); err != nil {
+			break
+		}
+	}
+	if errors.Is(err, errViolated) {
+		return nil
+	}
+	return err
+}
+
+func (t *trial) fillState(ctx context.Context) error {
+	for _, f := range fillers {
+		err := t.observe(ctx, f.name, func(leader *trials.Node) error {
+			ctx, cancel := context.WithTimeout(ctx, fillTimeout)
+			defer cancel()
+			return f.untilRefused(ctx, leader)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *trial) abuseConnections(ctx context.Context) error {
+	for _, h := range habits {
+		if err := t.observe(ctx, h.name, func(*trials.Node) error { return t.practice(ctx, h) }); err != nil {
+			return err
+		}
+	}
+	return t.observe(ctx, "all these habits at once", func(*trials.Node) error { return t.practice(ctx, habits...) })
+}
+
+// practice runs habits against every member. Several habits share the pace of one, for as many turns: members limit
+// what clients accumulate, not the rate of their requests, and all processes share this machine's processors.
+func (t *trial) practice(ctx context.Context, habits ...habit) error {
+	count := time.Duration(len(habits))
+	ctx, cancel := context.WithTimeout(ctx, count*turn)
+	defer cancel()
+	var running sync.WaitGroup
+	errs := make([]error, len(habits)*len(t.cluster.Nodes))
+	for i := range errs {
+		h, member := habits[i%len(habits)], t.cluster.Nodes[i/len(habits)]
+		h.interval *= count
+		running.Go(func() { errs[i] = h.repeat(ctx, member) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// serveNewClient frees the state, and requires that the cluster grants locks again.
+func (t *trial) serveNewClient(ctx context.Context) error {
+	return t.observe(ctx, "afterwards, a new client", func(leader *trials.Node) error {
+		ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+		defer cancel()
+		if err := closeOwnerOf(ctx, leader, lockName(0)); err != nil {
+			return err
+		}
+		session, err := t.watcher.NewSession(ctx, bystanderTTL)
+		if err != nil {
+			return err
+		}
+		return session.Mutex("new").Lock(ctx)
+	})
+}
+
+// observe runs one turn, and checks the members and the bystanders after it.
+func (t *trial) observe(ctx context.Context, name string, act func(leader *trials.Node) error) error {
+	fmt.Fprintln(t.progress, name)
+	leader, err := t.cluster.AwaitLeader(ctx, t.watcher)
+	if err != nil {
+		return err
+	}
+	usage := watchUsage(ctx, t.cluster, t.bystanders)
+	err = act(leader)
+	t.turns = append(t.turns, Turn{name, usage()})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, violation := range slices.Concat(t.exits(), t.losses(ctx)) {
+		t.violations = append(t.violations, name+": "+violation)
+	}
+	if len(t.violations) > 0 {
+		return errViolated
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+func (t *trial) exits() (exits []string) {
+	for _, n := range t.cluster.Nodes {
+		for _, death := range n.Deaths() {
+			exits = append(exits, fmt.Sprintf("member %d has exited: %s", n.ID, death))
+		}
+	}
+	return exits
+}
+
+func (t *trial) losses(ctx context.Context) (losses []string) {
+	for _, b := range t.bystanders {
+		if err := b.verify(ctx, t.watcher); err != nil {
+			losses = append(losses, fmt.Sprintf("the bystander on %s has lost its lock: %v", b.protocol, err))
+		}
+	}
+	return losses
+}
+
+// BrokenBounds says what a trial without violations has failed to exercise.
+func (r Report) BrokenBounds() (broken []string) {
+	if len(r.Violations) > 0 {
+		return nil
+	}
+	var evicted, snapshots int
+	for _, turn := range r.Turns {
+		evicted += turn.Evicted
+		if turn.Evicted > 0 {
+			snapshots += turn.Snapshots
+		}
+	}
+	if evicted == 0 {
+		broken = append(broken, "a member that evicts connections")
+	}
+	if snapshots == 0 {
+		broken = append(broken, "a snapshot that is written while connections are evicted")
+	}
+	return broken
+}
