@@ -44,9 +44,9 @@ type rawAcquire struct {
 const freePrefix = "free/"
 
 // mustEndFree reports whether the client either reads its grant or has it taken back. A grant that was written to a
-// closed socket counts as sent. So does one that the leader has sent to a follower whose client has just hung up.
+// closed socket counts as sent.
 func (a *rawAcquire) mustEndFree() bool {
-	return a.parting == stays || a.parting == halfCloses && !a.relayed
+	return a.parting == stays || a.parting == halfCloses
 }
 
 // hangups is a workload of such clients, in rounds. Each client has a lock of its own.

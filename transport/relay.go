@@ -180,10 +180,11 @@ func newRelayConnection(peers *Peers, leader raft.ID) *relayConnection {
 type services struct {
 	lockdv1.LockdClient
 	lockdv1.HoldsClient
+	connection *grpc.ClientConn
 }
 
 func (c *relayConnection) service() services {
-	return services{lockdv1.NewLockdClient(c.ClientConn), lockdv1.NewHoldsClient(c.ClientConn)}
+	return services{lockdv1.NewLockdClient(c.ClientConn), lockdv1.NewHoldsClient(c.ClientConn), c.ClientConn}
 }
 
 // dial connects to the leader, unless that has refused relayed calls a moment ago.

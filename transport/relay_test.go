@@ -90,19 +90,43 @@ func TestOnlyMembersCanRelayCalls(t *testing.T) {
 
 func TestACallCanceledAtAFollowerIsHungUpAtTheLeader(t *testing.T) {
 	follower, leader := newRelayMembers(t, nil)
+	follower.always = func(server.Request) server.Answer { return *follower.refuse } // a Resume, too
 	ctx, hangup := context.WithCancel(within(t))
 	ended := follower.acquire(ctx, &lockdv1.AcquireRequest{Name: "a", Wait: forever})
 	await(t, func() bool { return leader.waiting() == 1 })
 	hangup()
 	require.Equal(t, codes.Canceled, status.Code(<-ended))
+	awaitCall[lockfsm.Acquire](t, leader.node).Caller.(transport.Waiter).Queued(7)
 	await(t, func() bool {
 		leader.node.mutex.Lock()
 		defer leader.node.mutex.Unlock()
-		return len(leader.hungUp) == 1
+		return len(leader.hungUp) > 0
 	})
+
+	// The leader may have answered before it learnt of that, so the follower looks for a grant.
+	resume := awaitCall[server.Resume](t, leader.node)
+	require.EqualValues(t, 7, resume.Request.(server.Resume).Place)
+	resume.Caller.Answer(granted, wire.Address{})
+	release := awaitCall[lockfsm.Release](t, leader.node)
+	require.Equal(t, lockfsm.Release{Name: "a", Token: granted.Token}, release.Request)
+	release.Caller.Answer(lockfsm.Result{Status: lockfsm.OK}, wire.Address{})
 }
 
-// A distant leader has answered, and loses its leadership while the answer is on its way. The answer counts.
+// awaitCall returns the node's first call with a request of this type.
+func awaitCall[Request any](t *testing.T, n *node) (call transport.Call) {
+	await(t, func() bool {
+		n.mutex.Lock()
+		defer n.mutex.Unlock()
+		for _, call = range n.calls {
+			if _, is := call.Request.(Request); is {
+				return true
+			}
+		}
+		return false
+	})
+	return call
+}
+
 func TestTheLastAnswerOfADistantLeaderArrives(t *testing.T) {
 	follower, leader := newRelayMembers(t, func(m *member, c *transport.PeersConfig) {
 		if m.id == 1 {
@@ -175,6 +199,9 @@ func TestRefusedCallsDoNotCountTowardsTheLimit(t *testing.T) {
 	}
 	await(t, func() bool { return leader.waiting() == 2 })
 	require.Equal(t, lockdv1.Refusal_OVERLOADED, wire.RefusalIn(<-wait()).GetReason())
+	for range 2 {
+		leader.answer(granted, wire.Address{})
+	}
 }
 
 // If a leader vanishes during a call, the outcome is unknown. A call with a sequence number can safely be repeated at

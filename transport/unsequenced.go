@@ -31,7 +31,8 @@ const releaseTimeout = 10 * time.Second
 // A grant is either taken back or sent, never both. A context that has ended does not prove that nobody listens: an
 // HTTP client may have closed only its sending side. So acquireUnsequenced decides once, and what it returns stands.
 type unsequencedAcquire struct {
-	place lockfsm.Place // its last place in the queue; zero: not queued yet
+	place   lockfsm.Place // its last place in the queue; zero: not queued yet
+	relayed bool          // this member has relayed it
 }
 
 type unsequencedKey struct{}
@@ -50,10 +51,13 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	}
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
-		result, err := unary(ctx, c, request, services.Acquire)
+		result, err := unary(ctx, c, request, waiting.relay)
 		if token := result.GetToken(); token != 0 && ctx.Err() != nil {
 			go c.releaseUndelivered(ctx, m.GetName(), token)
 			return nil, status.FromContextError(ctx.Err()).Err()
+		}
+		if err != nil && ctx.Err() != nil && waiting.relayed && waiting.place != 0 {
+			go c.withdrawRelayed(m, &unsequencedAcquire{place: waiting.place})
 		}
 		if isRelayed(ctx) || result.GetStatus() != lockdv1.Result_CANCELED {
 			return result, c.withdrawnError(waiting, err)
