@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"lockd/bench/report"
@@ -26,7 +27,7 @@ var services = []candidate{
 
 // locks compares lock services.
 func locks(ctx context.Context, arguments []string) error {
-	choices := choices{duration: 2 * time.Second}
+	choices := choices{duration: 2 * time.Second, compares: true}
 	for _, t := range loadTests() {
 		choices.workloads = append(choices.workloads, t.Name)
 	}
@@ -43,6 +44,11 @@ func locks(ctx context.Context, arguments []string) error {
 		if err != nil {
 			return err
 		}
+		others, err := b.otherTree(ctx)
+		if err != nil {
+			return err
+		}
+		systems = append(systems, others...)
 		b.loads(ctx, systems)
 		if b.workloads.has("failover") {
 			b.failovers(ctx, systems)
@@ -71,6 +77,24 @@ func (b *bench) find(ctx context.Context, services []candidate) (systems []*serv
 		}
 		systems = append(systems, s)
 		b.report.Subjects = append(b.report.Subjects, report.Subject{Name: s.Name, Version: s.Version, Settings: s.Settings, Choices: s.Choices})
+	}
+	return systems, nil
+}
+
+// otherTree builds the servers of --against, and returns them as two systems.
+func (b *bench) otherTree(ctx context.Context) (systems []*service.System, err error) {
+	if b.against == "" {
+		return nil, nil
+	}
+	built, err := service.LockdOf(ctx, b.against, filepath.Join(b.folder, "lockd-other"))
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"other", "other again"} {
+		s := *built
+		s.Name, s.Version = name, report.CommitOf(b.against)
+		systems = append(systems, &s)
+		b.report.Subjects = append(b.report.Subjects, report.Subject{Name: s.Name, Version: s.Version, Settings: s.Settings})
 	}
 	return systems, nil
 }

@@ -27,6 +27,7 @@ type options struct {
 	clients   int
 	json      string
 	scratch   string
+	against   string // another source tree of lockd
 	command   string // the command with the options that affect the figures
 }
 
@@ -36,6 +37,7 @@ type choices struct {
 	subjects, workloads []string
 	duration            time.Duration // how long a load is measured by default; zero: 3 s
 	clients             int           // how many clients there are by default; zero: can't be chosen
+	compares            bool          // --against is offered
 }
 
 // names are the chosen names. None means all.
@@ -72,6 +74,9 @@ func parse(name string, choices choices, arguments []string) (*options, error) {
 	flags.StringVar(&o.scratch, "scratch", os.TempDir(), "`directory` on a real disk for data, which is removed at the end")
 	if choices.clients > 0 {
 		flags.IntVar(&o.clients, "clients", choices.clients, "how many clients there are")
+	}
+	if choices.compares {
+		flags.StringVar(&o.against, "against", "", "measure the servers of lockd's source tree in this `directory` too, twice, which shows the noise")
 	}
 	if len(choices.subjects) > 0 {
 		flags.Var(&o.subjects, "only", "measure only these, `names` with commas, of "+strings.Join(choices.subjects, ", "))

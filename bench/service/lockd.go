@@ -19,8 +19,12 @@ func Lockd(ctx context.Context, binaries string) (*System, error) {
 	if err != nil {
 		return nil, err
 	}
-	binary := filepath.Join(binaries, "lockd")
-	if err := build(ctx, module.Directory, "./cmd/lockd", binary); err != nil {
+	return LockdOf(ctx, module.Directory, filepath.Join(binaries, "lockd"))
+}
+
+// LockdOf builds the service of a source tree into the file binary.
+func LockdOf(ctx context.Context, tree, binary string) (*System, error) {
+	if err := build(ctx, tree, "./cmd/lockd", binary); err != nil {
 		return nil, err
 	}
 	return &System{
