@@ -101,6 +101,11 @@ func (l *loop) noteRollbacks(s *raft.Status) {
 	}
 }
 
+func announcesRollback(e raft.Envelope) bool {
+	_, is := e.Message.(*raft.RolledBack)
+	return is
+}
+
 // noteVersion logs the version in force. From then on, members whose programs are too old for it are refused.
 func (l *loop) noteVersion() {
 	if now := l.server.Machine().Version(); now != l.version {

@@ -72,7 +72,8 @@ func TestGrantsAreSentOrTakenBackWheneverClientsHangUp(t *testing.T) {
 	term := h.term()
 	h.addresses = map[bool]string{false: h.nodes[leader].HTTPAddress(), true: h.nodes[h.follower()].HTTPAddress()}
 	h.holder = h.session(h.service)
-	for round, began := 0, time.Now(); round < 60 && (round < 2 || time.Since(began) < time.Second); round++ {
+	for round, began := 0, time.Now(); round < 2 || h.untold == 0 || round < 60 && time.Since(began) < time.Second; round++ {
+		require.Less(t, round, 200, "no client has hung up before its grant")
 		h.round(round)
 	}
 	t.Logf("seed %d: of the clients that half-closed, %d read a grant and %d did not", seed, h.told, h.untold)

@@ -3,6 +3,7 @@ package daemon
 import (
 	"log/slog"
 	"runtime"
+	"slices"
 	"time"
 
 	"lockd/internal/boottime"
@@ -186,6 +187,9 @@ func (l *loop) carryOut() {
 		l.disk.add(l.output.Record)
 	}
 	if len(l.output.Send) > 0 {
+		if slices.ContainsFunc(l.output.Send, announcesRollback) {
+			l.nextStatus = 0 // the member deposes this leader before the next look, which then forgets the finding
+		}
 		l.peers.Send(l.output.Send)
 	}
 	for _, q := range l.output.Queued {

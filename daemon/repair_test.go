@@ -191,9 +191,10 @@ func TestRotInUseIsFoundAndReplaced(t *testing.T) {
 	for sequence := range uint64(60) {
 		require.NotZero(t, c.acquire(fmt.Sprint("lock-", sequence), session, sequence+1))
 	}
-	firstSnapshot := fmt.Sprintf("snapshot-%016x", c.status(1).GetSnapshot())
-	for i, file := range []string{firstSegment, firstSnapshot} {
-		c.flipBit(1, file, 30)
+	// The first repair may write two snapshots and remove the older ones, so the snapshot is chosen after it.
+	snapshot := func() string { return fmt.Sprintf("snapshot-%016x", c.status(1).GetSnapshot()) }
+	for i, file := range []func() string{func() string { return firstSegment }, snapshot} {
+		c.flipBit(1, file(), 30)
 		await(t, func() bool {
 			metrics := c.metrics(1)
 			return strings.Contains(metrics, fmt.Sprintf("\nlockd_rot_found_total %d\n", i+1)) && strings.Contains(metrics, fmt.Sprintf("\nlockd_rot_healed_total %d\n", i+1))

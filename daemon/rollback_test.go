@@ -36,6 +36,7 @@ func TestAMemberOnAnOldCopyAbstainsUntilAllHaveAnswered(t *testing.T) {
 	require.NoError(t, os.CopyFS(directory, os.DirFS(old)))
 	c.start(victim)
 	c.awaitLog(victim, "the data directory is an old copy")
+	c.awaitLog(leader, "a member has lost entries that it had acknowledged")
 	require.ErrorContains(t, c.nodes[victim].Ready(context.Background()), "is an old copy")
 	c.stop(victim)
 	c.start(victim)

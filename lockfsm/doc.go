@@ -104,7 +104,8 @@
 // # Work in steps
 //
 // From version 6 on, one entry ends about a thousand waits or grants at most (ending.go), and only a few unless it is a
-// Close, an Expire or a Clock. NextEnd then tells the leader to propose Clocks until the rest is done. In the meantime,
+// Close, an Expire or a Clock; a hand-over also removes the dead waiters at the head of its queue, up to MaxWaiters.
+// NextEnd then tells the leader to propose Clocks until the rest is done. In the meantime,
 // a lock whose holder's session has ended is free for every command and for Current, and no lock is granted to a waiter
 // whose session has ended or whose time is up. So the steps show only in the views, and in that a waiter is answered,
 // or a kept lock passes on, some entries later than said above.
@@ -130,8 +131,8 @@
 //
 // Cheap invariants are asserted at every step, and a broken one panics: indexes and tokens rise, time does not fall,
 // and a lock is only granted while it is free and only to a live session. Check verifies all others: no lock with
-// waiters is free, every holder's and waiter's session lives, a lock without a holder has a minimum time that is not
-// over, no two locks are held under one token, and all counts and indexes agree. Restore calls Check. Digest covers
+// waiters is free, every holder's and waiter's session lives or is ending, a lock without a holder has a minimum time,
+// no two locks are held under one token, and all counts and indexes agree. Restore calls Check. Digest covers
 // every entry and what it decided, so replicas that differ in a decision differ in their digest.
 //
 // # What is absent

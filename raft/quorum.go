@@ -8,6 +8,12 @@ import (
 // majority is how many of size members are a quorum.
 func majority(size int) int { return size/2 + 1 }
 
+// indispensable reports whether there is no quorum without a member.
+func (m *Membership) indispensable(id ID) bool {
+	needs := func(voters []Member) bool { return position(voters, id) >= 0 && majority(len(voters)) == len(voters) }
+	return needs(m.Members) || needs(m.Former)
+}
+
 // majorityValue is the highest value that a majority has reached. It sorts the few values in place, without an
 // allocation.
 func majorityValue[T cmp.Ordered](values []T) T {

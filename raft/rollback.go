@@ -81,8 +81,11 @@ func (n *Node) checkRollback(p *peer, m *Mismatch) bool {
 
 // tellRollback tells a follower that it has forgotten entries. This is repeated with each heartbeat until the follower
 // enters a later term. The leader repairs the log all the same, because a member with an older binary is not told.
+//
+// One of two voters is not told either, since nobody could be elected while it abstains. Nor need it abstain: every
+// quorum includes the other one, which has forgotten nothing.
 func (n *Node) tellRollback(p *peer) {
-	if p.rolledBack != 0 {
+	if p.rolledBack != 0 && !n.members().indispensable(p.id) {
 		n.outbox = append(n.outbox, n.envelope(p.id, &RolledBack{Term: n.term, Index: p.rolledBack}))
 	}
 }

@@ -26,3 +26,16 @@ func TestARolledBackMemberAbstainsAndMarksItsDisk(t *testing.T) {
 	require.True(t, s.writing[len(s.writing)-1].RolledBack)
 	require.True(t, New(s.config, Stored{Term: 2, Snapshot: s.durable.Snapshot, RolledBack: true}, 0).InDoubt())
 }
+
+func TestOneOfTwoVotersIsRepairedWithoutAbstaining(t *testing.T) {
+	s := established(t, 2)
+	last := s.log.last()
+	s.hear(2, &Appended{Term: s.Term(), Round: s.lead.round, Match: last})
+	s.hear(2, &Mismatch{Term: s.Term(), Round: s.lead.round, PrevIndex: last, Last: last - 1}) // begins a round
+	later := one[*Append](t, s.wait(s.config.Heartbeat), 2).Round
+	sent := s.hear(2, &Mismatch{Term: s.Term(), Round: later, PrevIndex: last, Last: last - 1})
+	sent = append(sent, s.wait(s.config.Heartbeat)...)
+	require.Empty(t, only[*RolledBack](sent, 2))
+	require.Equal(t, last-1, only[*Append](sent, 2)[0].PrevIndex)
+	require.Equal(t, last, s.Followers()[0].RolledBack, "the leader reports it")
+}

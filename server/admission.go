@@ -25,7 +25,27 @@ func (s *Server) obstacle(command lockfsm.Command) string {
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
 // the last eighth of the calls in flight, or the second half of the entries that may be uncommitted.
 func (s *Server) crowdsOut(command lockfsm.Command) bool {
-	return addsToState(command) && (8*s.inFlight() >= 7*s.config.MaxCalls || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
+	if !addsToState(command) || 8*s.inFlight() < 7*s.config.MaxCalls && 2*s.calls.bytes < s.config.Raft.MaxUncommittedBytes {
+		return false
+	}
+	acquire, acquires := command.(lockfsm.Acquire)
+	return !acquires || !s.executed(acquire)
+}
+
+// executed tells whether an Acquire is the repetition of one whose answer is stored.
+func (s *Server) executed(acquire lockfsm.Acquire) bool {
+	_, stored := s.machine.Answer(acquire)
+	return stored
+}
+
+// isNew tells whether a command is an Acquire that may add a lock or a waiter, whatever it acknowledges.
+func (s *Server) isNew(command lockfsm.Command) bool {
+	acquire, is := command.(lockfsm.Acquire)
+	if !is || acquire.Sequence != 0 && acquire.Sequence <= acquire.Acknowledged {
+		return false
+	}
+	acquire.Acknowledged = 0
+	return s.machine.Growth(acquire) > 0
 }
 
 // addsToState tells whether a command asks for a session or a lock.
@@ -51,7 +71,11 @@ func (s *Server) lackOfMemory(command lockfsm.Command) string {
 		// Even one that frees nothing lets its client go on, such as the Cancel of an Acquire that was refused here.
 		limit += budget / 2
 	}
-	if growth := s.machine.Growth(command); growth == 0 || used+growth <= limit {
+	growth := s.machine.Growth(command)
+	if used > s.machine.Bytes() && s.isNew(command) {
+		growth = maxGrowth // what it frees by acknowledging answers, a command in flight may free already
+	}
+	if growth == 0 || used+growth <= limit {
 		return ""
 	}
 	return fmt.Sprintf("the memory limit is reached: member %d has room for %d bytes of sessions and locks. "+

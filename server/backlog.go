@@ -10,20 +10,28 @@ const backlogDivisor = 64
 // anything in the log, and megabytes ahead of it may take longer to replicate than its lease lasts. Here it can.
 type backlog struct {
 	order []CallID // also of callers that have hung up
-	calls map[CallID]lockfsm.Command
+	calls map[CallID]Request
 }
 
-// submit handles a client's command now, or when it is its turn.
-func (s *Server) submit(id CallID, command lockfsm.Command) {
-	b := &s.backlog
-	if !addsToState(command) || len(b.calls) == 0 && s.logHasRoom() || s.crowdsOut(command) {
-		s.handleCommand(id, command)
-		return
-	}
+func (b *backlog) add(c Call) {
 	if b.calls == nil {
-		b.calls = map[CallID]lockfsm.Command{}
+		b.calls = map[CallID]Request{}
 	}
-	b.order, b.calls[id] = append(b.order, id), command
+	b.order, b.calls[c.ID] = append(b.order, c.ID), c.Request
+}
+
+// mustWaitItsTurn tells whether a request goes into the backlog. One for which there is no room is refused at once.
+func (s *Server) mustWaitItsTurn(request Request) bool {
+	if len(s.backlog.calls) == 0 && s.logHasRoom() {
+		return false
+	}
+	switch r := request.(type) {
+	case lockfsm.Command:
+		return addsToState(r) && !s.crowdsOut(r)
+	case Hold: // it only renews its ticket once its Acquire is executed
+		return r.Token == 0 && !s.executed(r.acquire()) && !s.crowdsOut(r.acquire())
+	}
+	return false
 }
 
 func (s *Server) logHasRoom() bool {
@@ -37,14 +45,14 @@ func (s *Server) backlogDue() bool { return len(s.backlog.order) > 0 && s.logHas
 func (s *Server) submitBacklog() {
 	for b := &s.backlog; s.backlogDue(); b.order = b.order[1:] {
 		id := b.order[0]
-		command, waits := b.calls[id]
+		request, waits := b.calls[id]
 		delete(b.calls, id)
 		switch {
 		case !waits:
 		case s.handover.stopping:
 			s.refuse(id, Stopping, "")
 		default:
-			s.handleCommand(id, command)
+			s.start(Call{ID: id, Request: request})
 		}
 	}
 }

@@ -36,9 +36,18 @@ func (s *Server) dispatch(c Call) {
 		s.refuse(c.ID, reason, "")
 		return
 	}
+	if s.mustWaitItsTurn(c.Request) {
+		s.backlog.add(c)
+		return
+	}
+	s.start(c)
+}
+
+// start begins a call that the node has accepted.
+func (s *Server) start(c Call) {
 	switch r := c.Request.(type) {
 	case lockfsm.Command:
-		s.submit(c.ID, r)
+		s.handleCommand(c.ID, r)
 	case Hold:
 		s.handleHold(c.ID, r)
 	case Unhold:
@@ -150,7 +159,7 @@ func (s *Server) tooManyWait(command lockfsm.Command) bool {
 	}
 	acquire := command.(lockfsm.Acquire)
 	answer, _ := s.machine.Answer(acquire)
-	waits := s.machine.Current(acquire.Name) != 0 && (s.machine.Growth(acquire) > 0 || answer.Status == lockfsm.Waiting)
+	waits := s.machine.Current(acquire.Name) != 0 && (s.isNew(acquire) || answer.Status == lockfsm.Waiting)
 	return waits || 4*s.calls.blocking >= 3*s.config.MaxCalls
 }
 

@@ -150,6 +150,9 @@ func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
 		c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 256 << 10 })
 		ann, bob, leader := c.open(time.Hour), c.open(time.Hour), c.leader()
 		release := lockfsm.Release{Name: "a", Token: c.grant(ann, 1, "a")}
+		ticket := c.ticket(Hold{Name: "a"}).Ticket
+		c.send(leader, Hold{Name: "a", Ticket: ticket})
+		c.settle()
 		var last CallID
 		for i := range 3000 {
 			flood := acquire(bob, 0, fmt.Sprint(i))
@@ -157,8 +160,10 @@ func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
 			last = c.send(leader, flood)
 		}
 		spared := []CallID{c.send(leader, renew(ann)), c.send(leader, release)}
+		waiting := c.send(leader, Hold{Name: "a", Ticket: ticket})
 		c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
 		require.Equal(t, Overloaded, c.answers[last].(Refusal).Reason)
+		require.Equal(t, HoldHeld, c.answers[waiting].(Holding).State)
 		for _, id := range spared {
 			require.IsType(t, lockfsm.Result{}, c.answers[id])
 		}
@@ -176,7 +181,7 @@ func TestARenewalOvertakesLargeRequests(t *testing.T) {
 		request.Value = make([]byte, lockfsm.MaxValue)
 		large = append(large, c.send(leader, request))
 	}
-	renewal := c.send(leader, renew(ann))
+	renewal, hold := c.send(leader, renew(ann)), c.send(leader, Hold{Name: "new"})
 	leader.inbox = append(leader.inbox, Hangup{large[20]})
 	c.until(func() bool { return c.answers[renewal] != nil })
 	require.NotContains(t, c.answers, large[10])
@@ -186,5 +191,23 @@ func TestARenewalOvertakesLargeRequests(t *testing.T) {
 	leader.cut = true
 	c.until(func() bool { return c.answers[large[99]] != nil })
 	require.Equal(t, NotLeader, c.answers[large[99]].(Refusal).Reason)
+	require.Equal(t, NotLeader, c.answers[hold].(Refusal).Reason, "a new Hold waits its turn, too")
 	require.Zero(t, leader.server.inFlight())
+}
+
+func TestAcquiresInFlightDoNotAllCountTheSameAcknowledgement(t *testing.T) {
+	const budget, batch = 256 << 10, 32
+	c := newCluster(t, 1, func(config *Config) {
+		config.Raft.MeasureInterval, config.Raft.Budget, config.Raft.MaxUncommittedBytes = time.Second, budget, 16<<20
+	})
+	ann, leader := c.open(time.Hour), c.leader()
+	for done := 0; done < 20*batch; done += batch {
+		for i := done + 1; i <= done+batch; i++ {
+			request := acquire(ann, lockfsm.Sequence(i), fmt.Sprint(i))
+			request.Value, request.Acknowledged = make([]byte, 1000), lockfsm.Sequence(done)
+			c.send(leader, request)
+		}
+		c.settle()
+	}
+	require.InDelta(t, budget-(16<<10), leader.server.machine.Bytes(), 16<<10)
 }

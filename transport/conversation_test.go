@@ -120,6 +120,27 @@ func TestPagesAreLimitedAndEachEndsItsFrame(t *testing.T) {
 	require.Len(t, sheet.sent, maxPages)
 }
 
+func TestOtherRepliesAreSentWhileAPageWaitsForItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sheet := &fakeStream{}
+		talk := newTestStream(sheet, ClientsConfig{MaxStreamCalls: 4})
+		talk.clients.pageTurn <- struct{}{}
+		calls, _ := talk.admit([]wire.Call{{ID: 1, Request: server.List{}}, {ID: 2, Request: lockfsm.Renew{}}})
+		calls[0].Caller.Answer(server.Listed{}, wire.Address{})
+		calls[1].Caller.Answer(lockfsm.Result{Status: lockfsm.OK}, wire.Address{})
+		talk.wake()
+		ended, written := make(chan error, 1), make(chan error)
+		go func() { written <- talk.write(ended) }()
+		synctest.Wait()
+		require.Equal(t, [][]wire.Reply{{{ID: 2, Answer: lockfsm.Result{Status: lockfsm.OK}}}}, sheet.sent)
+		ended <- nil
+		<-talk.clients.pageTurn
+		require.NoError(t, <-written)
+		require.EqualValues(t, 1, sheet.sent[1][0].ID)
+		require.Empty(t, talk.clients.pageTurn)
+	})
+}
+
 // deadlines records the read deadlines that are set.
 type deadlines struct {
 	*httptest.ResponseRecorder

@@ -23,10 +23,13 @@ func isPage(answer server.Answer) bool {
 func (c *Clients) awaitPageTurn(ctx context.Context) error {
 	select {
 	case c.pageTurn <- struct{}{}:
-		return nil
+		if ctx.Err() == nil {
+			return nil
+		}
+		<-c.pageTurn
 	case <-ctx.Done():
-		return status.FromContextError(ctx.Err()).Err()
 	}
+	return status.FromContextError(ctx.Err()).Err()
 }
 
 // pageResponse turns a page of a listing into the response of a unary call, and charges the connection with it.

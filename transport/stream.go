@@ -72,7 +72,12 @@ func (s *stream) write(ended <-chan error) error {
 	for last := false; !last || !s.idle(); {
 		select {
 		case <-s.woken:
-			if err := s.flush(); err != nil {
+			replies, _ := s.next(false)
+			if err := s.sendReplies(replies); err != nil {
+				return err
+			}
+		case s.pageTurn() <- struct{}{}:
+			if err := s.sendPage(); err != nil {
 				return err
 			}
 		case err := <-ended:
@@ -97,32 +102,55 @@ func (s *stream) write(ended <-chan error) error {
 	return nil
 }
 
-func (s *stream) flush() error {
-	for more := true; more; {
+// pageTurn returns the channel on which the stream takes its turn to encode a page (awaitPageTurn), or nil if it has no
+// page to send. Its other replies are sent while it waits.
+func (s *stream) pageTurn() chan<- struct{} {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if len(s.pages) == 0 {
+		return nil
+	}
+	return s.clients.pageTurn
+}
+
+// flush sends all replies, and takes no turns.
+func (s *stream) flush() (err error) {
+	for more := true; more && err == nil; {
 		var replies []wire.Reply
 		replies, more = s.next(true)
-		for frame := range frames(replies) {
-			encoded, err := s.encode(frame)
-			if err != nil {
-				return err
-			}
-			if err := s.send(frame, func() error { return s.rpc.SendMsg(wire.Frame(encoded)) }); err != nil {
-				return err
-			}
+		err = s.sendReplies(replies)
+	}
+	return err
+}
+
+// sendPage sends one page. The stream has the turn, and gives it up before it may have to wait for the client.
+func (s *stream) sendPage() error {
+	replies, _ := s.next(true)
+	others, page := replies[:len(replies)-1], replies[len(replies)-1:]
+	encoded := s.encode(page)
+	<-s.clients.pageTurn
+	if err := s.sendReplies(others); err != nil {
+		return err
+	}
+	return s.sendFrame(page, encoded)
+}
+
+func (s *stream) sendReplies(replies []wire.Reply) error {
+	for frame := range frames(replies) {
+		if err := s.sendFrame(frame, s.encode(frame)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
 // encode encodes a frame, and charges the connection with it.
-func (s *stream) encode(frame []wire.Reply) ([]byte, error) {
-	if isPage(frame[len(frame)-1].Answer) {
-		if err := s.clients.awaitPageTurn(s.rpc.Context()); err != nil {
-			return nil, err
-		}
-		defer func() { <-s.clients.pageTurn }()
-	}
+func (s *stream) encode(frame []wire.Reply) wire.Frame {
 	encoded := wire.EncodeReplies(make([]byte, 0, roomForReply*len(frame)), frame)
 	s.slot.Queue(len(encoded))
-	return encoded, nil
+	return encoded
+}
+
+func (s *stream) sendFrame(frame []wire.Reply, encoded wire.Frame) error {
+	return s.send(frame, func() error { return s.rpc.SendMsg(encoded) })
 }

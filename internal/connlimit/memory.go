@@ -9,6 +9,8 @@ const (
 	ConnectionBytes = 32 << 10
 	// heavyBytes is more than a connection holds unless it has many calls in flight or unread responses.
 	heavyBytes = 256 << 10
+	// pingBytes is more than a ping and its answer take, with TLS.
+	pingBytes = 128
 	// meterStep is the resolution of a Meter, in bytes.
 	meterStep = 8 << 10
 )
@@ -50,18 +52,22 @@ func (p *Pool) shed() {
 	for p.memory.used > p.memory.limit {
 		victim := p.memoryVictim()
 		if victim == nil {
-			return // only other members are connected, and each holds little
+			return // only other members are connected
 		}
 		go p.evict(victim)()
 	}
 }
 
 // memoryVictim returns the connection that holds the most, unless the heavy ones are not the problem: then there are
-// too many connections, and the choice is the same as when descriptors run out.
+// too many connections, and the choice is the same as when descriptors run out. The connection of a member carries the
+// calls of many clients, and is spared unless it holds half of the memory.
 func (p *Pool) memoryVictim() *Slot {
 	var heaviest *Slot
 	var total int64
 	for s := range p.memory.heavy {
+		if _, isClient := p.open[s]; !isClient && s.bytes < p.memory.limit/2 {
+			continue
+		}
 		if total += s.bytes; heaviest == nil || s.bytes > heaviest.bytes {
 			heaviest = s
 		}
@@ -106,9 +112,10 @@ func (s *Slot) Straining() bool {
 	return s.bytes >= heavyBytes && p.memory.used >= p.memory.limit/4
 }
 
-// Received charges the connection with bytes that it has sent, until its next request is complete (Use).
+// Received charges the connection with bytes that it has sent, until its next request is complete (Use). Pings
+// are too small to count, or they would add up on a connection that is idle for days.
 func (s *Slot) Received(bytes int) {
-	if s != nil && bytes > 0 {
+	if s != nil && bytes > pingBytes {
 		s.Hold(bytes)
 		s.received.Add(int64(bytes))
 	}

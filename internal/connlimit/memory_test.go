@@ -55,6 +55,7 @@ func TestEveryChargeIsCredited(t *testing.T) {
 	var meter Meter
 	for name, charge := range map[string][2]func(){
 		"received": {func() { c.Received(meterStep) }, c.Use},
+		"pings":    {func() { c.Received(39); c.Hold(meterStep) }, func() { c.Hold(-meterStep) }},
 		"queued":   {func() { c.Queue(meterStep) }, func() { c.Written(100); c.Written(1 << 20) }},
 		"metered":  {func() { meter.Set(c.Slot, meterStep+1) }, func() { meter.Set(c.Slot, 1) }},
 	} {
@@ -68,4 +69,17 @@ func TestEveryChargeIsCredited(t *testing.T) {
 	c.Written(heavyBytes)
 	require.Zero(t, p.memory.used)
 	require.Empty(t, p.memory.heavy)
+}
+
+func TestAMembersConnectionIsSparedUnlessItHoldsHalf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, relay := poolWithMemory(4<<20), &connection{}
+		relay.Slot = p.AdmitMember(relay)
+		relay.Hold(2<<20 - 1)
+		for range 500 {
+			connect(p, 1)
+		}
+		require.True(t, relay.Hold(0))
+		require.False(t, relay.Hold(1<<20))
+	})
 }
