@@ -101,7 +101,8 @@ func (b *bench) interleave(ctx context.Context, w *report.Workload, clusters []*
 
 func (b *bench) round(ctx context.Context, w *report.Workload, clusters []*service.Cluster, sizes []int, run load, round int) {
 	for _, clients := range sizes {
-		for _, c := range clusters {
+		for i := range clusters {
+			c := clusters[(i+round)%len(clusters)] // each takes its turn after the previous size
 			b.measure(ctx, w, c.System.Name, strconv.Itoa(clients), round, func() (workload.Figures, error) {
 				return run(ctx, c, clients, b.duration)
 			})
