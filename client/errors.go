@@ -22,9 +22,9 @@ var (
 	// ErrReleasedByOthers.
 	ErrLost = errors.New("the session is lost")
 	// ErrClosedByOthers: the servers no longer know the session, though it was renewed in time. Another client has
-	// closed it, like an operator with lockd sessions close, or the cluster was restored from a backup. It is an
-	// ErrLost.
-	ErrClosedByOthers error = lossError("another client has closed the session")
+	// closed it, like an operator with lockd sessions close, or the cluster was reinstalled or restored from a backup.
+	// It is an ErrLost.
+	ErrClosedByOthers error = lossError("another client has closed the session, or the cluster was reinstalled or restored")
 	// ErrReleasedByOthers: another client has released the lock by its token, like an operator with lockd release. The
 	// session lives. It is an ErrLost.
 	ErrReleasedByOthers error = lossError("another client has released the lock")

@@ -414,7 +414,7 @@ func TestASessionEndedByOthersIsLost(t *testing.T) {
 	require.ErrorIs(t, context.Cause(m.Context()), ErrLost)
 	require.ErrorIs(t, context.Cause(m.Context()), ErrClosedByOthers)
 	require.ErrorIs(t, s.Err(), ErrClosedByOthers)
-	require.EqualError(t, m.Unlock(within(t)), `unlock "film": another client has closed the session`)
+	require.EqualError(t, m.Unlock(within(t)), `unlock "film": another client has closed the session, or the cluster was reinstalled or restored`)
 	require.ErrorIs(t, whole.Renew(within(t), s.ID()), ErrLost)
 }
 

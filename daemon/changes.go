@@ -101,6 +101,23 @@ func (l *loop) noteRollbacks(s *raft.Status) {
 	}
 }
 
+// noteRefusals logs when the cluster begins to refuse new locks for longer, or soon will. It looks healthy otherwise.
+func (l *loop) noteRefusals() {
+	machine := l.server.Machine()
+	member, limit := l.server.Node().SmallestBudget()
+	if used := machine.Bytes(); !l.nearlyFull && limit > 0 && used >= limit/10*9 {
+		l.nearlyFull = true
+		l.logger.Warn("the state is near the memory limit, at which new sessions and locks are refused",
+			"bytes", used, "limit", limit, "limited_by", uint64(member))
+	} else if used < limit/10*8 {
+		l.nearlyFull = false
+	}
+	if left := machine.Settings().GrantsFrom - machine.Time(); left > 0 && !l.delaysGrants {
+		l.delaysGrants = true
+		l.logger.Warn("the cluster was recovered, and grants no lock until the old leases are over", "left", left.Round(time.Second))
+	}
+}
+
 func announcesRollback(e raft.Envelope) bool {
 	_, is := e.Message.(*raft.RolledBack)
 	return is

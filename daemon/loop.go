@@ -53,11 +53,12 @@ type loop struct {
 	nextStatus   time.Duration
 	delays       delayWatch // as last logged
 	// explainAt is when to log next why there is no leader. Zero: there is one.
-	explainAt          time.Duration
-	checkParticipation func(*raft.Status) error // says why the node takes no part in its cluster
-	connectionMemory   int64                    // as last passed on
-	stopping           bool
-	handoverDone       chan struct{} // closed when a Stop was asked for, and there is nothing left to hand over
+	explainAt                time.Duration
+	checkParticipation       func(*raft.Status) error // says why the node takes no part in its cluster
+	nearlyFull, delaysGrants bool                     // as last logged
+	connectionMemory         int64                    // as last passed on
+	stopping                 bool
+	handoverDone             chan struct{} // closed when a Stop was asked for, and there is nothing left to hand over
 }
 
 // clock is the server's clock: monotonic time since the loop was made, which also counts while the machine is
@@ -116,6 +117,7 @@ func (l *loop) watchStatus(now time.Duration) {
 	l.nextStatus = now + statusInterval
 	status := l.server.Node().Status()
 	l.noteRollbacks(&status)
+	l.noteRefusals()
 	l.noteDelays(now, &status)
 	l.noteLeaderless(now, &status)
 }

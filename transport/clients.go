@@ -159,6 +159,7 @@ func commonOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.NewCodec()),
 		grpc.InTapHandle(chargeCall),
+		grpc.MaxHeaderListSize(maxHeader),
 		grpc.MaxRecvMsgSize(MaxRequest),
 		grpc.MaxSendMsgSize(MaxResponse),
 		grpc.StaticStreamWindowSize(streamWindow),

@@ -15,6 +15,7 @@ const (
 	framedConnectionBytes = 8 << 10  // a framed connection has no goroutine, and keeps no buffers but those of TLS
 	grpcConnectionBytes   = 96 << 10 // buffers for reading and writing, and three goroutines
 	grpcCallBytes         = 16 << 10 // a goroutine, and the request
+	headerFieldBytes      = 32       // a field of its metadata, beside the text
 	callBytes             = 512      // a call of a conversation in the node's tables, without its value
 	replyBytes            = 256      // a reply that is not encoded yet
 	pageBytes             = 64 << 10 // likewise; it shares names and values with the lock machine
@@ -25,12 +26,18 @@ const (
 var errEvicted = status.Error(codes.ResourceExhausted, "connections have used up their share of this member's memory")
 
 // chargeCall charges the connection with a gRPC call from its first frame to its end.
-func chargeCall(ctx context.Context, _ *tap.Info) (context.Context, error) {
-	slot := slotIn(ctx)
-	if !slot.Hold(grpcCallBytes) {
+func chargeCall(ctx context.Context, call *tap.Info) (context.Context, error) {
+	slot, header := slotIn(ctx), 0
+	for key, values := range call.Header {
+		for _, value := range values {
+			header += len(key) + len(value) + headerFieldBytes
+		}
+	}
+	slot.Decoded(header)
+	if !slot.Hold(grpcCallBytes + header) {
 		return ctx, errEvicted
 	}
-	context.AfterFunc(ctx, func() { slot.Hold(-grpcCallBytes) })
+	context.AfterFunc(ctx, func() { slot.Hold(-grpcCallBytes - header) })
 	if slot.Straining() {
 		// gRPC starts a goroutine for each call as fast as it can read them, and Go would run thousands of those before
 		// the node's loop. This lets the connection start one call in each round of the scheduler.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
 	"lockd/lockfsm"
 	"lockd/server"
@@ -61,6 +62,13 @@ func TestAConnectionThatHoldsTooMuchMemoryIsEvicted(t *testing.T) {
 		},
 		"unread gRPC responses": func(t *testing.T, client, _ string) { startCalls(t, client, 8, &lockdv1.ListRequest{}) },
 		"unfinished gRPC calls": func(t *testing.T, client, _ string) { startCalls(t, client, 200, nil) },
+		"large metadata": func(t *testing.T, client, _ string) {
+			connection, ctx := dialGRPC(t, client), metadata.AppendToOutgoingContext(t.Context(), "large", strings.Repeat("m", 60_000))
+			for range 40 {
+				_, _ = connection.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, lockdv1.Lockd_Connect_FullMethodName)
+				_, _ = lockdv1.NewLockdClient(connection).Acquire(t.Context(), &lockdv1.AcquireRequest{Name: "a", Sequence: 1})
+			}
+		},
 		"unread frames": func(t *testing.T, client, _ string) {
 			for range 8 {
 				framed := dialFramed(t, client, nil)

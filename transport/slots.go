@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/protobuf/proto"
 
 	"lockd/internal/connlimit"
 )
@@ -38,7 +39,9 @@ func slotIn(ctx context.Context) *connlimit.Slot {
 
 // noteUse records each unary call as a use of its connection.
 func noteUse(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	slotIn(ctx).Use()
+	slot := slotIn(ctx)
+	slot.Use()
+	slot.Decoded(proto.Size(request.(proto.Message)))
 	return handler(ctx, request)
 }
 
@@ -47,6 +50,7 @@ func noteFrame(slot *connlimit.Slot, frame []byte) {
 	if len(frame) > 0 {
 		slot.Use()
 	}
+	slot.Decoded(len(frame))
 }
 
 // httpSlots keeps the connections of an HTTP server in a pool. It uses the server's hooks, because net/http treats a

@@ -107,9 +107,8 @@ func refuse(reason server.Reason, detail string) error {
 // relayedKey marks the context of a call that another member has relayed. Such a call is not relayed again.
 type relayedKey struct{}
 
-func markRelayed(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	slotIn(ctx).Use()
-	return handler(context.WithValue(ctx, relayedKey{}, true), request)
+func markRelayed(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	return noteUse(context.WithValue(ctx, relayedKey{}, true), request, info, handler)
 }
 
 func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil }

@@ -48,7 +48,7 @@ Ctrl-C stops the cluster, and so does closing the terminal.`,
 		logger, finish := logging.open(command.ErrOrStderr())
 		defer finish()
 		config := daemon.Config{Above: *above, HTTPHosts: *hosts, Logger: logger}
-		config.Limits.StateBytes = memory.keep(devNodes)
+		config.Limits.StateBytes = memory.keep(devNodes, logger)
 		return runDev(printer, config, *data, int(*base))
 	}
 	return command

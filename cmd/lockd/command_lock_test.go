@@ -380,7 +380,7 @@ func TestTheCommandIsEndedWhenAnotherClientTakesTheLock(t *testing.T) {
 		says string
 	}{
 		"released": {func(token, _ string) outcome { return ask(t, "release", "taken/released", token) }, "another client has released the lock"},
-		"closed":   {func(_, session string) outcome { return ask(t, "sessions", "close", session) }, "another client has closed the session"},
+		"closed":   {func(_, session string) outcome { return ask(t, "sessions", "close", session) }, "another client has closed the session, or the cluster was reinstalled or restored"},
 	} {
 		p := start(t, "lock", "taken/"+name, "--ttl", "3s", "--", "sh", "-c", "echo $LOCKD_TOKEN; "+stubborn)
 		token, command := p.line(), p.number()

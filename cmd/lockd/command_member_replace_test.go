@@ -129,4 +129,5 @@ func TestReplaceRemovesASilentMemberFirstAndAHealthyOneLast(t *testing.T) {
 		return strings.Contains(lockd(nil, "status", "--endpoints", endpoints[0]).out, "member 3 can't be reached")
 	})
 	require.Regexp(t, `^lockd: removing member 3, which is silent\n.*no spare voter.*\nlockd: adding member 5`, replace("3", join(5), "[1 4 5]"))
+	require.Contains(t, replace("9", join(6), "[1 4 5 6]"), "warning: no member 9 belongs to the cluster")
 }

@@ -67,7 +67,7 @@ SIGTERM and SIGINT hand leadership over and stop the node. A second signal ends 
 		if err != nil {
 			return err
 		}
-		config.Limits.StateBytes = s.memory.keep(1)
+		config.Limits.StateBytes = s.memory.keep(1, logger)
 		return serve(config, s.renewals)
 	}
 	return command

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"errors"
+	"log/slog"
 	"math"
 	"strconv"
 	"strings"
@@ -53,19 +55,26 @@ func (m *memoryFlag) Set(text string) error {
 }
 
 // keep makes the process stay within its memory, and returns the budget for the state of each of its members.
-func (m *memoryFlag) keep(members int64) int64 {
-	limit := int64(*m)
-	if limit == 0 {
-		limit = memory.Limit()
+func (m *memoryFlag) keep(members int64, logger *slog.Logger) int64 {
+	limit, found := int64(*m), memory.Limit()
+	switch {
+	case limit == 0 && found > 0 && found < minMemory:
+		logger.Warn("the process may use less memory than lockd needs: check GOMEMLIMIT, the cgroup and resource limits",
+			"bytes", found, "needed", minMemory)
+	case found > 0 && limit > found:
+		logger.Warn("--memory is more than the process may use, so it can run out of memory", "memory", limit, "available", found)
 	}
+	limit = cmp.Or(limit, found)
+	logger.Info("memory", "bytes", limit, "state_budget", stateBudget(limit, members))
 	memory.Keep(limit)
 	return stateBudget(limit, members)
 }
 
 // stateBudget returns how large the state may grow in a process with that much memory and that many members.
+// It has a minimum, since one member's budget limits the whole cluster.
 func stateBudget(limit int64, members int64) int64 {
 	if limit == 0 {
 		return 0
 	}
-	return max(limit-minMemory, limit/2) / stateShare / members
+	return max(limit-minMemory, limit/2, minMemory/4) / stateShare / members
 }

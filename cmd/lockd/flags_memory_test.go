@@ -16,5 +16,6 @@ func TestMemoryIsGivenWithAUnit(t *testing.T) {
 		require.Error(t, m.Set(text), text)
 	}
 	require.EqualValues(t, 112<<20, stateBudget(1<<30, 1))
+	require.EqualValues(t, 4<<20, stateBudget(400, 1), "GOMEMLIMIT without its unit")
 	require.Zero(t, stateBudget(0, 1))
 }

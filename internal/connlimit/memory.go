@@ -1,5 +1,7 @@
 package connlimit
 
+import "sync/atomic"
+
 // The transports charge each slot with an estimate of the memory that its connection holds: its buffers, calls in
 // flight, incomplete requests and responses that the client has not read. Beyond the pool's limit, connections are
 // evicted.
@@ -11,6 +13,8 @@ const (
 	heavyBytes = 256 << 10
 	// pingBytes is more than a ping and its answer take, with TLS.
 	pingBytes = 128
+	// framingBytes is more than the protocols add to a small request.
+	framingBytes = 256
 	// meterStep is the resolution of a Meter, in bytes.
 	meterStep = 8 << 10
 )
@@ -112,12 +116,19 @@ func (s *Slot) Straining() bool {
 	return s.bytes >= heavyBytes && p.memory.used >= p.memory.limit/4
 }
 
-// Received charges the connection with bytes that it has sent, until its next request is complete (Use). Pings
-// are too small to count, or they would add up on a connection that is idle for days.
+// Received charges the connection with bytes that it has sent, until as many are Decoded. Pings are too small to count,
+// or they would add up on a connection that is idle for days.
 func (s *Slot) Received(bytes int) {
 	if s != nil && bytes > pingBytes {
 		s.Hold(bytes)
 		s.received.Add(int64(bytes))
+	}
+}
+
+// Decoded credits what was received for a complete request of that size, and for its framing.
+func (s *Slot) Decoded(bytes int) {
+	if s != nil {
+		s.credit(&s.received, bytes+bytes/64+framingBytes)
 	}
 }
 
@@ -131,14 +142,20 @@ func (s *Slot) Queue(bytes int) (open bool) {
 	return open
 }
 
-// Written credits what was queued, up to bytes. Only the goroutine that writes to the connection may call it.
+// Written credits what was queued, up to bytes.
 func (s *Slot) Written(bytes int) {
-	if s == nil {
-		return
+	if s != nil {
+		s.credit(&s.unsent, bytes)
 	}
-	if credit := min(int64(bytes), s.unsent.Load()); credit > 0 {
-		s.unsent.Add(-credit)
-		s.Hold(-int(credit))
+}
+
+// credit takes up to bytes from a part of the charge.
+func (s *Slot) credit(part *atomic.Int64, bytes int) {
+	for charged := part.Load(); charged > 0; charged = part.Load() {
+		if credit := min(int64(bytes), charged); part.CompareAndSwap(charged, charged-credit) {
+			s.Hold(-int(credit))
+			return
+		}
 	}
 }
 

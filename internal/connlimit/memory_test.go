@@ -54,7 +54,7 @@ func TestEveryChargeIsCredited(t *testing.T) {
 	c := connect(p, 0)
 	var meter Meter
 	for name, charge := range map[string][2]func(){
-		"received": {func() { c.Received(meterStep) }, c.Use},
+		"received": {func() { c.Received(meterStep); c.Use() }, func() { c.Decoded(meterStep) }},
 		"pings":    {func() { c.Received(39); c.Hold(meterStep) }, func() { c.Hold(-meterStep) }},
 		"queued":   {func() { c.Queue(meterStep) }, func() { c.Written(100); c.Written(1 << 20) }},
 		"metered":  {func() { meter.Set(c.Slot, meterStep+1) }, func() { meter.Set(c.Slot, 1) }},
@@ -82,4 +82,12 @@ func TestAMembersConnectionIsSparedUnlessItHoldsHalf(t *testing.T) {
 		require.True(t, relay.Hold(0))
 		require.False(t, relay.Hold(1<<20))
 	})
+}
+
+func TestASmallRequestDoesNotCreditAnUnfinishedOne(t *testing.T) {
+	p := poolWithMemory(4 << 20)
+	c := connect(p, 0)
+	c.Received(1 << 20)
+	c.Decoded(100)
+	require.InDelta(t, ConnectionBytes+1<<20, p.Memory(), 1000)
 }

@@ -30,9 +30,6 @@ func (s *Slot) Use() {
 	if s.uses.Load() < provenUses {
 		s.uses.Add(1)
 	}
-	if s.received.Load() > 0 {
-		s.Hold(-int(s.received.Swap(0)))
-	}
 }
 
 // BeginWait records that a call waits on the connection, which is silent for a good reason until EndWait. That exempts

@@ -1,0 +1,51 @@
+package daemon_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/daemon"
+	"lockd/raft"
+	"lockd/wire/lockdv1"
+)
+
+func TestAMemberWarnsOfItsMemoryLimit(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	config := c.configs[1]
+	config.Limits.StateBytes = 100_000
+	c.configs[1] = config
+	c.start(1)
+	c.awaitReady(1)
+	session := c.session(c.clients[1])
+	var err error
+	for i := 0; err == nil && i < 100; i++ {
+		_, err = c.clients[1].Acquire(within(t), &lockdv1.AcquireRequest{Session: session, Name: fmt.Sprint(i), Value: strings.Repeat("v", 4000)})
+	}
+	require.Equal(t, codes.ResourceExhausted, status.Code(err))
+	c.awaitLog(1, "the state is near the memory limit")
+}
+
+func TestARecoveredClusterSaysThatItDelaysGrants(t *testing.T) {
+	t.Parallel()
+	c, survivor, _, _ := stoppedCluster(t)
+	made, err := examine(t, c.configs[survivor].Directory).Recover(daemon.Recovery{
+		Members: []raft.ID{1, 2, 3}, Directory: filepath.Join(t.TempDir(), "new"), GrantDelay: time.Hour,
+	})
+	require.NoError(t, err)
+	c.move(made.Directories)
+	for id := range c.configs {
+		c.start(id)
+	}
+	service := c.clients[c.leader()]
+	_, err = service.Acquire(within(t), &lockdv1.AcquireRequest{Session: c.session(service), Name: "a"})
+	require.ErrorContains(t, err, "until the old leases are over")
+	c.awaitLog(1, "grants no lock until the old leases are over")
+}
