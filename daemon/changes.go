@@ -102,7 +102,7 @@ func (l *loop) noteRollbacks(s *raft.Status) {
 }
 
 // noteRefusals logs when the cluster begins to refuse new locks for longer, or soon will. It looks healthy otherwise.
-func (l *loop) noteRefusals() {
+func (l *loop) noteRefusals(s *raft.Status) {
 	machine := l.server.Machine()
 	member, limit := l.server.Node().SmallestBudget()
 	if used := machine.Bytes(); !l.nearlyFull && limit > 0 && used >= limit/10*9 {
@@ -112,7 +112,8 @@ func (l *loop) noteRefusals() {
 	} else if used < limit/10*8 {
 		l.nearlyFull = false
 	}
-	if left := machine.Settings().GrantsFrom - machine.Time(); left > 0 && !l.delaysGrants {
+	upToDate := s.Leader != 0 && machine.Revision() == uint64(s.Last) // a restart begins at the snapshot's time
+	if left := machine.Settings().GrantsFrom - machine.Time(); left > 0 && upToDate && !l.delaysGrants {
 		l.delaysGrants = true
 		l.logger.Warn("the cluster was recovered, and grants no lock until the old leases are over", "left", left.Round(time.Second))
 	}

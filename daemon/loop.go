@@ -117,7 +117,7 @@ func (l *loop) watchStatus(now time.Duration) {
 	l.nextStatus = now + statusInterval
 	status := l.server.Node().Status()
 	l.noteRollbacks(&status)
-	l.noteRefusals()
+	l.noteRefusals(&status)
 	l.noteDelays(now, &status)
 	l.noteLeaderless(now, &status)
 }

@@ -275,6 +275,7 @@ func (d *digest) peer(n *Node, p *peer) {
 	d.number(uint64(p.acknowledged.index))
 	d.number(p.acknowledged.round)
 	d.number(uint64(p.rolledBack))
+	d.flag(p.repairedUntold)
 	d.flow(&p.flow)
 	d.flag(n.recentlyActive(p))
 	d.flag(p.answered)

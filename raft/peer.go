@@ -50,6 +50,8 @@ type peer struct {
 
 	acknowledged acknowledgement
 	rolledBack   Index // it had acknowledged this entry, and has lost it; zero: nothing of the kind is known
+	// repairedUntold says that it has that entry again, and was not told of its loss: see tellRollback.
+	repairedUntold bool
 
 	version      uint8  // Config.Version, as it last said; zero: not yet
 	versionRound uint64 // the round in which it said so

@@ -58,6 +58,9 @@ func (n *Node) noteAcknowledged(p *peer, match Index) {
 	if match > p.acknowledged.index {
 		p.acknowledged = acknowledgement{index: match, round: n.lead.round + 1}
 	}
+	if p.rolledBack != 0 && match >= p.rolledBack && n.members().indispensable(p.id) {
+		p.repairedUntold = true
+	}
 }
 
 // checkRollback looks whether a follower lacks an entry that it has acknowledged. It returns false if the answer says
@@ -70,6 +73,7 @@ func (n *Node) checkRollback(p *peer, m *Mismatch) bool {
 		return false
 	default:
 		p.rolledBack, p.acknowledged = a.index, acknowledgement{}
+		p.repairedUntold = false
 		n.tellRollback(p)
 		if p.mode != installing { // what it has lost no longer counts for a commit
 			p.match = 0
@@ -82,10 +86,10 @@ func (n *Node) checkRollback(p *peer, m *Mismatch) bool {
 // tellRollback tells a follower that it has forgotten entries. This is repeated with each heartbeat until the follower
 // enters a later term. The leader repairs the log all the same, because a member with an older binary is not told.
 //
-// One of two voters is not told either, since nobody could be elected while it abstains. Nor need it abstain: every
-// quorum includes the other one, which has forgotten nothing.
+// One of two voters is not told either, since nobody could be elected while it abstains. Every quorum of this
+// membership includes the other one, which has forgotten nothing.
 func (n *Node) tellRollback(p *peer) {
-	if p.rolledBack != 0 && !n.members().indispensable(p.id) {
+	if p.rolledBack != 0 && !p.repairedUntold && !n.members().indispensable(p.id) {
 		n.outbox = append(n.outbox, n.envelope(p.id, &RolledBack{Term: n.term, Index: p.rolledBack}))
 	}
 }

@@ -38,4 +38,9 @@ func TestOneOfTwoVotersIsRepairedWithoutAbstaining(t *testing.T) {
 	require.Empty(t, only[*RolledBack](sent, 2))
 	require.Equal(t, last-1, only[*Append](sent, 2)[0].PrevIndex)
 	require.Equal(t, last, s.Followers()[0].RolledBack, "the leader reports it")
+
+	s.hear(2, &Appended{Term: s.Term(), Round: later, Match: last})
+	s.members().Members = with(s.members().Members, Member{ID: 3, Incarnation: 3})
+	s.tellRollback(s.lead.peer(2))
+	require.Empty(t, only[*RolledBack](s.outbox, 2), "nor is it told when a third voter has joined")
 }

@@ -25,17 +25,8 @@ func (s *Server) obstacle(command lockfsm.Command) string {
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
 // the last eighth of the calls in flight, or the second half of the entries that may be uncommitted.
 func (s *Server) crowdsOut(command lockfsm.Command) bool {
-	if !addsToState(command) || 8*s.inFlight() < 7*s.config.MaxCalls && 2*s.calls.bytes < s.config.Raft.MaxUncommittedBytes {
-		return false
-	}
-	acquire, acquires := command.(lockfsm.Acquire)
-	return !acquires || !s.executed(acquire)
-}
-
-// executed tells whether an Acquire is the repetition of one whose answer is stored.
-func (s *Server) executed(acquire lockfsm.Acquire) bool {
-	_, stored := s.machine.Answer(acquire)
-	return stored
+	return addsToState(command) &&
+		(8*s.inFlight() >= 7*s.config.MaxCalls || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
 }
 
 // isNew tells whether a command is an Acquire that may add a lock or a waiter, whatever it acknowledges.

@@ -28,8 +28,8 @@ func (s *Server) mustWaitItsTurn(request Request) bool {
 	switch r := request.(type) {
 	case lockfsm.Command:
 		return addsToState(r) && !s.crowdsOut(r)
-	case Hold: // it only renews its ticket once its Acquire is executed
-		return r.Token == 0 && !s.executed(r.acquire()) && !s.crowdsOut(r.acquire())
+	case Hold:
+		return s.proposesAcquire(r) && !s.crowdsOut(r.acquire())
 	}
 	return false
 }

@@ -106,7 +106,7 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		s.reply(id, lockfsm.Result{Status: limit})
 		return
 	}
-	if why := s.obstacle(h.acquire()); why != "" && h.Token == 0 {
+	if why := s.obstacle(h.acquire()); why != "" && s.proposesAcquire(h) {
 		s.refuse(id, Overloaded, why)
 		return
 	}
@@ -115,13 +115,19 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		s.handleCommand(id, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
 		return
 	}
-	if _, asked := s.machine.Answer(h.acquire()); !asked && h.Token == 0 && !s.diskFull {
+	if s.proposesAcquire(h) && !s.diskFull {
 		if err := s.propose(h.acquire(), proposal{}); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())
 			return
 		}
 	}
 	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}})
+}
+
+// proposesAcquire tells whether a Hold still has to ask for its lock. After that it only renews its ticket.
+func (s *Server) proposesAcquire(h Hold) bool {
+	_, asked := s.machine.Answer(h.acquire())
+	return !asked && h.Token == 0
 }
 
 // limitReached returns the limit of the lock machine that keeps a Hold from its lock or its place in the queue, or OK.

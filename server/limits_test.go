@@ -157,6 +157,9 @@ func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
 		for i := range 3000 {
 			flood := acquire(bob, 0, fmt.Sprint(i))
 			flood.Value = make([]byte, valueBytes*(1-i/100%2)) // small ones fill the room that large ones leave
+			if i%2 == 1 {
+				flood = acquire(ann, 1, "a") // a repetition
+			}
 			last = c.send(leader, flood)
 		}
 		spared := []CallID{c.send(leader, renew(ann)), c.send(leader, release)}

@@ -19,6 +19,7 @@ const (
 	callBytes             = 512      // a call of a conversation in the node's tables, without its value
 	replyBytes            = 256      // a reply that is not encoded yet
 	pageBytes             = 64 << 10 // likewise; it shares names and values with the lock machine
+	pingBytes             = 128      // more than a ping of gRPC and its answer take, with TLS
 	// jsonFactor is the memory that a message takes while it is sent as JSON, divided by the size of its texts.
 	jsonFactor = 3
 )

@@ -64,7 +64,10 @@ type trackedConnection struct {
 // Read implements net.Conn.
 func (c *trackedConnection) Read(data []byte) (int, error) {
 	n, err := c.Conn.Read(data)
-	c.slot.Received(n)
+	// Pings would add up on a connection that is idle for days. A framed connection charges its slot itself.
+	if n > pingBytes && !c.handedOver.Load() {
+		c.slot.Received(n)
+	}
 	return n, err
 }
 

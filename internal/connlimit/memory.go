@@ -11,8 +11,6 @@ const (
 	ConnectionBytes = 32 << 10
 	// heavyBytes is more than a connection holds unless it has many calls in flight or unread responses.
 	heavyBytes = 256 << 10
-	// pingBytes is more than a ping and its answer take, with TLS.
-	pingBytes = 128
 	// framingBytes is more than the protocols add to a small request.
 	framingBytes = 256
 	// meterStep is the resolution of a Meter, in bytes.
@@ -63,21 +61,14 @@ func (p *Pool) shed() {
 }
 
 // memoryVictim returns the connection that holds the most, unless the heavy ones are not the problem: then there are
-// too many connections, and the choice is the same as when descriptors run out. The connection of a member carries the
-// calls of many clients, and is spared unless it holds half of the memory.
+// too many connections, and the choice is the same as when descriptors run out. The connections of members carry the
+// calls of many clients, and are spared unless they hold half of the memory together.
 func (p *Pool) memoryVictim() *Slot {
-	var heaviest *Slot
-	var total int64
-	for s := range p.memory.heavy {
-		if _, isClient := p.open[s]; !isClient && s.bytes < p.memory.limit/2 {
-			continue
-		}
-		if total += s.bytes; heaviest == nil || s.bytes > heaviest.bytes {
-			heaviest = s
-		}
+	if member, total := p.heaviest(false); member != nil && total >= p.memory.limit/2 {
+		return member
 	}
-	if heaviest != nil && total >= p.memory.limit/4 {
-		return heaviest
+	if client, total := p.heaviest(true); client != nil && total >= p.memory.limit/4 {
+		return client
 	}
 	if s := p.victim(); s != nil {
 		return s
@@ -85,7 +76,20 @@ func (p *Pool) memoryVictim() *Slot {
 	for s := range p.open {
 		return s
 	}
-	return heaviest
+	return nil
+}
+
+// heaviest returns the heavy connection of a client, or of a member, that holds the most, and what all such hold.
+func (p *Pool) heaviest(ofClient bool) (heaviest *Slot, total int64) {
+	for s := range p.memory.heavy {
+		if _, isClient := p.open[s]; isClient != ofClient {
+			continue
+		}
+		if total += s.bytes; heaviest == nil || s.bytes > heaviest.bytes {
+			heaviest = s
+		}
+	}
+	return heaviest, total
 }
 
 // Hold charges the connection with bytes, or credits it if they are negative. That may evict it or others, and does not
@@ -116,10 +120,9 @@ func (s *Slot) Straining() bool {
 	return s.bytes >= heavyBytes && p.memory.used >= p.memory.limit/4
 }
 
-// Received charges the connection with bytes that it has sent, until as many are Decoded. Pings are too small to count,
-// or they would add up on a connection that is idle for days.
+// Received charges the connection with bytes that it has sent, until as many are Decoded.
 func (s *Slot) Received(bytes int) {
-	if s != nil && bytes > pingBytes {
+	if s != nil && bytes > 0 {
 		s.Hold(bytes)
 		s.received.Add(int64(bytes))
 	}

@@ -55,7 +55,6 @@ func TestEveryChargeIsCredited(t *testing.T) {
 	var meter Meter
 	for name, charge := range map[string][2]func(){
 		"received": {func() { c.Received(meterStep); c.Use() }, func() { c.Decoded(meterStep) }},
-		"pings":    {func() { c.Received(39); c.Hold(meterStep) }, func() { c.Hold(-meterStep) }},
 		"queued":   {func() { c.Queue(meterStep) }, func() { c.Written(100); c.Written(1 << 20) }},
 		"metered":  {func() { meter.Set(c.Slot, meterStep+1) }, func() { meter.Set(c.Slot, 1) }},
 	} {
@@ -71,7 +70,7 @@ func TestEveryChargeIsCredited(t *testing.T) {
 	require.Empty(t, p.memory.heavy)
 }
 
-func TestAMembersConnectionIsSparedUnlessItHoldsHalf(t *testing.T) {
+func TestConnectionsOfMembersAreSparedUnlessTheyHoldHalf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, relay := poolWithMemory(4<<20), &connection{}
 		relay.Slot = p.AdmitMember(relay)
@@ -80,7 +79,8 @@ func TestAMembersConnectionIsSparedUnlessItHoldsHalf(t *testing.T) {
 			connect(p, 1)
 		}
 		require.True(t, relay.Hold(0))
-		require.False(t, relay.Hold(1<<20))
+		require.True(t, p.AdmitMember(&connection{}).Hold(1<<20))
+		require.False(t, relay.Hold(0))
 	})
 }
 

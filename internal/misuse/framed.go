@@ -2,7 +2,6 @@ package misuse
 
 import (
 	"context"
-	"fmt"
 	"net"
 
 	"lockd/server"
@@ -62,20 +61,4 @@ func (f *framed) receive(count int) (answers []server.Answer, err error) {
 		}
 	}
 	return answers, nil
-}
-
-// ask makes one call, whose answer must be an A.
-func ask[A server.Answer](f *framed, request server.Request) (answer A, err error) {
-	if err := f.send(1, func(int) server.Request { return request }); err != nil {
-		return answer, err
-	}
-	answers, err := f.receive(1)
-	if err != nil {
-		return answer, err
-	}
-	answer, is := answers[0].(A)
-	if !is {
-		return answer, fmt.Errorf("%T was answered with %+v", request, answers[0])
-	}
-	return answer, nil
 }

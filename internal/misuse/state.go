@@ -3,6 +3,7 @@ package misuse
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,8 +18,6 @@ import (
 const batch = 100
 
 var largestValue = bytes.Repeat([]byte("v"), lockfsm.MaxValue)
-
-func lockName(number int) string { return fmt.Sprintf("fill/%07d", number) }
 
 // filler is a habit that makes the state grow.
 type filler struct {
@@ -36,22 +35,22 @@ var fillers = []filler{
 	{name: "locks with the largest values", step: (*filling).takeLocks, keeps: true},
 }
 
-// filling is the progress of a filler.
+// filling is the progress of a filler. It follows the leader.
 type filling struct {
 	*framed
+	ctx      context.Context
+	leader   func(context.Context) (*trials.Node, error)
 	steps    int
 	sessions []lockfsm.SessionID
 }
 
 // untilRefused fills the state until the leader says that memory is short. It returns nil only then.
-func (f filler) untilRefused(ctx context.Context, leader *trials.Node) error {
-	connection, err := dialFramed(ctx, leader.Client)
-	if err != nil {
-		return err
-	}
-	progress := &filling{framed: connection}
+func (f filler) untilRefused(progress *filling) error {
 	if _, err := progress.open(); err != nil {
 		return err
+	}
+	if len(progress.sessions) == 0 {
+		return errors.New("its first session was refused")
 	}
 	for refused := false; !refused; progress.steps++ {
 		answers, err := f.step(progress)
@@ -63,7 +62,7 @@ func (f filler) untilRefused(ctx context.Context, leader *trials.Node) error {
 	if f.keeps {
 		return nil
 	}
-	return closeSessions(ctx, leader, progress.sessions)
+	return progress.close(progress.sessions)
 }
 
 func lacksMemory(answer server.Answer) bool {
@@ -71,20 +70,49 @@ func lacksMemory(answer server.Answer) bool {
 	return refusal.Reason == server.Overloaded && strings.Contains(refusal.Detail, "memory limit")
 }
 
-// exchange sends calls, and reads their answers. It notes the sessions that they open.
+func lostLeader(answer server.Answer) bool {
+	refusal, _ := answer.(server.Refusal)
+	return refusal.Reason == server.NotLeader || refusal.Reason == server.Unknown
+}
+
+// exchange sends calls to the leader, and returns their answers. It repeats them if the leader changes.
 func (f *filling) exchange(count int, request func(i int) server.Request) ([]server.Answer, error) {
-	if err := f.send(count, request); err != nil {
-		return nil, err
+	for {
+		if err := f.connect(); err != nil {
+			return nil, err
+		}
+		if err := f.send(count, request); err != nil {
+			return nil, err
+		}
+		answers, err := f.receive(count)
+		if _, opens := request(0).(lockfsm.Open); opens {
+			f.noteSessions(answers)
+		}
+		if !slices.ContainsFunc(answers, lostLeader) {
+			return answers, err
+		}
+		_ = f.Close() // all its calls are answered
+		f.framed = nil
 	}
-	answers, err := f.receive(count)
-	if _, opens := request(0).(lockfsm.Open); opens {
-		for _, answer := range answers {
-			if result, is := answer.(lockfsm.Result); is && result.Status == lockfsm.OK {
-				f.sessions = append(f.sessions, result.Session)
-			}
+}
+
+func (f *filling) connect() error {
+	if f.framed != nil {
+		return nil
+	}
+	leader, err := f.leader(f.ctx)
+	if err == nil {
+		f.framed, err = dialFramed(f.ctx, leader.Client)
+	}
+	return err
+}
+
+func (f *filling) noteSessions(answers []server.Answer) {
+	for _, answer := range answers {
+		if result, is := answer.(lockfsm.Result); is && result.Status == lockfsm.OK {
+			f.sessions = append(f.sessions, result.Session)
 		}
 	}
-	return answers, err
 }
 
 func longSession(int) server.Request {
@@ -97,7 +125,8 @@ func (f *filling) openSessions() ([]server.Answer, error) { return f.exchange(ba
 
 func (f *filling) takeLocks() ([]server.Answer, error) {
 	return f.exchange(batch, func(i int) server.Request {
-		return lockfsm.Acquire{Request: lockfsm.Request{Session: f.sessions[0]}, Name: lockName(f.steps*batch + i), Value: largestValue}
+		name := fmt.Sprintf("fill/%07d", f.steps*batch+i)
+		return lockfsm.Acquire{Request: lockfsm.Request{Session: f.sessions[0]}, Name: name, Value: largestValue}
 	})
 }
 
@@ -116,7 +145,7 @@ func (f *filling) queue() ([]server.Answer, error) {
 	if answers, err := f.open(); err != nil || lacksMemory(answers[0]) {
 		return answers, err
 	}
-	waiter, err := dialFramed(context.Background(), f.RemoteAddr().String())
+	waiter, err := dialFramed(f.ctx, f.RemoteAddr().String())
 	if err != nil {
 		return nil, err
 	}
@@ -138,29 +167,11 @@ func (f *filling) numbered(i int) lockfsm.Request {
 	return lockfsm.Request{Session: f.sessions[len(f.sessions)-1], Sequence: lockfsm.Sequence(i + 1)}
 }
 
-func closeSessions(ctx context.Context, leader *trials.Node, sessions []lockfsm.SessionID) error {
-	connection, err := dialFramed(ctx, leader.Client)
-	if err != nil {
-		return err
-	}
-	closing := filling{framed: connection}
+func (f *filling) close(sessions []lockfsm.SessionID) error {
 	for some := range slices.Chunk(sessions, batch) {
-		if _, err := closing.exchange(len(some), func(i int) server.Request { return lockfsm.Close{Session: some[i]} }); err != nil {
+		if _, err := f.exchange(len(some), func(i int) server.Request { return lockfsm.Close{Session: some[i]} }); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// closeOwnerOf closes the session that holds a lock.
-func closeOwnerOf(ctx context.Context, leader *trials.Node, name string) error {
-	connection, err := dialFramed(ctx, leader.Client)
-	if err != nil {
-		return err
-	}
-	shown, err := ask[server.Shown](connection, server.Show{Name: name})
-	if err != nil {
-		return err
-	}
-	return closeSessions(ctx, leader, []lockfsm.SessionID{shown.Lock.Session})
 }

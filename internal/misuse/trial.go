@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/lockfsm"
 	"lockd/trials"
 )
 
@@ -100,6 +101,7 @@ type trial struct {
 	watcher    *client.Client
 	progress   io.Writer
 	bystanders []*bystander
+	kept       []lockfsm.SessionID // the sessions that keep the state full
 	turns      []Turn
 	violations []string
 }
@@ -124,12 +126,21 @@ func (t *trial) run(ctx context.Context) (err error) {
 	return err
 }
 
+func (t *trial) leader(ctx context.Context) (*trials.Node, error) {
+	return t.cluster.AwaitLeader(ctx, t.watcher)
+}
+
 func (t *trial) fillState(ctx context.Context) error {
 	for _, f := range fillers {
-		err := t.observe(ctx, f.name, func(leader *trials.Node) error {
+		err := t.observe(ctx, f.name, func() error {
 			ctx, cancel := context.WithTimeout(ctx, fillTimeout)
 			defer cancel()
-			return f.untilRefused(ctx, leader)
+			progress := &filling{ctx: ctx, leader: t.leader}
+			err := f.untilRefused(progress)
+			if f.keeps {
+				t.kept = append(t.kept, progress.sessions...)
+			}
+			return err
 		})
 		if err != nil {
 			return err
@@ -140,11 +151,11 @@ func (t *trial) fillState(ctx context.Context) error {
 
 func (t *trial) abuseConnections(ctx context.Context) error {
 	for _, h := range habits {
-		if err := t.observe(ctx, h.name, func(*trials.Node) error { return t.practice(ctx, h) }); err != nil {
+		if err := t.observe(ctx, h.name, func() error { return t.practice(ctx, h) }); err != nil {
 			return err
 		}
 	}
-	return t.observe(ctx, "all these habits at once", func(*trials.Node) error { return t.practice(ctx, habits...) })
+	return t.observe(ctx, "all these habits at once", func() error { return t.practice(ctx, habits...) })
 }
 
 // practice runs habits against every member. Several habits share the pace of one, for as many turns: members limit
@@ -166,10 +177,10 @@ func (t *trial) practice(ctx context.Context, habits ...habit) error {
 
 // serveNewClient frees the state, and requires that the cluster grants locks again.
 func (t *trial) serveNewClient(ctx context.Context) error {
-	return t.observe(ctx, "afterwards, a new client", func(leader *trials.Node) error {
+	return t.observe(ctx, "afterwards, a new client", func() error {
 		ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 		defer cancel()
-		if err := closeOwnerOf(ctx, leader, lockName(0)); err != nil {
+		if err := (&filling{ctx: ctx, leader: t.leader}).close(t.kept); err != nil {
 			return err
 		}
 		session, err := t.watcher.NewSession(ctx, bystanderTTL)
@@ -181,14 +192,10 @@ func (t *trial) serveNewClient(ctx context.Context) error {
 }
 
 // observe runs one turn, and checks the members and the bystanders after it.
-func (t *trial) observe(ctx context.Context, name string, act func(leader *trials.Node) error) error {
+func (t *trial) observe(ctx context.Context, name string, act func() error) error {
 	fmt.Fprintln(t.progress, name)
-	leader, err := t.cluster.AwaitLeader(ctx, t.watcher)
-	if err != nil {
-		return err
-	}
 	usage := watchUsage(ctx, t.cluster, t.bystanders)
-	err = act(leader)
+	err := act()
 	t.turns = append(t.turns, Turn{name, usage()})
 	if ctx.Err() != nil {
 		return ctx.Err()
