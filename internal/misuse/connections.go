@@ -56,19 +56,22 @@ var habits = []habit{
 	{"relayed streams that are not read", seldom, stuckCalls(lockdv1.Lockd_Connect_FullMethodName, 16, wire.Frame(listings))},
 	{"snapshots that are not read", seldom, stuckCalls(lockdv1.Lockd_SaveSnapshot_FullMethodName, 16, &lockdv1.SaveSnapshotRequest{})},
 	{"gRPC calls whose request never comes", seldom, stuckCalls(lockdv1.Lockd_Status_FullMethodName, manyCalls, nil)},
+	{"a loop of commands that fail", 2 * often, writeToLog},
 	{"floods of commands, then a hang-up", seldom, flood},
 }
 
 // What the habits send.
 var (
-	listings    = encode(64, func(int) server.Request { return server.List{} })
-	halfRequest = []byte("POST /v1/hold HTTP/1.1\r\nHost: lockd\r\nContent-Length: 65000\r\n\r\n" + strings.Repeat(" ", 64000))
-	// largestFrame has calls that fail, and so add to the log but not to the state.
-	largestFrame = wire.AppendFrame([]byte(wire.FramedPreface), encode(wire.MaxFrameCalls, func(int) server.Request {
-		return lockfsm.Acquire{Request: lockfsm.Request{Session: 1}, Name: "flood", Value: largestValue}
-	}))
-	halfFrame = largestFrame[:len(largestFrame)-1]
+	listings     = encode(64, func(int) server.Request { return server.List{} })
+	halfRequest  = []byte("POST /v1/hold HTTP/1.1\r\nHost: lockd\r\nContent-Length: 65000\r\n\r\n" + strings.Repeat(" ", 64000))
+	largestFrame = wire.AppendFrame([]byte(wire.FramedPreface), encode(wire.MaxFrameCalls, failingCommand))
+	halfFrame    = largestFrame[:len(largestFrame)-1]
 )
+
+// failingCommand adds to the log, but not to the state.
+func failingCommand(int) server.Request {
+	return lockfsm.Acquire{Request: lockfsm.Request{Session: 1}, Name: "flood", Value: largestValue}
+}
 
 // repeat practices the habit until ctx ends. Being cut off is what such a client has to expect, so it fails only if the
 // habit has never succeeded.
@@ -128,6 +131,21 @@ func stuckCalls(method string, calls int, request any) func(context.Context, *tr
 		}
 		return nil
 	}
+}
+
+// writeToLog makes the members write snapshots, for which they need memory and file descriptors.
+func writeToLog(ctx context.Context, n *trials.Node) error {
+	const commands = 40
+	connection, err := dialFramed(ctx, n.Client)
+	if err != nil {
+		return err
+	}
+	defer connection.Close() //nolint:errcheck // it is not used again
+	if err := connection.send(commands, failingCommand); err != nil {
+		return err
+	}
+	_, err = connection.receive(commands)
+	return err
 }
 
 // flood sends a full frame of commands, and hangs up when the first is answered.
