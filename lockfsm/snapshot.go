@@ -1,7 +1,6 @@
 package lockfsm
 
 import (
-	"bytes"
 	"encoding/binary"
 	"iter"
 )
@@ -30,19 +29,17 @@ func (s *Snapshot) Revision() uint64 { return s.revision }
 
 // Encode returns all chunks as one slice. Equal states have equal bytes.
 //
-// The chunks are collected first and copied once. A slice that grows by append would copy hundreds of megabytes at a
-// time, and a pause of the garbage collector waits for such a copy to end. That can take longer than an election
-// timeout.
+// It encodes twice, first to learn the size. Collecting the chunks would take twice the memory. A slice that grows by
+// append would copy hundreds of megabytes at a time, and a pause of the garbage collector waits for such a copy to end.
+// That can take longer than an election timeout.
 func (s *Snapshot) Encode() []byte {
-	var pieces [][]byte
 	size := 0
 	for chunk := range s.Chunks() {
-		pieces = append(pieces, bytes.Clone(chunk))
 		size += len(chunk)
 	}
 	data := make([]byte, 0, size)
-	for _, piece := range pieces {
-		data = append(data, piece...)
+	for chunk := range s.Chunks() {
+		data = append(data, chunk...)
 	}
 	return data
 }
