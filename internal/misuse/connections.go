@@ -35,8 +35,14 @@ const (
 	manyCalls = 1000
 )
 
+var (
+	leaking = habit{"silent connections to all ports", often, leakSilently}
+	writing = habit{"a loop of commands that fail", often, writeToLog}
+)
+
 var habits = []habit{
-	{"silent connections to all ports", often, leakSilently},
+	leaking,
+	writing,
 	{"HTTP connections that are left open", often, func(ctx context.Context, n *trials.Node) error {
 		return leak(ctx, n.HTTP, []byte("GET /v1/status HTTP/1.1\r\nHost: lockd\r\n\r\n"))
 	}},
@@ -56,7 +62,6 @@ var habits = []habit{
 	{"relayed streams that are not read", seldom, stuckCalls(lockdv1.Lockd_Connect_FullMethodName, 16, wire.Frame(listings))},
 	{"snapshots that are not read", seldom, stuckCalls(lockdv1.Lockd_SaveSnapshot_FullMethodName, 16, &lockdv1.SaveSnapshotRequest{})},
 	{"gRPC calls whose request never comes", seldom, stuckCalls(lockdv1.Lockd_Status_FullMethodName, manyCalls, nil)},
-	{"a loop of commands that fail", 2 * often, writeToLog},
 	{"floods of commands, then a hang-up", seldom, flood},
 }
 

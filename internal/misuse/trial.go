@@ -32,7 +32,7 @@ const (
 
 const (
 	turn         = 3 * time.Second  // how long a habit has a member to itself
-	fillTimeout  = 30 * time.Second // a habit that fills the state must be refused by then
+	fillTimeout  = 30 * time.Second // by then a habit must have filled the state, or the log
 	serveTimeout = 10 * time.Second // a new client must get a lock by then, once all habits have ended
 )
 
@@ -155,7 +155,22 @@ func (t *trial) abuseConnections(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := t.observe(ctx, "snapshots among leaked connections", func() error { return t.snapshotWhileLeaking(ctx) }); err != nil {
+		return err
+	}
 	return t.observe(ctx, "all these habits at once", func() error { return t.practice(ctx, habits...) })
+}
+
+// snapshotWhileLeaking goes on until the members have written snapshots while they were short of descriptors.
+func (t *trial) snapshotWhileLeaking(ctx context.Context) error {
+	for members, start := len(t.cluster.Nodes), time.Now(); time.Since(start) < fillTimeout; {
+		usage := watchUsage(ctx, t.cluster, nil)
+		err := t.practice(ctx, leaking, writing)
+		if seen := usage(); err != nil || seen.Evicted > 0 && seen.Snapshots >= members {
+			return err
+		}
+	}
+	return errors.New("the members wrote no snapshots while they evicted connections")
 }
 
 // practice runs habits against every member. Several habits share the pace of one, for as many turns: members limit
@@ -228,25 +243,4 @@ func (t *trial) losses(ctx context.Context) (losses []string) {
 		}
 	}
 	return losses
-}
-
-// BrokenBounds says what a trial without violations has failed to exercise.
-func (r Report) BrokenBounds() (broken []string) {
-	if len(r.Violations) > 0 {
-		return nil
-	}
-	var evicted, snapshots int
-	for _, turn := range r.Turns {
-		evicted += turn.Evicted
-		if turn.Evicted > 0 {
-			snapshots += turn.Snapshots
-		}
-	}
-	if evicted == 0 {
-		broken = append(broken, "a member that evicts connections")
-	}
-	if snapshots == 0 {
-		broken = append(broken, "a snapshot that is written while connections are evicted")
-	}
-	return broken
 }
