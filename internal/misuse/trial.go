@@ -163,10 +163,13 @@ func (t *trial) abuseConnections(ctx context.Context) error {
 
 // snapshotWhileLeaking goes on until the members have written snapshots while they were short of descriptors.
 func (t *trial) snapshotWhileLeaking(ctx context.Context) error {
-	for members, start := len(t.cluster.Nodes), time.Now(); time.Since(start) < fillTimeout; {
+	for missing, start := len(t.cluster.Nodes), time.Now(); time.Since(start) < fillTimeout; {
 		usage := watchUsage(ctx, t.cluster, nil)
 		err := t.practice(ctx, leaking, writing)
-		if seen := usage(); err != nil || seen.Evicted > 0 && seen.Snapshots >= members {
+		if seen := usage(); seen.Evicted > 0 {
+			missing -= seen.Snapshots
+		}
+		if err != nil || missing <= 0 {
 			return err
 		}
 	}
