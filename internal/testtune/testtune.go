@@ -38,11 +38,11 @@ func MostlyComputes() {
 	}
 }
 
-// Sweep marks a test that goes through thousands of seeds or inputs. It runs if LOCKD_SWEEPS is set, as it is in CI, or
+// Sweep marks a test that goes through thousands of seeds or inputs. It runs if LONG_TESTS is set, as it is in CI, or
 // if -run selects it.
 func Sweep(t *testing.T) {
 	t.Helper()
-	if os.Getenv("LOCKD_SWEEPS") == "" && flag.Lookup("test.run").Value.String() == "" {
-		t.Skip("a long sweep: set LOCKD_SWEEPS=1, or select it with -run")
+	if os.Getenv("LONG_TESTS") == "" && flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("a long sweep: set LONG_TESTS=1, or select it with -run")
 	}
 }
