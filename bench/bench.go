@@ -102,7 +102,7 @@ func (b *bench) interleave(ctx context.Context, w *report.Workload, clusters []*
 func (b *bench) round(ctx context.Context, w *report.Workload, clusters []*service.Cluster, sizes []int, run load, round int) {
 	for _, clients := range sizes {
 		for i := range clusters {
-			c := clusters[(i+round)%len(clusters)] // each takes its turn after the previous size
+			c := clusters[(i+round)%len(clusters)] // going first, right after another size, can bias a result
 			b.measure(ctx, w, c.System.Name, strconv.Itoa(clients), round, func() (workload.Figures, error) {
 				return run(ctx, c, clients, b.duration)
 			})

@@ -33,8 +33,8 @@ func TestEachRoundMeasuresEverySystem(t *testing.T) {
 			order = append(order, fmt.Sprint(c.System.Name, clients))
 			return workload.Figures{workload.PairsPerSecond: float64(clients)}, nil
 		})
-	round := []string{"lockd1", "etcd1", "lockd64", "etcd64"}
-	require.Equal(t, append(round, round...), order)
+	first, second := []string{"lockd1", "etcd1", "lockd64", "etcd64"}, []string{"etcd1", "lockd1", "etcd64", "lockd64"}
+	require.Equal(t, append(first, second...), order, "the systems take turns at going first")
 	require.Equal(t, report.Spread{Median: 64, Least: 64, Most: 64}, w.Spread("etcd", "64", workload.PairsPerSecond))
 }
 
