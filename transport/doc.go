@@ -38,6 +38,8 @@
 // The service Holds (hold.go) never redirects. Requests that web pages of other sites make are refused (browsers.go).
 //
 // Each accepted connection takes a slot in a pool that leaves file descriptors for the disk and the members (slots.go).
+// The slot is charged with the memory that the connection holds (memory.go), and large listings are encoded one at a
+// time (pages.go).
 //
 // # Relaying
 //
