@@ -28,6 +28,10 @@ var (
 	// ErrReleasedByOthers: another client has released the lock by its token, like an operator with lockd release. The
 	// session lives. It is an ErrLost.
 	ErrReleasedByOthers error = lossError("another client has released the lock")
+	// ErrLostAfterWork: the work of Do or TryDo has returned nil, but the lock had ended before. So what the work did
+	// is done, and must not be repeated. The error also matches the reason, which is usually ErrLost. If calls
+	// are nested, test for it at each: the outer work has failed if it returns this error of the inner one.
+	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
 	// ErrUnknownOutcome: the request was sent, and its outcome will never be known.
 	ErrUnknownOutcome = errors.New("the outcome is not known")
 	// ErrClosed: the caller has closed the session or the client.

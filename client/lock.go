@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -117,12 +118,28 @@ func (l *Lock) during(ctx context.Context, work func(context.Context) error) (er
 	defer func() { // also if work panics
 		unwatch()
 		cancel(context.Canceled)
-		if lost := l.unlockAfterWork(ctx); lost != nil {
+		switch lost := l.unlockAfterWork(ctx); {
+		case lost != nil && err == nil:
+			err = fmt.Errorf("%w: %w", ErrLostAfterWork, lost)
+		case lost != nil:
 			err = errors.Join(err, lost)
 		}
 	}()
-	return work(&leaseContext{working, l.grant, cancel})
+	err = work(&leaseContext{working, l.grant, cancel})
+	if errors.Is(err, ErrLostAfterWork) {
+		return innerLoss{err}
+	}
+	return err
 }
+
+// innerLoss is the error of work that has passed on the ErrLostAfterWork of a nested Do. It matches all that the error
+// does except that, because the outer work has failed, and may have left out later steps.
+type innerLoss struct{ error }
+
+func (e innerLoss) Is(target error) bool {
+	return target != ErrLostAfterWork && errors.Is(e.error, target)
+}
+func (e innerLoss) As(target any) bool { return errors.As(e.error, target) }
 
 // unlockAfterWork unlocks, and returns an error if the lock was lost before. What happens to it afterwards does not
 // matter to the work: the lock is given back in the background, or ends with its session.

@@ -56,8 +56,9 @@ func (c *Client) TryDo(ctx context.Context, name string, work func(context.Conte
 // Do waits for its turn, and calls work while it holds the lock. The context of work is a child of ctx, ends when the
 // lock is lost, and carries the fencing token: see Token. Then Do gives the lock back, even if ctx has ended.
 //
-// The error is that of work. If the lock was lost before work returned, the error also matches ErrLost. If work was not
-// called, the error is that of Lock.
+// The error is that of work. If the lock was lost before work returned, the error also matches ErrLost, and if work
+// returned nil all the same, ErrLostAfterWork. Test for that before you repeat the work. If work was not called, the
+// error is that of Lock.
 func (l *Locks) Do(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	lock, err := l.Lock(ctx, name, options...)
 	if err != nil {

@@ -118,6 +118,7 @@ func TestALostSessionIsReplaced(t *testing.T) {
 	})
 	require.ErrorIs(t, err, ErrLost)
 	require.ErrorIs(t, err, context.Canceled, "the error of the work is there too")
+	require.NotErrorIs(t, err, ErrLostAfterWork)
 	require.NoError(t, client.TryDo(within(t), "film", func(context.Context) error { return nil }))
 }
 
@@ -139,6 +140,7 @@ func TestAContextThatIsAskedLooksAtTheClock(t *testing.T) {
 		return nil
 	})
 	require.ErrorIs(t, err, ErrLost)
+	require.ErrorIs(t, err, ErrLostAfterWork)
 }
 
 // A token and an unlock belong to one grant, not to a name.
@@ -356,10 +358,23 @@ func TestAReleaseByOthersIsALoss(t *testing.T) {
 	release := func(token uint64) error { return c.client().Release(within(t), "film", token) }
 	err := client.Do(within(t), "film", func(ctx context.Context) error { return release(Token(ctx)) })
 	require.ErrorIs(t, err, ErrReleasedByOthers)
+	require.ErrorIs(t, err, ErrLostAfterWork)
 	lock, err := client.Locks().Lock(within(t), "film")
 	require.NoError(t, err)
 	require.NoError(t, release(lock.Token()))
 	require.ErrorIs(t, lock.Unlock(within(t)), ErrLost)
+}
+
+func TestOnlyTheDoWhoseWorkHasSucceededSaysSo(t *testing.T) {
+	client := newCluster(t, 1).client()
+	err := client.Do(within(t), "book", func(ctx context.Context) error {
+		err := client.Do(ctx, "film", func(ctx context.Context) error { return client.Release(ctx, "film", Token(ctx)) })
+		require.ErrorIs(t, err, ErrLostAfterWork)
+		return errors.Join(err, &RefusedError{})
+	})
+	require.NotErrorIs(t, err, ErrLostAfterWork)
+	require.ErrorIs(t, err, ErrLost)
+	require.ErrorAs(t, err, new(*RefusedError))
 }
 
 func TestALockUnderItsOwnContextIsRefused(t *testing.T) {

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -41,7 +42,7 @@ func addLines(ctx context.Context, locks *client.Locks, bucket s3fence.Bucket) e
 			}
 			return err
 		})
-		if err != nil && ctx.Err() == nil {
+		if err != nil && !errors.Is(err, client.ErrLostAfterWork) && ctx.Err() == nil {
 			slog.Warn("can't add a line", "error", err)
 			time.Sleep(time.Second)
 		}
