@@ -3,7 +3,6 @@ package objectfence
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 
 	"lockd/fence"
@@ -34,19 +33,20 @@ func (g *Guard) Create(ctx context.Context, key string, token fence.Token, docum
 }
 
 func (g *Guard) create(ctx context.Context, key string, next content) error {
-	var unanswered, failure error
-	for range attempts {
+	var r retries
+	var unanswered error
+	for {
 		next.markNonce = rand.Text()
-		_, failure = g.store.Put(ctx, key, next.encode(), next.version)
-		if failure == nil || errors.Is(failure, ErrNotWritten) && unanswered == nil {
+		_, failure := g.store.Put(ctx, key, next.encode(), next.version)
+		if failure == nil || isFinal(failure) && unanswered == nil {
 			return failure
 		}
-		if !errors.Is(failure, ErrPreconditionFailed) && !errors.Is(failure, ErrNotWritten) {
+		if !isRefusal(failure) {
 			unanswered = failure
 		}
-		switch now, err := load(ctx, g.store, key); {
-		case err != nil && !errors.Is(err, ErrNoMark):
-			failure = err
+		switch now, err := r.reload(ctx, g.store, key, failure); {
+		case err != nil:
+			return abandoned(failure, unanswered, err)
 		case now.documentNonce == next.documentNonce:
 			return nil
 		case now.present:
@@ -57,8 +57,4 @@ func (g *Guard) create(ctx context.Context, key string, next content) error {
 			next.version = now.version // a read may have left a mark without a document
 		}
 	}
-	if unanswered != nil {
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, unanswered)
-	}
-	return fmt.Errorf("%w: %w", ErrConflict, failure)
 }

@@ -3,6 +3,7 @@ package objectfence
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,15 +49,17 @@ func TestCreateFindsOutALostAnswer(t *testing.T) {
 }
 
 func TestCreateSaysWhetherItMayHaveWritten(t *testing.T) {
-	store := &lossy{memory: memory{}}
-	guard := open(t, store)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.ErrorIs(t, guard.Create(ended, document, 34, nil), ErrNotWritten)
+	synctest.Test(t, func(t *testing.T) {
+		store := &lossy{memory: memory{}}
+		guard := open(t, store)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorIs(t, guard.Create(ended, document, 34, nil), ErrNotWritten)
 
-	store.lost = func(func()) { store.failure = ErrNotWritten } // the first request is still on its way
-	require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrUnknownOutcome)
-	require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrNotWritten)
-	store.failure = ErrPreconditionFailed
-	require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrConflict)
+		store.lost = func(func()) { store.failure = ErrNotWritten } // the first request is still on its way
+		require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrUnknownOutcome)
+		require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrNotWritten)
+		store.failure = ErrPreconditionFailed
+		require.ErrorIs(t, guard.Create(t.Context(), document, 34, nil), ErrConflict)
+	})
 }

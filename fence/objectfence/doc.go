@@ -22,6 +22,12 @@
 // version that is gone never comes back. Each document has its own DOCUMENT-NONCE, which a raise of the mark keeps. So
 // a holder whose write got no answer can recognise its document, even under the mark of a later holder.
 //
+// # Retries
+//
+// A guard repeats a write that meets another one or gets no answer up to ten times, and a request that the store
+// throttles until its waits add up to a minute. It waits with exponential backoff and jitter, and for as long as the
+// store asks. The end of the context ends the retries.
+//
 // # What is guaranteed
 //
 // For an object that is changed only through guards, on a store that meets the contract of [Store]:

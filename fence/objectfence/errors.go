@@ -1,6 +1,10 @@
 package objectfence
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"time"
+)
 
 // Errors of a guard. A stale token is refused with a *fence.StaleError, which wraps fence.ErrStale.
 var (
@@ -43,3 +47,22 @@ var (
 	// ErrNotWritten: the store refused the write for another reason. It never takes effect.
 	ErrNotWritten = errors.New("the store refused the write")
 )
+
+// ThrottledError is the error of a request that a Store may accept later, such as one that got 429 or 503. A guard
+// repeats the request with backoff, until its waits add up to a minute.
+//
+// By itself it does not say whether a write took effect. If the write never does, Err wraps ErrNotWritten.
+type ThrottledError struct {
+	Err        error
+	RetryAfter time.Duration // the least wait that the store has asked for; may be zero
+}
+
+func (e *ThrottledError) Error() string {
+	if e.RetryAfter > 0 {
+		return fmt.Sprintf("throttled for %v: %v", e.RetryAfter, e.Err)
+	}
+	return fmt.Sprintf("throttled: %v", e.Err)
+}
+
+// Unwrap returns Err.
+func (e *ThrottledError) Unwrap() error { return e.Err }

@@ -9,18 +9,18 @@ import (
 	"lockd/fence"
 )
 
-// attempts is how often a request is sent that other writers or lost answers interfere with.
-const attempts = 10
-
 // Guard reads and writes the objects of a store under fencing tokens. Its methods may be called from many goroutines,
 // and any number of guards may use the same store.
 type Guard struct{ store Store }
 
 // Open returns a guard for a store. It first proves on an object of its own, "fence-probe", that the store refuses a
-// write whose condition does not hold. If it doesn't, the error wraps ErrUnconditional.
+// write whose condition does not hold. If it doesn't, the error wraps ErrUnconditional. If writes of that object stay
+// throttled, Open uses one of "fence-probe-0" to "fence-probe-255".
+//
+// A reader that may not write needs no guard: see Peek.
 func Open(ctx context.Context, store Store) (*Guard, error) {
-	if err := probe(ctx, store); err != nil {
-		return nil, fmt.Errorf("try the store with the object %q: %w", probeKey, err)
+	if err := probeStore(ctx, store); err != nil {
+		return nil, err
 	}
 	return &Guard{store}, nil
 }
@@ -57,11 +57,7 @@ func (g *Guard) Adopt(ctx context.Context, key string, token fence.Token) (*Obje
 // Peek returns a document to a reader that holds no lock. The document is whole, but a holder may be about to change
 // it: base no write on it. If the document does not exist, Peek returns nil.
 func (g *Guard) Peek(ctx context.Context, key string) ([]byte, error) {
-	found, err := load(ctx, g.store, key)
-	if err != nil {
-		return nil, fmt.Errorf("read %q: %w", key, err)
-	}
-	return found.document, nil
+	return Peek(ctx, g.store, key)
 }
 
 // raise writes the object again with the token as its mark, even if the mark is the same already: a write of this grant
@@ -70,9 +66,9 @@ func (g *Guard) raise(ctx context.Context, key string, token fence.Token, adopt 
 	if token == 0 {
 		return nil, fence.ErrNoToken
 	}
-	var failure error
-	for range attempts {
-		found, err := load(ctx, g.store, key)
+	var r retries
+	for {
+		found, err := loadPatiently(ctx, g.store, key)
 		if err != nil && !(adopt && errors.Is(err, ErrNoMark)) {
 			return nil, fmt.Errorf("read %q: %w", key, err)
 		}
@@ -80,18 +76,20 @@ func (g *Guard) raise(ctx context.Context, key string, token fence.Token, adopt 
 			return nil, &fence.StaleError{Resource: key, Token: token, Highest: found.mark}
 		}
 		found.mark, found.markNonce = token, rand.Text()
-		found.version, failure = g.store.Put(ctx, key, found.encode(), found.version)
-		if failure == nil {
+		found.version, err = g.store.Put(ctx, key, found.encode(), found.version)
+		if err == nil {
 			return &Object{g.store, key, token, found}, nil
 		}
-		if errors.Is(failure, ErrNotWritten) {
-			break
+		if !isFinal(err) {
+			err = r.wait(ctx, err)
+		}
+		if errors.Is(err, ErrPreconditionFailed) {
+			err = fmt.Errorf("%w: %w", ErrConflict, err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("raise the mark of %q: %w", key, err)
 		}
 	}
-	if errors.Is(failure, ErrPreconditionFailed) {
-		failure = fmt.Errorf("%w: %w", ErrConflict, failure)
-	}
-	return nil, fmt.Errorf("raise the mark of %q: %w", key, failure)
 }
 
 // load gets an object from the store. If there is none, the document is absent, under no mark. If the object has no

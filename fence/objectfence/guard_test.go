@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -166,26 +167,30 @@ func TestObjectOverwrittenWithoutAGuard(t *testing.T) {
 }
 
 func TestWriteThatIsNeverAnswered(t *testing.T) {
-	store := &lossy{memory: memory{}}
-	guard := open(t, store)
-	object := read(t, guard, 34)
-	store.failure = errNoAnswer
-	require.ErrorIs(t, object.Write(t.Context(), []byte("document")), ErrUnknownOutcome)
-	_, err := guard.Read(t.Context(), document, 34)
-	require.ErrorIs(t, err, errNoAnswer)
-	_, err = Open(t.Context(), store)
-	require.ErrorIs(t, err, errNoAnswer)
-	require.Equal(t, 3*attempts, store.failed)
+	synctest.Test(t, func(t *testing.T) {
+		store := &lossy{memory: memory{}}
+		guard := open(t, store)
+		object := read(t, guard, 34)
+		store.failure = errNoAnswer
+		require.ErrorIs(t, object.Write(t.Context(), []byte("document")), ErrUnknownOutcome)
+		_, err := guard.Read(t.Context(), document, 34)
+		require.ErrorIs(t, err, errNoAnswer)
+		_, err = Open(t.Context(), store)
+		require.ErrorIs(t, err, errNoAnswer)
+		require.Equal(t, 3*attempts, store.failed)
+	})
 }
 
 func TestOthersAreAlwaysFaster(t *testing.T) {
-	store := &lossy{memory: memory{}}
-	guard := open(t, store)
-	object := read(t, guard, 34)
-	store.failure = ErrPreconditionFailed
-	require.ErrorIs(t, object.Write(t.Context(), []byte("document")), ErrConflict)
-	_, err := guard.Read(t.Context(), document, 34)
-	require.ErrorIs(t, err, ErrConflict)
+	synctest.Test(t, func(t *testing.T) {
+		store := &lossy{memory: memory{}}
+		guard := open(t, store)
+		object := read(t, guard, 34)
+		store.failure = ErrPreconditionFailed
+		require.ErrorIs(t, object.Write(t.Context(), []byte("document")), ErrConflict)
+		_, err := guard.Read(t.Context(), document, 34)
+		require.ErrorIs(t, err, ErrConflict)
+	})
 }
 
 func TestRefusedWriteIsNotRepeated(t *testing.T) {

@@ -2,10 +2,8 @@ package objectfence
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 
 	"lockd/fence"
 )
@@ -43,33 +41,5 @@ func (g *LargeGuard) Read(ctx context.Context, key string, token fence.Token) (*
 // Peek opens a document for a reader that holds no lock: base no write on it. The caller closes it. If the document
 // does not exist, the error wraps ErrNoDocument.
 func (g *LargeGuard) Peek(ctx context.Context, key string) (io.ReadCloser, error) {
-	data, err := g.openCurrent(ctx, key)
-	if err != nil {
-		return nil, fmt.Errorf("read %q: %w", key, err)
-	}
-	return data, nil
-}
-
-// openCurrent reads the head again whenever a writer has removed the blob in between.
-func (g *LargeGuard) openCurrent(ctx context.Context, key string) (io.ReadCloser, error) {
-	gone := ""
-	for {
-		head, err := load(ctx, g.store, key)
-		if err != nil {
-			return nil, err
-		}
-		blob, err := namedBlob(head.document)
-		switch {
-		case err != nil:
-			return nil, err
-		case blob == "":
-			return nil, ErrNoDocument
-		case blob == gone:
-			return nil, fmt.Errorf("%w: %s", ErrBlobMissing, blob)
-		}
-		if data, err := g.store.GetBlob(ctx, key, blob); !errors.Is(err, fs.ErrNotExist) {
-			return data, err
-		}
-		gone = blob
-	}
+	return PeekLarge(ctx, g.store, key)
 }

@@ -23,7 +23,7 @@ func (o *LargeObject) Open(ctx context.Context) (io.ReadCloser, error) {
 	if o.blob == "" {
 		return nil, fmt.Errorf("read %q: %w", o.head.key, ErrNoDocument)
 	}
-	data, err := o.store.GetBlob(ctx, o.head.key, o.blob)
+	data, err := openBlob(ctx, o.store, o.head.key, o.blob)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = o.explainMissingBlob(ctx)
 	}
@@ -34,7 +34,7 @@ func (o *LargeObject) Open(ctx context.Context) (io.ReadCloser, error) {
 }
 
 func (o *LargeObject) explainMissingBlob(ctx context.Context) error {
-	now, err := load(ctx, o.store, o.head.key)
+	now, err := loadPatiently(ctx, o.store, o.head.key)
 	switch {
 	case err != nil:
 		return err
@@ -50,7 +50,7 @@ func (o *LargeObject) explainMissingBlob(ctx context.Context) error {
 // those of Object.Write. A write that fails may leave its blob, until a later holder calls Clean.
 func (o *LargeObject) Write(ctx context.Context, data io.ReadSeeker) error {
 	blob := newBlobName(o.head.token)
-	if err := o.store.PutBlob(ctx, o.head.key, blob, data); err != nil {
+	if err := o.putBlob(ctx, blob, data); err != nil {
 		return fmt.Errorf("write %q: %w", o.head.key, notWritten(err))
 	}
 	if err := o.head.Write(ctx, []byte(blobPrefix+blob)); err != nil {
@@ -58,6 +58,20 @@ func (o *LargeObject) Write(ctx context.Context, data io.ReadSeeker) error {
 	}
 	o.switchTo(ctx, blob)
 	return nil
+}
+
+// putBlob sends the data again while the store throttles it.
+func (o *LargeObject) putBlob(ctx context.Context, name string, data io.ReadSeeker) error {
+	start, err := data.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return o.store.PutBlob(ctx, o.head.key, name, data) // a pipe can be read only once, which some stores accept
+	}
+	return whileThrottled(ctx, func() error {
+		if _, err := data.Seek(start, io.SeekStart); err != nil {
+			return err
+		}
+		return o.store.PutBlob(ctx, o.head.key, name, data)
+	})
 }
 
 // Delete removes the document, and keeps the mark. The errors are those of Object.Write.
@@ -80,7 +94,11 @@ func (o *LargeObject) switchTo(ctx context.Context, blob string) {
 // Clean removes the blobs that earlier holders have left: those with a lower token that the head does not name. Since
 // the mark was raised, no write can name one of them. So Clean is safe even after the lock is lost.
 func (o *LargeObject) Clean(ctx context.Context) error {
-	names, err := o.store.ListBlobs(ctx, o.head.key)
+	var names []string
+	err := whileThrottled(ctx, func() (err error) {
+		names, err = o.store.ListBlobs(ctx, o.head.key)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("list the blobs of %q: %w", o.head.key, err)
 	}
@@ -88,7 +106,7 @@ func (o *LargeObject) Clean(ctx context.Context) error {
 		if token, ok := blobToken(name); !ok || token >= o.head.token || name == o.blob {
 			continue
 		}
-		if err := o.store.DeleteBlob(ctx, o.head.key, name); err != nil {
+		if err := whileThrottled(ctx, func() error { return o.store.DeleteBlob(ctx, o.head.key, name) }); err != nil {
 			return fmt.Errorf("delete the blob %s of %q: %w", name, o.head.key, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,17 +47,19 @@ func TestCleanRemovesWhatALateHolderLeft(t *testing.T) {
 }
 
 func TestCleanSparesAWriteThatIsOnItsWay(t *testing.T) {
-	s := newLargeStore(t)
-	late := s.read(34)
-	s.write(late, "old")
-	next := s.read(35)
-	s.delaying = true
-	require.ErrorIs(t, next.Write(t.Context(), strings.NewReader("new")), ErrUnknownOutcome)
-	require.NoError(t, late.Clean(t.Context()))
-	require.NoError(t, next.Clean(t.Context()))
-	require.Equal(t, "old", s.peek())
-	s.delayedPut()
-	require.Equal(t, "new", s.peek())
+	synctest.Test(t, func(t *testing.T) {
+		s := newLargeStore(t)
+		late := s.read(34)
+		s.write(late, "old")
+		next := s.read(35)
+		s.delaying = true
+		require.ErrorIs(t, next.Write(t.Context(), strings.NewReader("new")), ErrUnknownOutcome)
+		require.NoError(t, late.Clean(t.Context()))
+		require.NoError(t, next.Clean(t.Context()))
+		require.Equal(t, "old", s.peek())
+		s.delayedPut()
+		require.Equal(t, "new", s.peek())
+	})
 }
 
 func TestBlobIsWrittenBeforeTheHead(t *testing.T) {

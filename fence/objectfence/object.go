@@ -3,7 +3,6 @@ package objectfence
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 
 	"lockd/fence"
@@ -50,30 +49,28 @@ func (o *Object) write(ctx context.Context, document []byte, present bool) error
 // put sends the same bytes on the same condition until it is known what became of them. So they take effect once at
 // most.
 func (o *Object) put(ctx context.Context, next content) error {
+	var r retries
 	var unanswered, failure error
-	for range attempts {
+	for {
 		next.version, failure = o.store.Put(ctx, o.key, next.encode(), o.content.version)
 		if failure == nil {
 			o.content = next
 			return nil
 		}
-		if !errors.Is(failure, ErrPreconditionFailed) && !errors.Is(failure, ErrNotWritten) {
+		if !isRefusal(failure) {
 			unanswered = failure
 		}
-		if errors.Is(failure, ErrNotWritten) && unanswered == nil {
+		if isFinal(failure) && unanswered == nil {
 			return failure
 		}
-		now, err := load(ctx, o.store, o.key)
-		if err != nil && !errors.Is(err, ErrNoMark) {
-			failure = err
-		} else if now.version != o.content.version {
+		now, err := r.reload(ctx, o.store, o.key, failure)
+		if err != nil {
+			return abandoned(failure, unanswered, err)
+		}
+		if now.version != o.content.version {
 			return o.settle(next, now, unanswered)
 		}
 	}
-	if unanswered != nil {
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, unanswered)
-	}
-	return fmt.Errorf("%w: %w", ErrConflict, failure)
 }
 
 // settle tells what became of a write that was not acknowledged, once the object has another version than the write

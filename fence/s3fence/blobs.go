@@ -18,18 +18,18 @@ func (b Bucket) PutBlob(ctx context.Context, key, name string, data io.ReadSeeke
 	if err != nil {
 		return err
 	}
-	_, err = b.Client.PutObject(ctx, input, withoutChecksums)
-	return err
+	_, err = b.Client.PutObject(ctx, input, withoutChecksums, withRetryAfter)
+	return throttled(err)
 }
 
 // GetBlob implements objectfence.BlobStore.
 func (b Bucket) GetBlob(ctx context.Context, key, name string) (io.ReadCloser, error) {
-	blob, err := b.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Name, Key: aws.String(b.blobPrefix(key) + name)})
+	blob, err := b.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Name, Key: aws.String(b.blobPrefix(key) + name)}, withRetryAfter)
 	if errorCode(err) == noSuchKey {
 		return nil, fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, throttled(err)
 	}
 	return blob.Body, nil
 }
@@ -39,9 +39,9 @@ func (b Bucket) ListBlobs(ctx context.Context, key string) (names []string, err 
 	prefix := b.blobPrefix(key)
 	pages := s3.NewListObjectsV2Paginator(b.Client, &s3.ListObjectsV2Input{Bucket: &b.Name, Prefix: &prefix})
 	for pages.HasMorePages() {
-		page, err := pages.NextPage(ctx)
+		page, err := pages.NextPage(ctx, withRetryAfter)
 		if err != nil {
-			return nil, err
+			return nil, throttled(err)
 		}
 		for _, blob := range page.Contents {
 			names = append(names, strings.TrimPrefix(aws.ToString(blob.Key), prefix))
@@ -52,8 +52,8 @@ func (b Bucket) ListBlobs(ctx context.Context, key string) (names []string, err 
 
 // DeleteBlob implements objectfence.BlobStore.
 func (b Bucket) DeleteBlob(ctx context.Context, key, name string) error {
-	_, err := b.Client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.Name, Key: aws.String(b.blobPrefix(key) + name)})
-	return err
+	_, err := b.Client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.Name, Key: aws.String(b.blobPrefix(key) + name)}, withRetryAfter)
+	return throttled(err)
 }
 
 // blobPrefix is not KEY/, because a server on a file system can't have a file and a directory of one name.

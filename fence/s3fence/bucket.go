@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -20,21 +21,26 @@ import (
 
 // Bucket is an objectfence.Store and an objectfence.BlobStore. It needs the permissions s3:GetObject, s3:PutObject and
 // s3:ListBucket: without the last one, S3 does not say whether an object is missing. Objects with tags also need
-// s3:GetObjectTagging and s3:PutObjectTagging, and blobs s3:DeleteObject.
+// s3:GetObjectTagging and s3:PutObjectTagging, and blobs s3:DeleteObject. For objectfence.Peek and
+// objectfence.PeekLarge, s3:GetObject and s3:ListBucket are enough.
 type Bucket struct {
 	Client *s3.Client
 	Name   string
 	Prefix string // of the keys of all objects, for example "documents/"; may be empty
+
+	// UnquotedETags sends If-Match without the quotes around the ETag. Some versions of Ceph, and services that are
+	// built on it, refuse every write otherwise.
+	UnquotedETags bool
 }
 
 // Get implements objectfence.Store. The version is the ETag. An answer without a strong ETag is an error.
 func (b Bucket) Get(ctx context.Context, key string) (body []byte, version string, err error) {
-	object, err := b.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Name, Key: aws.String(b.Prefix + key)})
+	object, err := b.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Name, Key: aws.String(b.Prefix + key)}, withRetryAfter)
 	if errorCode(err) == noSuchKey {
 		return nil, "", nil
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, "", throttled(err)
 	}
 	defer object.Body.Close()
 	if version, err = versionOf(object.ETag); err != nil {
@@ -51,22 +57,33 @@ func (b Bucket) Get(ctx context.Context, key string) (body []byte, version strin
 // for them first, with a HEAD, and with one more request if there are tags.
 func (b Bucket) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
 	input, err := b.putInput(b.Prefix+key, bytes.NewReader(body))
+	current := ""
 	if err == nil && version != "" {
-		err = b.keepMetadata(ctx, input)
+		current, err = b.keepMetadata(ctx, input)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err)
+		return "", throttled(fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err))
 	}
-	if version == "" {
-		input.IfNoneMatch = aws.String("*")
-	} else {
-		input.IfMatch = &version
-	}
+	b.setCondition(input, version)
 	object, err := b.Client.PutObject(ctx, input, withoutChecksums, withoutRetries)
+	if httpStatus(err) == http.StatusPreconditionFailed && version != "" && version == current && !b.UnquotedETags {
+		err = fmt.Errorf("%w (the object just had this ETag: if that happens always, set Bucket.UnquotedETags)", err)
+	}
 	if err != nil {
 		return "", classify(err)
 	}
 	return versionOf(object.ETag)
+}
+
+func (b Bucket) setCondition(input *s3.PutObjectInput, version string) {
+	switch {
+	case version == "":
+		input.IfNoneMatch = aws.String("*")
+	case b.UnquotedETags:
+		input.IfMatch = aws.String(strings.Trim(version, `"`))
+	default:
+		input.IfMatch = &version
+	}
 }
 
 // putInput returns a request to write the rest of body, with its Content-MD5.

@@ -14,6 +14,10 @@ const noSuchKey = "NoSuchKey"
 // classify tells refusals of a PUT from errors after which the object may have been written, or may still be.
 func classify(err error) error {
 	switch code, status := errorCode(err), httpStatus(err); {
+	case isThrottled(err) && status >= 400 && status < 500 && status != http.StatusRequestTimeout:
+		return throttled(fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err))
+	case isThrottled(err):
+		return throttled(err) // S3 does not promise that a request with 503 has no effect
 	case code == "ObjectParentIsFile", code == "ExistingObjectIsDirectory":
 		// A server on a file system can't have both "a" and "a/b". It answers 409, but another attempt won't help.
 		return fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err)

@@ -13,28 +13,29 @@ import (
 )
 
 // keepMetadata adds to a request what the object has now, and would lose by a PUT. It asks the server each time,
-// because metadata and tags change without the ETag.
+// because metadata and tags change without the ETag. It returns the version that the object has.
 //
 // It must not refuse a write whose version is gone. That is left to the server, or objectfence.Open would not find out
 // that a server ignores conditions.
-func (b Bucket) keepMetadata(ctx context.Context, input *s3.PutObjectInput) error {
-	object, err := b.Client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: input.Bucket, Key: input.Key})
+func (b Bucket) keepMetadata(ctx context.Context, input *s3.PutObjectInput) (version string, err error) {
+	object, err := b.Client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: input.Bucket, Key: input.Key}, withRetryAfter)
 	if httpStatus(err) == http.StatusNotFound {
-		return nil
+		return "", nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the metadata to keep: %w", err)
+		return "", fmt.Errorf("read the metadata to keep: %w", err)
 	}
+	version, _ = versionOf(object.ETag) // it only improves an error message
 	copyHeaders(input, object)
 	if aws.ToInt32(object.TagCount) == 0 {
-		return nil
+		return version, nil
 	}
-	tags, err := b.Client.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: input.Bucket, Key: input.Key})
+	tags, err := b.Client.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: input.Bucket, Key: input.Key}, withRetryAfter)
 	if err != nil {
-		return fmt.Errorf("read the tags to keep: %w", err)
+		return "", fmt.Errorf("read the tags to keep: %w", err)
 	}
 	input.Tagging = aws.String(encodeTags(tags.TagSet))
-	return nil
+	return version, nil
 }
 
 func copyHeaders(to *s3.PutObjectInput, from *s3.HeadObjectOutput) {

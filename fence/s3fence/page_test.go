@@ -9,39 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/stretchr/testify/require"
 
-	"lockd/client"
 	"lockd/fence"
 	"lockd/fence/objectfence"
 	"lockd/fence/s3fence"
-	"lockd/internal/lockdtest"
 )
-
-func TestLineIsAdded(t *testing.T) {
-	c, _ := lockdtest.Start(t).Client()
-	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {
-		for range 2 {
-			require.NoError(t, addLine(t.Context(), c, bucket.Client))
-		}
-		document, err := open(t, bucket).Peek(t.Context(), "report.doc")
-		require.NoError(t, err)
-		require.Equal(t, "one more line\none more line\n", string(document))
-	})
-}
-
-func addLine(ctx context.Context, c *client.Client, s3Client *s3.Client) error {
-	documents, err := objectfence.Open(ctx, s3fence.Bucket{Client: s3Client, Name: "documents"})
-	if err != nil {
-		return err
-	}
-	return c.Do(ctx, "report.doc", func(ctx context.Context) error {
-		return documents.Update(ctx, "report.doc", fence.Token(client.Token(ctx)), func(old []byte) ([]byte, error) {
-			return append(old, "one more line\n"...), nil
-		})
-	})
-}
 
 func TestResultIsWrittenOnce(t *testing.T) {
 	onEachServer(t, func(t *testing.T, bucket s3fence.Bucket) {

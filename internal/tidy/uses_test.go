@@ -11,7 +11,8 @@ import (
 
 var goBlocks = regexp.MustCompile("(?ms)^```go\n(.*?)^```")
 
-// TestUsesAreTested fails when a Go example of these pages is not, line by line, part of a test.
+// TestUsesAreTested fails when a Go example of these pages is not, line by line, part of a test. Whole
+// programs are run by the tests in examples/pages instead.
 func TestUsesAreTested(t *testing.T) {
 	tree := readTree(t)
 	var tests strings.Builder
@@ -24,7 +25,7 @@ func TestUsesAreTested(t *testing.T) {
 		blocks := goBlocks.FindAllStringSubmatch(tree.text(t, page), -1)
 		require.NotEmpty(t, blocks)
 		for _, block := range blocks {
-			if !strings.Contains(tests.String(), withoutIndent(block[1])) {
+			if !strings.HasPrefix(block[1], "package main") && !strings.Contains(tests.String(), withoutIndent(block[1])) {
 				t.Errorf("no test has these lines of %s:\n%s", page, block[1])
 			}
 		}

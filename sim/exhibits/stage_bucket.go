@@ -3,9 +3,11 @@ package exhibits
 import (
 	"context"
 	"errors"
+	"time"
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
+	"lockd/internal/backoff"
 	"lockd/sim/objectstore"
 )
 
@@ -31,9 +33,25 @@ type bucketClient struct {
 func (b *bucket) connect(p *process) *bucketClient {
 	c := &bucketClient{process: p, to: b}
 	for b.mended && c.guard == nil {
-		c.guard, _ = objectfence.Open(context.Background(), c) // fails if a pause makes a request time out
+		c.guard, _ = objectfence.Open(c.context(), c) // fails if a pause makes a request time out
 	}
 	return c
+}
+
+// context makes the guard wait in simulated time.
+func (c *bucketClient) context() context.Context { return backoff.With(context.Background(), c) }
+
+// Sleep implements backoff.Environment.
+func (c *bucketClient) Sleep(_ context.Context, duration time.Duration) error {
+	if duration > 0 {
+		c.pass(duration)
+	}
+	return nil
+}
+
+// Below implements backoff.Environment.
+func (c *bucketClient) Below(limit int64) int64 {
+	return int64(c.luck.Between(0, time.Duration(limit-1)))
 }
 
 // update reads a document, and writes what change makes of it, unless that is empty. It reports whether all went well.
@@ -49,12 +67,12 @@ func (c *bucketClient) update(key string, token uint64, change func(old string) 
 }
 
 func (c *bucketClient) updateGuarded(key string, token fence.Token, change func(old string) string) error {
-	object, err := c.guard.Read(context.Background(), key, token)
+	object, err := c.guard.Read(c.context(), key, token)
 	if err != nil {
 		return err
 	}
 	if document := change(string(object.Document())); document != "" {
-		return object.Write(context.Background(), []byte(document))
+		return object.Write(c.context(), []byte(document))
 	}
 	return nil
 }

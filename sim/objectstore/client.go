@@ -9,6 +9,7 @@ import (
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
+	"lockd/internal/backoff"
 	"lockd/sim"
 	"lockd/sim/coroutine"
 	"lockd/sim/draw"
@@ -28,6 +29,7 @@ type client struct {
 	token      fence.Token   // that the process works with; zero: none
 	call       *call         // under way
 	deadline   time.Duration // of the call of the guard; stands for that of its context
+	pace       *pace         // of that call
 	timeouts   int           // requests of that call without an answer
 }
 
@@ -61,6 +63,29 @@ func (c *client) wait(plan func(wake func())) {
 }
 
 func (c *client) sleep(lasts time.Duration) { c.wait(func(wake func()) { c.world.after(lasts, wake) }) }
+
+// Sleep implements backoff.Environment.
+func (c *client) Sleep(_ context.Context, duration time.Duration) error {
+	c.sleep(max(0, min(duration, c.deadline-c.world.now)))
+	if c.world.now >= c.deadline {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+// Below implements backoff.Environment.
+func (c *client) Below(limit int64) int64 { return int64(c.draws.Between(0, time.Duration(limit-1))) }
+
+// within runs a function of a guard with a timeout, and shows the pace of its requests to the judge.
+func (c *client) within(timeout time.Duration, what string, run func(context.Context) error) error {
+	w := c.world
+	c.timeouts, c.deadline, c.pace = 0, w.now+timeout, newPace(what, w.now)
+	err := run(backoff.With(context.Background(), c))
+	if err != nil && w.now < c.deadline {
+		w.judge.failed(c.pace, w.now)
+	}
+	return err
+}
 
 // work takes the lock and edits a document, again and again, while there are faults.
 func (c *client) work() {
@@ -101,10 +126,18 @@ func (c *client) rewriteAll() {
 }
 
 func (c *client) open() bool {
-	c.deadline = c.world.now + time.Minute
 	var err error
-	if c.guard, err = objectfence.Open(context.Background(), c); err == nil {
-		c.largeGuard, err = objectfence.OpenLarge(context.Background(), c)
+	if c.guard == nil {
+		err = c.within(time.Minute, "Open", func(ctx context.Context) (err error) {
+			c.guard, err = objectfence.Open(ctx, c)
+			return err
+		})
+	}
+	if err == nil {
+		err = c.within(time.Minute, "OpenLarge", func(ctx context.Context) (err error) {
+			c.largeGuard, err = objectfence.OpenLarge(ctx, c)
+			return err
+		})
 	}
 	if err != nil {
 		c.world.tell("client %d can't open its guard: %v", c.number, err)

@@ -77,11 +77,15 @@ var nonce = regexp.MustCompile(`[A-Z2-7]{26,}`)
 func (c *client) do(next *call, run func(context.Context) error) error {
 	w := c.world
 	next.token = c.token
-	c.call, c.timeouts, c.deadline = next, 0, w.now+draw.Pick(c.draws, requestTimeout, 3*requestTimeout, time.Minute)
+	c.call = next
+	timeout := draw.Pick(c.draws, requestTimeout, 3*requestTimeout, time.Minute)
+	if w.healed() {
+		timeout = time.Minute // it must succeed, also if the store takes only one write a second
+	}
 	w.report.Operations++
 	w.tell("client %d begins %v", c.number, next)
 	w.judge.began(next)
-	err := run(context.Background())
+	err := c.within(timeout, next.String(), run)
 	switch {
 	case err != nil:
 		w.tell("client %d is told: %s", c.number, nonce.ReplaceAllString(err.Error(), "NONCE"))
@@ -91,6 +95,9 @@ func (c *client) do(next *call, run func(context.Context) error) error {
 	w.judge.returned(next, err)
 	if probe := c.probeOf(err); probe != "" && !w.healed() {
 		w.hits[probe]++
+	}
+	if err == nil && next.verb == verbWrite && c.pace.waited && !w.healed() {
+		w.hits[writeThrottled]++
 	}
 	c.call = nil
 	return err

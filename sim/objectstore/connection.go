@@ -18,10 +18,10 @@ const (
 )
 
 var (
-	errNoAnswer  = errors.New("no answer")
-	errDeadline  = fmt.Errorf("%w: the deadline had passed", objectfence.ErrNotWritten)
-	errThrottled = fmt.Errorf("%w: too many requests", objectfence.ErrNotWritten)
-	errBusy      = fmt.Errorf("%w, or another write is under way", objectfence.ErrPreconditionFailed)
+	errNoAnswer = errors.New("no answer")
+	errDeadline = fmt.Errorf("%w: the deadline had passed", objectfence.ErrNotWritten)
+	errDenied   = fmt.Errorf("%w: access is denied", objectfence.ErrNotWritten)
+	errBusy     = fmt.Errorf("%w, or another write is under way", objectfence.ErrPreconditionFailed)
 )
 
 // answer is what the store says to a request.
@@ -44,9 +44,10 @@ func (c *client) Get(ctx context.Context, key string) ([]byte, string, error) {
 
 // Put implements objectfence.Store.
 func (c *client) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
-	w, sender, sent, throttled := c.world, c.call, c.world.now, c.draws.Chance(draw.Million/30)
+	w, sender, sent, denied := c.world, c.call, c.world.now, c.draws.Chance(draw.Million/30)
+	c.pace.writes(key)
 	a := c.request("PUT", func() (a answer) {
-		if a.err = w.admit(key, throttled); a.err == nil {
+		if a.err = w.admit(key, denied); a.err == nil {
 			a.version, a.err = w.bucket.Put(ctx, key, body, version)
 		}
 		result, probe := "written as "+a.version, lateAccepted
@@ -105,12 +106,16 @@ func (c *client) DeleteBlob(ctx context.Context, key, name string) error {
 }
 
 // admit returns the error with which the store turns a write away, whatever its condition is; or nil.
-func (w *world) admit(key string, throttled bool) error {
+func (w *world) admit(key string, denied bool) error {
+	if err := w.throttle.admitWrite(w.now, key); err != nil {
+		w.hits[keyThrottled]++
+		return err
+	}
 	switch {
 	case w.healed():
 		return nil
-	case throttled:
-		return errThrottled
+	case denied:
+		return errDenied
 	case w.now < w.busy[key]:
 		return errBusy
 	}
@@ -125,11 +130,12 @@ func (c *client) request(method string, serve func() answer) answer {
 	if left <= 0 {
 		return answer{err: errDeadline}
 	}
-	received := answer{err: errNoAnswer}
+	c.world.judge.sent(c.pace, c.world.now, method)
+	received, executes := answer{err: errNoAnswer}, c.draws.Chance(draw.Million/4)
 	c.wait(func(wake func()) {
 		c.world.after(min(left, requestTimeout), wake)
 		c.requests.send("a "+method, func() {
-			a := serve()
+			a := c.world.serve(method, executes, serve)
 			c.answers.send("the answer to a "+method, func() {
 				received = a
 				wake()
@@ -139,5 +145,22 @@ func (c *client) request(method string, serve func() answer) answer {
 	if received.err == errNoAnswer {
 		c.timeouts++
 	}
+	c.pace.answered(c.world.now, method, received.err)
 	return received
+}
+
+// serve answers a request. An overloaded store refuses it. But 503 promises nothing, and comes after the request was
+// carried out if executes is set.
+func (w *world) serve(method string, executes bool, serve func() answer) answer {
+	err := w.throttle.overloaded(w.now)
+	if err == nil {
+		return serve()
+	}
+	if !errors.Is(err, errSlowDown) {
+		w.hits[answeredTooMany]++
+	} else if w.hits[answeredSlowDown]++; executes {
+		serve()
+	}
+	w.tell("the store is overloaded, and answers a %s: %v", method, err)
+	return answer{err: err}
 }

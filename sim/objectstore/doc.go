@@ -9,9 +9,10 @@
 // check. After some grants the work moves to a new key. So objects are created all the time, and old ones are left
 // alone for long enough that a very late request still finds its version.
 //
-// The store (bucket.go) is the server s1. As on S3, equal bytes have equal versions, and a write may be turned away
-// because of load or because it meets another one (connection.go). The seed draws how often each fault comes
-// (faults.go):
+// The store (bucket.go) is the server s1. As on S3, equal bytes have equal versions, and a write may be denied, or
+// turned away because it meets another one (connection.go). Depending on the seed, the store takes only one write a
+// second for each key, and is overloaded now and then: it answers 429 or 503, with or without Retry-After
+// (throttle.go). The seed also draws how often each fault comes (faults.go):
 //
 //	loss           a request or an answer disappears
 //	straggler      a request or an answer takes seconds, and later ones overtake it
@@ -24,7 +25,8 @@
 // # Judges
 //
 // The judge (judge.go) sees each call of a guard begin and return, and the document after each request that the store
-// carries out. It knows which call sent the request, and nothing of marks or nonces.
+// carries out. It knows which call sent the request, and nothing of marks or nonces. It also sees when each request is
+// sent, and so whether a throttled call backs off (judge_backoff.go).
 //
 // The guard draws its nonces from the operating system, and only their equality matters. The store numbers versions in
 // the order in which their bytes first appear, and the hash of a run covers these numbers. So one seed gives one run.

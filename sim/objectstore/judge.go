@@ -23,7 +23,7 @@ const (
 )
 
 // judges are the oracles that Config.Judge may name.
-var judges = []sim.Oracle{lostUpdate, staleRead, lateWrite, refusedWrite, sim.Liveness}
+var judges = []sim.Oracle{lostUpdate, staleRead, lateWrite, refusedWrite, backsOff, sim.Liveness}
 
 // verb is what a call does.
 type verb string

@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"fmt"
+	"time"
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
@@ -43,6 +44,11 @@ var calibrationCases = []calibrationCase{
 	{"a refused write had arrived", refusedWrite, []step{stores("a"), returns(objectfence.ErrConflict)}},
 	{"a refused write arrives", refusedWrite, []step{returns(objectfence.ErrNotWritten), stores("a")}},
 	{"the latest holder is called stale", sim.Liveness, []step{returns(fence.ErrStale)}},
+	{"a throttled call backs off", "", []step{retries(0, time.Minute, 0, time.Second, 2*time.Second)}},
+	{"a throttled call does not wait", backsOff, []step{retries(0, time.Minute, 0, 0)}},
+	{"a throttled call always waits the same time", backsOff, []step{retries(0, time.Minute, 0, leastFirstWait, 2*leastFirstWait)}},
+	{"a throttled call ignores Retry-After", backsOff, []step{retries(2*time.Second, time.Minute, 0, time.Second)}},
+	{"a throttled call gives up at once", backsOff, []step{retries(0, 0, 0)}},
 }
 
 // show returns the oracle that fires for the case. Only is as Config.Judge.
@@ -58,6 +64,18 @@ func (c calibrationCase) show(only sim.Oracle) sim.Oracle {
 func stores(document string) step { return func(j *judge, write *call) { j.stored(write, document) } }
 
 func returns(err error) step { return func(j *judge, write *call) { j.returned(write, err) } }
+
+// retries is a call whose requests are throttled at these times, and that fails at the end.
+func retries(retryAfter, end time.Duration, requests ...time.Duration) step {
+	return func(j *judge, write *call) {
+		p := newPace(write.String(), 0)
+		for _, at := range requests {
+			j.sent(p, at, "PUT")
+			p.answered(at, "PUT", &objectfence.ThrottledError{Err: errTooMany, RetryAfter: retryAfter})
+		}
+		j.failed(p, end)
+	}
+}
 
 // reads is a whole read that succeeds.
 func reads(token fence.Token, document string) step {

@@ -13,7 +13,7 @@ import (
 // Profile names this world among the profiles of chaos.
 var Profile = sim.Profile{
 	Name:    "objects",
-	Summary: "no cluster: the guard of fence/objectfence, on a store whose requests are lost, overtaken, or late by minutes",
+	Summary: "no cluster: the guard of fence/objectfence, on a store whose requests are lost, throttled, overtaken, or late by minutes",
 	Members: 1, Clients: 4, Duration: 3 * time.Minute,
 }
 
@@ -45,6 +45,10 @@ const (
 	writeConflicts    = "a write of an object conflicts with another user of its grant"
 	writeTurnedAway   = "a write of an object is turned away by the store"
 	writeUnknown      = "a write of an object has an unknown outcome"
+	writeThrottled    = "a write of an object is acknowledged after it was throttled"
+	keyThrottled      = "the store throttles a second write of a key within a second"
+	answeredSlowDown  = "the store is overloaded, and answers 503"
+	answeredTooMany   = "the store is overloaded, and answers 429"
 	readStale         = "a read of an object is refused as stale"
 	resultExists      = "a result is not created, because it exists"
 	blobCleaned       = "a blob that an earlier holder has left is removed"
@@ -55,7 +59,7 @@ const (
 // EssentialProbes are reached many times over in an hour of simulated time, if there are several clients.
 var EssentialProbes = []string{
 	writeAcknowledged, writeRecognized, writeStale, writeConflicts, writeTurnedAway, writeUnknown, readStale,
-	resultExists, blobCleaned, lateRefused,
+	resultExists, blobCleaned, lateRefused, writeThrottled, keyThrottled, answeredSlowDown, answeredTooMany,
 }
 
 var probes = slices.Concat(EssentialProbes, []string{lateAccepted})

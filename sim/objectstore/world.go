@@ -20,11 +20,12 @@ type world struct {
 	hash   draw.Digest
 	hits   map[string]uint64 // by probe
 
-	bucket  *blobBucket
-	busy    map[string]time.Duration // by key: until when its last write is under way
-	lock    lock
-	clients []*client
-	judge   *judge
+	bucket   *blobBucket
+	throttle throttle
+	busy     map[string]time.Duration // by key: until when its last write is under way
+	lock     lock
+	clients  []*client
+	judge    *judge
 
 	chances   [schedule.Faults]int // of accidents, in a million messages
 	scheduled map[accident]bool
@@ -64,6 +65,7 @@ func newWorld(config sim.Config) *world {
 		config: config, agenda: agenda.New[func()](draw.New(config.Seed, "order")), hash: draw.NewDigest().Word(config.Seed),
 		hits: map[string]uint64{}, busy: map[string]time.Duration{}, judge: newJudge(config.Judge),
 		lock: lock{draws: draw.New(config.Seed, "lock")}, bucket: &blobBucket{NewBucket(), map[string][]blob{}},
+		throttle: newThrottle(config.Seed, config.Duration),
 	}
 }
 

@@ -91,7 +91,7 @@ func TestAnObjectThatStaysUnusableFails(t *testing.T) {
 
 func TestUntilShowsTheObjects(t *testing.T) {
 	config := usual(1)
-	config.Until = 500
+	config.Until = 2000
 	report := Run(config)
 	require.Equal(t, sim.Pass, report.Verdict)
 	require.Equal(t, config.Until, report.Events)

@@ -24,7 +24,7 @@ func (w *worker) forward(answer http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	_, key, _ := strings.Cut(r.URL.Path[1:], "/")
-	underLock := key != "fence-probe"
+	underLock := !strings.HasPrefix(key, "fence-probe")
 	late := underLock && w.pass(moment{r.Method, false})
 
 	request := r.Clone(context.Background()) // with its Host, which is signed

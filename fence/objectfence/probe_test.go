@@ -3,6 +3,7 @@ package objectfence
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -14,8 +15,10 @@ func TestCollidingWriteDoesNotStopOpen(t *testing.T) {
 }
 
 func TestStoreThatRefusesEveryWriteIsNotOpened(t *testing.T) {
-	_, err := Open(t.Context(), &lossy{memory: memory{}, failure: ErrPreconditionFailed})
-	require.ErrorContains(t, err, "refuses writes whose condition holds")
+	synctest.Test(t, func(t *testing.T) {
+		_, err := Open(t.Context(), &lossy{memory: memory{}, failure: ErrPreconditionFailed})
+		require.ErrorContains(t, err, "refuses writes whose condition holds")
+	})
 }
 
 // colliding is a store that refuses one write whatever its condition is, as S3 does with a 409.

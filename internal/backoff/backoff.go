@@ -1,0 +1,61 @@
+// Package backoff computes exponential backoff with jitter, and waits. A simulator replaces the clock and the random
+// numbers through the context.
+package backoff
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// Environment is the source of time and randomness.
+type Environment interface {
+	// Sleep waits for the duration. It returns an error if ctx ends first, or has ended.
+	Sleep(ctx context.Context, duration time.Duration) error
+	// Below returns a random number from 0 to limit-1.
+	Below(limit int64) int64
+}
+
+type environmentKey struct{}
+
+// With returns a context whose backoff uses the environment.
+func With(ctx context.Context, e Environment) context.Context {
+	return context.WithValue(ctx, environmentKey{}, e)
+}
+
+// From returns the environment of a context. The default is that of the operating system.
+func From(ctx context.Context) Environment {
+	if e, is := ctx.Value(environmentKey{}).(Environment); is {
+		return e
+	}
+	return system{}
+}
+
+// Exponential is a backoff that doubles with each retry, from First up to Max.
+type Exponential struct{ First, Max time.Duration }
+
+// Delay returns the wait before a retry, which is counted from zero. The jitter takes off up to half, so that clients
+// which failed together don't retry together.
+func (b Exponential) Delay(e Environment, retry int) time.Duration {
+	delay := b.First
+	for ; retry > 0 && delay < b.Max; retry-- {
+		delay *= 2
+	}
+	delay = min(delay, b.Max)
+	return delay - time.Duration(e.Below(int64(delay/2)+1))
+}
+
+type system struct{}
+
+func (system) Below(limit int64) int64 { return rand.Int64N(limit) }
+
+func (system) Sleep(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-time.After(duration):
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}

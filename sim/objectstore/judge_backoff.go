@@ -1,0 +1,67 @@
+package objectstore
+
+import (
+	"errors"
+	"time"
+
+	"lockd/fence/objectfence"
+	"lockd/sim"
+)
+
+// A call that is throttled waits for as long as the store asks, and longer each time. It does not give up early.
+const backsOff sim.Oracle = "backoff"
+
+// What the oracle demands. These bounds are looser than any reasonable backoff, and independent of the guard's.
+const (
+	leastFirstWait = 10 * time.Millisecond // it doubles with each throttled request in a row
+	leastLongWait  = 500 * time.Millisecond
+	leastPatience  = 30 * time.Second
+)
+
+// pace is what the judge knows of the requests of one call.
+type pace struct {
+	of        string // the call
+	began     time.Duration
+	notBefore time.Duration  // the time of the next request
+	inARow    map[string]int // throttled requests, by method
+	key       string         // of the last PUT
+	throttled bool           // the last request was
+	waited    bool           // any request was
+}
+
+func newPace(of string, now time.Duration) *pace {
+	return &pace{of: of, began: now, inARow: map[string]int{}}
+}
+
+// writes notes the key of a PUT. The backoff may begin again with another key.
+func (p *pace) writes(key string) {
+	if key != p.key {
+		p.key, p.inARow["PUT"] = key, 0
+	}
+}
+
+// sent looks at the time of a request.
+func (j *judge) sent(p *pace, now time.Duration, method string) {
+	if now < p.notBefore {
+		j.fail(backsOff, "%v was throttled, and sends a %s %v too soon", p.of, method, p.notBefore-now)
+	}
+}
+
+// answered notes the result of a request.
+func (p *pace) answered(now time.Duration, method string, err error) {
+	answer, throttled := errors.AsType[*objectfence.ThrottledError](err)
+	if p.throttled = throttled; !throttled {
+		p.inARow[method] = 0
+		return
+	}
+	p.notBefore = now + max(answer.RetryAfter, min(leastFirstWait<<min(p.inARow[method], 10), leastLongWait))
+	p.inARow[method]++
+	p.waited = true
+}
+
+// failed looks at a call that has failed before its deadline.
+func (j *judge) failed(p *pace, now time.Duration) {
+	if p.throttled && now-p.began < leastPatience {
+		j.fail(backsOff, "%v gives up after only %v, because it was throttled", p.of, now-p.began)
+	}
+}
