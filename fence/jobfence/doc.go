@@ -20,5 +20,10 @@
 // The work itself may run more than once, since a worker can crash just before it stores the result. Effects other than
 // the result, such as an e-mail, may be repeated. docs/jobs.md says what happens after a crash at each step.
 //
+// # Jobs that keep failing
+//
+// A job comes again until it has a result. To give it up after some attempts, let the work look at [Job.Attempt], and
+// return a result that says so. docs/jobs.md has an example.
+//
 // Packages natsqueue and pgqueue implement [Queue] for NATS JetStream and for a table of PostgreSQL.
 package jobfence

@@ -12,6 +12,10 @@ type Job struct {
 	ID string
 	// Data says what to do.
 	Data []byte
+	// Attempt is 1 when the job is delivered for the first time, and rises with each delivery. That includes those in
+	// which a worker crashed, found the lock busy, or could not reach lockd or the store. A Worker sets it for its
+	// handler; a Queue need not.
+	Attempt int
 }
 
 // Queue delivers each job again and again until it is acknowledged. Package queuetest checks an implementation.

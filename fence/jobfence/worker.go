@@ -4,22 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"time"
 
 	"lockd/client"
-	"lockd/fence"
 )
 
-const (
-	// A job that was not done comes again after retryStep for each delivery so far, and after maxRetryDelay at most.
-	retryStep     = time.Second
-	maxRetryDelay = time.Minute
-
-	// receiptTimeout bounds the last call to the queue for a delivery, and so delays the end of Run at most.
-	receiptTimeout = 5 * time.Second
-)
+// receiptTimeout bounds the last call to the queue for a delivery, and so delays the end of Run at most.
+const receiptTimeout = 5 * time.Second
 
 // Worker does the jobs of a queue. All fields but Logger are required.
 type Worker struct {
@@ -30,12 +25,15 @@ type Worker struct {
 }
 
 // Run does one job after the other until ctx ends. It outlasts outages of the queue, the lock service and the store:
-// a failure is logged, and its job is delivered again. To do several jobs at a time, call Run from several goroutines.
+// a failure is logged, and its job is delivered again. A panic of the handler is such a failure. Jobs that keep failing
+// are postponed so that they take about half of the time at most. To do several jobs at a time, call Run from several
+// goroutines.
 func (w Worker) Run(ctx context.Context) {
+	var retries retrySchedule
 	for ctx.Err() == nil {
 		delivery, err := w.Queue.Next(ctx)
 		if err == nil {
-			w.process(ctx, delivery)
+			w.process(ctx, delivery, &retries)
 		} else if ctx.Err() == nil {
 			w.warn("can't get a job from the queue", "error", err)
 			wait(ctx, retryStep)
@@ -44,23 +42,24 @@ func (w Worker) Run(ctx context.Context) {
 }
 
 // process tries a job, and tells the queue the outcome, even if ctx has ended.
-func (w Worker) process(ctx context.Context, d Delivery) {
+func (w Worker) process(ctx context.Context, d Delivery, retries *retrySchedule) {
+	began := time.Now()
 	failure := w.handle(ctx, d)
-	delay := min(time.Duration(d.Attempt)*retryStep, maxRetryDelay)
 	telling, cancel := context.WithTimeout(context.WithoutCancel(ctx), receiptTimeout)
 	defer cancel()
 	var err error
 	switch {
 	case failure == nil:
 		err = d.Ack(telling)
-	case errors.Is(failure, fence.ErrStale), errors.Is(failure, client.ErrLost):
+	case errors.Is(failure, client.ErrLost):
 		w.warn("the lock of a job was lost; the job is left to another worker", "job", d.Job.ID, "error", failure)
 	case ctx.Err() != nil:
 		err = d.Retry(telling, 0)
 	case errors.Is(failure, client.ErrBusy):
-		err = d.Retry(telling, delay)
+		err = d.Retry(telling, usualDelay(d.Attempt))
 	default:
-		w.warn("a job failed, and will be delivered again", "job", d.Job.ID, "attempt", d.Attempt, "error", failure)
+		delay := retries.delay(time.Now(), d.Attempt, time.Since(began))
+		w.warn("a job failed, and will be delivered again", "job", d.Job.ID, "attempt", d.Attempt, "delay", delay, "error", failure)
 		err = d.Retry(telling, delay)
 	}
 	if err != nil {
@@ -74,7 +73,7 @@ func (w Worker) handle(ctx context.Context, d Delivery) error {
 	err := w.Locks.TryDo(ctx, d.Job.ID, func(ctx context.Context) error {
 		stop := w.keepExtending(ctx, d)
 		defer stop()
-		err := w.Handler(ctx, d.Job)
+		err := w.call(ctx, d)
 		stored = err == nil
 		return err
 	})
@@ -82,6 +81,17 @@ func (w Worker) handle(ctx context.Context, d Delivery) error {
 		return nil
 	}
 	return err
+}
+
+// call calls the handler. Its panic must not end the process: the job would go on to end every other worker.
+func (w Worker) call(ctx context.Context, d Delivery) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the handler panicked: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	d.Job.Attempt = d.Attempt
+	return w.Handler(ctx, d.Job)
 }
 
 // keepExtending extends a delivery until ctx ends or stop has returned. Since ctx ends with the lock, a handler that

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,7 +51,7 @@ func (r *recorder) note(ctx context.Context, call string) error {
 // deliver lets a worker process the third delivery of a job, and returns what it told the queue.
 func deliver(ctx context.Context, c *client.Client, id string, handler Handler) []string {
 	r := &recorder{}
-	Worker{Locks: c.Locks(), Handler: handler, Logger: silent}.process(ctx, Delivery{Job{ID: id}, 3, time.Hour, r})
+	Worker{Locks: c.Locks(), Handler: handler, Logger: silent}.process(ctx, Delivery{Job{ID: id}, 3, time.Hour, r}, new(retrySchedule))
 	return r.told
 }
 
@@ -67,7 +68,8 @@ func TestWorkerTellsTheQueueWhatItKnows(t *testing.T) {
 		"failed":                 {outcome: errors.New("no codec"), told: []string{"retry after 3s"}},
 		"perhaps stored":         {outcome: objectfence.ErrUnknownOutcome, told: []string{"retry after 3s"}},
 		"worker stopped":         {outcome: context.Canceled, stopped: true, told: []string{"retry after 0s"}},
-		"stale":                  {outcome: &fence.StaleError{}},
+		"stale":                  {outcome: &fence.StaleError{}, loses: true},
+		"stale under its lock":   {outcome: &fence.StaleError{}, told: []string{"retry after 3s"}},
 		"lock lost":              {outcome: context.Canceled, loses: true},
 	} {
 		ctx, stop := context.WithCancel(t.Context())
@@ -82,6 +84,48 @@ func TestWorkerTellsTheQueueWhatItKnows(t *testing.T) {
 		}), name)
 		stop()
 	}
+}
+
+func TestPanicIsAFailureOfItsJob(t *testing.T) {
+	c, _ := lockdtest.Start(t).Client()
+	var log strings.Builder
+	r := &recorder{}
+	Worker{Locks: c.Locks(), Logger: slog.New(slog.NewTextHandler(&log, nil)), Handler: func(_ context.Context, job Job) error {
+		panic(fmt.Sprint("a bug in attempt ", job.Attempt))
+	}}.process(t.Context(), Delivery{Job{ID: "video/17"}, 3, time.Hour, r}, new(retrySchedule))
+	require.Equal(t, []string{"retry after 3s"}, r.told)
+	require.Contains(t, log.String(), "a bug in attempt 3")
+	require.Contains(t, log.String(), "worker_test.go", "the stack")
+	require.Equal(t, []string{"ack"}, deliver(t.Context(), c, "video/17", func(context.Context, Job) error { return nil }))
+}
+
+func TestRetriesOfOneRunShareASchedule(t *testing.T) {
+	c, _ := lockdtest.Start(t).Client()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	queue := &failingJobs{stop: cancel}
+	Worker{Queue: queue, Locks: c.Locks(), Logger: silent}.Run(ctx)
+	require.Greater(t, queue.delay, 2*time.Second)
+}
+
+// failingJobs delivers jobs that fail at once, for the second time, until one is postponed for longer than usual.
+type failingJobs struct {
+	recorder
+	delivered int
+	delay     time.Duration
+	stop      func()
+}
+
+func (q *failingJobs) Next(context.Context) (Delivery, error) {
+	q.delivered++
+	return Delivery{Job{ID: "no\x00name"}, 2, time.Hour, q}, nil
+}
+
+func (q *failingJobs) Retry(_ context.Context, delay time.Duration) error {
+	if q.delay = delay; delay > 2*time.Second || q.delivered == 100_000 {
+		q.stop()
+	}
+	return nil
 }
 
 func TestBusyJobIsPostponed(t *testing.T) {
@@ -99,7 +143,7 @@ func TestDeliveryIsExtendedDuringTheWork(t *testing.T) {
 			<-r.extended
 		}
 		return nil
-	}}.process(t.Context(), Delivery{Job{ID: "video/17"}, 1, 3 * time.Millisecond, r})
+	}}.process(t.Context(), Delivery{Job{ID: "video/17"}, 1, 3 * time.Millisecond, r}, new(retrySchedule))
 	require.Equal(t, []string{"ack"}, r.told)
 }
 

@@ -45,6 +45,41 @@ func TestEarlierDeliveryCannotPostponeAJob(t *testing.T) {
 	require.Equal(t, "true", query(t, db, "SELECT due < now() + '1 hour' FROM job"))
 }
 
+func TestFailingJobsTakeTurnsWithNewOnesAndEachOther(t *testing.T) {
+	db, _ := newSchema(t, createTable,
+		"INSERT INTO job (id, attempts) VALUES ('a', 60), ('b', 60), ('c', 1)",
+		"INSERT INTO job (id) SELECT generate_series(1, 6)")
+	queue, err := pgqueue.Open(t.Context(), db, "job", time.Hour)
+	require.NoError(t, err)
+	order := ""
+	for range 16 {
+		d, err := queue.Next(t.Context())
+		require.NoError(t, err)
+		if order += d.Job.ID; d.Attempt > 1 {
+			require.NoError(t, d.Retry(t.Context(), 0))
+		}
+	}
+	require.Equal(t, "a1b2c34a5b6cabca", order)
+}
+
+func TestAnOldRetryDoesNotWaitForTheBacklog(t *testing.T) {
+	db, _ := newSchema(t, createTable, "INSERT INTO job (id, attempts) VALUES ('old', 1)", "INSERT INTO job (id) SELECT generate_series(1, 100)")
+	queue, err := pgqueue.Open(t.Context(), db, "job", time.Hour)
+	require.NoError(t, err)
+	deliveries := 0
+	for range 40 { // each new job fails once
+		d, err := queue.Next(t.Context())
+		require.NoError(t, err)
+		if d.Job.ID == "old" {
+			deliveries++
+		} else if d.Attempt > 1 {
+			continue
+		}
+		require.NoError(t, d.Retry(t.Context(), 0))
+	}
+	require.Greater(t, deliveries, 2)
+}
+
 func TestUnusableTableIsNamed(t *testing.T) {
 	db, _ := newSchema(t, "CREATE TABLE job (id TEXT, data BYTEA)")
 	_, err := pgqueue.Open(t.Context(), db, "job", time.Second)

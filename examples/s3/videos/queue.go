@@ -70,7 +70,7 @@ func fillStream(ctx context.Context, js jetstream.JetStream, videos int) error {
 			return err
 		}
 	}
-	_, err = stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "encoders", AckWait: deliveryTimeout})
+	_, err = stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "encoders", AckWait: deliveryTimeout, MaxAckPending: -1})
 	return err
 }
 

@@ -5,9 +5,11 @@
 package natsqueue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -17,34 +19,37 @@ import (
 	"lockd/fence/jobfence"
 )
 
-// pullTimeout bounds one request for a message. A server that restarts forgets the requests that wait.
-const pullTimeout = 5 * time.Second
+// maxPull bounds one request for a message. A server that restarts forgets the requests that wait.
+const maxPull = 5 * time.Second
 
 // Queue is a jobfence.Queue.
 type Queue struct {
-	consumer jetstream.Consumer
-	timeout  time.Duration
+	consumer    jetstream.Consumer
+	timeout     time.Duration
+	pullTimeout time.Duration
 }
 
-// New returns the queue of a consumer. It refuses a consumer that would drop a job without a result: one whose
-// messages are not acknowledged one by one, or that limits their deliveries.
+// New returns the queue of a consumer. It refuses a consumer that would drop a job without a result, or its data: one
+// whose messages are not acknowledged one by one, that limits their deliveries, that delivers only headers, or that
+// begins with the last message of each subject. Settings that may hold up or drop jobs are logged to the default logger
+// of log/slog.
 func New(consumer jetstream.Consumer) (*Queue, error) {
 	info := consumer.CachedInfo()
-	if info == nil || info.Config.AckPolicy != jetstream.AckExplicitPolicy {
-		return nil, errors.New("natsqueue: the consumer needs AckExplicitPolicy, or it drops jobs that are not done")
+	if err := checkConsumer(info); err != nil {
+		return nil, err
 	}
-	if info.Config.MaxDeliver > 0 {
-		return nil, fmt.Errorf("natsqueue: the consumer %s has MaxDeliver %d, and would drop a job whose lock is busy "+
-			"so often: set it to -1", info.Name, info.Config.MaxDeliver)
+	for _, risk := range risksOf(&info.Config) {
+		slog.Warn("natsqueue: "+risk, "stream", info.Stream, "consumer", info.Name)
 	}
 	timeouts := append([]time.Duration{info.Config.AckWait}, info.Config.BackOff...)
-	return &Queue{consumer, slices.Min(timeouts)}, nil
+	pullTimeout := min(cmp.Or(info.Config.MaxRequestExpires, maxPull), maxPull)
+	return &Queue{consumer, slices.Min(timeouts), pullTimeout}, nil
 }
 
 // Next implements jobfence.Queue. It fetches no message ahead, since the timeout of that one would run while it waits.
 func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 	for ctx.Err() == nil {
-		pulling, cancel := context.WithTimeout(ctx, pullTimeout)
+		pulling, cancel := context.WithTimeout(ctx, q.pullTimeout)
 		message, err := q.consumer.Next(jetstream.FetchContext(pulling))
 		expired := pulling.Err() != nil || errors.Is(err, nats.ErrTimeout)
 		cancel()

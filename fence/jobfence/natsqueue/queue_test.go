@@ -2,13 +2,17 @@ package natsqueue_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/require"
 
-	"lockd/client"
 	"lockd/fence/jobfence"
 	"lockd/fence/jobfence/natsqueue"
 	"lockd/fence/jobfence/natsqueue/natstest"
@@ -43,45 +47,114 @@ func TestMessageWithoutAnIDStaysOneJob(t *testing.T) {
 
 func TestConsumerThatDropsJobsIsRefused(t *testing.T) {
 	for cause, config := range map[string]jetstream.ConsumerConfig{
-		"needs AckExplicitPolicy": {AckPolicy: jetstream.AckAllPolicy},
-		"has MaxDeliver 3":        {MaxDeliver: 3},
+		"needs AckExplicitPolicy":   {AckPolicy: jetstream.AckAllPolicy},
+		"has MaxDeliver 3":          {MaxDeliver: 3},
+		"has HeadersOnly":           {HeadersOnly: true},
+		"has DeliverLastPerSubject": {DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: "videos"},
+		"has PriorityGroups":        {PriorityPolicy: jetstream.PriorityPolicyOverflow, PriorityGroups: []string{"near"}},
 	} {
 		_, err := natsqueue.New(newConsumer(t, config))
 		require.ErrorContains(t, err, cause)
 	}
 }
 
-func TestExampleEncodesEachVideo(t *testing.T) {
-	c, _ := lockdtest.Start(t).Client()
-	results, err := objectfence.Open(t.Context(), objectfence.NewDirectory(t.TempDir()))
-	require.NoError(t, err)
-	consumer := newConsumer(t, jetstream.ConsumerConfig{},
-		jobfence.Job{ID: "video/17", Data: []byte("raw")}, jobfence.Job{ID: "video/18", Data: []byte("last")})
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	require.NoError(t, encodeVideos(ctx, c, consumer, results, func(_ context.Context, video []byte) ([]byte, error) {
-		if string(video) == "last" {
-			cancel()
-		}
-		return append(video, ", encoded"...), nil
-	}))
-	result, err := results.Peek(t.Context(), "video/17")
-	require.NoError(t, err)
-	require.Equal(t, "raw, encoded", string(result))
+func TestRiskySettingsAreLogged(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	for warning, config := range map[string]jetstream.ConsumerConfig{
+		"^$":                    {MaxAckPending: -1},
+		"MaxAckPending is 1000": {},
+		"skips jobs":            {MaxAckPending: -1, DeliverPolicy: jetstream.DeliverLastPolicy},
+		"DeliverPolicy":         {MaxAckPending: -1, DeliverPolicy: jetstream.DeliverNewPolicy},
+		"after 1m0s":            {MaxAckPending: -1, InactiveThreshold: time.Minute},
+	} {
+		var logged strings.Builder
+		log.SetOutput(&logged)
+		_, err := natsqueue.New(newConsumer(t, config))
+		require.NoError(t, err)
+		require.Regexp(t, warning, logged.String())
+	}
 }
 
-// encodeVideos is the example of docs/jobs.md.
-func encodeVideos(ctx context.Context, c *client.Client, consumer jetstream.Consumer, results *objectfence.Guard,
-	encode func(context.Context, []byte) ([]byte, error)) error {
-	queue, err := natsqueue.New(consumer)
-	if err != nil {
-		return err
+func TestConsumerMayLimitTheWaitOfAPull(t *testing.T) {
+	queue, err := natsqueue.New(newConsumer(t, jetstream.ConsumerConfig{MaxRequestExpires: time.Second}, jobfence.Job{ID: "video/17"}))
+	require.NoError(t, err)
+	_, err = queue.Next(t.Context())
+	require.NoError(t, err)
+}
+
+// hurried is a queue whose jobs seem to have failed before, and come again two seconds sooner than a worker asks. So
+// only the worker's schedule keeps them from being due all the time.
+type hurried struct{ jobfence.Queue }
+
+func (q hurried) Next(ctx context.Context) (jobfence.Delivery, error) {
+	d, err := q.Queue.Next(ctx)
+	d.Attempt, d.Receipt = 2, hurriedReceipt{d.Receipt}
+	return d, err
+}
+
+type hurriedReceipt struct{ jobfence.Receipt }
+
+func (r hurriedReceipt) Retry(ctx context.Context, delay time.Duration) error {
+	return r.Receipt.Retry(ctx, delay-2*time.Second)
+}
+
+func TestFailingJobsDoNotStarveANewOne(t *testing.T) {
+	c, _ := lockdtest.Start(t).Client()
+	var jobs []jobfence.Job
+	for i := range 8 {
+		jobs = append(jobs, jobfence.Job{ID: fmt.Sprint("failing/", i)})
 	}
+	queue := hurried{open(t, time.Hour, append(jobs, jobfence.Job{ID: "good"})...)}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	failures := 0
+	jobfence.Worker{Queue: queue, Locks: c.Locks(), Logger: slog.New(slog.DiscardHandler), Handler: func(_ context.Context, job jobfence.Job) error {
+		if failures++; job.ID == "good" || failures == 500 {
+			cancel()
+		}
+		<-time.After(50 * time.Millisecond) // the work
+		return errors.New("the source does not answer")
+	}}.Run(ctx)
+	require.Less(t, failures, 500)
+}
+
+func TestJobIsGivenUp(t *testing.T) {
+	c, _ := lockdtest.Start(t).Client()
+	for attempt, expected := range map[int]string{4: "", 5: "failed: no codec", 101: "given up"} {
+		results, err := objectfence.Open(t.Context(), objectfence.NewDirectory(t.TempDir()))
+		require.NoError(t, err)
+		queue := open(t, time.Hour, jobfence.Job{ID: "video/17"})
+		for range attempt - 1 {
+			d, err := queue.Next(t.Context())
+			require.NoError(t, err)
+			require.NoError(t, d.Retry(t.Context(), 0))
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		handler := givingUp(results, func(context.Context, []byte) ([]byte, error) { return nil, errors.New("no codec") })
+		jobfence.Worker{Queue: queue, Locks: c.Locks(), Handler: func(ctx context.Context, job jobfence.Job) error {
+			defer cancel()
+			return handler(ctx, job)
+		}}.Run(ctx)
+		cancel()
+		result, err := results.Peek(t.Context(), "video/17")
+		require.NoError(t, err)
+		require.Equal(t, expected, string(result))
+	}
+}
+
+// givingUp is the example of docs/jobs.md.
+func givingUp(results *objectfence.Guard, encode func(context.Context, []byte) ([]byte, error)) jobfence.Handler {
 	handler := jobfence.Objects(results, func(ctx context.Context, job jobfence.Job) ([]byte, error) {
-		return encode(ctx, job.Data) // ctx ends when the lock is lost
+		if job.Attempt > 100 { // it may panic, or kill its worker
+			return []byte("given up"), nil
+		}
+		result, err := encode(ctx, job.Data)
+		if err != nil && ctx.Err() == nil && job.Attempt >= 5 {
+			return []byte("failed: " + err.Error()), nil
+		}
+		return result, err
 	})
-	jobfence.Worker{Queue: queue, Locks: c.Locks(), Handler: handler}.Run(ctx)
-	return nil
+	return handler
 }
 
 func open(t *testing.T, timeout time.Duration, jobs ...jobfence.Job) jobfence.Queue {

@@ -28,8 +28,9 @@ const pollInterval = 250 * time.Millisecond
 // In these statements, %[1]s is the table. The number of attempts identifies a delivery.
 const (
 	take = `UPDATE %[1]s SET due = now() + make_interval(secs => $1), attempts = attempts + 1
-		WHERE id = (SELECT id FROM %[1]s WHERE due <= now() ORDER BY place LIMIT 1 FOR UPDATE SKIP LOCKED)
-		RETURNING id, data, attempts`
+		WHERE id = (SELECT id FROM %[1]s WHERE due <= LEAST(now(), $2) AND (attempts = 0 OR NOT $3)
+			ORDER BY place LIMIT 1 FOR UPDATE SKIP LOCKED)
+		RETURNING id, data, attempts, now()`
 	postpone = `UPDATE %[1]s SET due = now() + make_interval(secs => $1) WHERE id = $2 AND attempts = $3`
 	remove   = `DELETE FROM %[1]s WHERE id = $1`
 	check    = `SELECT id, data, due, place, attempts FROM %[1]s LIMIT 0`
@@ -40,6 +41,7 @@ type Queue struct {
 	db      *sql.DB
 	table   string
 	timeout time.Duration
+	order   order
 }
 
 // Open returns the queue in a table, and fails if the table or one of its columns is missing. The name stands in the
@@ -49,22 +51,19 @@ func Open(ctx context.Context, db *sql.DB, table string, timeout time.Duration) 
 	if timeout < time.Millisecond {
 		return nil, fmt.Errorf("pgqueue: the timeout is %v, and must be at least 1ms", timeout)
 	}
-	q := &Queue{db, table, timeout}
+	q := &Queue{db: db, table: table, timeout: timeout}
 	if err := q.execute(ctx, check); err != nil {
 		return nil, fmt.Errorf("pgqueue: open the table %s: %w", table, err)
 	}
 	return q, nil
 }
 
-// Next implements jobfence.Queue. It delivers the oldest job that is due, so the job of a dead worker does not wait
-// behind all that were added since.
+// Next implements jobfence.Queue. New jobs are delivered in the order in which they were added. They take turns with
+// the due jobs that were delivered before.
 func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 	for {
-		d := jobfence.Delivery{Timeout: q.timeout}
-		row := q.db.QueryRowContext(ctx, fmt.Sprintf(take, q.table), q.timeout.Seconds())
-		err := row.Scan(&d.Job.ID, &d.Job.Data, &d.Attempt)
+		d, err := q.take(ctx)
 		if err == nil {
-			d.Receipt = receipt{q, d.Job.ID, d.Attempt}
 			return d, nil
 		}
 		if !errors.Is(err, sql.ErrNoRows) {
@@ -76,6 +75,25 @@ func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 			return jobfence.Delivery{}, ctx.Err()
 		}
 	}
+}
+
+// take takes the next job that is due. If there is none, the error is sql.ErrNoRows.
+func (q *Queue) take(ctx context.Context) (jobfence.Delivery, error) {
+	d := jobfence.Delivery{Timeout: q.timeout}
+	for _, s := range q.order.next() {
+		var now time.Time
+		row := q.db.QueryRowContext(ctx, fmt.Sprintf(take, q.table), q.timeout.Seconds(), s.dueBy, s.onlyNew)
+		if err := row.Scan(&d.Job.ID, &d.Job.Data, &d.Attempt, &now); errors.Is(err, sql.ErrNoRows) {
+			continue
+		} else if err != nil {
+			return jobfence.Delivery{}, err
+		}
+		q.order.found(s, d.Attempt, now)
+		d.Receipt = receipt{q, d.Job.ID, d.Attempt}
+		return d, nil
+	}
+	q.order.found(search{}, 0, time.Time{})
+	return jobfence.Delivery{}, sql.ErrNoRows
 }
 
 func (q *Queue) execute(ctx context.Context, statement string, arguments ...any) error {
