@@ -5,9 +5,13 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -175,6 +179,30 @@ func TestAPausedTransactionFails(t *testing.T) {
 		body, err := read(t.Context(), next, 35)
 		require.NoError(t, err)
 		require.Empty(t, body)
+	})
+}
+
+// TestATransactionThatIsPausedInAResultFails pauses a holder while the server sends to it, and so is not idle.
+func TestATransactionThatIsPausedInAResultFails(t *testing.T) {
+	each(t, func(t *testing.T, d database) {
+		if d.server == nil || d.dialect == sqlfence.PostgreSQL && runtime.GOOS != "linux" {
+			t.Skip("there is no server with such a timeout")
+		}
+		page, err := os.ReadFile("../../docs/fencing-sql.md")
+		require.NoError(t, err)
+		setting, _, _ := strings.Cut(d.server.sendTimeout, "=")
+		require.Contains(t, string(page), setting)
+		next := sqlfence.Guard{DB: d.open(t, ""), Dialect: d.dialect}
+		d.fill(t, next.DB)
+		paused := sqlfence.Guard{DB: d.open(t, d.server.sendTimeout), Dialect: d.dialect}
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		defer cancel()
+		require.Error(t, paused.Tx(t.Context(), "report", 34, func(tx *sql.Tx) error {
+			rows, err := tx.Query(d.server.large)
+			require.NoError(t, err)
+			assert.NoError(t, write(ctx, next, 35, "next"))
+			return rows.Close()
+		}))
 	})
 }
 

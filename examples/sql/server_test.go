@@ -9,20 +9,26 @@ import (
 // server is a database server, with what the tests ask of it in its own words.
 type server struct {
 	*sqltest.Server
-	waiting string // a query that counts the transactions that wait for a lock
-	timeout string // an option of the data source: how long the server lets a transaction be idle
+	waiting     string // a query that counts the transactions that wait for a lock
+	timeout     string // an option of the data source: how long the server lets a transaction be idle
+	sendTimeout string // another option: how long the server waits for a client that does not read
+	large       string // a query with a result that fits into no socket's buffers
 }
 
 var (
 	postgres = &server{
-		Server:  sqltest.PostgreSQL,
-		waiting: "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'",
-		timeout: "idle_in_transaction_session_timeout=300",
+		Server:      sqltest.PostgreSQL,
+		waiting:     "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'",
+		timeout:     "idle_in_transaction_session_timeout=300",
+		sendTimeout: "tcp_user_timeout=1000",
+		large:       "SELECT repeat('x', 1000000) FROM generate_series(1, 200)",
 	}
 	mariadb = &server{
-		Server:  sqltest.MariaDB,
-		waiting: "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
-		timeout: "idle_transaction_timeout=1",
+		Server:      sqltest.MariaDB,
+		waiting:     "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
+		timeout:     "idle_transaction_timeout=1",
+		sendTimeout: "net_write_timeout=1",
+		large:       "SELECT repeat('x', 1000000) FROM seq_1_to_200",
 	}
 )
 

@@ -37,7 +37,7 @@
 //
 // It does not interrupt. If a holder stops in the middle of a transaction, the next one waits until the transaction
 // ends. The context of the lock ends it when the lock is lost. If the whole machine has stopped, only the server can:
-// limit the time for which its transactions may be idle.
+// docs/fencing-sql.md names the timeouts for that.
 //
 // Never delete a mark, because the resource would accept old tokens again.
 package sqlfence

@@ -3,6 +3,7 @@ package sqlfence_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"log"
 
 	"lockd/client"
@@ -26,7 +27,7 @@ func ExampleGuard_Tx() {
 			return err
 		})
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, client.ErrLostAfterWork) { // then it was committed
 		log.Print(err) // fence.ErrStale: a later holder was here
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 )
 
 // ErrUnknownOutcome means that the connection was lost, or the context ended, while the database committed. The
@@ -21,64 +19,15 @@ var (
 )
 
 // commit returns ErrUnknownOutcome unless the database has answered.
-func commit(tx *sql.Tx) error {
+func (d Dialect) commit(tx *sql.Tx) error {
 	err := tx.Commit()
-	if err == nil || errors.Is(err, sql.ErrTxDone) || rolledBack(err) {
+	if err == nil || errors.Is(err, sql.ErrTxDone) || d.answer(err).refusesCommit() {
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// rolledBack reports whether the error of a COMMIT is the database's answer that it has rolled the transaction back.
-func rolledBack(err error) bool {
-	if mayRepeat(err) {
-		return true
-	}
-	if strings.Contains(err.Error(), "commit unexpectedly resulted in rollback") { // pgx, if an earlier statement had failed
-		return true
-	}
-	state := sqlState(err)
-	if len(state) != 5 || state == "40003" { // statement completion unknown
-		return false
-	}
-	switch state[:2] {
-	case "08", "53", "57", "58", "70", "HY", "XX": // connections, resources, operators, the system, kills, anything else
-		return false
-	}
-	return true
-}
-
 // mayRepeat reports whether a transaction has failed only because of others that ran at the same time.
-func mayRepeat(err error) bool {
-	if err == nil {
-		return false
-	}
-	if errors.Is(err, errRepeat) {
-		return true
-	}
-	switch sqlState(err) {
-	case "40001", "40P01": // serialization failure, deadlock
-		return true
-	}
-	text := err.Error()
-	return strings.Contains(text, "Error 1020 ") || // MariaDB: record has changed since last read
-		strings.Contains(text, "database is locked") || strings.Contains(text, "database table is locked") // SQLite
-}
-
-var mysqlError = regexp.MustCompile(`Error \d+ \((\w{5})\): `)
-
-// sqlState returns the SQLSTATE of an error, if the database has answered with one. PostgreSQL's drivers have a method
-// for it; that of MySQL writes it into the text. No driver is imported for its type of error, since each program has
-// its own.
-func sqlState(err error) string {
-	if answer, is := errors.AsType[interface {
-		error
-		SQLState() string
-	}](err); is {
-		return answer.SQLState()
-	}
-	if state := mysqlError.FindStringSubmatch(err.Error()); state != nil {
-		return state[1]
-	}
-	return ""
+func (d Dialect) mayRepeat(err error) bool {
+	return errors.Is(err, errRepeat) || d.answer(err).isContention()
 }

@@ -40,11 +40,16 @@ type Column struct {
 //
 // Transactions on the same resource run one after the other. Tx waits for those that run, and repeats its own after a
 // serialization failure or a deadlock, until the context ends. So the operation may run several times: set what it
-// returns to the outside anew each time. It must use the transaction for everything, return the transaction's errors,
-// and neither commit nor roll back. It must not call Tx for its own resource, which would wait for itself.
+// returns to the outside anew each time. It must use the transaction for everything, close its rows, return the
+// transaction's errors, and neither commit nor roll back. It must not call Tx for its own resource, which would wait
+// for itself.
+//
+// If the mark is in a Column, Tx verifies it before the COMMIT. If the operation has replaced its row, Tx raises the
+// mark again. If it has deleted the row, Tx fails.
 //
 // If Tx returns an error, nothing was committed, with one exception: [ErrUnknownOutcome]. A [fence.StaleError] means
-// that the lock was granted to another client since, and the client with this token must stop.
+// that the lock was granted to another client since, and the client with this token must stop. The error of a
+// client.Do around Tx may be about the lock alone: see client.ErrLostAfterWork.
 func (g Guard) Tx(ctx context.Context, resource any, token fence.Token, operation func(*sql.Tx) error) error {
 	if token == 0 {
 		return fence.ErrNoToken
@@ -65,7 +70,7 @@ func (g Guard) Tx(ctx context.Context, resource any, token fence.Token, operatio
 		if errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // database/sql has rolled back
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
-		if !mayRepeat(err) {
+		if !g.Dialect.mayRepeat(err) {
 			return err
 		}
 		select {
@@ -100,7 +105,10 @@ func (t transaction) run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return commit(tx)
+	if err := t.keepMark(ctx, tx); err != nil {
+		return err
+	}
+	return t.Dialect.commit(tx)
 }
 
 // raiseMark locks the row of the mark until the transaction ends. It must be the first statement: after a SELECT, the
@@ -131,6 +139,28 @@ func (t transaction) compareMark(ctx context.Context, tx *sql.Tx) error {
 		return &fence.StaleError{Resource: fmt.Sprint(t.resource), Token: t.token, Highest: highest}
 	case highest < t.token:
 		return errRepeat // the row was inserted after the UPDATE
+	}
+	return nil
+}
+
+// keepMark makes sure that the token is still the mark after the operation. A statement that writes a whole row, like
+// REPLACE, puts a mark in its column back to the default, and earlier holders could write again.
+func (t transaction) keepMark(ctx context.Context, tx *sql.Tx) error {
+	if t.Marks == (Column{}) {
+		return nil // the table of marks is not among the operation's data, and may be out of its role's reach by now
+	}
+	var mark fence.Token
+	switch err := tx.QueryRowContext(ctx, t.read, t.resource).Scan(&mark); {
+	case errors.Is(err, sql.ErrNoRows):
+		return fmt.Errorf("sqlfence: the operation has deleted the row with the mark of %v, and was rolled back", t.resource)
+	case err != nil:
+		return fmt.Errorf("sqlfence: can't verify the mark after the operation, which must close its rows and return "+
+			"the errors of its statements: %w", err)
+	case mark < t.token:
+		return t.raiseMark(ctx, tx)
+	case mark > t.token:
+		return fmt.Errorf("sqlfence: the operation has changed the mark of %v from %d to %d, or ended the transaction",
+			t.resource, t.token, mark)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package sqlfence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -53,38 +54,41 @@ func (d *database) Rollback() error {
 	return nil
 }
 
-// answer is an error of PostgreSQL's drivers.
-type answer string
+// state is an error of PostgreSQL's drivers.
+type state string
 
-func (a answer) Error() string    { return "SQLSTATE " + string(a) }
-func (a answer) SQLState() string { return string(a) }
+func (a state) Error() string    { return "SQLSTATE " + string(a) }
+func (a state) SQLState() string { return string(a) }
 
 func TestCommits(t *testing.T) {
 	lost := errors.New("Error 1180 (HY000): Got error 5 during COMMIT")
 	failed := errors.New("commit unexpectedly resulted in rollback")
 	for _, test := range []struct {
 		name    string
+		dialect Dialect
 		commits []error
 		runs    int
 		err     error
 		unknown bool
 	}{
 		{name: "done", runs: 1},
-		{name: "serialization failure", commits: []error{answer("40001")}, runs: 2},
-		{name: "deadlocks", commits: []error{answer("40P01"), errors.New("Error 1213 (40001): Deadlock found")}, runs: 3},
-		{name: "snapshot", commits: []error{errors.New("Error 1020 (HY000): Record has changed since last read")}, runs: 2},
-		{name: "SQLite is busy", commits: []error{errors.New("database is locked (5) (SQLITE_BUSY)")}, runs: 2},
-		{name: "constraint", commits: []error{answer("23505")}, runs: 1, err: answer("23505")},
+		{name: "serialization failure", commits: []error{state("40001")}, runs: 2},
+		{name: "deadlocks", dialect: MySQL, commits: []error{state("40P01"), errors.New("Error 1213 (40001): Deadlock found")}, runs: 3},
+		{name: "snapshot", dialect: MySQL, commits: []error{errors.New("Error 1020 (HY000): Record has changed since last read")}, runs: 2},
+		{name: "SQLite is busy", dialect: SQLite, commits: []error{errors.New("database is locked (5) (SQLITE_BUSY)")}, runs: 2},
+		{name: "constraint", commits: []error{state("23505")}, runs: 1, err: state("23505")},
 		{name: "an earlier statement had failed", commits: []error{failed}, runs: 1, err: failed},
 		{name: "lost connection", commits: []error{io.ErrUnexpectedEOF}, runs: 1, err: io.ErrUnexpectedEOF, unknown: true},
-		{name: "lost after a failure", commits: []error{answer("40001"), io.EOF}, runs: 2, err: io.EOF, unknown: true},
-		{name: "shutdown", commits: []error{answer("57P01")}, runs: 1, err: answer("57P01"), unknown: true},
-		{name: "completion unknown", commits: []error{answer("40003")}, runs: 1, err: answer("40003"), unknown: true},
-		{name: "error while committing", commits: []error{lost}, runs: 1, err: lost, unknown: true},
+		{name: "lost after a failure", commits: []error{state("40001"), io.EOF}, runs: 2, err: io.EOF, unknown: true},
+		{name: "shutdown", commits: []error{state("57P01")}, runs: 1, err: state("57P01"), unknown: true},
+		{name: "completion unknown", commits: []error{state("40003")}, runs: 1, err: state("40003"), unknown: true},
+		{name: "error while committing", dialect: MySQL, commits: []error{lost}, runs: 1, err: lost, unknown: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var runs int
-			err := (&database{commits: test.commits}).guard(t).Tx(t.Context(), "report", 34, func(*sql.Tx) error {
+			guard := (&database{commits: test.commits}).guard(t)
+			guard.Dialect = cmp.Or(test.dialect, PostgreSQL)
+			err := guard.Tx(t.Context(), "report", 34, func(*sql.Tx) error {
 				runs++
 				return nil
 			})
@@ -105,6 +109,21 @@ func TestAFailedOperationIsRolledBack(t *testing.T) {
 	require.Equal(t, 2, d.rollbacks)
 }
 
+func TestOnlyTheWordsOfTheDialectsDriverStandForACode(t *testing.T) {
+	for text, repeatedIn := range map[string]Dialect{
+		"the database is locked for the audit":        "",
+		"Error 1020 of the warehouse":                 "",
+		"debit: Error 1213 (40001): Deadlock found":   MySQL,
+		"debit: database is locked (5) (SQLITE_BUSY)": SQLite,
+		"debit: database is locked":                   SQLite,
+	} {
+		for _, dialect := range []Dialect{PostgreSQL, MySQL, SQLite} {
+			require.Equal(t, dialect == repeatedIn, dialect.mayRepeat(errors.New(text)), "%s in %s", text, dialect)
+			require.False(t, dialect.mayRepeat(fmt.Errorf("%w: %s", state("23505"), text)), "the code counts")
+		}
+	}
+}
+
 func TestRepetitionsEndWithTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -114,10 +133,10 @@ func TestRepetitionsEndWithTheContext(t *testing.T) {
 		runs := 0
 		err := guard.Tx(ctx, "report", 34, func(*sql.Tx) error {
 			runs++
-			return fmt.Errorf("query: %w", answer("40001"))
+			return fmt.Errorf("query: %w", state("40001"))
 		})
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorIs(t, err, answer("40001"))
+		require.ErrorIs(t, err, state("40001"))
 		require.Less(t, runs, 3000)
 		require.NoError(t, guard.DB.Close())
 	})
