@@ -3,6 +3,7 @@ package lockdcertmagic
 import (
 	"context"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/caddyserver/certmagic"
@@ -21,28 +22,46 @@ func Token(ctx context.Context) uint64 {
 }
 
 // lockOf returns the lock of the certificate that a key belongs to, or nil.
-func (s *Storage) lockOf(key string) (found *client.Lock) {
+func (s *Storage) lockOf(key string) *client.Lock {
 	site := path.Base(path.Dir(key))
-	s.held.Range(func(name, lock any) bool {
-		domain, issues := strings.CutPrefix(name.(string), "issue_cert_")
-		if issues && certmagic.StorageKeys.Safe(domain) == site {
-			found = lock.(*client.Lock)
+	for name, lock := range s.held.Range {
+		subject, issues := strings.CutPrefix(name.(string), issuePrefix)
+		if issues && certmagic.StorageKeys.Safe(subject) == site {
+			return lock.(*client.Lock)
 		}
-		return found == nil
-	})
-	return found
+	}
+	return nil
+}
+
+// otherLocks match the keys that certmagic changes under its other locks, by the beginning of the locks' names. Those
+// names don't tell more exactly which keys they cover, but certmagic holds the locks only for a short time.
+var otherLocks = map[string]*regexp.Regexp{
+	"register_acme_account": regexp.MustCompile(`^acme/[^/]*/users/`),
+	"ari_":                  regexp.MustCompile(`^certificates/.*\.json$`), // renewal information
+	"storage_clean":         regexp.MustCompile(`^(certificates/|ocsp/|last_clean\.json$)`),
+}
+
+// lostOtherLock reports whether one of these locks may cover a key, and is lost.
+func (s *Storage) lostOtherLock(key string) bool {
+	for name, lock := range s.held.Range {
+		for prefix, keys := range otherLocks {
+			if strings.HasPrefix(name.(string), prefix) && keys.MatchString(key) && !lock.(*client.Lock).Held() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // fenced adds the token to a context. If the lock was lost, it returns the context as it is, and client.ErrLost.
 func (s *Storage) fenced(ctx context.Context, key string) (context.Context, error) {
-	lock := s.lockOf(key)
-	if lock == nil {
-		return ctx, nil
-	}
-	if !lock.Held() {
+	switch lock := s.lockOf(key); {
+	case lock != nil && lock.Held():
+		return context.WithValue(ctx, tokenKey{}, lock.Token()), nil
+	case lock != nil || s.lostOtherLock(key):
 		return ctx, client.ErrLost
 	}
-	return context.WithValue(ctx, tokenKey{}, lock.Token()), nil
+	return ctx, nil
 }
 
 // Store sets the value of a key.

@@ -6,9 +6,7 @@ package lockdcertmagic
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -17,14 +15,14 @@ import (
 	"lockd/client"
 )
 
-// Storage is another storage with the locks of lockd. It refuses to change a certificate whose lock was lost.
+// Storage is another storage with the locks of lockd. It refuses changes whose lock was lost.
 //
 // A process may be paused between that check and the change. Only the other storage can refuse the change then: see
 // Token.
 type Storage struct {
 	certmagic.Storage
 	locks *client.Locks
-	held  sync.Map // each *client.Lock, by certmagic's name for it
+	held  sync.Map // each *client.Lock, by the canonical form of certmagic's name for it
 }
 
 // New returns a Storage that keeps everything but the locks in another one.
@@ -38,7 +36,7 @@ func (s *Storage) Lock(ctx context.Context, name string) error {
 	for {
 		lock, err := s.locks.Lock(ctx, lockName(name))
 		if err == nil {
-			s.held.Store(name, lock)
+			s.held.Store(canonical(name), lock)
 			return nil
 		}
 		if _, away := errors.AsType[*client.OutOfTimeError](err); !away || ctx.Err() != nil {
@@ -54,14 +52,14 @@ func (s *Storage) TryLock(ctx context.Context, name string) (bool, error) {
 		return false, nil
 	}
 	if err == nil {
-		s.held.Store(name, lock)
+		s.held.Store(canonical(name), lock)
 	}
 	return err == nil, err
 }
 
 // Unlock gives a lock back. It is no error if the lock was lost.
 func (s *Storage) Unlock(ctx context.Context, name string) error {
-	lock, held := s.held.LoadAndDelete(name)
+	lock, held := s.held.LoadAndDelete(canonical(name))
 	if !held {
 		return client.ErrNotHeld
 	}
@@ -74,21 +72,13 @@ func (s *Storage) Unlock(ctx context.Context, name string) error {
 // RenewLockLease takes a lock again if it was lost. certmagic calls it before each attempt to obtain a certificate, and
 // may go on for 30 days under one lock.
 func (s *Storage) RenewLockLease(ctx context.Context, name string, _ time.Duration) error {
-	lock, held := s.held.Load(name)
+	lock, held := s.held.Load(canonical(name))
 	if !held {
 		return client.ErrNotHeld
 	}
 	again, err := lock.(*client.Lock).LockAgain(ctx)
 	if err == nil {
-		s.held.Store(name, again)
+		s.held.Store(canonical(name), again)
 	}
 	return err
-}
-
-// lockName shortens names that lockd would refuse: certmagic's have up to 264 bytes.
-func lockName(name string) string {
-	if len(name) <= 255 {
-		return name
-	}
-	return fmt.Sprintf("%s %x", name[:128], sha256.Sum256([]byte(name)))
 }

@@ -58,6 +58,10 @@ func (a authority) Issue(_ context.Context, request *x509.CertificateRequest) (*
 
 // obtain has a server obtain the certificate of a domain, unless its storage has it.
 func (a authority) obtain(storage certmagic.Storage, domain string) error {
+	return obtain(a, storage, domain)
+}
+
+func obtain(a certmagic.Issuer, storage certmagic.Storage, domain string) error {
 	var config *certmagic.Config
 	cache := certmagic.NewCache(certmagic.CacheOptions{
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return config, nil }, Logger: zap.NewNop(),
@@ -162,6 +166,67 @@ func TestALateCertificateIsRefused(t *testing.T) {
 
 	require.ErrorContains(t, a.obtain(late, "a.example"), fence.ErrStale.Error())
 	requirePair(t, files.Path, "a.example")
+}
+
+// issuing is an authority for addresses, too.
+type issuing struct {
+	authority
+	meanwhile func()
+}
+
+func (i issuing) Issue(ctx context.Context, request *x509.CertificateRequest) (*certmagic.IssuedCertificate, error) {
+	i.meanwhile()
+	return i.authority.Issue(ctx, &x509.CertificateRequest{DNSNames: []string{"any.example"}, PublicKey: request.PublicKey})
+}
+
+func TestEverySpellingOfASubjectIsFenced(t *testing.T) {
+	t.Parallel()
+	for spelled, stored := range map[string]string{
+		"bücher.example": "xn--bcher-kva.example", "*.bücher.example": "*.xn--bcher-kva.example",
+		"Books.Example": "books.example", "2001:DB8:0::1": "2001:db8::1",
+	} {
+		t.Run(spelled, func(t *testing.T) {
+			t.Parallel()
+			server, files := lockdtest.Start(t), &certmagic.FileStorage{Path: t.TempDir()}
+			c, network := server.Client()
+			other, _ := server.Client()
+			late, next := lockdcertmagic.New(files, c.Locks(client.TTL(lease))), lockdcertmagic.New(files, other.Locks())
+			err := obtain(issuing{newAuthority(atOnce), func() {
+				free, err := next.TryLock(t.Context(), "issue_cert_"+stored)
+				require.NoError(t, err)
+				require.False(t, free, "both spellings have one lock")
+				network.Cut()
+				require.NoError(t, obtain(issuing{newAuthority(atOnce), func() {}}, next, stored))
+			}}, late, spelled)
+			require.ErrorContains(t, err, client.ErrLost.Error())
+			require.True(t, files.Exists(t.Context(), certmagic.StorageKeys.SitePrivateKey("test", stored)))
+		})
+	}
+}
+
+func TestOtherLostLocksStopChangesOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	for name, key := range map[string]string{
+		"register_acme_account_a@a.example": "acme/test/users/a@a.example/a.key",
+		"ari_aYhba4dG.AIdlQyE":              certmagic.StorageKeys.SiteMeta("test", "a.example"),
+		"storage_clean":                     certmagic.StorageKeys.SiteCert("test", "a.example"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := lockdtest.Start(t)
+			c, _ := server.Client()
+			storage := lockdcertmagic.New(&certmagic.FileStorage{Path: t.TempDir()}, c.Locks(client.TTL(lease)))
+			require.NoError(t, storage.Lock(t.Context(), "a lock of the program"))
+			require.NoError(t, storage.Lock(t.Context(), name))
+			require.NoError(t, storage.Store(t.Context(), key, nil))
+			server.Outage(lease)
+			require.ErrorIs(t, storage.Store(t.Context(), key, nil), client.ErrLost)
+			require.ErrorIs(t, storage.Delete(t.Context(), key), client.ErrLost)
+			require.NoError(t, storage.Store(t.Context(), "acme/test/challenge_tokens/b.example.json", nil))
+			require.NoError(t, storage.Unlock(t.Context(), name))
+			require.NoError(t, storage.Store(t.Context(), key, nil))
+		})
+	}
 }
 
 // certmagic retries for up to 30 days under one lock.

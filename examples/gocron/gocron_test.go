@@ -138,6 +138,26 @@ func TestEachRunTakesPlaceOnce(t *testing.T) {
 	}
 }
 
+// The copies start at different times within the interval.
+func TestAnAlignedDurationJobRunsOnce(t *testing.T) {
+	t.Parallel()
+	r := &runs{t: t, ran: map[int64]int{}}
+	for number, c := range lockdtest.Start(t).Clients(3) {
+		scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(lockdgocron.NewLocker(c.Locks(), apart/2)))
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = scheduler.Shutdown() })
+		task := gocron.NewTask(r.add, number)
+		job, err := scheduler.NewJob(gocron.DurationJob(interval), task, gocron.WithName("report"), lockdgocron.Aligned(interval))
+		require.NoError(t, err)
+		scheduler.Start()
+		next, err := job.NextRun()
+		require.NoError(t, err)
+		require.WithinDuration(t, next.Truncate(interval), next, 0)
+		r.next(0, 1, 2)
+	}
+	r.next(0, 1, 2)
+}
+
 // TestTheFirstRunOfALeader has copies that lead one after the other, and each has one job to run, once.
 func TestTheFirstRunOfALeader(t *testing.T) {
 	server := lockdtest.Start(t)

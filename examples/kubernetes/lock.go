@@ -23,14 +23,19 @@ import (
 type Lock struct {
 	client         *client.Client
 	name, identity string
-	leading        bool                         // from the elector's events
 	grant          atomic.Pointer[client.Grant] // the latest
+
+	// Only the elector's goroutine uses the rest.
+	leading bool                              // from the elector's events
+	record  resourcelock.LeaderElectionRecord // of the latest grant
+	failure error                             // of the latest renewal
 }
 
 // NewLock returns a lock for one elector. The identity is the leader's name for the other copies.
 //
 // RenewDeadline and RetryPeriod together must be at most four fifths of LeaseDuration, like client-go's 10 and 2 of 15
-// seconds. Otherwise a leader that is cut off may still work when the next one begins.
+// seconds. Otherwise a leader that is cut off may still work when the next one begins. Fractions of a second in
+// LeaseDuration don't count.
 func NewLock(c *client.Client, name, identity string) *Lock {
 	return &Lock{client: c, name: name, identity: identity}
 }
@@ -50,7 +55,18 @@ var (
 )
 
 // Get says who leads.
+//
+// A leader does not ask the servers. With ReleaseOnCancel, an elector that has failed to renew calls Get and Update
+// before it cancels the leader's context. To wait for an answer then would let the leader work beyond its lease, and to
+// release the lock would let the next one begin beside it.
 func (l *Lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	if l.leading && l.failure != nil {
+		return nil, nil, l.failure
+	}
+	if l.leading {
+		record := l.record
+		return &record, nil, nil
+	}
 	holder, err := l.client.Holder(ctx, l.name)
 	if err != nil {
 		return nil, nil, err
@@ -61,7 +77,7 @@ func (l *Lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 	record := &resourcelock.LeaderElectionRecord{
 		HolderIdentity: holder.Value, LeaseDurationSeconds: 1 + int(holder.Left/time.Second), LeaderTransitions: int(holder.Token),
 	}
-	if holder.Value == l.identity && !(l.leading && holder.Token == l.Token()) {
+	if holder.Value == l.identity {
 		record.HolderIdentity += " (earlier)" // the elector would take the grant for its own
 	}
 	return record, []byte(time.Now().String()), nil // a record that does not change would count as not renewed
@@ -73,11 +89,15 @@ func (l *Lock) Create(ctx context.Context, record resourcelock.LeaderElectionRec
 	if l.leading {
 		return errStillLeading
 	}
+	if record.LeaseDurationSeconds < 1 {
+		return errors.New("the LeaseDuration must be at least a second")
+	}
 	ctx, cancel := inTime(ctx, record)
 	defer cancel()
 	grant, err := l.client.Grab(ctx, l.name, client.GrabOptions{TTL: lease(record), Value: l.identity})
 	if err == nil {
 		l.grant.Store(&grant)
+		l.record, l.failure = record, nil
 	}
 	return err
 }
@@ -91,6 +111,14 @@ func (l *Lock) Update(ctx context.Context, record resourcelock.LeaderElectionRec
 	if record.HolderIdentity == "" {
 		return l.client.Release(ctx, l.name, grant.Token)
 	}
+	err := l.renew(ctx, grant, record)
+	if !errors.Is(ctx.Err(), context.Canceled) { // otherwise the leader's context has ended, and it may release the lock
+		l.failure = err
+	}
+	return err
+}
+
+func (l *Lock) renew(ctx context.Context, grant *client.Grant, record resourcelock.LeaderElectionRecord) error {
 	ctx, cancel := inTime(ctx, record)
 	defer cancel()
 	checked, err := l.client.Check(ctx, l.name, grant.Token)
@@ -108,9 +136,9 @@ func lease(record resourcelock.LeaderElectionRecord) time.Duration {
 }
 
 // inTime bounds the wait for an answer, because the elector counts the lease from the answer, and the servers from the
-// request.
+// request. It takes less than the fifth that NewLock leaves, so that the rest covers the drift of the clocks.
 func inTime(ctx context.Context, record resourcelock.LeaderElectionRecord) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, lease(record)/5)
+	return context.WithTimeout(ctx, lease(record)/6)
 }
 
 // RecordEvent is told by the elector when it begins and stops to lead.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/client-go/tools/leaderelection"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"lockd/client"
 	lockdkubernetes "lockd/examples/kubernetes"
@@ -85,6 +86,49 @@ func TestALeaderThatEndsGivesTheLockBack(t *testing.T) {
 	holder, err = c.Holder(t.Context(), name)
 	require.NoError(t, err)
 	require.Zero(t, holder.Token)
+}
+
+func TestALeaderThatIsCutOffEndsBeforeTheNextOneBegins(t *testing.T) {
+	t.Parallel()
+	server := lockdtest.Start(t)
+	c, network := server.Client()
+	other, _ := server.Client()
+	leaders := make(chan context.Context)
+	go run(t.Context(), lockdkubernetes.NewLock(c, name, "pod-1"), func(ctx context.Context) { leaders <- ctx })
+	first := <-leaders
+	network.Cut()
+	next, err := other.Locks().Lock(t.Context(), name) // it waits in the queue, so no elector could be sooner
+	require.NoError(t, err)
+	require.Error(t, first.Err())
+	require.NoError(t, next.Unlock(t.Context()))
+}
+
+// The elector would release the lock before it cancels the leader's context.
+func TestALockIsNotReleasedAfterAFailedRenewal(t *testing.T) {
+	t.Parallel()
+	c, network := lockdtest.Start(t).Client()
+	lock := lockdkubernetes.NewLock(c, name, "pod-1")
+	record := resourcelock.LeaderElectionRecord{HolderIdentity: "pod-1", LeaseDurationSeconds: 600}
+	require.NoError(t, lock.Create(t.Context(), record))
+	lock.RecordEvent("became leader")
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	network.Cut()
+	require.Error(t, lock.Update(canceled, record))
+	_, _, err := lock.Get(t.Context())
+	require.NoError(t, err, "a leader that is told to stop in a renewal releases its lock")
+
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	require.Error(t, lock.Update(expired, record))
+	network.Mend()
+	_, _, err = lock.Get(t.Context())
+	require.Error(t, err)
+
+	require.NoError(t, lock.Update(t.Context(), record))
+	_, _, err = lock.Get(t.Context())
+	require.NoError(t, err)
 }
 
 // An operator releases the lock, and nobody else wants it. What the leader has in memory may be old all the same, so
