@@ -25,18 +25,16 @@ func TestExampleInProcess(t *testing.T) {
 	require.Equal(t, http.StatusPreconditionFailed, answer.Code)
 }
 
-// guardDocument is the example of docs/fencing.md.
+// guardDocument has the handler of docs/fencing.md.
 func guardDocument(ctx context.Context, directory string, token fence.Token, doc string, write func(string) error, mux *http.ServeMux) error {
 	resourceOf := func(r *http.Request) string { return r.URL.Path[1:] }
 	handler := http.NotFoundHandler()
 
-	guard, err := fence.Open(directory) // durable; fence.New() keeps the marks in memory only
+	guard, err := fence.Open(directory)
 	if err != nil {
 		return err
 	}
 	err = guard.Do(ctx, "report.doc", token, func() error { return write(doc) })
-	// errors.Is(err, fence.ErrStale): a later holder was here
-
 	mux.Handle("/", guard.Handler(resourceOf, handler)) // answers 412 to a stale Fencing-Token header
 	return err
 }
