@@ -206,6 +206,12 @@ func TestATransactionThatIsPausedInAResultFails(t *testing.T) {
 	})
 }
 
+// reworded is a program's own error, in which only the codes tell what the driver has said.
+type reworded struct{ cause error }
+
+func (reworded) Error() string   { return "the journal was not changed" }
+func (e reworded) Unwrap() error { return e.cause }
+
 // TestADeadlockIsRepeated has two transactions that change the same rows in a different order.
 func TestADeadlockIsRepeated(t *testing.T) {
 	each(t, func(t *testing.T, d database) {
@@ -228,7 +234,7 @@ func TestADeadlockIsRepeated(t *testing.T) {
 				runs.Add(1)
 				for _, number := range []int{first, second} {
 					if _, err := tx.Exec(fmt.Sprintf("UPDATE journal SET token = token + 1 WHERE number = %d", number)); err != nil {
-						return fmt.Errorf("row %d: %w", number, err)
+						return reworded{err}
 					}
 					meet()
 				}
