@@ -73,15 +73,21 @@ func (w Worker) handle(ctx context.Context, d Delivery) error {
 	err := w.Locks.TryDo(ctx, d.Job.ID, func(ctx context.Context) error {
 		stop := w.keepExtending(ctx, d)
 		defer stop()
-		err := w.call(ctx, d)
-		stored = err == nil
-		return err
+		if err := w.call(ctx, d); err != nil {
+			return handlerError{err}
+		}
+		stored = true
+		return nil
 	})
 	if stored {
 		return nil
 	}
 	return err
 }
+
+// handlerError hides what the handler's error wraps. An ErrBusy or ErrLost in it may be about another lock than the
+// job's.
+type handlerError struct{ error }
 
 // call calls the handler. Its panic must not end the process: the job would go on to end every other worker.
 func (w Worker) call(ctx context.Context, d Delivery) (err error) {

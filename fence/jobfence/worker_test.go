@@ -66,6 +66,7 @@ func TestWorkerTellsTheQueueWhatItKnows(t *testing.T) {
 		"stored, lock lost":      {loses: true, told: []string{"ack"}},
 		"stored, worker stopped": {stopped: true, told: []string{"ack"}},
 		"failed":                 {outcome: errors.New("no codec"), told: []string{"retry after 3s"}},
+		"another lock lost":      {outcome: client.ErrLost, told: []string{"retry after 3s"}},
 		"perhaps stored":         {outcome: objectfence.ErrUnknownOutcome, told: []string{"retry after 3s"}},
 		"worker stopped":         {outcome: context.Canceled, stopped: true, told: []string{"retry after 0s"}},
 		"stale":                  {outcome: &fence.StaleError{}, loses: true},

@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
@@ -78,6 +80,25 @@ func TestAnOldRetryDoesNotWaitForTheBacklog(t *testing.T) {
 		require.NoError(t, d.Retry(t.Context(), 0))
 	}
 	require.Greater(t, deliveries, 2)
+}
+
+func TestWorkersShareASerializableDatabase(t *testing.T) {
+	_, source := newSchema(t, createTable, "INSERT INTO job (id) SELECT generate_series(1, 400)")
+	db, err := sql.Open(sqltest.PostgreSQL.Driver, source+"&default_transaction_isolation=serializable")
+	require.NoError(t, err)
+	defer db.Close()
+	queue, err := pgqueue.Open(t.Context(), db, "job", time.Hour)
+	require.NoError(t, err)
+	var workers sync.WaitGroup
+	for range 8 {
+		workers.Go(func() {
+			for range 50 {
+				_, err := queue.Next(t.Context())
+				assert.NoError(t, err)
+			}
+		})
+	}
+	workers.Wait()
 }
 
 func TestUnusableTableIsNamed(t *testing.T) {

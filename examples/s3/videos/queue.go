@@ -28,6 +28,7 @@ const createTable = `CREATE TABLE IF NOT EXISTS job (
   due      TIMESTAMPTZ NOT NULL DEFAULT now(),
   attempts INTEGER NOT NULL DEFAULT 0
 );
+CREATE INDEX IF NOT EXISTS job_due ON job (due);
 `
 
 // openQueue connects to a queue for the life of the process, and adds video/1 to video/ADD.

@@ -37,6 +37,9 @@ func risksOf(c *jetstream.ConsumerConfig) (risks []string) {
 	if c.DeliverPolicy == jetstream.DeliverNewPolicy || c.DeliverPolicy == jetstream.DeliverLastPolicy {
 		risks = append(risks, "its DeliverPolicy skips jobs that were published before the consumer was created")
 	}
+	if len(c.BackOff) > 1 {
+		risks = append(risks, "the server adds its BackOff to the worker's own delays")
+	}
 	if c.InactiveThreshold > 0 {
 		risks = append(risks, fmt.Sprintf("the server deletes the consumer after %v without workers: "+
 			"make it Durable, without an InactiveThreshold", c.InactiveThreshold))

@@ -65,6 +65,7 @@ func TestRiskySettingsAreLogged(t *testing.T) {
 		"MaxAckPending is 1000": {},
 		"skips jobs":            {MaxAckPending: -1, DeliverPolicy: jetstream.DeliverLastPolicy},
 		"DeliverPolicy":         {MaxAckPending: -1, DeliverPolicy: jetstream.DeliverNewPolicy},
+		"adds its BackOff":      {MaxAckPending: -1, BackOff: []time.Duration{time.Second, time.Minute}},
 		"after 1m0s":            {MaxAckPending: -1, InactiveThreshold: time.Minute},
 	} {
 		var logged strings.Builder

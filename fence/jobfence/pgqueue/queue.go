@@ -7,6 +7,7 @@
 //	  due      TIMESTAMPTZ NOT NULL DEFAULT now(),
 //	  attempts INTEGER NOT NULL DEFAULT 0
 //	);
+//	CREATE INDEX job_due ON job (due);
 //
 // To add a job, insert its id and data. A delivery moves the row's due time into the future, by the database's clock.
 // No transaction stays open during the work, so a paused worker holds neither a row lock nor a connection.
@@ -28,8 +29,8 @@ const pollInterval = 250 * time.Millisecond
 // In these statements, %[1]s is the table. The number of attempts identifies a delivery.
 const (
 	take = `UPDATE %[1]s SET due = now() + make_interval(secs => $1), attempts = attempts + 1
-		WHERE id = (SELECT id FROM %[1]s WHERE due <= LEAST(now(), $2) AND (attempts = 0 OR NOT $3)
-			ORDER BY place LIMIT 1 FOR UPDATE SKIP LOCKED)
+		WHERE id = (SELECT id FROM %[1]s WHERE due <= now() AND due <= COALESCE($2::timestamptz, 'infinity')
+			AND (attempts = 0 OR NOT $3) ORDER BY place LIMIT 1 FOR UPDATE SKIP LOCKED)
 		RETURNING id, data, attempts, now()`
 	postpone = `UPDATE %[1]s SET due = now() + make_interval(secs => $1) WHERE id = $2 AND attempts = $3`
 	remove   = `DELETE FROM %[1]s WHERE id = $1`
@@ -66,6 +67,9 @@ func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 		if err == nil {
 			return d, nil
 		}
+		if isSerializationFailure(err) {
+			continue // another worker has taken the job
+		}
 		if !errors.Is(err, sql.ErrNoRows) {
 			return jobfence.Delivery{}, fmt.Errorf("pgqueue: take a job from %s: %w", q.table, err)
 		}
@@ -94,6 +98,13 @@ func (q *Queue) take(ctx context.Context) (jobfence.Delivery, error) {
 	}
 	q.order.found(search{}, 0, time.Time{})
 	return jobfence.Delivery{}, sql.ErrNoRows
+}
+
+// isSerializationFailure recognises an error that occurs if the database's default isolation level is above READ
+// COMMITTED.
+func isSerializationFailure(err error) bool {
+	var answer interface{ SQLState() string }
+	return errors.As(err, &answer) && answer.SQLState() == "40001"
 }
 
 func (q *Queue) execute(ctx context.Context, statement string, arguments ...any) error {
