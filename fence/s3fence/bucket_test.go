@@ -91,7 +91,7 @@ func TestKeyThatAFileSystemCannotHaveIsNoConflict(t *testing.T) {
 func TestOnlyRefusalsSayThatNothingWasWritten(t *testing.T) {
 	for status, want := range map[int]error{
 		403: objectfence.ErrNotWritten, 409: objectfence.ErrPreconditionFailed, 412: objectfence.ErrPreconditionFailed,
-		408: nil, 500: nil, 504: nil,
+		408: nil, 500: nil, 501: objectfence.ErrNotWritten, 504: nil,
 	} {
 		_, err := mock(func(*http.Request) *http.Response { return failure(status, "Any") }).Put(t.Context(), "key", nil, "")
 		require.Error(t, err)

@@ -18,6 +18,8 @@ func classify(err error) error {
 		return throttled(fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err))
 	case isThrottled(err):
 		return throttled(err) // S3 does not promise that a request with 503 has no effect
+	case status == http.StatusNotImplemented:
+		return fmt.Errorf("%w: does the server support conditional writes? %w", objectfence.ErrNotWritten, err)
 	case code == "ObjectParentIsFile", code == "ExistingObjectIsDirectory":
 		// A server on a file system can't have both "a" and "a/b". It answers 409, but another attempt won't help.
 		return fmt.Errorf("%w: %w", objectfence.ErrNotWritten, err)

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"regexp"
 	"strconv"
-	"strings"
 )
 
 // answer has the codes of an error with which the database has answered. The zero value stands for any other error.
@@ -15,6 +14,8 @@ type answer struct {
 }
 
 const (
+	postgresCanceled = "57014"
+
 	mariaDBRecordChanged = 1020 // under innodb_snapshot_isolation
 
 	sqlitePrimaryCode       = 0xff // the mask for it
@@ -103,8 +104,11 @@ func number(field reflect.Value) int {
 
 // How the drivers word their errors.
 var (
-	mysqlError   = regexp.MustCompile(`Error (\d+) \((\w{5})\): `)
-	sqliteLocked = regexp.MustCompile(`database (table )?is locked($|: | \()`)
+	mysqlError         = regexp.MustCompile(`Error (\d+) \((\w{5})\): `)
+	postgresContention = regexp.MustCompile(`\((?:SQLSTATE )?(40001|40P01)\)$`)
+	// These errors of a COMMIT have no code.
+	postgresFailedBefore = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
+	sqliteLocked         = regexp.MustCompile(`database (table )?is locked($|: | \()`)
 )
 
 // answer returns the codes of an error. Its text may quote users' data, and so counts only if there are no codes: the
@@ -114,13 +118,15 @@ func (d Dialect) answer(err error) answer {
 		return found
 	}
 	text := err.Error()
-	switch match := mysqlError.FindStringSubmatch(text); {
+	switch match, state := mysqlError.FindStringSubmatch(text), postgresContention.FindStringSubmatch(text); {
+	case d == PostgreSQL && state != nil:
+		return answer{state: state[1]}
 	case d == MySQL && match != nil:
 		code, _ := strconv.Atoi(match[1]) // too many digits are no known number
 		return answer{state: match[2], mysql: code}
 	case d == SQLite && sqliteLocked.MatchString(text):
 		return answer{sqlite: sqliteBusy}
-	case d == PostgreSQL && strings.Contains(text, "commit unexpectedly resulted in rollback"): // pgx has no code for it
+	case d == PostgreSQL && postgresFailedBefore.MatchString(text):
 		return answer{state: "25P02"} // in a failed transaction
 	}
 	return answer{}

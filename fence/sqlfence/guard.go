@@ -67,7 +67,8 @@ func (g Guard) Tx(ctx context.Context, resource any, token fence.Token, operatio
 		if errors.Is(err, errNoMark) {
 			err = t.createMark(ctx)
 		}
-		if errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // database/sql has rolled back
+		// At the end of the context database/sql rolls back, and lib/pq cancels the statement.
+		if ctx.Err() != nil && (errors.Is(err, sql.ErrTxDone) || answerIn(err).state == postgresCanceled) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 		if !g.Dialect.mayRepeat(err) {

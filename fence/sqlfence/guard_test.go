@@ -62,6 +62,7 @@ func (a state) SQLState() string { return string(a) }
 
 func TestCommits(t *testing.T) {
 	lost := errors.New("Error 1180 (HY000): Got error 5 during COMMIT")
+	failedInPq := errors.New("pq: could not complete operation in a failed transaction")
 	failed := errors.New("commit unexpectedly resulted in rollback")
 	for _, test := range []struct {
 		name    string
@@ -78,6 +79,7 @@ func TestCommits(t *testing.T) {
 		{name: "SQLite is busy", dialect: SQLite, commits: []error{errors.New("database is locked (5) (SQLITE_BUSY)")}, runs: 2},
 		{name: "constraint", commits: []error{state("23505")}, runs: 1, err: state("23505")},
 		{name: "an earlier statement had failed", commits: []error{failed}, runs: 1, err: failed},
+		{name: "the same with lib/pq", commits: []error{failedInPq}, runs: 1, err: failedInPq},
 		{name: "lost connection", commits: []error{io.ErrUnexpectedEOF}, runs: 1, err: io.ErrUnexpectedEOF, unknown: true},
 		{name: "lost after a failure", commits: []error{state("40001"), io.EOF}, runs: 2, err: io.EOF, unknown: true},
 		{name: "shutdown", commits: []error{state("57P01")}, runs: 1, err: state("57P01"), unknown: true},
@@ -111,17 +113,26 @@ func TestAFailedOperationIsRolledBack(t *testing.T) {
 
 func TestOnlyTheWordsOfTheDialectsDriverStandForACode(t *testing.T) {
 	for text, repeatedIn := range map[string]Dialect{
-		"the database is locked for the audit":        "",
-		"Error 1020 of the warehouse":                 "",
-		"debit: Error 1213 (40001): Deadlock found":   MySQL,
-		"debit: database is locked (5) (SQLITE_BUSY)": SQLite,
-		"debit: database is locked":                   SQLite,
+		"the database is locked for the audit":             "",
+		"Error 1020 of the warehouse":                      "",
+		"debit: Error 1213 (40001): Deadlock found":        MySQL,
+		"debit: database is locked (5) (SQLITE_BUSY)":      SQLite,
+		"debit: ERROR: deadlock detected (SQLSTATE 40P01)": PostgreSQL,
+		"debit: database is locked":                        SQLite,
 	} {
 		for _, dialect := range []Dialect{PostgreSQL, MySQL, SQLite} {
 			require.Equal(t, dialect == repeatedIn, dialect.mayRepeat(errors.New(text)), "%s in %s", text, dialect)
 			require.False(t, dialect.mayRepeat(fmt.Errorf("%w: %s", state("23505"), text)), "the code counts")
 		}
 	}
+}
+
+func TestACanceledStatementReportsTheEndOfTheContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	require.ErrorIs(t, (&database{}).guard(t).Tx(ctx, "report", 34, func(*sql.Tx) error {
+		cancel()
+		return state(postgresCanceled)
+	}), context.Canceled)
 }
 
 func TestRepetitionsEndWithTheContext(t *testing.T) {
