@@ -7,7 +7,8 @@
 // Give each job a name (gocron.WithName), because that is the lock's name.
 //
 // A Locker works only for jobs that are due on all copies at the same time. Give a DurationJob the option [Aligned].
-// For DurationRandomJob, "@every" in a crontab, WithIntervalFromCompletion and WithStartImmediately use an [Elector].
+// For DurationRandomJob, "@every" in a crontab, WithIntervalFromCompletion, WithStartImmediately and
+// WithLimitConcurrentJobs with LimitModeWait, use an [Elector].
 //
 // gocron has no place for the fencing token, and does not end a job whose lock was lost. A job that writes to something
 // that checks tokens does without a Locker, and calls client.TryDo itself.

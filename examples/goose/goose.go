@@ -33,6 +33,9 @@ func NewProvider(locks *client.Locks, name string, dialect goose.Dialect, db *sq
 // NewProviderWithTable is NewProvider with the name of the version table, which may begin with a schema. The token is
 // in a table of that name with the suffix _fence, so that services with different tables don't refuse each other.
 func NewProviderWithTable(locks *client.Locks, name, table string, dialect goose.Dialect, db *sql.DB, migrations fs.FS, options ...goose.ProviderOption) (*goose.Provider, error) {
+	if slices.Contains(unsupported, dialect) {
+		return nil, fmt.Errorf("lockdgoose: the dialect %s is not supported, only PostgreSQL and SQLite: %w", dialect, errors.ErrUnsupported)
+	}
 	store, err := database.NewStore(dialect, table)
 	if err != nil {
 		return nil, err
@@ -44,6 +47,11 @@ func NewProviderWithTable(locks *client.Locks, name, table string, dialect goose
 		return nil, fmt.Errorf("pass the table's name to lockdgoose.NewProviderWithTable: %w", err)
 	}
 	return provider, err
+}
+
+// unsupported are dialects in which the statements for the mark fail.
+var unsupported = []goose.Dialect{
+	goose.DialectMySQL, goose.DialectTiDB, goose.DialectStarrocks, goose.DialectMSSQL, goose.DialectClickHouse, goose.DialectRedshift,
 }
 
 // marksOf returns the table with the mark for a version table.
@@ -92,6 +100,9 @@ func (s *fencedStore) SessionLock(ctx context.Context, connection *sql.Conn) err
 		return err
 	}
 	s.held = lock
+	if s.raise(ctx, connection) == nil {
+		return nil // the table exists, so the role needs no right to create it
+	}
 	for _, statement := range []string{createMark, insertMark} {
 		if _, err := connection.ExecContext(ctx, fmt.Sprintf(statement, s.marks)); err != nil {
 			return errors.Join(err, lock.Unlock(ctx))

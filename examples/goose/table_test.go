@@ -43,6 +43,16 @@ func TestVersionTablesOfPlainGooseAreContinued(t *testing.T) {
 		require.Len(t, applied, 1, table)
 	}
 
+	_, err = db.Exec("CREATE ROLE app LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO app")
+	require.NoError(t, err)
+	limited, err := sql.Open(sqltest.PostgreSQL.Driver, sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t))+"&role=app")
+	require.NoError(t, err)
+	defer limited.Close()
+	provider, err := lockdgoose.NewProvider(c.Locks(), "migrations", goose.DialectPostgres, limited, fstest.MapFS{"1_first.sql": nothing})
+	require.NoError(t, err)
+	_, err = provider.Status(t.Context())
+	require.NoError(t, err, "a role that may create no table")
+
 	// This schema comes first in the search path from now on.
 	files := fstest.MapFS{"1_schema.sql": {Data: []byte("-- +goose Up\nCREATE SCHEMA postgres;")}}
 	for _, pending := range []int{1, 0} {
@@ -71,4 +81,9 @@ func TestServicesWithDifferentTablesDoNotRefuseEachOther(t *testing.T) {
 func TestTheOptionForATableNamesTheWay(t *testing.T) {
 	_, err := lockdgoose.NewProvider(nil, "migrations", dialect, newShop(t).db, nil, goose.WithTableName("versions"))
 	require.ErrorContains(t, err, "NewProviderWithTable")
+}
+
+func TestADialectWithoutTheStatementsIsRefused(t *testing.T) {
+	_, err := lockdgoose.NewProvider(nil, "migrations", goose.DialectMySQL, newShop(t).db, nil)
+	require.ErrorContains(t, err, "only PostgreSQL and SQLite")
 }

@@ -35,7 +35,7 @@ type Lock struct {
 //
 // RenewDeadline and RetryPeriod together must be at most four fifths of LeaseDuration, like client-go's 10 and 2 of 15
 // seconds. Otherwise a leader that is cut off may still work when the next one begins. Fractions of a second in
-// LeaseDuration don't count.
+// LeaseDuration don't count. Coordinated leader election needs the API server, and does not work with this lock.
 func NewLock(c *client.Client, name, identity string) *Lock {
 	return &Lock{client: c, name: name, identity: identity}
 }

@@ -13,6 +13,8 @@ package lockdterraform
 
 import (
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"io"
@@ -36,7 +38,11 @@ type Backend struct {
 	TTL time.Duration
 }
 
-var errNotLocked = errors.New("the lock is not held, and nothing was changed")
+var (
+	errNotLocked = errors.New("the lock is not held, and nothing was changed")
+	errDamaged   = errors.New("the state does not match its Content-MD5, and nothing was changed")
+	errNoID      = errors.New("the body names no lock: send the lock's ID as JSON, or no body to release any lock")
+)
 
 // ServeHTTP answers the requests of Terraform's backend "http".
 func (b *Backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -73,6 +79,8 @@ func (b *Backend) refuse(w http.ResponseWriter, r *http.Request, state string, e
 		_, _ = io.WriteString(w, holder.Value) // Terraform shows its ID
 	case errors.Is(err, os.ErrNotExist):
 		http.Error(w, "no such state", http.StatusNotFound)
+	case errors.Is(err, errDamaged), errors.Is(err, errNoID):
+		http.Error(w, err.Error(), http.StatusBadRequest)
 	case errors.Is(err, errNotLocked), errors.Is(err, fence.ErrStale):
 		http.Error(w, err.Error(), http.StatusConflict)
 	default:
@@ -136,6 +144,10 @@ func (b *Backend) write(r *http.Request, state string, content []byte) error {
 	if id == "" {
 		return errNotLocked
 	}
+	digest := md5.Sum(content)
+	if sent := r.Header.Get("Content-MD5"); sent != "" && sent != base64.StdEncoding.EncodeToString(digest[:]) {
+		return errDamaged
+	}
 	token, err := b.holder(r, state, id)
 	if err != nil {
 		return err
@@ -166,6 +178,9 @@ func (b *Backend) replace(state string, content []byte) error {
 // unlock gives the lock back. "terraform force-unlock" sends no ID, and releases the lock whoever holds it. Terraform
 // asks again if it gets no answer, so it is no error if the lock is not held any more.
 func (b *Backend) unlock(r *http.Request, state string, info []byte) error {
+	if len(info) > 0 && !json.Valid(info) {
+		return errNoID
+	}
 	token, err := b.holder(r, state, idOf(info))
 	if err == nil {
 		err = b.Client.Release(r.Context(), lockName(state), token)

@@ -261,6 +261,24 @@ func TestRequestsMayBeRepeated(t *testing.T) {
 	require.Equal(t, http.StatusLocked, lock(t, "LOCK", address, "1234"), "a late UNLOCK has released the lock of the next run")
 }
 
+func TestDamagedRequestsChangeNothing(t *testing.T) {
+	t.Parallel()
+	address := start(t, lockdtest.Start(t), time.Minute)
+	require.Equal(t, http.StatusOK, lock(t, "LOCK", address, "1234"))
+	status, _, err := send("UNLOCK", address, `{"ID": "56`)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusBadRequest, status)
+	require.Equal(t, http.StatusLocked, lock(t, "LOCK", address, "5678"))
+
+	request, err := http.NewRequest(http.MethodPost, address+"?ID=1234", strings.NewReader("{}"))
+	require.NoError(t, err)
+	request.Header.Set("Content-MD5", "1B2M2Y8AsgTpgAmY7PhCfg==") // of an empty body
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	require.Equal(t, http.StatusBadRequest, response.StatusCode)
+}
+
 func TestALockThatCanNotBeGuardedIsGivenBack(t *testing.T) {
 	t.Parallel()
 	server, broken := lockdtest.Start(t), fence.New()
