@@ -41,7 +41,7 @@ type Backend struct {
 var (
 	errNotLocked = errors.New("the lock is not held, and nothing was changed")
 	errDamaged   = errors.New("the state does not match its Content-MD5, and nothing was changed")
-	errNoID      = errors.New("the body names no lock: send the lock's ID as JSON, or no body to release any lock")
+	errNoID      = errors.New(`the body names no lock: send {"ID": "..."}, or no body to release any lock`)
 )
 
 // ServeHTTP answers the requests of Terraform's backend "http".
@@ -178,7 +178,7 @@ func (b *Backend) replace(state string, content []byte) error {
 // unlock gives the lock back. "terraform force-unlock" sends no ID, and releases the lock whoever holds it. Terraform
 // asks again if it gets no answer, so it is no error if the lock is not held any more.
 func (b *Backend) unlock(r *http.Request, state string, info []byte) error {
-	if len(info) > 0 && !json.Valid(info) {
+	if len(info) > 0 && idOf(info) == "" {
 		return errNoID
 	}
 	token, err := b.holder(r, state, idOf(info))

@@ -265,9 +265,11 @@ func TestDamagedRequestsChangeNothing(t *testing.T) {
 	t.Parallel()
 	address := start(t, lockdtest.Start(t), time.Minute)
 	require.Equal(t, http.StatusOK, lock(t, "LOCK", address, "1234"))
-	status, _, err := send("UNLOCK", address, `{"ID": "56`)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusBadRequest, status)
+	for _, body := range []string{`{"ID": "56`, `"5678"`, `{}`, `{"ID": 5678}`} {
+		status, _, err := send("UNLOCK", address, body)
+		require.NoError(t, err)
+		require.Equal(t, http.StatusBadRequest, status, body)
+	}
 	require.Equal(t, http.StatusLocked, lock(t, "LOCK", address, "5678"))
 
 	request, err := http.NewRequest(http.MethodPost, address+"?ID=1234", strings.NewReader("{}"))

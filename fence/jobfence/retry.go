@@ -22,10 +22,17 @@ func usualDelay(attempt int) time.Duration {
 // retrySchedule chooses the delays after which one worker's failed jobs come again.
 //
 // Queues like JetStream always deliver a retry that is due before a new job. So a few jobs that keep failing slowly, or
-// many that fail fast, would take all of a worker's time. The schedule therefore gives each of N failing jobs at most
-// one part in 2N of the time, and so leaves half of it to new jobs.
+// many that fail fast, would take all of a worker's time. So a job waits four times as long as a round of all failing
+// jobs takes, which limits them to a quarter of the time. One that is faster than the average counts the others as if
+// they were as fast, so that a slow job does not hold it up. Such jobs take another quarter at most.
 type retrySchedule struct {
-	due []time.Time // of the retries that it has postponed, in order
+	postponed []retry       // in the order in which they are due
+	cost      time.Duration // of them all
+}
+
+type retry struct {
+	due  time.Time
+	cost time.Duration // of the attempt before it
 }
 
 // delay returns how long from now a job is to wait, whose attempt has failed after it took that long.
@@ -33,14 +40,20 @@ func (s *retrySchedule) delay(now time.Time, attempt int, took time.Duration) ti
 	if attempt <= 1 {
 		return usualDelay(attempt) // one prompt retry for each new job starves nobody
 	}
-	s.due = s.due[s.position(now):]
-	delay := max(usualDelay(attempt), time.Duration(2*len(s.due)+1)*(took+deliveryCost))
-	s.due = slices.Insert(s.due, s.position(now.Add(delay)), now.Add(delay))
+	cost := took + deliveryCost
+	// A retry that has fallen due during this attempt has had no chance yet, and still counts.
+	for len(s.postponed) > 0 && s.postponed[0].due.Before(now.Add(-cost)) {
+		s.cost -= s.postponed[0].cost
+		s.postponed = s.postponed[1:]
+	}
+	round := min(s.cost, time.Duration(len(s.postponed))*cost)
+	delay := max(usualDelay(attempt), 4*round+cost)
+	s.add(retry{due: now.Add(delay), cost: cost})
 	return delay
 }
 
-// position returns the number of retries that are due before a time.
-func (s *retrySchedule) position(at time.Time) int {
-	position, _ := slices.BinarySearchFunc(s.due, at, time.Time.Compare)
-	return position
+func (s *retrySchedule) add(r retry) {
+	at, _ := slices.BinarySearchFunc(s.postponed, r, func(a, b retry) int { return a.due.Compare(b.due) })
+	s.postponed = slices.Insert(s.postponed, at, r)
+	s.cost += r.cost
 }

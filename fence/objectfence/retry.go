@@ -12,7 +12,7 @@ import (
 const (
 	// attempts is how often a request is sent that other writers or lost answers interfere with.
 	attempts = 10
-	// patience bounds the sum of the waits for one request. Throttled requests are limited only by this.
+	// patience is the sum of waits after which a request is given up. Throttled requests are limited only by this.
 	patience = time.Minute
 )
 
@@ -42,14 +42,17 @@ func (r *retries) wait(ctx context.Context, failure error) error {
 // next returns the delay before the next attempt, or false if there is to be none.
 func (r *retries) next(environment backoff.Environment, failure error) (delay time.Duration, again bool) {
 	if throttled, is := errors.AsType[*ThrottledError](failure); is {
-		delay = min(max(throttled.RetryAfter, 0), patience)
+		if delay = max(throttled.RetryAfter, 0); delay > patience {
+			return 0, false
+		}
 	} else if r.failures++; r.failures == 1 {
 		return 0, true // usually another holder was faster, which is no reason to wait
 	}
+	again = r.failures < attempts && r.waited < patience
 	delay += delays.Delay(environment, r.waits)
 	r.waits++
 	r.waited += delay
-	return delay, r.failures < attempts && r.waited <= patience
+	return delay, again
 }
 
 // reload waits after a failed write, and reads the object to find out what became of it.

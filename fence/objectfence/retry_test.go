@@ -154,8 +154,11 @@ func TestLostAnswersAreRetriedWithBackoff(t *testing.T) {
 func TestRetryAfterIsHonoured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		times, _ := failWrites(t.Context(), t, &ThrottledError{Err: errTooMany.Err, RetryAfter: 20 * time.Second})
-		require.Len(t, times, 3)
+		require.Len(t, times, 4)
 		require.Greater(t, times[1], 20*time.Second)
+
+		times, _ = failWrites(t.Context(), t, &ThrottledError{Err: errTooMany.Err, RetryAfter: time.Minute})
+		require.Len(t, times, 2)
 
 		times, err := failWrites(t.Context(), t, &ThrottledError{Err: errTooMany.Err, RetryAfter: 1<<63 - 1})
 		require.Len(t, times, 1)
