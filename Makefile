@@ -23,4 +23,4 @@ vulncheck: ## search all modules for known vulnerabilities; needs the internet
 	done; exit $$status
 
 baseline: ## record what a release promises: make baseline VERSION=0.3.0 COMMIT=...
-	go run ./internal/compat/baseline $(VERSION) $(COMMIT)
+	go run ./internal/harness/compat/baseline $(VERSION) $(COMMIT)

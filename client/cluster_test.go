@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/freeport"
+	"lockd/internal/harness/freeport"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/socket"
+	"lockd/internal/product/socket"
 	"lockd/wire"
 )
 

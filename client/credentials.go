@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"lockd/internal/socket"
+	"lockd/internal/product/socket"
 )
 
 // unpolled makes connections that bypass Go's network poller (package socket), which makes reads and writes cheaper.

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/internal/socket"
+	"lockd/internal/product/socket"
 	"lockd/wire"
 )
 

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc"
 
 	"lockd/client/session"
-	"lockd/internal/boottime"
-	"lockd/internal/certificates"
+	"lockd/internal/product/boottime"
+	"lockd/internal/product/certificates"
 	"lockd/lockfsm"
 )
 

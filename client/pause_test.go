@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 // pausedAt is the environment variable that makes this program hold a lock, and tells it the endpoints.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/credentials"
 
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
 )
 
 // Other systems may discard the alert when the connection is reset.

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"lockd/internal/certificates"
+	"lockd/internal/product/certificates"
 )
 
 // TLSFiles are PEM files for connections to the servers. Empty fields are not used.

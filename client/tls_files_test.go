@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
 	"lockd/server"
 )
 

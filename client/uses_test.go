@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 // TestLeadershipPassesOn has three copies that want to lead. A leader that is cut off is replaced, and can lead again.

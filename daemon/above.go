@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/internal/firstsnapshot"
+	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"lockd/daemon"
-	"lockd/internal/freeport"
+	"lockd/internal/harness/freeport"
 	"lockd/raft"
 	"lockd/wire/lockdv1"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/internal/logqueue"
+	"lockd/internal/product/logqueue"
 	"lockd/server"
 	"lockd/transport"
 	"lockd/wal"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"lockd/internal/boottime"
+	"lockd/internal/product/boottime"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/boottime"
+	"lockd/internal/product/boottime"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

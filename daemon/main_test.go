@@ -3,7 +3,7 @@ package daemon_test
 import (
 	"testing"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 func TestMain(m *testing.M) {

@@ -1,6 +1,6 @@
 package daemon
 
-import "lockd/internal/connlimit"
+import "lockd/internal/product/connlimit"
 
 // shareMemory lets the connections of this process use the memory that the state does not need at present.
 func (l *loop) shareMemory() {

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 	"lockd/raft"
 	"lockd/server"
 )

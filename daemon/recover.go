@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"lockd/internal/firstsnapshot"
+	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"lockd/internal/boottime"
+	"lockd/internal/product/boottime"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"

@@ -3,7 +3,7 @@ package explore_test
 import (
 	"testing"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 func TestMain(m *testing.M) {

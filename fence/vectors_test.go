@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence"
-	"lockd/internal/marktest"
+	"lockd/internal/harness/marktest"
 )
 
 func TestVectorsInMemory(t *testing.T) {

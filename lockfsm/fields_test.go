@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/fieldtest"
 )
 
 func TestEveryCommandIsListed(t *testing.T) {

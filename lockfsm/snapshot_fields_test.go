@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/fieldtest"
 )
 
 func TestTheSnapshotCarriesEveryField(t *testing.T) {

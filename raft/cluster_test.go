@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 // world has a few nodes, with their disks and the network between them. A random schedule, drawn from a seed, decides

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 // These tests are about protocol-aware recovery (Alagappan et al., FAST 2018): what a member may do after its disk has

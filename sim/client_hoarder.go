@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/internal/firstsnapshot"
+	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"lockd/internal/firstsnapshot"
+	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"lockd/internal/firstsnapshot"
+	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/transport"

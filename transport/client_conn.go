@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"lockd/internal/poller"
+	"lockd/internal/product/poller"
 )
 
 // clientConn is the socket of a client, as package tls reads and writes it.

@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

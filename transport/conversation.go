@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"

@@ -3,7 +3,7 @@ package transport
 import (
 	"testing"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 )
 
 // LimitConnections makes the services that the test starts share pools of this size.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/metadata"
 
-	"lockd/internal/calltest"
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/calltest"
+	"lockd/internal/harness/fieldtest"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"

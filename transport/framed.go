@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/internal/connlimit"
-	"lockd/internal/poller"
+	"lockd/internal/product/connlimit"
+	"lockd/internal/product/poller"
 	"lockd/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
-	"lockd/internal/connlimit"
-	"lockd/internal/socket"
+	"lockd/internal/product/connlimit"
+	"lockd/internal/product/socket"
 	"lockd/raft"
 	"lockd/wire"
 )

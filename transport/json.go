@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"lockd/internal/spelling"
+	"lockd/internal/product/spelling"
 )
 
 // Dropping a misspelt field would change what a call means: {"wiat": "10s"} would be an Acquire that does not wait. So

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/internal/socket"
+	"lockd/internal/product/socket"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wire"

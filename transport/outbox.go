@@ -3,7 +3,7 @@ package transport
 import (
 	"sync"
 
-	"lockd/internal/poller"
+	"lockd/internal/product/poller"
 )
 
 // roundBytes is how much the outbox writes before it leaves further pages of listings to its next round. One goroutine

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 	"lockd/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/connlimit"
+	"lockd/internal/product/connlimit"
 )
 
 // budget returns the pools in which accepted connections take a slot. Tests replace it.

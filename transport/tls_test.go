@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
 	"lockd/raft"
 	"lockd/transport"
 )

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"lockd/internal/connlimit"
-	"lockd/internal/socket"
+	"lockd/internal/product/connlimit"
+	"lockd/internal/product/socket"
 )
 
 // trackedListener is a listener that can close all connections that it has accepted. A gRPC server can't do that

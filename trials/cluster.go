@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/freeport"
+	"lockd/internal/harness/freeport"
 )
 
 // Cluster is a set of lockd processes, each with a data directory and a log file of its own.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 	"lockd/raft"
 	"lockd/sim/disk"
 	"lockd/wal"

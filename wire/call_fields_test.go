@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/calltest"
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/calltest"
+	"lockd/internal/harness/fieldtest"
 	"lockd/server"
 	"lockd/wire/lockdv1"
 )

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"pgregory.net/rapid"
 
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/fieldtest"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/fieldtest"
 	"lockd/lockfsm"
 	"lockd/raft"
 )

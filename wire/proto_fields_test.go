@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/fieldtest"
+	"lockd/internal/harness/fieldtest"
 	"lockd/server"
 	"lockd/wire/lockdv1"
 )

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/internal/processors"
+	"lockd/internal/product/processors"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/transport"

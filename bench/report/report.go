@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"lockd/internal/atomicfile"
+	"lockd/internal/product/atomicfile"
 )
 
 // Report has the results of one run of a benchmark. The JSON is complete.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"lockd/internal/signals"
+	"lockd/internal/product/signals"
 )
 
 // signalGrace is for how long further signals are ignored after the first: runners of jobs send several.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 	"lockd/linearizability"
 )
 

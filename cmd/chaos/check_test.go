@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 )
 
 const historyHeader = `{"history":"lock-history","version":1,"drift_ppm":0,"slack_ns":0}

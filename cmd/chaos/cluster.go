@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
 	"lockd/trials"
 )
 

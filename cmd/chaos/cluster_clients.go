@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/smallfile"
+	"lockd/internal/product/smallfile"
 	"lockd/trials"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 	"lockd/trials"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"lockd/internal/exitcode"
-	"lockd/internal/plaintext"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/plaintext"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/trials"

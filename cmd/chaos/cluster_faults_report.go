@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/trials"

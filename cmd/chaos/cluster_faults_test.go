@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/sim"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/misuse"
+	"lockd/internal/harness/misuse"
 	"lockd/trials"
 )
 

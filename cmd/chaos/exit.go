@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 )
 
 const exitCodesHelp = `Exit codes:

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/explore"
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
 	"lockd/sim"
 )
 

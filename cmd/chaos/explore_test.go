@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/explore"
-	"lockd/internal/exitcode"
-	"lockd/internal/mutation"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/mutation"
 )
 
 func TestExplore(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"lockd/internal/atomicfile"
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/atomicfile"
 )
 
 // resultFiles are the files that a campaign writes. A dash is standard output.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/exitcode"
 )
 
 // executeAndCapture returns the exit code of a command line, and all that it printed.

@@ -25,9 +25,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
-	"lockd/internal/plaintext"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/plaintext"
 )
 
 func main() {

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
-	"lockd/internal/release"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/release"
 	"lockd/schedule"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/exitcode"
-	"lockd/internal/mutation"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/mutation"
 )
 
 // mutantSearch is one `chaos mutants`.

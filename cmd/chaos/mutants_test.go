@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/exitcode"
-	"lockd/internal/mutation"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/mutation"
 )
 
 func TestMutantsTakeTurns(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 )
 
 func profilesCommand() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/sim"

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 	"lockd/sim"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"lockd/internal/campaign"
-	"lockd/internal/exitcode"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
 )
 
 // The JUnit file has one suite: a case for the worlds of each profile that passed, and one for each failure. So a

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/term"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 )
 
 // progress shows how far a campaign is: on a terminal in a line that changes, elsewhere in a new line each minute.

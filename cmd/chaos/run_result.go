@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 	"lockd/schedule"
 	"lockd/sim"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/campaign"
+	"lockd/internal/harness/campaign"
 	"lockd/schedule"
 	"lockd/sim"
 )

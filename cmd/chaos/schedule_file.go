@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"lockd/internal/campaign"
-	"lockd/internal/plaintext"
-	"lockd/internal/smallfile"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/product/plaintext"
+	"lockd/internal/product/smallfile"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/trials"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/campaign"
-	"lockd/internal/release"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/product/release"
 )
 
 func versionCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockd/internal/certificates"
+	"lockd/internal/product/certificates"
 )
 
 // certificateReloaders are the certificates of a node, which are read again while it runs.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/certificates"
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
+	"lockd/internal/product/certificates"
 )
 
 // issue writes a certificate and its key, in place of those that are there, and the authority.

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/signals"
-	"lockd/internal/supervise"
+	"lockd/internal/product/signals"
+	"lockd/internal/product/supervise"
 )
 
 // releaseTimeout bounds how long lock waits for the servers to release the lock, when its command has ended.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/signals"
+	"lockd/internal/product/signals"
 	"lockd/raft"
 	"lockd/server"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/daemon"
-	"lockd/internal/certificates"
-	"lockd/internal/processors"
+	"lockd/internal/product/certificates"
+	"lockd/internal/product/processors"
 	"lockd/lockfsm"
 	"lockd/raft"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/atomicfile"
-	"lockd/internal/plaintext"
+	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/plaintext"
 )
 
 type savedSnapshot struct {

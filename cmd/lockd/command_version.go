@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/release"
+	"lockd/internal/product/release"
 )
 
 type version struct {

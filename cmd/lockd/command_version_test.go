@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/release"
+	"lockd/internal/product/release"
 )
 
 // Scripts read the version, the commit and the version of Go from the second to the fourth column.

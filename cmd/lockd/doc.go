@@ -22,6 +22,6 @@
 //
 // # Running a command under a lock
 //
-// `lockd lock NAME -- COMMAND` takes the lock, and package internal/supervise runs the command: no process of the
-// command is alive when another holder is granted the lock. The lock is given back when all of them have ended.
+// `lockd lock NAME -- COMMAND` takes the lock, and package internal/product/supervise runs the command: no process of
+// the command is alive when another holder is granted the lock. The lock is given back when all of them have ended.
 package main

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"lockd/client"
-	"lockd/internal/plaintext"
+	"lockd/internal/product/plaintext"
 	"lockd/lockfsm"
 	"lockd/server"
 )

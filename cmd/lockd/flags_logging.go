@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"lockd/internal/logqueue"
-	"lockd/internal/plaintext"
-	"lockd/internal/signals"
+	"lockd/internal/product/logqueue"
+	"lockd/internal/product/plaintext"
+	"lockd/internal/product/signals"
 )
 
 // logTimeout bounds how long a node waits for the reader of its log before it starts or exits.

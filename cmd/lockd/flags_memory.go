@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"lockd/internal/memory"
+	"lockd/internal/product/memory"
 )
 
 const (

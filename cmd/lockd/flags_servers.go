@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/certificates"
-	"lockd/internal/signals"
+	"lockd/internal/product/certificates"
+	"lockd/internal/product/signals"
 )
 
 // defaultEndpoints are where `lockd dev` serves.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc/grpclog"
 
-	"lockd/internal/supervise"
+	"lockd/internal/product/supervise"
 )
 
 func main() {

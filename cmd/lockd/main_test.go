@@ -22,8 +22,8 @@ import (
 
 	"lockd/client"
 	"lockd/daemon"
-	"lockd/internal/supervise"
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
+	"lockd/internal/product/supervise"
 )
 
 // asLockd makes the test's binary run as lockd. The name does not begin with LOCKD_, which would be a setting.

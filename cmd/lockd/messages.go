@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/plaintext"
-	"lockd/internal/signals"
+	"lockd/internal/product/plaintext"
+	"lockd/internal/product/signals"
 )
 
 // say writes a warning or an error to standard error. A command that runs a node waits for no longer than logTimeout:

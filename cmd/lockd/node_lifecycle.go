@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"lockd/daemon"
-	"lockd/internal/signals"
+	"lockd/internal/product/signals"
 	"lockd/wal"
 )
 

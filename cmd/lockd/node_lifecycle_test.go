@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/certificates"
-	"lockd/internal/certtest"
+	"lockd/internal/harness/certtest"
+	"lockd/internal/product/certificates"
 	"lockd/trials"
 	"lockd/wal"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/plaintext"
+	"lockd/internal/product/plaintext"
 )
 
 // printer prints the result of a command, for people or for programs.

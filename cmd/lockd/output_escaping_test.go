@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/plaintext"
+	"lockd/internal/product/plaintext"
 	"lockd/raft"
 	"lockd/server"
 )

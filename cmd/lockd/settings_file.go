@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"lockd/internal/smallfile"
+	"lockd/internal/product/smallfile"
 )
 
 // maxSettingsMiB bounds the configuration file.

@@ -24,7 +24,7 @@ import (
 	"lockd/client"
 	lockdcertmagic "lockd/examples/certmagic"
 	"lockd/fence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 const lease = 2 * time.Second

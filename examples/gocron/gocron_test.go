@@ -11,7 +11,7 @@ import (
 
 	"lockd/client"
 	lockdgocron "lockd/examples/gocron"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"lockd/client"
 	lockdgoose "lockd/examples/goose"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 const (

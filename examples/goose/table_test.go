@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	lockdgoose "lockd/examples/goose"
-	"lockd/internal/lockdtest"
-	"lockd/internal/sqltest"
+	"lockd/internal/harness/lockdtest"
+	"lockd/internal/harness/sqltest"
 )
 
 var nothing = &fstest.MapFile{Data: []byte("-- +goose Up\nSELECT 1;")}

@@ -14,7 +14,7 @@ import (
 	"lockd/client"
 	lockdkubernetes "lockd/examples/kubernetes"
 	"lockd/fence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 const name = "shop/controller"

@@ -22,8 +22,8 @@ import (
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/objectfence"
 	"lockd/fence/s3fence/s3test"
-	"lockd/internal/lockdtest"
-	"lockd/internal/sqltest"
+	"lockd/internal/harness/lockdtest"
+	"lockd/internal/harness/sqltest"
 )
 
 func TestFencing(t *testing.T) {

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"lockd/internal/sqltest"
+	"lockd/internal/harness/sqltest"
 )
 
 // server is a database server, with what the tests ask of it in its own words.

@@ -12,7 +12,7 @@ import (
 
 	"lockd/fence"
 	"lockd/fence/sqlfence"
-	"lockd/internal/marktest"
+	"lockd/internal/harness/marktest"
 )
 
 func TestVectors(t *testing.T) {

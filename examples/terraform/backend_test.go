@@ -20,7 +20,7 @@ import (
 	"lockd/client"
 	lockdterraform "lockd/examples/terraform"
 	"lockd/fence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 // project is a directory with a configuration. Copies of it share one state.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence/objectfence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 // BenchmarkCostOfAJob stores results of 1 KiB in a directory. The lock service has three members, and the queue takes

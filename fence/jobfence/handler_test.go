@@ -8,7 +8,7 @@ import (
 
 	"lockd/client"
 	"lockd/fence/objectfence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 // hookedStore calls a function once, before the next write.

@@ -15,7 +15,7 @@ import (
 	"lockd/client"
 	"lockd/fence"
 	"lockd/fence/objectfence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 var silent = slog.New(slog.DiscardHandler)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/internal/backoff"
+	"lockd/internal/product/backoff"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/internal/backoff"
+	"lockd/internal/product/backoff"
 )
 
 const (

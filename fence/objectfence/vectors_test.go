@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/marktest"
+	"lockd/internal/harness/marktest"
 )
 
 func TestVectorsOfSequences(t *testing.T) {

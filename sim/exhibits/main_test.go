@@ -3,7 +3,7 @@ package exhibits_test
 import (
 	"testing"
 
-	"lockd/internal/testtune"
+	"lockd/internal/harness/testtune"
 )
 
 func TestMain(m *testing.M) {

@@ -7,7 +7,7 @@ import (
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
-	"lockd/internal/backoff"
+	"lockd/internal/product/backoff"
 	"lockd/sim/objectstore"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
-	"lockd/internal/backoff"
+	"lockd/internal/product/backoff"
 	"lockd/sim"
 	"lockd/sim/coroutine"
 	"lockd/sim/draw"

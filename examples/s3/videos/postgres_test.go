@@ -18,8 +18,8 @@ import (
 	"lockd/fence/jobfence/pgqueue"
 	"lockd/fence/jobfence/queuetest"
 	"lockd/fence/sqlfence"
-	"lockd/internal/lockdtest"
-	"lockd/internal/sqltest"
+	"lockd/internal/harness/lockdtest"
+	"lockd/internal/harness/sqltest"
 )
 
 func TestTableIsAQueue(t *testing.T) {

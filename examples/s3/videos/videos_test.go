@@ -13,7 +13,7 @@ import (
 	"lockd/examples/s3/internal/fleet"
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/s3fence/s3test"
-	"lockd/internal/sqltest"
+	"lockd/internal/harness/sqltest"
 )
 
 const videos = 1000

@@ -18,7 +18,7 @@ import (
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/jobfence/queuetest"
 	"lockd/fence/objectfence"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 func TestConsumerIsAQueue(t *testing.T) { queuetest.Run(t, open) }

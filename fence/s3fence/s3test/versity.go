@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/internal/freeport"
+	"lockd/internal/harness/freeport"
 )
 
 // Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux it also ends if the test is

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"lockd/fence/s3fence/s3test"
-	"lockd/internal/lockdtest"
+	"lockd/internal/harness/lockdtest"
 )
 
 const (

@@ -1,0 +1,156 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"time"
+
+	"lockd/internal/harness/exitcode"
+	"lockd/sim"
+)
+
+// Campaign runs the worlds of many seeds, a few at a time.
+type Campaign struct {
+	SeedPlan
+	Watchdog
+	Jobs                int           // worlds at a time
+	Twice               bool          // run every seed twice, instead of one in checkedTwice
+	StopAtFailure       bool          // begin no more worlds after the first failure
+	CPULimit, TimeLimit time.Duration // begin no more worlds after so much; zero: no limit
+
+	RunWorld  func(sim.Config) sim.Report
+	Calibrate func() error // tests the judges
+
+	began time.Time
+}
+
+// outcome is the result of one world. With twice it was run again, and differs tells whether the second run was another
+// one.
+type outcome struct {
+	world   sim.Config
+	report  sim.Report
+	twice   bool
+	differs bool
+}
+
+func (o outcome) failed() bool { return o.report.Verdict != sim.Pass || o.differs }
+
+// Run tests the judges, runs the worlds, and judges the campaign as a whole. It calls observe after each world, with
+// the tally so far and with the world's failure, or nil. When ctx ends, the worlds that are under way count as not run,
+// and the campaign does not pass.
+func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Result {
+	c.began = time.Now()
+	t := newTally()
+	seeding, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var unfinished []uint64
+	if t.calibrate(c) {
+		for o := range c.outcomes(ctx, c.seeds(seeding, stop), stop) {
+			if o.report.Oracle == sim.Cancelled {
+				unfinished = append(unfinished, o.world.Seed)
+			} else {
+				observe(t, t.add(o))
+			}
+		}
+		t.checkCoverage(c)
+	} else {
+		stop(errors.New("calibration"))
+	}
+	r := Result{Tally: t, Campaign: c, NotRun: c.Count() - t.Seeds, CPU: ProcessorTime(), Wall: time.Since(c.began)}
+	if ctx.Err() != nil {
+		message := fmt.Sprintf("%v; seeds under way: %v", context.Cause(ctx), unfinished)
+		t.addCampaignFailure(c, "unknown", string(sim.Cancelled), message, exitcode.Unknown)
+		r.EndedBy = string(sim.Cancelled)
+	} else if r.NotRun > 0 {
+		r.EndedBy = context.Cause(seeding).Error()
+	}
+	return r
+}
+
+// outcomes runs the worlds and delivers their outcomes in the order in which they end. Stop ends the seeds.
+func (c *Campaign) outcomes(ctx context.Context, seeds <-chan uint64, stop context.CancelCauseFunc) <-chan outcome {
+	outcomes := make(chan outcome)
+	var workers sync.WaitGroup
+	for range c.Jobs {
+		workers.Go(func() {
+			for seed := range seeds {
+				o := c.runSeed(ctx, c.worldOf(seed))
+				if o.report.Oracle == Stalled {
+					stop(errors.New(string(Stalled)))
+				} else if c.StopAtFailure && o.failed() {
+					stop(errors.New("--stop"))
+				}
+				outcomes <- o
+			}
+		})
+	}
+	go func() {
+		workers.Wait()
+		close(outcomes)
+	}()
+	return outcomes
+}
+
+// seeds delivers seeds until all are taken or ctx ends. At a limit it ends ctx by stop, with the flag as the cause.
+func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-chan uint64 {
+	seeds := make(chan uint64)
+	go func() {
+		defer close(seeds)
+		for n := uint64(0); n < c.Count() && ctx.Err() == nil; n++ {
+			switch {
+			case c.CPULimit > 0 && ProcessorTime() >= c.CPULimit:
+				stop(errors.New("--cpu"))
+			case c.TimeLimit > 0 && time.Since(c.began) >= c.TimeLimit:
+				stop(errors.New("--time-limit"))
+			default:
+				select {
+				case seeds <- c.seed(n):
+				case <-ctx.Done():
+				}
+			}
+		}
+	}()
+	return seeds
+}
+
+// checkedTwice: one seed in so many is run twice by default. A cause that makes two runs of a seed differ seldom shows
+// in a single seed.
+const checkedTwice = 20
+
+func (c *Campaign) runSeed(ctx context.Context, world sim.Config) outcome {
+	o := outcome{world: world, report: c.Watch(ctx, c.RunWorld, world)}
+	if Interrupted(o.report) || !c.Twice && world.Seed%checkedTwice != 0 {
+		return o
+	}
+	switch again := c.Watch(ctx, c.runElsewhere, world); {
+	case again.Oracle == sim.Cancelled: // the first run counts
+	case again.Oracle == Stalled && !o.failed():
+		o.report = again
+	default:
+		o.twice = true
+		o.differs = again.Hash != o.report.Hash || again.Events != o.report.Events || again.Verdict != o.report.Verdict
+	}
+	return o
+}
+
+// runElsewhere runs a world on another thread of the operating system and, if no other world runs meanwhile, on another
+// number of processors.
+func (c *Campaign) runElsewhere(world sim.Config) sim.Report {
+	reports := make(chan sim.Report)
+	go func() {
+		runtime.LockOSThread() // the thread ends with the goroutine
+		reports <- c.RunWorld(world)
+	}()
+	if c.Jobs == 1 {
+		usual, other := runtime.GOMAXPROCS(0), 1
+		if usual == 1 {
+			other = 2
+		}
+		runtime.GOMAXPROCS(other)
+		defer runtime.GOMAXPROCS(usual)
+	}
+	return <-reports
+}

@@ -1,0 +1,111 @@
+package campaign
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockd/internal/harness/exitcode"
+	"lockd/schedule"
+	"lockd/sim"
+	"lockd/sim/objectstore"
+)
+
+// A fault must have made a difference once it was injected minInjections times in minSeeds worlds of a profile or more.
+// In fewer, all of its injections may well have come to nothing.
+const (
+	minSeeds      = 50
+	minInjections = 20
+)
+
+// minSimulated is how much simulated time the worlds of a profile need, all together, to reach the essential probes.
+const minSimulated = 50 * time.Minute
+
+// essentialProbes are reached many times over in that time by the worlds of a thorough profile. If one of them never
+// is, the load or the faults are not what they seem.
+var (
+	thoroughProfiles = []string{sim.Default, sim.Swarm}
+	essentialProbes  = []string{
+		"a leader is deposed", "entries are cut from a log", "a follower is given a snapshot", "a lock passes from one client to another",
+		"a holder's session expires", "a repeated command is told its first answer", staleTokenRefused,
+		"a read is served at a follower", "a read is served by lease",
+	}
+)
+
+// upgradeProbes are the essential ones of worlds whose members are upgraded.
+var upgradeProbes = []string{
+	"members run programs of different versions", "the version in force rises in a cluster that was mixed", "a program is too old for what is in force",
+}
+
+// staleTokenRefused is the essential probe of worlds in which leases mean nothing.
+const staleTokenRefused = "the resource refuses an old token"
+
+// calibrate shows the judges histories that are known to be right or wrong. If the judges fail, no world is run.
+func (t *Tally) calibrate(c *Campaign) bool {
+	if err := c.Calibrate(); err != nil {
+		t.addCampaignFailure(c, "broken", "calibration", err.Error(), exitcode.Harness)
+		return false
+	}
+	return true
+}
+
+// checkCoverage adds the failures of the campaign as a whole: its worlds may prove less than they seem to.
+func (t *Tally) checkCoverage(c *Campaign) {
+	if t.Seeds == 0 {
+		t.addCampaignFailure(c, "unknown", "not-vacuous", "no world was run: nothing is known", exitcode.Unknown)
+	}
+	for _, p := range t.Profiles {
+		for f, count := range p.Faults {
+			if p.Seeds >= minSeeds && count.Injected >= injectionsNeeded(schedule.Fault(f)) && count.Observed == 0 {
+				t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: %v was injected %d times in %d worlds, and never seen to make a difference: these runs say nothing about it",
+					p.Name, schedule.Fault(f), count.Injected, p.Seeds), exitcode.Unknown)
+			}
+		}
+		for _, name := range p.missedProbes() {
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d worlds it never happened that %s", p.Name, p.Seeds, name), exitcode.Unknown)
+		}
+	}
+}
+
+// injectionsNeeded is how often a fault must have been injected before it must have made a difference. Few losses of
+// power hit a write of several sectors or a change of names that was not synced, and little of what rots is read before
+// the run is over.
+func injectionsNeeded(f schedule.Fault) uint64 {
+	switch f {
+	case schedule.TornWrite, schedule.LostName:
+		return 100 * minInjections
+	case schedule.BitRot, schedule.Misdirected:
+		return 10 * minInjections
+	}
+	return minInjections
+}
+
+// missedProbes are the essential probes that were not reached, though there were worlds enough.
+func (p *ProfileTally) missedProbes() (missed []string) {
+	if p.Seeds < minSeeds || p.simulated < minSimulated {
+		return nil
+	}
+	var needed []string
+	switch {
+	case p.Name == sim.BeyondClocks:
+		needed = []string{staleTokenRefused}
+	case p.Name == sim.Versions:
+		needed = upgradeProbes
+	case p.Name == objectstore.Profile.Name:
+		needed = objectstore.EssentialProbes
+	case slices.Contains(thoroughProfiles, p.Name):
+		needed = essentialProbes
+	}
+	for _, name := range needed {
+		if p.probes[name] == 0 {
+			missed = append(missed, name)
+		}
+	}
+	return missed
+}
+
+func (t *Tally) addCampaignFailure(c *Campaign, verdict, oracle, message string, code int) {
+	t.Failures = append(t.Failures, Failure{
+		Seed: c.From, Verdict: verdict, Oracle: oracle, Message: message, Command: c.Command(), Campaign: true, Code: code,
+	})
+}

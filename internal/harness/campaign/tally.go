@@ -1,0 +1,142 @@
+package campaign
+
+import (
+	"slices"
+	"time"
+
+	"lockd/internal/harness/exitcode"
+	"lockd/schedule"
+	"lockd/sim"
+)
+
+// Tally adds up what the worlds of a campaign have seen.
+type Tally struct {
+	Seeds, Passed uint64
+	Verdicts      [sim.Broken + 1]uint64
+	RunTwice      uint64 // seeds that were run twice
+	Differing     uint64 // of them, those whose runs differed
+	Failures      []Failure
+
+	Simulated                                       time.Duration // second runs included
+	Events, Operations, Grants, Releases, Contended uint64        // second runs not included
+	Faults                                          FaultCounts
+	Probes                                          map[string]uint64 // how often each was reached, by its name
+	Hash                                            uint64            // of all runs together, whatever their order
+	Profiles                                        []*ProfileTally
+}
+
+// FaultCounts are the counts of all faults, by their number.
+type FaultCounts [schedule.Faults]sim.Count
+
+// ProfileTally is what the worlds of one profile have seen. Second runs are not included.
+type ProfileTally struct {
+	Name          string
+	First, Last   uint64 // seeds
+	Seeds, Passed uint64
+	Faults        FaultCounts
+
+	probes    map[string]uint64
+	simulated time.Duration
+}
+
+// Failure is a seed that did not pass, or something that the campaign as a whole has shown. Its names are part of the
+// JSON that scripts read.
+type Failure struct {
+	Seed     uint64 `json:"seed"`
+	Verdict  string `json:"verdict"`
+	Oracle   string `json:"oracle"`
+	Message  string `json:"message"`
+	Command  string `json:"command"`
+	Profile  string `json:"profile,omitempty"`
+	World    string `json:"world,omitempty"`    // the flags that name the world
+	Campaign bool   `json:"campaign,omitempty"` // not of this seed alone, but of all that began with it
+
+	Code int `json:"-"` // the exit code that it leads to
+}
+
+func newTally() *Tally { return &Tally{Probes: map[string]uint64{}} }
+
+// add counts an outcome, and returns its failure, or nil if the world passed.
+func (t *Tally) add(o outcome) *Failure {
+	r := o.report
+	t.Seeds++
+	t.Verdicts[r.Verdict]++
+	t.Simulated += r.Simulated
+	if o.twice {
+		t.RunTwice++
+		t.Simulated += r.Simulated
+	}
+	t.Events += r.Events
+	t.Operations += r.Operations
+	t.Grants += r.Grants
+	t.Releases += r.Releases
+	t.Contended += r.Contended
+	t.Hash += r.Hash
+	p := t.profile(o.world)
+	p.simulated += r.Simulated
+	for _, probe := range r.Probes {
+		t.Probes[probe.Name] += probe.Hits
+		p.probes[probe.Name] += probe.Hits
+	}
+	t.Faults.add(r.Faults)
+	p.Faults.add(r.Faults)
+	if o.failed() {
+		return t.addFailure(o)
+	}
+	t.Passed++
+	p.Passed++
+	return nil
+}
+
+func (f *FaultCounts) add(more [schedule.Faults]sim.Count) {
+	for i, count := range more {
+		f[i].Injected += count.Injected
+		f[i].Observed += count.Observed
+	}
+}
+
+// Observed is how often any fault was seen to make a difference.
+func (f *FaultCounts) Observed() (sum uint64) {
+	for _, count := range f {
+		sum += count.Observed
+	}
+	return sum
+}
+
+// profile counts the world for its profile.
+func (t *Tally) profile(world sim.Config) *ProfileTally {
+	i := slices.IndexFunc(t.Profiles, func(p *ProfileTally) bool { return p.Name == world.Profile })
+	if i < 0 {
+		t.Profiles = append(t.Profiles, &ProfileTally{Name: world.Profile, First: world.Seed, Last: world.Seed, probes: map[string]uint64{}})
+		i = len(t.Profiles) - 1
+	}
+	p := t.Profiles[i]
+	p.Seeds++
+	p.First, p.Last = min(p.First, world.Seed), max(p.Last, world.Seed)
+	return p
+}
+
+func (t *Tally) addFailure(o outcome) *Failure {
+	f := Failure{
+		Seed: o.world.Seed, Verdict: o.report.Verdict.String(), Oracle: string(o.report.Oracle), Message: o.report.Message,
+		Command: replayCommand(o.world), Profile: o.world.Profile, World: seedFlags(o.world), Code: exitcode.OfVerdict(o.report.Verdict),
+	}
+	if o.differs && f.Code != exitcode.Unsafe {
+		f.Verdict, f.Oracle, f.Message, f.Code = "nondeterministic", "nondeterminism", "two runs of the seed differ", exitcode.Nondeterministic
+		f.Command = runTwiceCommand(o.world)
+	}
+	if o.differs {
+		t.Differing++
+	}
+	t.Failures = append(t.Failures, f)
+	return &t.Failures[len(t.Failures)-1]
+}
+
+// ExitCode is that of the worst failure.
+func (t *Tally) ExitCode() int {
+	var codes []int
+	for _, f := range t.Failures {
+		codes = append(codes, f.Code)
+	}
+	return exitcode.Worst(codes)
+}

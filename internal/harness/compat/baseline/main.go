@@ -1,0 +1,40 @@
+// Baseline adds the baseline of a release to the compatibility guard. Run it in the root of the repository:
+//
+//	go run ./internal/harness/compat/baseline VERSION COMMIT
+//
+// docs/compatibility.md says what a baseline contains.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"lockd/internal/harness/compat"
+)
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "baseline:", err)
+		os.Exit(1)
+	}
+}
+
+var version = regexp.MustCompile(`^\d+\.\d+\.\d+$`)
+
+func run(arguments []string) error {
+	if len(arguments) != 2 || !version.MatchString(arguments[0]) {
+		return errors.New("usage: go run ./internal/harness/compat/baseline VERSION COMMIT, with a version such as 1.2.3")
+	}
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	guard := filepath.Join(root, "internal", "harness", "compat")
+	if _, err := os.Stat(guard); err != nil {
+		return fmt.Errorf("run this command in the root of the repository: %w", err)
+	}
+	return compat.WriteBaseline(root, arguments[1], filepath.Join(guard, "testdata", arguments[0]))
+}

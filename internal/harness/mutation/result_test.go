@@ -1,0 +1,79 @@
+package mutation
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/campaign"
+)
+
+var suspect = Mutant{Name: "sketch", Why: []string{"A | bug."}, oracles: []string{"assertion", "durability"}, Files: []FileChange{{Path: "raft/disk.go"}}}
+
+// A mutant is caught by the judges that its patch names. Another one has found something else.
+func TestOnlyTheNamedJudgesCatch(t *testing.T) {
+	found := func(failed string) Result {
+		d, err := suspect.Judge([]byte(`{"seeds": 7, "cpu_seconds": 1.5, "failed": [` + failed + `]}`))
+		require.NoError(t, err)
+		require.EqualValues(t, 7, d.Seeds)
+		return Result{Mutant: suspect, Detections: []Detection{d}}
+	}
+	require.Equal(t, "NOT CAUGHT", found("").CaughtBy())
+	durable := found(`{"oracle": "durability", "message": "gone\nstack", "world": "--seed 3 --profile swarm"}`)
+	require.True(t, durable.Caught())
+	require.Equal(t, "durability", durable.CaughtBy())
+	require.Equal(t, "gone", durable.Median().message)
+	require.Equal(t, "--seed 3 --profile swarm", durable.Median().world)
+	stranger := found(`{"oracle": "harness"}`)
+	require.False(t, stranger.Caught())
+	require.Equal(t, "NOT CAUGHT (harness, expected assertion or durability)", stranger.CaughtBy())
+}
+
+// The base seed in the middle decides: one that most of them miss is missed, however soon one of them found it.
+func TestMedianDecides(t *testing.T) {
+	found := func(costs ...float64) Result {
+		r := Result{Mutant: suspect}
+		for _, cost := range costs {
+			r.Detections = append(r.Detections, Detection{Caught: cost > 0, CPU: cost})
+		}
+		r.sort()
+		return r
+	}
+	require.True(t, found(5, 0, 1).Caught())
+	require.InDelta(t, 5, found(5, 0, 1).Median().CPU, 0)
+	require.False(t, found(0, 0, 1).Caught())
+	require.False(t, found(1, 0).Caught())
+	require.InDelta(t, 3, found(9, 2, 3).Median().CPU, 0)
+}
+
+// How many searches took longer than three medians, and how many schedules shrank to a tenth of their faults or to
+// three.
+func TestStatistics(t *testing.T) {
+	search := func(cpu float64) Detection { return Detection{Caught: cpu > 0, CPU: cpu} }
+	steady := Result{Mutant: suspect, Detections: []Detection{search(2), search(2), search(6)}, shrunk: &campaign.Shrunk{Before: 500, After: 50}}
+	lucky := Result{Mutant: suspect, Detections: []Detection{search(1), search(1), search(0)}, shrunk: &campaign.Shrunk{Before: 500, After: 51}}
+	few := Result{Mutant: suspect, Detections: []Detection{search(1), search(1), search(3.5)}, shrunk: &campaign.Shrunk{Before: 4, After: 3}}
+	escaped := Result{Mutant: suspect, Detections: []Detection{search(0)}, shrunk: &campaign.Shrunk{Before: 9, After: 9}}
+	failed := Result{Mutant: suspect, Err: errors.New("it does not build")}
+	require.Equal(t, Statistics{Searches: 9, Late: 2, FaultsLeft: []float64{0.1, 0.102, 0.75}, WellShrunk: 2}, Summarize([]Result{steady, lucky, few, escaped, failed}))
+	require.Zero(t, Summarize([]Result{escaped}))
+}
+
+func TestNoSearchBeginsAfterTheTimeLimit(t *testing.T) {
+	nowhere := Mutant{Name: "nowhere", Files: []FileChange{{Path: "no/such/file.go"}}} // whose search fails at once
+	searched := func(limit time.Duration) int {
+		r := &Run{Jobs: 1, BaseSeeds: 1, TimeLimit: limit, Report: func(Result) {}, Progress: io.Discard}
+		results, err := r.Search([]Mutant{nowhere, nowhere, nowhere})
+		require.NoError(t, err)
+		for _, result := range results {
+			require.Error(t, result.Err)
+		}
+		return len(results)
+	}
+	require.Equal(t, 3, searched(0))
+	require.Equal(t, 3, searched(time.Hour))
+	require.Equal(t, 1, searched(1), "a run without any search would say nothing")
+}

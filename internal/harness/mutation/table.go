@@ -1,0 +1,120 @@
+package mutation
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/smallfile"
+)
+
+// Table is the published list of mutants, by name: a Markdown file that people read, and with which later searches
+// are compared.
+type Table map[string]row
+
+// row is a line of it.
+type row struct {
+	name, pkg, bug, judge string
+	seeds                 uint64
+	cpu                   float64 // seconds; zero when it was not caught
+	faults                string
+}
+
+const tableHead = `# Mutants
+
+Bugs that are put into the code on purpose, one at a time, and how soon ` + "`chaos`" + ` finds each. A bug is a patch in
+[mutants/](../mutants), which also tells where such a bug was seen in the field.
+
+- **caught by**: the oracle that fired first, or the Go test that failed.
+- **seeds**, **CPU s**: how many seeds and how much processor time it took, on one processor; the median over several
+  base seeds. Without seeds, a test or ` + "`chaos explore`" + ` found it.
+- **faults left**: how many of the run's faults the shrunken schedule still has.
+
+This command writes the page:
+
+` + "```" + `sh
+go run ./cmd/chaos mutants --bases 5 --shrink --markdown docs/mutants.md
+` + "```" + `
+
+| mutant | package | the bug | caught by | seeds | CPU s | faults left |
+|---|---|---|---|---:|---:|---|
+`
+
+// ReadTable reads a published table.
+func ReadTable(name string) (Table, error) {
+	content, err := smallfile.Read(name, maxFileMiB)
+	if err != nil {
+		return nil, err
+	}
+	t := Table{}
+	for number, line := range strings.Split(string(content), "\n") {
+		cells := strings.Split(line, "|")
+		if len(cells) != 9 || strings.HasPrefix(line, "|---") || strings.TrimSpace(cells[1]) == "mutant" {
+			continue
+		}
+		for i := range cells {
+			cells[i] = strings.TrimSpace(cells[i])
+		}
+		r := row{name: cells[1], pkg: cells[2], bug: cells[3], judge: cells[4], faults: cells[7]}
+		var err, err2 error
+		r.seeds, err = strconv.ParseUint(cells[5], 10, 64)
+		r.cpu, err2 = strconv.ParseFloat(cells[6], 64)
+		if err := errors.Join(err, err2); err != nil {
+			return nil, fmt.Errorf("%s, line %d: %w", name, number+1, err)
+		}
+		t[r.name] = r
+	}
+	return t, nil
+}
+
+// write writes the table, package by package.
+func (t Table) write(name string) error {
+	var rows []row
+	for _, r := range t {
+		rows = append(rows, r)
+	}
+	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.pkg, b.pkg), cmp.Compare(a.name, b.name)) })
+	var text bytes.Buffer
+	text.WriteString(tableHead)
+	for _, r := range rows {
+		bug := strings.NewReplacer("||", "or", "|", "or").Replace(r.bug) // a bar would end the cell
+		fmt.Fprintf(&text, "| %s | %s | %s | %s | %d | %.2f | %s |\n", r.name, r.pkg, bug, r.judge, r.seeds, r.cpu, r.faults)
+	}
+	return atomicfile.Write(name, 0o644, func(file io.Writer) error {
+		_, err := text.WriteTo(file)
+		return err
+	})
+}
+
+// Publish writes the results into the table of a file. With keep, the rows of other mutants stay.
+func Publish(name string, results []Result, keep bool) error {
+	t := Table{}
+	if keep {
+		old, err := ReadTable(name)
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		if old != nil {
+			t = old
+		}
+	}
+	for _, r := range results {
+		if r.Err != nil {
+			continue
+		}
+		d := r.Median()
+		published := row{name: r.Mutant.Name, pkg: r.Mutant.Package(), bug: r.Mutant.Why[0], judge: r.CaughtBy(), seeds: d.Seeds, faults: r.FaultsLeft()}
+		if r.Caught() {
+			published.cpu = d.CPU
+		}
+		t[published.name] = published
+	}
+	return t.write(name)
+}

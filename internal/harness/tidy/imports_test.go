@@ -1,0 +1,152 @@
+package tidy
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/tools/go/packages"
+)
+
+// allowedImports says which of the project's packages each one may import. Imports point downwards, and a checker never
+// imports what it checks. Nil: any package.
+var allowedImports = map[string][]string{
+	"lockd/raft":                        {},
+	"lockd/lockfsm":                     {},
+	"lockd/fence":                       {},
+	"lockd/fence/sqlfence":              {"lockd/fence"},
+	"lockd/fence/objectfence":           {"lockd/fence", "lockd/internal/product/backoff"},
+	"lockd/fence/objectfence/storetest": {"lockd/fence/objectfence"},
+	"lockd/fence/grpcfence":             {"lockd/fence"},
+	"lockd/fence/jobfence":              {"lockd/client", "lockd/fence", "lockd/fence/objectfence", "lockd/fence/sqlfence"},
+	"lockd/fence/jobfence/pgqueue":      {"lockd/fence/jobfence"},
+	"lockd/fence/jobfence/queuetest":    {"lockd/fence/jobfence"},
+	"lockd/server":                      {"lockd/raft", "lockd/lockfsm"},
+	"lockd/client/session":              {"lockd/lockfsm"},
+	"lockd/wal":                         {"lockd/raft", "lockd/internal/product/uring"},
+	"lockd/wal/waltest":                 {"lockd/wal"},
+	"lockd/wire":                        {"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wire/lockdv1"},
+	"lockd/wire/lockdv1":                {},
+	"lockd/transport": {"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wire", "lockd/wire/lockdv1", "lockd/internal/product/socket",
+		"lockd/internal/product/spelling", "lockd/internal/product/poller", "lockd/internal/product/connlimit"},
+	"lockd/daemon": {"lockd/internal/product/firstsnapshot", "lockd/internal/product/logqueue", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/wire", "lockd/wire/lockdv1", "lockd/transport",
+		"lockd/internal/product/connlimit", "lockd/internal/product/boottime"},
+	"lockd/client": {"lockd/lockfsm", "lockd/client/session", "lockd/server", "lockd/wire", "lockd/wire/lockdv1", "lockd/internal/product/boottime",
+		"lockd/internal/product/certificates", "lockd/internal/product/socket"},
+	"lockd/linearizability": {},
+	"lockd/schedule":        {},
+	"lockd/explore":         {"lockd/raft"},
+	"lockd/sim/draw":        {},
+	"lockd/sim/agenda":      {"lockd/sim/draw"},
+	"lockd/sim/disk":        {"lockd/wal"},
+	"lockd/sim": {"lockd/internal/product/firstsnapshot", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/sim/agenda", "lockd/sim/disk", "lockd/sim/draw", "lockd/wire",
+		"lockd/wire/lockdv1", "lockd/client/session", "lockd/linearizability", "lockd/schedule"},
+	"lockd/sim/coroutine": {},
+	"lockd/sim/objectstore": {"lockd/sim", "lockd/sim/agenda", "lockd/sim/coroutine", "lockd/sim/draw", "lockd/schedule", "lockd/fence", "lockd/fence/objectfence",
+		"lockd/internal/product/backoff"},
+	"lockd/sim/exhibits": {"lockd/sim", "lockd/sim/agenda", "lockd/sim/coroutine", "lockd/sim/draw", "lockd/sim/objectstore", "lockd/schedule",
+		"lockd/linearizability", "lockd/fence", "lockd/fence/objectfence", "lockd/internal/product/backoff"},
+	"lockd/cmd/lockd": {"lockd/internal/product/memory", "lockd/internal/product/smallfile", "lockd/internal/product/logqueue", "lockd/client", "lockd/daemon", "lockd/lockfsm", "lockd/raft", "lockd/server", "lockd/wal", "lockd/wire", "lockd/wire/lockdv1",
+		"lockd/internal/product/atomicfile", "lockd/internal/product/boottime", "lockd/internal/product/certificates", "lockd/internal/product/plaintext", "lockd/internal/product/processors", "lockd/internal/product/signals", "lockd/internal/product/spelling",
+		"lockd/internal/product/release", "lockd/internal/product/supervise"},
+	"lockd/cmd/chaos":                        nil,
+	"lockd/trials":                           {"lockd/client", "lockd/fence", "lockd/raft", "lockd/server", "lockd/linearizability", "lockd/schedule", "lockd/internal/harness/freeport"},
+	"lockd/cluster":                          {"lockd/trials"},
+	"lockd/internal/harness/misuse":          {"lockd/client", "lockd/lockfsm", "lockd/server", "lockd/trials", "lockd/wire", "lockd/wire/lockdv1"},
+	"lockd/internal/product/firstsnapshot":   {"lockd/lockfsm", "lockd/raft"},
+	"lockd/internal/product/memory":          {},
+	"lockd/internal/harness/exitcode":        {"lockd/sim"},
+	"lockd/internal/harness/campaign":        {"lockd/sim", "lockd/sim/objectstore", "lockd/schedule", "lockd/internal/harness/exitcode"},
+	"lockd/internal/harness/mutation":        {"lockd/internal/harness/campaign", "lockd/internal/harness/exitcode", "lockd/internal/product/atomicfile", "lockd/internal/product/smallfile"},
+	"lockd/internal/product/release":         {},
+	"lockd/internal/harness/fieldtest":       {},
+	"lockd/internal/harness/calltest":        {"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/internal/harness/fieldtest"},
+	"lockd/internal/product/signals":         {},
+	"lockd/internal/product/supervise":       {"lockd/internal/product/boottime", "lockd/internal/product/signals"},
+	"lockd/internal/harness/tidy":            {},
+	"lockd/internal/product/atomicfile":      {},
+	"lockd/internal/product/boottime":        {},
+	"lockd/internal/product/certificates":    {"lockd/internal/product/smallfile"},
+	"lockd/internal/harness/certtest":        {},
+	"lockd/internal/harness/compat":          {"lockd/internal/harness/freeport"},
+	"lockd/internal/harness/compat/baseline": {"lockd/internal/harness/compat"},
+	"lockd/internal/harness/freeport":        {},
+	"lockd/internal/harness/lockdtest":       {"lockd/client", "lockd/daemon", "lockd/raft", "lockd/internal/harness/freeport"},
+	"lockd/internal/product/logqueue":        {"lockd/internal/product/signals"},
+	"lockd/internal/product/backoff":         {},
+	"lockd/internal/harness/marktest":        {"lockd/fence"},
+	"lockd/internal/harness/sqltest":         {"lockd/internal/harness/freeport"},
+	"lockd/internal/harness/testtune":        {},
+	"lockd/internal/product/connlimit":       {},
+	"lockd/internal/product/socket":          {},
+	"lockd/internal/product/plaintext":       {},
+	"lockd/internal/product/smallfile":       {},
+	"lockd/internal/product/poller":          {"lockd/internal/product/uring"},
+	"lockd/internal/product/uring":           {},
+	"lockd/internal/product/processors":      {},
+	"lockd/internal/product/spelling":        {},
+	"lockd/examples/shared-file":             {"lockd/client", "lockd/fence"},
+}
+
+func TestImportsPointDownwards(t *testing.T) {
+	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedImports}, "lockd/...")
+	require.NoError(t, err)
+	for _, p := range loaded {
+		allowed, known := allowedImports[p.PkgPath]
+		require.True(t, known, "%s has no row in allowedImports: add it, and to ARCHITECTURE.md", p.PkgPath)
+		for _, path := range slices.Sorted(maps.Keys(p.Imports)) {
+			if strings.HasPrefix(path, "lockd/") && allowed != nil {
+				require.Contains(t, allowed, path, "%s must not import %s", p.PkgPath, path)
+			}
+		}
+	}
+}
+
+// harness are the packages that test the product, with all that is below them.
+var harness = []string{
+	"internal/harness", "sim", "explore", "trials", "cluster", "schedule", "linearizability", "cmd/chaos", "examples",
+}
+
+func isHarness(path string) bool {
+	return slices.ContainsFunc(harness, func(top string) bool { return strings.HasPrefix(path+"/", "lockd/"+top+"/") })
+}
+
+func TestTheProductDoesNotImportTheHarness(t *testing.T) {
+	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedImports}, "lockd/...")
+	require.NoError(t, err)
+	for _, p := range loaded {
+		if strings.HasPrefix(p.PkgPath, "lockd/internal/") {
+			require.Regexp(t, "^lockd/internal/(product|harness)/", p.PkgPath)
+		}
+		for path := range p.Imports {
+			require.False(t, !isHarness(p.PkgPath) && isHarness(path), "%s is part of the product, and imports %s", p.PkgPath, path)
+		}
+	}
+}
+
+// TestNames forbids package names under which anything can hide, and tests that wait for time to pass.
+func TestNames(t *testing.T) {
+	const root = "../../.."
+	require.NoError(t, filepath.WalkDir(root, func(path string, entry os.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() {
+			if entry.Name() == "node_modules" || entry.Name() == ".git" {
+				return filepath.SkipDir // not part of this project
+			}
+			require.NotContains(t, []string{"util", "utils", "common", "types", "core", "manager"}, entry.Name(), path)
+			return nil
+		}
+		if strings.HasSuffix(path, "_test.go") {
+			source, err := os.ReadFile(path)
+			require.NoError(t, err)
+			require.NotContains(t, string(source), "time."+"Sleep(", "%s waits for time to pass instead of for a condition", path)
+		}
+		return nil
+	}))
+}
