@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"lockd/client/session"
+	"lockd/internal/product/grpccall"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
-	"lockd/wire/lockdv1"
 )
 
 // attemptTimeout limits one attempt of most unary calls, so that a server whose packets are lost does not use up the
@@ -156,37 +156,11 @@ func (u *unaryCall) pause(ctx context.Context) error {
 func invoking(request proto.Message) try {
 	return func(ctx context.Context, l *link) (server.Answer, wire.Address, bool, error) {
 		var reached peer.Peer
-		response, err := invoke(ctx, lockdv1.NewLockdClient(l.connection), request, grpc.Peer(&reached))
+		response, err := grpccall.Invoke(ctx, l.connection, request, grpc.Peer(&reached))
 		answer, leader := wire.AnswerIn(response, err)
 		if answer == nil && err == nil {
 			err = fmt.Errorf("the server's answer is not known to this version")
 		}
 		return answer, leader, reached.Addr != nil, err
 	}
-}
-
-func invoke(ctx context.Context, rpc lockdv1.LockdClient, request proto.Message, option grpc.CallOption) (proto.Message, error) {
-	switch r := request.(type) {
-	case *lockdv1.RenewSessionRequest:
-		return rpc.RenewSession(ctx, r, option)
-	case *lockdv1.CloseSessionRequest:
-		return rpc.CloseSession(ctx, r, option)
-	case *lockdv1.ReleaseRequest:
-		return rpc.Release(ctx, r, option)
-	case *lockdv1.CheckRequest:
-		return rpc.Check(ctx, r, option)
-	case *lockdv1.ShowRequest:
-		return rpc.Show(ctx, r, option)
-	case *lockdv1.ListRequest:
-		return rpc.List(ctx, r, option)
-	case *lockdv1.ListSessionsRequest:
-		return rpc.ListSessions(ctx, r, option)
-	case *lockdv1.StatusRequest:
-		return rpc.Status(ctx, r, option)
-	case *lockdv1.TransferLeaderRequest:
-		return rpc.TransferLeader(ctx, r, option)
-	case *lockdv1.ChangeMembersRequest:
-		return rpc.ChangeMembers(ctx, r, option)
-	}
-	panic(fmt.Sprintf("client: no unary call for a %T", request))
 }

@@ -159,7 +159,7 @@ func (l *loop) step(now time.Duration, e event) {
 		if _, is := e.Request.(lockfsm.Renew); is {
 			l.renewals++
 		}
-		l.server.Step(now, server.Call{ID: e.ID, Request: e.Request})
+		l.server.Step(now, server.Call{ID: e.ID, Request: e.Request, From: e.From})
 	case server.Hangup:
 		if _, open := l.callers[e.ID]; open { // otherwise its answer is on its way
 			delete(l.callers, e.ID)

@@ -10,14 +10,14 @@ const backlogDivisor = 64
 // anything in the log, and megabytes ahead of it may take longer to replicate than its lease lasts. Here it can.
 type backlog struct {
 	order []CallID // also of callers that have hung up
-	calls map[CallID]Request
+	calls map[CallID]Call
 }
 
 func (b *backlog) add(c Call) {
 	if b.calls == nil {
-		b.calls = map[CallID]Request{}
+		b.calls = map[CallID]Call{}
 	}
-	b.order, b.calls[c.ID] = append(b.order, c.ID), c.Request
+	b.order, b.calls[c.ID] = append(b.order, c.ID), c
 }
 
 // mustWaitItsTurn tells whether a request goes into the backlog. One for which there is no room is refused at once.
@@ -45,14 +45,14 @@ func (s *Server) backlogDue() bool { return len(s.backlog.order) > 0 && s.logHas
 func (s *Server) submitBacklog() {
 	for b := &s.backlog; s.backlogDue(); b.order = b.order[1:] {
 		id := b.order[0]
-		request, waits := b.calls[id]
+		call, waits := b.calls[id]
 		delete(b.calls, id)
 		switch {
 		case !waits:
 		case s.handover.stopping:
 			s.refuse(id, Stopping, "")
 		default:
-			s.start(Call{ID: id, Request: request})
+			s.start(call)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -15,15 +16,14 @@ func (s *Server) handleCall(c Call) {
 		panic("server: a call needs an ID")
 	}
 	s.statistics.Calls++
-	if _, local := c.Request.(Inspect); local {
-		s.reply(c.ID, s.inspect())
-		return
-	}
-	if needsLog(c.Request) && s.awaitsLeader() {
+	switch path := operation.Of(c.Request).Path; {
+	case path == operation.Local:
+		s.start(c)
+	case path == operation.Log && s.awaitsLeader():
 		s.deferCall(c)
-		return
+	default:
+		s.dispatch(c)
 	}
-	s.dispatch(c)
 }
 
 // dispatch starts a call that needs a leader, or refuses it.
@@ -43,28 +43,8 @@ func (s *Server) dispatch(c Call) {
 	s.start(c)
 }
 
-// start begins a call that the node has accepted.
-func (s *Server) start(c Call) {
-	switch r := c.Request.(type) {
-	case lockfsm.Command:
-		s.handleCommand(c.ID, r)
-	case Hold:
-		s.handleHold(c.ID, r)
-	case Unhold:
-		s.handleUnhold(c.ID, r)
-	default:
-		s.handleQuery(c.ID, r)
-	}
-}
-
-// needsLog tells whether a request leads to commands, which only the leader can propose.
-func needsLog(request Request) bool {
-	switch request.(type) {
-	case lockfsm.Command, Hold, Unhold:
-		return true
-	}
-	return false
-}
+// needsLog reports whether a request leads to commands, which only the leader can propose.
+func needsLog(request Request) bool { return operation.Of(request).Path == operation.Log }
 
 // refusalReason says why the node can't accept a call at the moment. Zero: it can.
 func (s *Server) refusalReason(commands bool) Reason {
@@ -111,20 +91,15 @@ func (s *Server) leaderHint() raft.ID {
 
 // handleCommand validates a client's command and proposes it.
 func (s *Server) handleCommand(id CallID, command lockfsm.Command) {
-	switch c := command.(type) {
-	case lockfsm.Renew:
-		s.renew(id, c)
-		return
-	case lockfsm.Open, lockfsm.Close, lockfsm.Acquire, lockfsm.Release, lockfsm.Cancel:
-	default:
-		s.refuse(id, Invalid, fmt.Sprintf("%T is not for clients", c))
+	if renew, is := command.(lockfsm.Renew); is {
+		s.renew(id, renew)
 		return
 	}
 	if status := lockfsm.Validate(command); status != lockfsm.OK {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
-	if !s.machine.Version().Supports(command) {
+	if !s.supports(command) {
 		s.handleUnsupported(id, command)
 		return
 	}

@@ -94,7 +94,7 @@ func (s *Server) handleHold(id CallID, h Hold) {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
-	if s.machine.Version() < lockfsm.HoldVersion { // an older member could become the leader, and not renew the ticket
+	if !s.supports(h) {
 		s.handleUnsupported(id, h)
 		return
 	}

@@ -12,6 +12,14 @@ type Input any
 type Call struct {
 	ID      CallID
 	Request Request
+	From    Origin
+}
+
+// Origin says where a call comes from. For a call that another member has relayed, it describes that member's client.
+type Origin struct {
+	// Address is the remote address of the client's connection, as host:port. Behind a proxy it is that of the proxy.
+	// It is empty if it is not known.
+	Address string
 }
 
 // Hangup says that the caller no longer waits for the answer. An Acquire without a sequence number is withdrawn,

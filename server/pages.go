@@ -1,5 +1,7 @@
 package server
 
+import "lockd/internal/product/operation"
+
 const (
 	// maxPage bounds the number of items in one answer. A page of the longest names, owners and values fits into a gRPC
 	// message of the default size, 4 MiB.
@@ -17,10 +19,9 @@ func page(limit int) int {
 	return limit
 }
 
-// pageCount is one for a request for a page of locks, waiters or sessions, and zero for all others.
+// pageCount is one for a request for a page of a listing, and zero for all others.
 func pageCount(request Request) int {
-	switch request.(type) {
-	case Show, List, Sessions:
+	if operation.Of(request).Page {
 		return 1
 	}
 	return 0

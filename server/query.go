@@ -1,6 +1,7 @@
 package server
 
 import (
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -8,32 +9,16 @@ import (
 // handleQuery starts a query. Any member can answer: consensus confirms how far this node must have applied the log,
 // and the answer follows when it has.
 func (s *Server) handleQuery(id CallID, request Request) {
-	switch q := request.(type) {
-	case Transfer:
-		s.transfer(id, q)
-		return
-	case ChangeMembers:
-		s.changeMembers(id, q)
-		return
-	case Resume:
-		if !s.leads() {
-			s.refuse(id, NotLeader, "")
-			return
-		}
-	case Check, Show, List, Sessions, Backup:
-	default:
-		s.refuse(id, Invalid, "no such request")
+	t := operation.Of(request)
+	if t.HasLock && lockfsm.Validate(lockfsm.Release{Name: t.Lock, Token: 1}) == lockfsm.InvalidName {
+		s.refuse(id, Invalid, "the name is empty, too long, not UTF-8, or has a control character")
 		return
 	}
-	if detail := invalid(request); detail != "" {
-		s.refuse(id, Invalid, detail)
-		return
-	}
-	if pageCount(request) > 0 && s.tooManyPages() {
+	if t.Page && s.tooManyPages() {
 		s.refuse(id, Overloaded, "too many listings are in flight at this member")
 		return
 	}
-	if err := s.node.Read(s.now, uint64(id), confirmation(request)); err != nil {
+	if err := s.node.Read(s.now, uint64(id), confirmation(t)); err != nil {
 		s.refuse(id, reasonOf(err), clientMessage(err))
 		return
 	}
@@ -42,41 +27,12 @@ func (s *Server) handleQuery(id CallID, request Request) {
 	s.statistics.Queried++
 }
 
-// confirmation is what a query's answer may rest on. A Backup is made for emergencies, and trusts no clock.
-func confirmation(request Request) raft.Confirmation {
-	lease := false
-	switch q := request.(type) {
-	case Check:
-		lease = q.Lease
-	case Show:
-		lease = q.Lease
-	case List:
-		lease = q.Lease
-	case Sessions:
-		lease = q.Lease
-	}
-	if lease {
+// confirmation is what the answer of a query may rest on.
+func confirmation(t traits) raft.Confirmation {
+	if t.ByLease {
 		return raft.ByLease
 	}
 	return raft.ByRound
-}
-
-// invalid says what is wrong with a query. Empty: nothing.
-func invalid(request Request) string {
-	switch q := request.(type) {
-	case Check:
-		return invalidName(q.Name)
-	case Show:
-		return invalidName(q.Name)
-	}
-	return ""
-}
-
-func invalidName(name string) string {
-	if lockfsm.Validate(lockfsm.Release{Name: name, Token: 1}) == lockfsm.InvalidName {
-		return "the name is empty, too long, not UTF-8, or has a control character"
-	}
-	return ""
 }
 
 // answerQueries answers the queries whose reads are confirmed and applied.
@@ -110,26 +66,32 @@ func (s *Server) answerQueries() {
 	}
 }
 
-// readMachine answers a query from the lock machine.
-func (s *Server) readMachine(request Request) Answer {
+func (s *Server) check(q Check) Checked {
 	m := s.machine
-	switch q := request.(type) {
-	case Check:
-		current := m.Current(q.Name)
-		return Checked{Valid: q.Token != 0 && q.Token == current, Current: current, Last: m.Last(), Revision: m.Revision()}
-	case Show:
-		return Shown{Lock: m.Lock(q.Name), Waiters: m.Waiters(q.Name, q.After, page(q.Limit)), Last: m.Last(), Revision: m.Revision()}
-	case List:
-		locks, more := m.Locks(q.Prefix, q.After, page(q.Limit))
-		return Listed{Locks: locks, More: more, Last: m.Last(), Revision: m.Revision()}
-	case Sessions:
-		sessions, more := m.Sessions(q.After, page(q.Limit))
-		return SessionsListed{Sessions: sessions, More: more, Revision: m.Revision()}
-	case Backup:
-		return BackedUp{Snapshot: s.node.SnapshotAt(raft.Index(m.Revision())), Machine: m.Snapshot()}
-	}
-	panic("server: a query without an answer")
+	current := m.Current(q.Name)
+	return Checked{Valid: q.Token != 0 && q.Token == current, Current: current, Last: m.Last(), Revision: m.Revision()}
 }
+
+func (s *Server) show(q Show) Shown {
+	m := s.machine
+	return Shown{Lock: m.Lock(q.Name), Waiters: m.Waiters(q.Name, q.After, page(q.Limit)), Last: m.Last(), Revision: m.Revision()}
+}
+
+func (s *Server) list(q List) Listed {
+	locks, more := s.machine.Locks(q.Prefix, q.After, page(q.Limit))
+	return Listed{Locks: locks, More: more, Last: s.machine.Last(), Revision: s.machine.Revision()}
+}
+
+func (s *Server) sessions(q Sessions) SessionsListed {
+	sessions, more := s.machine.Sessions(q.After, page(q.Limit))
+	return SessionsListed{Sessions: sessions, More: more, Revision: s.machine.Revision()}
+}
+
+func (s *Server) backUp(Backup) BackedUp {
+	return BackedUp{Snapshot: s.node.SnapshotAt(raft.Index(s.machine.Revision())), Machine: s.machine.Snapshot()}
+}
+
+func (s *Server) handleInspect(id CallID, _ Inspect) { s.reply(id, s.inspect()) }
 
 // inspect is this node's own view, which no other member has confirmed.
 func (s *Server) inspect() Inspected {

@@ -87,3 +87,12 @@ func (s *Server) withdrawResumed(id CallID, r Resume) {
 		s.refuse(id, NotLeader, clientMessage(err)) // the caller resumes again at the next leader
 	}
 }
+
+// handleResume confirms that this node still leads, as a query does. Then resume continues the wait.
+func (s *Server) handleResume(id CallID, r Resume) {
+	if !s.leads() {
+		s.refuse(id, NotLeader, "")
+		return
+	}
+	s.handleQuery(id, r)
+}

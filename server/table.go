@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -81,7 +82,7 @@ func (t *table) addProposal(p proposal) {
 
 // blockingCount is one for a command that may wait for a lock, and zero for all others.
 func blockingCount(command lockfsm.Command) int {
-	if acquire, is := command.(lockfsm.Acquire); is && acquire.Wait != lockfsm.NoWait {
+	if operation.Of(command).MayWait {
 		return 1
 	}
 	return 0

@@ -3,16 +3,12 @@ package transport
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
@@ -20,7 +16,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"lockd/internal/product/connlimit"
 	"lockd/lockfsm"
@@ -74,6 +69,7 @@ type Call struct {
 	ID      server.CallID // unique in this process
 	Request server.Request
 	Caller  Caller
+	From    server.Origin
 }
 
 // ClientsConfig configures the service for clients.
@@ -131,7 +127,7 @@ func NewClients(config ClientsConfig) *Clients {
 	if config.Peers != nil {
 		c.relay = newRelay(config.Peers, config.MaxRelayed, c.closing)
 		c.SetLeaderTimeout(config.LeaderTimeout)
-		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.UnaryInterceptor(markRelayed))...))
+		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.InTapHandle(admitRelayed), grpc.UnaryInterceptor(markRelayed))...))
 	}
 	c.framed = newFramedService(c)
 	c.serve(config.Listener, budget().Clients.Admit, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
@@ -141,8 +137,7 @@ func NewClients(config ClientsConfig) *Clients {
 func (c *Clients) serve(listener net.Listener, admit func(io.Closer) *connlimit.Slot, server *grpc.Server) {
 	s := &served{server, newTrackedListener(listener, admit)}
 	c.servers = append(c.servers, s)
-	lockdv1.RegisterLockdServer(server, c)
-	lockdv1.RegisterHoldsServer(server, holdService{clients: c})
+	c.registerServices(server)
 	grpc_health_v1.RegisterHealthServer(server, c.health)
 	reflection.Register(server)
 	c.ended.Go(func() { _ = server.Serve(s.listener) }) // returns only after Close: gRPC retries a failed accept
@@ -151,14 +146,13 @@ func (c *Clients) serve(listener net.Listener, admit func(io.Closer) *connlimit.
 // options are the gRPC options for connections of clients.
 func options() []grpc.ServerOption {
 	return append(commonOptions(), grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(greetingTimeout),
-		grpc.UnaryInterceptor(noteUse))
+		grpc.InTapHandle(chargeCall), grpc.UnaryInterceptor(noteUse))
 }
 
 // commonOptions are the gRPC options for connections of clients and of members that relay calls.
 func commonOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.NewCodec()),
-		grpc.InTapHandle(chargeCall),
 		grpc.MaxHeaderListSize(maxHeader),
 		grpc.MaxRecvMsgSize(MaxRequest),
 		grpc.MaxSendMsgSize(MaxResponse),
@@ -182,6 +176,7 @@ func (c *Clients) SetServing(serving bool) {
 	c.health.SetServingStatus("", state)
 	c.health.SetServingStatus(lockdv1.Lockd_ServiceDesc.ServiceName, state)
 	c.health.SetServingStatus(lockdv1.Holds_ServiceDesc.ServiceName, state)
+	c.health.SetServingStatus(lockdv1.Operations_ServiceDesc.ServiceName, state)
 }
 
 // SetLeader sets the leader that this node knows of. Zero: none.
@@ -229,176 +224,6 @@ func (c *Clients) Close(ctx context.Context) {
 }
 
 func (c *Clients) nextCall() server.CallID { return server.CallID(c.calls.Add(1)) }
-
-// unaryCaller waits for the answer of one unary call.
-type unaryCaller struct {
-	answers     chan nodeAnswer
-	queued      chan lockfsm.Place
-	abandoned   atomic.Bool // the client has disconnected
-	undelivered func(server.Answer)
-}
-
-type nodeAnswer struct {
-	answer server.Answer
-	leader wire.Address
-}
-
-// Answer implements Caller.
-func (s *unaryCaller) Answer(answer server.Answer, leader wire.Address) {
-	s.answers <- nodeAnswer{answer, leader}
-	if s.abandoned.Load() {
-		s.discardAnswer()
-	}
-}
-
-// Queued implements Waiter.
-func (s *unaryCaller) Queued(place lockfsm.Place) { s.queued <- place }
-
-// Wake implements Caller.
-func (s *unaryCaller) Wake() {}
-
-// abandon is called when the client has disconnected. An answer may have come in the meantime.
-func (s *unaryCaller) abandon() {
-	s.abandoned.Store(true)
-	s.discardAnswer()
-}
-
-func (s *unaryCaller) discardAnswer() {
-	select {
-	case a := <-s.answers:
-		s.undelivered(a.answer)
-	default: // there is no answer yet, or the other goroutine discards it
-	}
-}
-
-// ask hands a request to the node and waits for the answer, or until ctx ends.
-func (c *Clients) ask(ctx context.Context, message proto.Message) (nodeAnswer, error) {
-	request, err := wire.RequestFromProto(message)
-	if invalid := new(wire.InvalidRequest); errors.As(err, &invalid) {
-		return nodeAnswer{answer: invalid.Refusal()}, nil
-	}
-	caller := &unaryCaller{answers: make(chan nodeAnswer, 1), undelivered: func(server.Answer) {}}
-	acquire := unsequencedIn(ctx)
-	if acquire != nil {
-		request = acquire.prepare(ctx, c, request.(lockfsm.Acquire), caller)
-	}
-	call := Call{ID: c.nextCall(), Request: request, Caller: caller}
-	c.config.Call([]Call{call})
-	for {
-		select {
-		case a := <-caller.answers:
-			select {
-			case place := <-caller.queued:
-				acquire.queued(ctx, place)
-			default: // no place, or one that is known already
-			}
-			return a, nil
-		case place := <-caller.queued:
-			acquire.queued(ctx, place)
-		case <-ctx.Done():
-			c.config.Hangup([]server.CallID{call.ID})
-			caller.abandon()
-			return nodeAnswer{}, status.FromContextError(ctx.Err()).Err()
-		}
-	}
-}
-
-// OpenSession opens a session.
-func (c *Clients) OpenSession(ctx context.Context, m *lockdv1.OpenSessionRequest) (*lockdv1.Result, error) {
-	if m.GetNonce() == 0 && c.relay != nil && !isRelayed(ctx) {
-		m.Nonce = rand.Uint64() // makes the call repeatable if the leader is lost, without leaving a second session
-	}
-	return unary(ctx, c, m, services.OpenSession)
-}
-
-// RenewSession extends a session by its full TTL.
-func (c *Clients) RenewSession(ctx context.Context, m *lockdv1.RenewSessionRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, services.RenewSession)
-}
-
-// CloseSession ends a session.
-func (c *Clients) CloseSession(ctx context.Context, m *lockdv1.CloseSessionRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, services.CloseSession)
-}
-
-// Acquire requests a lock.
-func (c *Clients) Acquire(ctx context.Context, m *lockdv1.AcquireRequest) (*lockdv1.Result, error) {
-	if err := wire.CheckAcquire(m); err != nil && !allowsMinimum(ctx) {
-		return nil, refuse(server.Invalid, err.Error())
-	}
-	if m.GetSequence() == 0 {
-		return c.acquireUnsequenced(ctx, m)
-	}
-	return unary(ctx, c, m, services.Acquire)
-}
-
-// allowsMinimum returns whether an Acquire may have a minimum time, because servers of earlier versions refuse the
-// whole call: they have no such path in HTTP, and take no calls that other members relay.
-func allowsMinimum(ctx context.Context) bool {
-	path, _ := runtime.HTTPPathPattern(ctx)
-	return isRelayed(ctx) || strings.HasSuffix(path, "/acquire-at-least")
-}
-
-// Release releases a lock.
-func (c *Clients) Release(ctx context.Context, m *lockdv1.ReleaseRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, services.Release)
-}
-
-// Cancel withdraws an earlier Acquire.
-func (c *Clients) Cancel(ctx context.Context, m *lockdv1.CancelRequest) (*lockdv1.Result, error) {
-	return unary(ctx, c, m, services.Cancel)
-}
-
-// Check returns whether a token is the current one of its lock.
-func (c *Clients) Check(ctx context.Context, m *lockdv1.CheckRequest) (*lockdv1.CheckResponse, error) {
-	return unary(ctx, c, m, services.Check)
-}
-
-// Show describes one lock.
-func (c *Clients) Show(ctx context.Context, m *lockdv1.ShowRequest) (*lockdv1.ShowResponse, error) {
-	return unary(ctx, c, m, services.Show)
-}
-
-// List describes locks in order of their names.
-func (c *Clients) List(ctx context.Context, m *lockdv1.ListRequest) (*lockdv1.ListResponse, error) {
-	return unary(ctx, c, m, services.List)
-}
-
-// ListSessions describes sessions in order of their numbers.
-func (c *Clients) ListSessions(ctx context.Context, m *lockdv1.ListSessionsRequest) (*lockdv1.ListSessionsResponse, error) {
-	return unary(ctx, c, m, services.ListSessions)
-}
-
-// Status describes this node and the cluster as the node sees it.
-func (c *Clients) Status(ctx context.Context, m *lockdv1.StatusRequest) (*lockdv1.StatusResponse, error) {
-	return local[*lockdv1.StatusResponse](ctx, c, m)
-}
-
-// TransferLeader transfers leadership to another member.
-func (c *Clients) TransferLeader(ctx context.Context, m *lockdv1.TransferLeaderRequest) (*lockdv1.TransferLeaderResponse, error) {
-	if c.relay == nil || isRelayed(ctx) {
-		return unary(ctx, c, m, services.TransferLeader)
-	}
-	before := c.relay.leadership().leader
-	response, err := unary(ctx, c, m, services.TransferLeader)
-	if wire.RefusalIn(err).GetReason() != lockdv1.Refusal_UNKNOWN {
-		return response, err
-	}
-	// News of the new leader may overtake the answer of a distant old one. A repeated call would make the new leader
-	// transfer leadership, too.
-	electing, cancel := context.WithTimeout(ctx, c.relay.leaderWait())
-	defer cancel()
-	now := c.relay.awaitLeader(electing)
-	if before == 0 || now == nil || now.leader == before || m.GetTo() != 0 && m.GetTo() != uint64(now.leader) {
-		return response, err
-	}
-	return &lockdv1.TransferLeaderResponse{Leader: uint64(now.leader)}, nil
-}
-
-// ChangeMembers adds, promotes and removes members.
-func (c *Clients) ChangeMembers(ctx context.Context, m *lockdv1.ChangeMembersRequest) (*lockdv1.ChangeMembersResponse, error) {
-	return unary(ctx, c, m, services.ChangeMembers)
-}
 
 // errStopping ends a stream when the node stops. All calls on it were answered.
 var errStopping = status.Error(codes.Unavailable, "the node is shutting down")

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"lockd/internal/product/connlimit"
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -30,7 +31,8 @@ const (
 type conversation struct {
 	clients *Clients
 	slot    *connlimit.Slot // of the connection
-	wake    func()          // called when there are replies to send; must not block
+	from    server.Origin
+	wake    func() // called when there are replies to send; must not block
 
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
@@ -43,8 +45,8 @@ type conversation struct {
 	unsentGrants map[uint64]grant // by clientID: locks granted without a sequence number, until the reply is sent
 }
 
-func (c *Clients) newConversation(slot *connlimit.Slot, wake func()) *conversation {
-	t := &conversation{clients: c, slot: slot, wake: wake, open: map[server.CallID]callCost{}}
+func (c *Clients) newConversation(slot *connlimit.Slot, from server.Origin, wake func()) *conversation {
+	t := &conversation{clients: c, slot: slot, from: from, wake: wake, open: map[server.CallID]callCost{}}
 	t.sent.L = &t.mutex
 	return t
 }
@@ -83,21 +85,15 @@ type callCost struct {
 }
 
 func costOf(request server.Request) callCost {
-	switch r := request.(type) {
-	case lockfsm.Acquire:
-		if r.Wait != lockfsm.NoWait {
-			return callCost{waits: 1, bytes: len(r.Value)}
-		}
-		return callCost{bytes: len(r.Value)}
-	case server.Hold:
-		if r.Ticket != 0 && r.Token == 0 && !r.NoWait {
-			return callCost{waits: 1, bytes: len(r.Value)}
-		}
-		return callCost{bytes: len(r.Value)}
-	case server.Show, server.List, server.Sessions:
-		return callCost{pages: 1}
+	traits := operation.Of(request)
+	cost := callCost{bytes: traits.Bytes}
+	if traits.MayWait {
+		cost.waits = 1
 	}
-	return callCost{}
+	if traits.Page {
+		cost.pages = 1
+	}
+	return cost
 }
 
 // awaitReader waits while the client does not read its replies, because further requests would only add to them.
@@ -151,7 +147,7 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		t.countWaits(claim.waits)
 		t.used.pages += claim.pages
 		t.used.bytes += claim.bytes
-		call := Call{ID: id, Request: r.Request, Caller: &streamCall{t, id, r.ID}}
+		call := Call{ID: id, Request: r.Request, From: t.from, Caller: &streamCall{t, id, r.ID}}
 		if acquire, is := r.Request.(lockfsm.Acquire); is && acquire.Sequence == 0 {
 			call.Caller = &unsequencedCall{streamCall{t, id, r.ID}, acquire.Name}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"lockd/internal/product/connlimit"
 	"lockd/internal/product/poller"
+	"lockd/server"
 	"lockd/wire"
 )
 
@@ -51,7 +52,8 @@ func newFramedService(clients *Clients) *framedService {
 // serve takes over a connection whose preface was read. With TLS, connection is the tls.Conn above the socket.
 func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *connlimit.Slot) error {
 	f := &framedConnection{service: s, connection: connection, socket: socket, frames: wire.Splitter{Most: MaxRequest}}
-	f.conversation = s.clients.newConversation(slot, func() { s.outbox.add(f) })
+	from := server.Origin{Address: socket.RemoteAddr().String()}
+	f.conversation = s.clients.newConversation(slot, from, func() { s.outbox.add(f) })
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.ending {

@@ -24,13 +24,13 @@ type holdService struct {
 
 // Hold asks for a lock, and renews its ticket.
 func (s holdService) Hold(ctx context.Context, m *lockdv1.HoldRequest) (*lockdv1.HoldResponse, error) {
-	response, err := unary(ctx, s.clients, m, services.Hold)
+	response, err := unary[*lockdv1.HoldResponse](ctx, s.clients, m)
 	return response, s.plainError(ctx, err)
 }
 
 // Unhold ends a ticket.
 func (s holdService) Unhold(ctx context.Context, m *lockdv1.UnholdRequest) (*lockdv1.HoldResponse, error) {
-	response, err := unary(ctx, s.clients, m, services.Unhold)
+	response, err := unary[*lockdv1.HoldResponse](ctx, s.clients, m)
 	return response, s.plainError(ctx, err)
 }
 

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
@@ -67,10 +68,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		runtime.WithErrorHandler(redirector{secure: config.TLS != nil}.answer),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, newJSONFormat()),
 	)
-	if err := errors.Join(
-		lockdv1.RegisterLockdHandlerServer(context.Background(), gateway, waitingService{config.Clients}),
-		lockdv1.RegisterHoldsHandlerServer(context.Background(), gateway, holdService{clients: config.Clients}),
-	); err != nil {
+	if err := config.Clients.registerRoutes(gateway); err != nil {
 		panic(fmt.Sprintf("transport: the JSON gateway does not take the service: %v", err))
 	}
 	mux, public := config.routes()
@@ -178,7 +176,8 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.URL.RawQuery = query
 	answer := &longPoll{ResponseWriter: w}
 	defer answer.endTurn()
-	b.gateway.ServeHTTP(answer, r.WithContext(context.WithValue(r.Context(), longPollKey{}, answer)))
+	ctx := withOrigin(r.Context(), server.Origin{Address: r.RemoteAddr})
+	b.gateway.ServeHTTP(answer, r.WithContext(context.WithValue(ctx, longPollKey{}, answer)))
 	if answer.failed {
 		answer.abort(r)
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/product/operation"
+	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
 
@@ -133,7 +135,7 @@ type waitingService struct{ *Clients }
 // Acquire requests a lock.
 func (s waitingService) Acquire(ctx context.Context, m *lockdv1.AcquireRequest) (*lockdv1.Result, error) {
 	answer := ctx.Value(longPollKey{}).(*longPoll)
-	if mayWait(m) {
+	if request, err := wire.RequestFromProto(m); err == nil && operation.Of(request).MayWait {
 		answer.start()
 		defer answer.stop()
 	}

@@ -16,7 +16,6 @@ import (
 
 	"lockd/raft"
 	"lockd/wire"
-	"lockd/wire/lockdv1"
 )
 
 const (
@@ -174,17 +173,6 @@ func newRelayConnection(peers *Peers, leader raft.ID) *relayConnection {
 		panic(fmt.Sprintf("transport: gRPC does not take its options: %v", err))
 	}
 	return c
-}
-
-// services are the calls of another member.
-type services struct {
-	lockdv1.LockdClient
-	lockdv1.HoldsClient
-	connection *grpc.ClientConn
-}
-
-func (c *relayConnection) service() services {
-	return services{lockdv1.NewLockdClient(c.ClientConn), lockdv1.NewHoldsClient(c.ClientConn), c.ClientConn}
 }
 
 // dial connects to the leader, unless that has refused relayed calls a moment ago.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/wire"
+	"lockd/wire/lockdv1"
 )
 
 // relayKey in the metadata of a Connect stream asks that it be relayed if the member does not lead. Without it, that
@@ -59,7 +60,7 @@ func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) err
 	defer c.relay.finish(true)
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	leader, err := to.service().Connect(ctx)
+	leader, err := lockdv1.NewLockdClient(to).Connect(metadata.NewOutgoingContext(ctx, relayMetadata(ctx)))
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ var errSnapshotNotRead = status.Errorf(codes.DeadlineExceeded, "the client has n
 
 // SaveSnapshot sends a snapshot of the lock machine in chunks. Each snapshot takes as much memory as the whole state,
 // so only one is sent at a time, and further calls wait for their turn.
-func (c *Clients) SaveSnapshot(m *lockdv1.SaveSnapshotRequest, stream grpc.ServerStreamingServer[lockdv1.SnapshotChunk]) error {
+func (c *Clients) SaveSnapshot(_ *lockdv1.SaveSnapshotRequest, stream grpc.ServerStreamingServer[lockdv1.SnapshotChunk]) error {
 	ctx := stream.Context()
 	slot := slotIn(ctx)
 	slot.BeginWait()
@@ -30,7 +30,7 @@ func (c *Clients) SaveSnapshot(m *lockdv1.SaveSnapshotRequest, stream grpc.Serve
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
 	}
-	a, err := c.ask(ctx, m)
+	a, err := c.ask(ctx, server.Backup{})
 	if err != nil {
 		return err
 	}

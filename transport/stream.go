@@ -42,7 +42,7 @@ func (c *Clients) converse(rpc grpc.ServerStream, leadership <-chan struct{}) er
 
 func (c *Clients) newStream(rpc grpc.ServerStream, leadership <-chan struct{}) *stream {
 	woken := make(chan struct{}, 1)
-	return &stream{c.newConversation(slotIn(rpc.Context()), func() { signal(woken) }), rpc, leadership, woken}
+	return &stream{c.newConversation(slotIn(rpc.Context()), originIn(rpc.Context()), func() { signal(woken) }), rpc, leadership, woken}
 }
 
 // read handles frames until the stream ends, at the latest when the handler returns. A nil error means that the client

@@ -12,6 +12,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"lockd/internal/product/grpccall"
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -23,25 +26,34 @@ const (
 	maxRetryPause = 100 * time.Millisecond
 )
 
-// method is a unary call of the service at another member.
-type method[Request, Response proto.Message] func(services, context.Context, Request, ...grpc.CallOption) (Response, error)
+// unaryCall is a unary call in the forms that this node and the relay need.
+type unaryCall struct {
+	message proto.Message
+	request server.Request
+	traits  operation.Traits
+}
 
 // unary answers a unary call. If only the leader can, the call is relayed.
-func unary[Request, Response proto.Message](ctx context.Context, c *Clients, request Request, call method[Request, Response]) (Response, error) {
-	if mayWait(request) {
+func unary[Response proto.Message](ctx context.Context, c *Clients, message proto.Message) (none Response, err error) {
+	request, err := wire.RequestFromProto(message)
+	if err != nil {
+		return none, refuse(server.Invalid, err.Error())
+	}
+	call := unaryCall{message, request, operation.Of(request)}
+	if call.traits.MayWait {
 		slot := slotIn(ctx)
 		slot.BeginWait()
 		defer slot.EndWait()
 	}
-	response, err := local[Response](ctx, c, request)
-	if err == nil || c.relay == nil || isRelayed(ctx) {
+	response, err := local[Response](ctx, c, call.request)
+	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == operation.Local {
 		return response, err
 	}
-	search := leaderSearch{clients: c, request: request, acquire: unsequencedIn(ctx), pause: minRetryPause}
+	search := leaderSearch{clients: c, call: call, acquire: unsequencedIn(ctx), pause: minRetryPause}
 	for search.shouldRetry(err) {
 		refusal, leadership := err, c.relay.leadership()
 		if to := c.relay.connectionTo(leadership); to != nil {
-			response, err = remote(ctx, c.relay, to, request, call)
+			response, err = remote[Response](ctx, c.relay, to, call)
 			if !search.shouldRetry(err) {
 				break
 			}
@@ -52,13 +64,13 @@ func unary[Request, Response proto.Message](ctx context.Context, c *Clients, req
 		if !search.wait(ctx, leadership) {
 			return response, search.finalError(refusal)
 		}
-		response, err = local[Response](ctx, c, request)
+		response, err = local[Response](ctx, c, call.request)
 	}
 	return response, search.finalError(err)
 }
 
 // local lets this node answer.
-func local[Response proto.Message](ctx context.Context, c *Clients, request proto.Message) (Response, error) {
+func local[Response proto.Message](ctx context.Context, c *Clients, request server.Request) (Response, error) {
 	a, err := c.ask(ctx, request)
 	if err != nil {
 		var none Response
@@ -71,20 +83,25 @@ func local[Response proto.Message](ctx context.Context, c *Clients, request prot
 }
 
 // remote lets the leader answer. The call there ends when the client disconnects, and has the same deadline.
-func remote[Request, Response proto.Message](
-	ctx context.Context, r *relay, to *relayConnection, request Request, call method[Request, Response],
-) (response Response, err error) {
-	waits := mayWait(request)
+func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConnection, call unaryCall) (response Response, err error) {
+	waits := call.traits.MayWait
 	if !r.admit(waits) {
 		return response, refuse(server.Overloaded, "too many calls are relayed by this member")
 	}
 	defer r.finish(waits)
 	var reached peer.Peer
-	outgoing, header, acquire := metadata.MD{}, metadata.MD{}, unsequencedIn(ctx)
+	outgoing, header, acquire := relayMetadata(ctx), metadata.MD{}, unsequencedIn(ctx)
 	if acquire != nil && acquire.place != 0 {
 		outgoing.Set(placeKey, strconv.FormatUint(uint64(acquire.place), 10))
 	}
-	response, err = call(to.service(), metadata.NewOutgoingContext(ctx, outgoing), request, grpc.Peer(&reached), grpc.Header(&header))
+	invoke := grpccall.Invoke
+	if acquire != nil {
+		invoke = acquire.relay
+	}
+	answer, err := invoke(metadata.NewOutgoingContext(ctx, outgoing), to, call.message, grpc.Peer(&reached), grpc.Header(&header))
+	if err == nil {
+		response = answer.(Response)
+	}
 	if place := placeIn(header.Get(placeKey)); place != 0 && acquire != nil {
 		acquire.place = place
 	}
@@ -113,19 +130,10 @@ func markRelayed(ctx context.Context, request any, info *grpc.UnaryServerInfo, h
 
 func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil }
 
-// mayWait returns whether a call may wait for a lock.
-func mayWait(request proto.Message) bool {
-	if hold, is := request.(*lockdv1.HoldRequest); is {
-		return hold.GetTicket() != 0 && hold.GetToken() == 0 && !hold.GetNoWait()
-	}
-	acquire, is := request.(*lockdv1.AcquireRequest)
-	return is && (acquire.GetWait().GetSeconds() != 0 || acquire.GetWait().GetNanos() != 0)
-}
-
 // leaderSearch is the state of a unary call that is repeated until a leader executes it.
 type leaderSearch struct {
 	clients        *Clients
-	request        proto.Message
+	call           unaryCall
 	acquire        *unsequencedAcquire // the Acquire without a sequence number; nil for other requests
 	pause          time.Duration
 	deadline       time.Time // when to give up; zero if the call has not waited since a leader took it
@@ -140,31 +148,10 @@ func (s *leaderSearch) shouldRetry(err error) bool {
 		return true
 	case lockdv1.Refusal_UNKNOWN:
 		s.deadline, s.pause = time.Time{}, minRetryPause // a leader had taken the call, perhaps for hours
-		repeatable, changes := isRepeatable(s.request)
-		s.mayHaveApplied = s.mayHaveApplied || changes
-		return repeatable || s.acquire != nil && s.acquire.place != 0
+		s.mayHaveApplied = s.mayHaveApplied || s.call.traits.Retry != operation.Idempotent
+		return s.call.traits.Retry != operation.Unsafe || s.acquire != nil && s.acquire.place != 0
 	}
 	return false
-}
-
-// isRepeatable returns whether a call whose outcome is unknown may be repeated, and whether it changes anything but the
-// end of a lease.
-func isRepeatable(request proto.Message) (repeatable, changes bool) {
-	switch r := request.(type) {
-	case *lockdv1.OpenSessionRequest:
-		return r.GetNonce() != 0, true
-	case *lockdv1.AcquireRequest, *lockdv1.ReleaseRequest, *lockdv1.CancelRequest:
-		numbered := r.(interface {
-			GetSession() uint64
-			GetSequence() uint64
-		})
-		return numbered.GetSession() != 0 && numbered.GetSequence() != 0, true
-	case *lockdv1.HoldRequest, *lockdv1.UnholdRequest: // their callers repeat them after any refusal
-		return true, false
-	case *lockdv1.RenewSessionRequest, *lockdv1.CheckRequest, *lockdv1.ShowRequest, *lockdv1.ListRequest, *lockdv1.ListSessionsRequest:
-		return true, false
-	}
-	return false, true
 }
 
 // maxLeaderWait bounds how long a call that may wait for a lock waits for a leader.
@@ -174,12 +161,11 @@ const maxLeaderWait = 30 * time.Second
 // busy machine an election takes seconds, which should not end a wait of hours.
 func (s *leaderSearch) timeout() time.Duration {
 	least := s.clients.relay.leaderWait()
-	acquire, is := s.request.(*lockdv1.AcquireRequest)
-	wait := acquire.GetWait().AsDuration()
-	if is && wait < 0 { // for ever
-		wait = maxLeaderWait
+	acquire, _ := s.call.request.(lockfsm.Acquire)
+	if acquire.Wait == lockfsm.Forever {
+		return max(least, maxLeaderWait)
 	}
-	return max(least, min(wait, maxLeaderWait))
+	return max(least, min(acquire.Wait, maxLeaderWait))
 }
 
 // wait pauses before the next attempt, or until the leader changes. It returns false if the search has timed out, the

@@ -5,24 +5,23 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
 
-	"lockd/wire/lockdv1"
+	"lockd/lockfsm"
+	"lockd/server"
 )
 
 func TestAnAcquireThatWaitsForALockWaitsLongerForALeader(t *testing.T) {
-	acquire := func(wait time.Duration) proto.Message { return &lockdv1.AcquireRequest{Wait: durationpb.New(wait)} }
+	acquire := func(wait time.Duration) server.Request { return lockfsm.Acquire{Wait: wait} }
 	clients := &Clients{relay: newRelay(idlePeers(), 1, nil)}
 	clients.SetLeaderTimeout(time.Second)
 	for _, c := range []struct {
-		request proto.Message
+		request server.Request
 		timeout time.Duration
 	}{
-		{&lockdv1.ReleaseRequest{}, time.Second}, {&lockdv1.AcquireRequest{}, time.Second}, {acquire(time.Millisecond), time.Second},
-		{acquire(5 * time.Second), 5 * time.Second}, {acquire(time.Hour), maxLeaderWait}, {acquire(-time.Second), maxLeaderWait},
+		{lockfsm.Release{}, time.Second}, {lockfsm.Acquire{}, time.Second}, {acquire(time.Millisecond), time.Second},
+		{acquire(5 * time.Second), 5 * time.Second}, {acquire(time.Hour), maxLeaderWait}, {acquire(lockfsm.Forever), maxLeaderWait},
 	} {
-		s := leaderSearch{clients: clients, request: c.request}
+		s := leaderSearch{clients: clients, call: unaryCall{request: c.request}}
 		require.Equal(t, c.timeout, s.timeout(), c.request)
 	}
 }

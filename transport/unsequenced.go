@@ -51,13 +51,13 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	}
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
-		result, err := unary(ctx, c, request, waiting.relay)
+		result, err := unary[*lockdv1.Result](ctx, c, request)
 		if token := result.GetToken(); token != 0 && ctx.Err() != nil {
 			go c.releaseUndelivered(ctx, m.GetName(), token)
 			return nil, status.FromContextError(ctx.Err()).Err()
 		}
 		if err != nil && ctx.Err() != nil && waiting.relayed && waiting.place != 0 {
-			go c.withdrawRelayed(m, &unsequencedAcquire{place: waiting.place})
+			go c.withdrawRelayed(originIn(ctx), m, &unsequencedAcquire{place: waiting.place})
 		}
 		if isRelayed(ctx) || result.GetStatus() != lockdv1.Result_CANCELED {
 			return result, c.withdrawnError(waiting, err)
@@ -102,7 +102,7 @@ func (c *Clients) withdrawnError(waiting *unsequencedAcquire, err error) error {
 // The grant of a relayed call is released only while this member leads. The member that relayed it may resume the call
 // at the next leader, and send the grant that it finds there.
 func (c *Clients) releaseUndelivered(call context.Context, name string, token uint64) {
-	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	ctx, cancel := context.WithTimeout(withOrigin(context.Background(), originIn(call)), releaseTimeout)
 	defer cancel()
 	if isRelayed(call) {
 		ctx = context.WithValue(ctx, relayedKey{}, true)

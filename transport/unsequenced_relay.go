@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
+	"lockd/server"
 	"lockd/wire/lockdv1"
 )
 
@@ -17,9 +19,9 @@ import (
 // as long.
 const firstWithdrawal = 250 * time.Millisecond
 
-// relay is the method by which the Acquire is relayed. When ctx ends, the call goes on until the leader has told its
-// answer or its place in the queue, by which withdrawRelayed finds it.
-func (u *unsequencedAcquire) relay(leader services, ctx context.Context, m *lockdv1.AcquireRequest, options ...grpc.CallOption) (*lockdv1.Result, error) {
+// relay takes the place of grpccall.Invoke for the Acquire. When ctx ends, the call goes on until the leader has told
+// its answer or its place in the queue, by which withdrawRelayed finds it.
+func (u *unsequencedAcquire) relay(ctx context.Context, leader grpc.ClientConnInterface, m proto.Message, options ...grpc.CallOption) (proto.Message, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
@@ -27,7 +29,7 @@ func (u *unsequencedAcquire) relay(leader services, ctx context.Context, m *lock
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(releaseTimeout, cancel) })()
-	stream, err := leader.connection.NewStream(call, &grpc.StreamDesc{}, lockdv1.Lockd_Acquire_FullMethodName, options...)
+	stream, err := leader.NewStream(call, &grpc.StreamDesc{}, lockdv1.Lockd_Acquire_FullMethodName, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -51,11 +53,11 @@ func (u *unsequencedAcquire) relay(leader services, ctx context.Context, m *lock
 // withdrawRelayed makes sure that nothing is left of a relayed Acquire whose client has hung up. It resumes the wait:
 // the leader then withdraws an Acquire that has no caller any more, even if it was granted. If the resumed call waits
 // instead, it has overtaken the hang-up, and is itself hung up and resumed.
-func (c *Clients) withdrawRelayed(m *lockdv1.AcquireRequest, u *unsequencedAcquire) {
-	resumed := context.WithValue(context.Background(), unsequencedKey{}, u)
+func (c *Clients) withdrawRelayed(from server.Origin, m *lockdv1.AcquireRequest, u *unsequencedAcquire) {
+	resumed := context.WithValue(withOrigin(context.Background(), from), unsequencedKey{}, u)
 	for timeout := firstWithdrawal; timeout < releaseTimeout; timeout *= 2 {
 		ctx, cancel := context.WithTimeout(resumed, timeout)
-		result, _ := unary(ctx, c, m, u.relay) // if it fails, the lock is freed as releaseTimeout says
+		result, _ := unary[*lockdv1.Result](ctx, c, m) // if it fails, the lock is freed as releaseTimeout says
 		timedOut := result == nil && ctx.Err() != nil
 		cancel()
 		if token := result.GetToken(); token != 0 {

@@ -96,7 +96,7 @@ func TestAConversationTakesBackOnlyGrantsThatItDoesNotSend(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			clients, releases := grantingClients()
-			talk := clients.newConversation(nil, func() {})
+			talk := clients.newConversation(nil, server.Origin{}, func() {})
 			calls, _ := talk.admit([]wire.Call{{ID: 1, Request: lockfsm.Acquire{Name: "a"}}})
 			talk.post(calls)
 			replies, _ := talk.next(true)

@@ -92,7 +92,7 @@ func decodeCall(b []byte) (Call, error) {
 	if err := CheckAcquire(message.GetAcquire()); err != nil {
 		return Call{ID: message.GetId()}, err
 	}
-	request, err := RequestFromProto(requestOf(&message))
+	request, err := RequestFromProto(oneofIn(&message))
 	return Call{ID: message.GetId(), Request: request}, err
 }
 
@@ -111,7 +111,7 @@ func appendReply(dst []byte, reply *Reply) []byte {
 		return appendResultReply(dst, reply.ID, result)
 	}
 	message := &lockdv1.Reply{Id: reply.ID}
-	setAnswer(message, answerToProto(reply.Answer, reply.Leader))
+	setOneof(message, answerToProto(reply.Answer, reply.Leader))
 	return marshal(dst, message)
 }
 
@@ -141,7 +141,7 @@ func decodeReply(b []byte) (Reply, error) {
 	if err := proto.Unmarshal(b, &message); err != nil {
 		return Reply{}, malformed(serverFrame, err.Error())
 	}
-	answer, leader := answerFromProto(answerOf(&message))
+	answer, leader := answerFromProto(oneofIn(&message))
 	if answer == nil {
 		return Reply{}, malformed(serverFrame, fmt.Sprintf("the answer to call %d is not known to this version", message.GetId()))
 	}

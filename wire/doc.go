@@ -19,8 +19,8 @@
 //
 // Clients come in every language and version, so they speak protobuf: the service lockd.v1 of lockd/v1/lockd.proto,
 // generated into lockdv1. A Connect stream packs Calls and Replies; unary calls and their HTTP form carry the same
-// requests one at a time. This package converts between these messages and the types of packages lockfsm and server,
-// and has the table of gRPC codes for refusals.
+// requests one at a time. This package converts between these messages and the types of packages lockfsm and server
+// (operations.go), and has the table of gRPC codes for refusals.
 //
 // The most frequent messages of a stream are written and read without generated code, in the same bytes (plain.go).
 // gRPC passes such frames through unchanged (codec.go), and a framed connection carries them in Frames, as members do

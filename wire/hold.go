@@ -23,6 +23,14 @@ func holdFromProto(m *lockdv1.HoldRequest) server.Hold {
 	}
 }
 
+func unholdToProto(u server.Unhold) *lockdv1.UnholdRequest {
+	return &lockdv1.UnholdRequest{Ticket: uint64(u.Ticket)}
+}
+
+func unholdFromProto(m *lockdv1.UnholdRequest) server.Unhold {
+	return server.Unhold{Ticket: lockfsm.SessionID(m.GetTicket())}
+}
+
 // holdingToProto rounds the lease down.
 func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
 	return &lockdv1.HoldResponse{
@@ -31,13 +39,10 @@ func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
 	}
 }
 
-// holdingFromProto returns nil if this version does not know the state.
-func holdingFromProto(m *lockdv1.HoldResponse) server.Answer {
-	if m.GetState() < lockdv1.HoldResponse_WAITING || m.GetState() > lockdv1.HoldResponse_RELEASED {
-		return nil
-	}
+// holdingFromProto returns false if this version does not know the state.
+func holdingFromProto(m *lockdv1.HoldResponse) (server.Holding, bool) {
 	return server.Holding{
 		State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
 		Lease: time.Duration(m.GetLeaseMs()) * time.Millisecond, Next: time.Duration(m.GetNextMs()) * time.Millisecond,
-	}
+	}, m.GetState() >= lockdv1.HoldResponse_WAITING && m.GetState() <= lockdv1.HoldResponse_RELEASED
 }

@@ -25,7 +25,7 @@ func generatedCall(t require.TestingT, call Call) []byte {
 
 func generatedReply(reply Reply) []byte {
 	message := &lockdv1.Reply{Id: reply.ID}
-	setAnswer(message, answerToProto(reply.Answer, reply.Leader))
+	setOneof(message, answerToProto(reply.Answer, reply.Leader))
 	return marshal(nil, message)
 }
 
@@ -92,7 +92,7 @@ func sameCall(t require.TestingT, b []byte) {
 	}
 	var message lockdv1.Call
 	require.NoError(t, proto.Unmarshal(b, &message))
-	request, err := RequestFromProto(requestOf(&message))
+	request, err := RequestFromProto(oneofIn(&message))
 	require.NoError(t, err)
 	require.Equal(t, Call{ID: message.GetId(), Request: request}, call)
 }
@@ -104,7 +104,7 @@ func sameReply(t require.TestingT, b []byte) {
 	}
 	var message lockdv1.Reply
 	require.NoError(t, proto.Unmarshal(b, &message))
-	answer, _ := answerFromProto(answerOf(&message))
+	answer, _ := answerFromProto(oneofIn(&message))
 	require.Equal(t, Reply{ID: message.GetId(), Answer: answer}, reply)
 }
 

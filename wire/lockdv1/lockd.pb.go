@@ -4217,7 +4217,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05Holds\x12J\n" +
 	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
 	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
-	"/v1/unholdB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
+	"/v1/unhold2\f\n" +
+	"\n" +
+	"OperationsB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
 	file_lockd_v1_lockd_proto_rawDescOnce sync.Once
@@ -4439,7 +4441,7 @@ func file_lockd_v1_lockd_proto_init() {
 			NumEnums:      4,
 			NumMessages:   40,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_lockd_v1_lockd_proto_goTypes,
 		DependencyIndexes: file_lockd_v1_lockd_proto_depIdxs,

@@ -18,6 +18,7 @@ var notInCalls = fieldtest.Exemptions{
 	"server.Server":       "it is the server itself",
 	"server.Config":       "it configures the server",
 	"server.Call":         "it is an input of the server, which stays in the process",
+	"server.Origin":       "the transports take it from the connection",
 	"server.Hangup":       "it is an input of the server, which stays in the process",
 	"server.Stop":         "it is an input of the server, which stays in the process",
 	"server.Rot":          "it is an input of the server, which stays in the process",

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,7 @@ type exemption struct {
 	reason  string
 	module  string   // the module's file in a baseline
 	since   release  // the only release whose API may differ, or empty for all releases
-	changes []string // each is a name, and the beginning of apidiff's description of its change
+	changes []string // each is a name, and the beginning of apidiff's description of its change; * is any name
 }
 
 // exemptions are all the changes that the guard permits. docs/compatibility.md lists them for users.
@@ -31,6 +32,10 @@ var exemptions = []exemption{{
 		"lockd/cluster.Report.Faults: array grown",
 		"lockd/trials.Report.Faults: array grown",
 	},
+}, {
+	reason:  "The service Operations is declared open to additions.",
+	module:  rootAPIFile,
+	changes: []string{"lockd/wire/lockdv1.OperationsClient.*: added", "lockd/wire/lockdv1.OperationsServer.*: added"},
 }, {
 	reason:  "Version 0.2.0 was released with a slice in this struct.",
 	module:  rootAPIFile,
@@ -65,7 +70,7 @@ func unexcused(module string, breaks []apiBreak, exemptions []exemption) (messag
 		for _, change := range e.changes {
 			before := len(breaks)
 			breaks = slices.DeleteFunc(breaks, func(b apiBreak) bool {
-				return (e.since == "" || e.since == b.since) && strings.HasPrefix(b.change, change)
+				return (e.since == "" || e.since == b.since) && describes(change, b.change)
 			})
 			if len(breaks) == before && e.since != "" {
 				messages = append(messages, fmt.Sprintf("remove the unused exemption %q (%s)", change, e.reason))
@@ -76,6 +81,17 @@ func unexcused(module string, breaks []apiBreak, exemptions []exemption) (messag
 		messages = append(messages, fmt.Sprintf("the Go API of release %s is broken: %s", b.since, b.change))
 	}
 	return messages
+}
+
+// describes reports whether a change of an exemption is the beginning of apidiff's description.
+func describes(exempt, description string) bool {
+	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(exempt), `\*`, `\w+`)).MatchString(description)
+}
+
+func TestAnExemptionMayStandForAnyName(t *testing.T) {
+	require.True(t, describes("a.Open.*: added", "a.Open.Watch: added"))
+	require.False(t, describes("a.Open.*: added", "a.Open.Watch: removed"))
+	require.False(t, describes("a.Open.*: added", "a.Opened.Watch: added"))
 }
 
 func TestExemptionsPermitOnlyTheirOwnChanges(t *testing.T) {

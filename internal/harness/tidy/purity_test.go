@@ -14,7 +14,10 @@ import (
 )
 
 // pure are the packages that decide. Equal inputs must give equal outputs, on every machine.
-var pure = []string{"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/client/session", "lockd/linearizability", "lockd/internal/product/firstsnapshot"}
+var pure = []string{
+	"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/client/session", "lockd/linearizability",
+	"lockd/internal/product/firstsnapshot", "lockd/internal/product/operation",
+}
 
 // harmless is what pure packages may import beside each other; permitted limits some of these.
 var harmless = []string{
@@ -32,7 +35,7 @@ var allowed = map[string][]string{
 var permitted = map[string][]string{
 	"time":         {"Duration", "Nanosecond", "Microsecond", "Millisecond", "Second", "Minute", "Hour"},
 	"math/rand/v2": {"Source", "Rand", "New", "PCG", "NewPCG"},
-	"reflect":      {"ValueOf"}, // the explorer's digest of a message
+	"reflect":      {"ValueOf", "Type", "TypeOf", "TypeFor"}, // for the explorer's digests and the table of operations
 }
 
 // unordered are the methods of package reflect that walk a map in random order.

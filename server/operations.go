@@ -1,0 +1,120 @@
+package server
+
+import (
+	"fmt"
+	"reflect"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+)
+
+type traits = operation.Traits
+
+// This is the table of operations. Each row has the traits of a request, by which the server, the transports and the
+// relay treat it, and the function that executes it. The conversions to and from protobuf are in wire/operations.go,
+// because this package is pure.
+func init() {
+	command(func(o lockfsm.Open) traits { return traits{Retry: deduplicatedIf(o.Nonce != 0)} })
+	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent} })
+	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe} })
+	command(func(a lockfsm.Acquire) traits {
+		return traits{Retry: byNumber(a.Request), Since: versionOf(a), MayWait: a.Wait != lockfsm.NoWait, Bytes: len(a.Value)}
+	})
+	command(func(r lockfsm.Release) traits { return traits{Retry: byNumber(r.Request)} })
+	command(func(c lockfsm.Cancel) traits { return traits{Retry: byNumber(c.Request)} })
+
+	define((*Server).handleHold, func(h Hold) traits {
+		return traits{
+			Path: operation.Log, Retry: operation.Idempotent, MayWait: h.Ticket != 0 && h.Token == 0 && !h.NoWait, Bytes: len(h.Value),
+			Since: lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
+		}
+	})
+	define((*Server).handleUnhold, func(Unhold) traits { return traits{Path: operation.Log, Retry: operation.Idempotent} })
+
+	query((*Server).check, func(q Check) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name} })
+	query((*Server).show, func(q Show) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name, Page: true} })
+	query((*Server).list, func(q List) traits { return traits{ByLease: q.Lease, Page: true} })
+	query((*Server).sessions, func(q Sessions) traits { return traits{ByLease: q.Lease, Page: true} })
+	query((*Server).backUp, func(Backup) traits { return traits{Streams: true} }) // for emergencies: it trusts no clock
+
+	define((*Server).handleResume, func(Resume) traits { return traits{Path: operation.Leader} })
+	define((*Server).transfer, func(Transfer) traits { return traits{Path: operation.Leader} })
+	define((*Server).changeMembers, func(ChangeMembers) traits { return traits{Path: operation.Leader} })
+	define((*Server).handleInspect, func(Inspect) traits { return traits{Path: operation.Local, Retry: operation.Idempotent} })
+}
+
+func deduplicatedIf(identified bool) operation.Retry {
+	if identified {
+		return operation.Deduplicated
+	}
+	return operation.Unsafe
+}
+
+func byNumber(r lockfsm.Request) operation.Retry {
+	return deduplicatedIf(r.Session != 0 && r.Sequence != 0)
+}
+
+// versionOf returns the first version in which an Acquire can be written.
+func versionOf(a lockfsm.Acquire) lockfsm.Version {
+	version := lockfsm.Oldest
+	for a.AtLeast != 0 && !version.Supports(a) {
+		version++
+	}
+	return version
+}
+
+// handler is what executes the requests of one type.
+type handler struct {
+	start func(*Server, CallID, Request)
+	read  func(*Server, Request) Answer // of a query, once it is confirmed
+}
+
+// handlers does not change once the package is initialized.
+var handlers = map[reflect.Type]handler{}
+
+// define adds an operation with a function of its own, which must see to it that the call is answered.
+func define[R any](start func(*Server, CallID, R), traitsOf func(R) traits) {
+	operation.Define(traitsOf)
+	handlers[reflect.TypeFor[R]()] = handler{start: func(s *Server, id CallID, r Request) { start(s, id, r.(R)) }}
+}
+
+// command adds an operation whose request is proposed as it is.
+func command[C lockfsm.Command](traitsOf func(C) traits) {
+	operation.Define(func(c C) traits {
+		t := traitsOf(c)
+		t.Path = operation.Log
+		return t
+	})
+	handlers[reflect.TypeFor[C]()] = handler{start: func(s *Server, id CallID, r Request) { s.handleCommand(id, r.(lockfsm.Command)) }}
+}
+
+// query adds an operation that only reads the lock machine.
+func query[Q, A any](read func(*Server, Q) A, traitsOf func(Q) traits) {
+	operation.Define(func(q Q) traits {
+		t := traitsOf(q)
+		t.Path, t.Retry = operation.Read, operation.Idempotent
+		return t
+	})
+	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, r Request) Answer { return read(s, r.(Q)) }}
+}
+
+// start begins a call that the node has accepted.
+func (s *Server) start(c Call) {
+	if h, known := handlers[reflect.TypeOf(c.Request)]; known {
+		h.start(s, c.ID, c.Request)
+	} else if _, is := c.Request.(lockfsm.Command); is {
+		s.refuse(c.ID, Invalid, fmt.Sprintf("%T is not for clients", c.Request))
+	} else {
+		s.refuse(c.ID, Invalid, "no such request")
+	}
+}
+
+// readMachine answers a query from the lock machine.
+func (s *Server) readMachine(request Request) Answer {
+	return handlers[reflect.TypeOf(request)].read(s, request)
+}
+
+// supports reports whether the version in force allows a request.
+func (s *Server) supports(request Request) bool {
+	return s.machine.Version() >= operation.Of(request).Since
+}

@@ -1,0 +1,153 @@
+package wire
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"lockd/lockfsm"
+	"lockd/wire/lockdv1"
+)
+
+func openToProto(o lockfsm.Open) *lockdv1.OpenSessionRequest {
+	return &lockdv1.OpenSessionRequest{Ttl: duration(o.TTL), Owner: o.Owner, Nonce: o.Nonce}
+}
+
+func openFromProto(m *lockdv1.OpenSessionRequest) (lockfsm.Open, error) {
+	ttl, err := span("ttl", m.GetTtl())
+	if err != nil {
+		return lockfsm.Open{}, err
+	}
+	return lockfsm.Open{TTL: ttl, Owner: m.GetOwner(), Nonce: m.GetNonce()}, nil
+}
+
+func renewToProto(r lockfsm.Renew) (*lockdv1.RenewSessionRequest, error) {
+	if len(r.Sessions) != 1 {
+		return nil, invalid("A client renews one session at a time, not %d.", len(r.Sessions))
+	}
+	return &lockdv1.RenewSessionRequest{Session: uint64(r.Sessions[0])}, nil
+}
+
+func renewFromProto(m *lockdv1.RenewSessionRequest) lockfsm.Renew {
+	return lockfsm.Renew{Sessions: []lockfsm.SessionID{lockfsm.SessionID(m.GetSession())}}
+}
+
+func closeToProto(c lockfsm.Close) *lockdv1.CloseSessionRequest {
+	return &lockdv1.CloseSessionRequest{Session: uint64(c.Session)}
+}
+
+func closeFromProto(m *lockdv1.CloseSessionRequest) lockfsm.Close {
+	return lockfsm.Close{Session: lockfsm.SessionID(m.GetSession())}
+}
+
+func acquireToProto(a lockfsm.Acquire) *lockdv1.AcquireRequest {
+	return &lockdv1.AcquireRequest{
+		Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast),
+		Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
+	}
+}
+
+func acquireFromProto(m *lockdv1.AcquireRequest) (lockfsm.Acquire, error) {
+	wait, err := waitFromProto(m.GetWait())
+	if err != nil {
+		return lockfsm.Acquire{}, err
+	}
+	atLeast, err := span("minimum time", m.GetAtLeast())
+	if err != nil {
+		return lockfsm.Acquire{}, err
+	}
+	a := lockfsm.Acquire{Request: numbered(m), Name: m.GetName(), Wait: wait, AtLeast: atLeast}
+	if m.GetValue() != "" {
+		a.Value = []byte(m.GetValue())
+	}
+	return a, nil
+}
+
+func releaseToProto(r lockfsm.Release) *lockdv1.ReleaseRequest {
+	return &lockdv1.ReleaseRequest{
+		Name: r.Name, Token: uint64(r.Token),
+		Session: uint64(r.Session), Sequence: uint64(r.Sequence), Acknowledged: uint64(r.Acknowledged),
+	}
+}
+
+func releaseFromProto(m *lockdv1.ReleaseRequest) lockfsm.Release {
+	return lockfsm.Release{Request: numbered(m), Name: m.GetName(), Token: lockfsm.Token(m.GetToken())}
+}
+
+func cancelToProto(c lockfsm.Cancel) *lockdv1.CancelRequest {
+	return &lockdv1.CancelRequest{
+		Target:  uint64(c.Target),
+		Session: uint64(c.Session), Sequence: uint64(c.Sequence), Acknowledged: uint64(c.Acknowledged),
+	}
+}
+
+func cancelFromProto(m *lockdv1.CancelRequest) lockfsm.Cancel {
+	return lockfsm.Cancel{Request: numbered(m), Target: lockfsm.Sequence(m.GetTarget())}
+}
+
+// CheckAcquire refuses a minimum time in a plain Acquire. Servers of earlier versions ignore it there, and refuse the
+// calls that are meant for it. The error is an *InvalidRequest.
+func CheckAcquire(m *lockdv1.AcquireRequest) error {
+	if hasMinimum(m) {
+		return invalid("A minimum time needs acquire_at_least in a stream of calls, or POST /v1/acquire-at-least in HTTP.")
+	}
+	return nil
+}
+
+func hasMinimum(m *lockdv1.AcquireRequest) bool { return m.GetAtLeast().AsDuration() != 0 }
+
+// waitToProto writes a wait without a limit as -1s.
+func waitToProto(wait time.Duration) *durationpb.Duration {
+	if wait == lockfsm.Forever {
+		wait = -time.Second
+	}
+	return duration(wait)
+}
+
+func waitFromProto(d *durationpb.Duration) (time.Duration, error) {
+	wait, err := span("wait", d)
+	if wait < 0 {
+		wait = lockfsm.Forever
+	}
+	return wait, err
+}
+
+// numbered reads the session and the sequence, by which a request is executed exactly once.
+func numbered(m interface {
+	GetSession() uint64
+	GetSequence() uint64
+	GetAcknowledged() uint64
+}) lockfsm.Request {
+	return lockfsm.Request{
+		Session:      lockfsm.SessionID(m.GetSession()),
+		Sequence:     lockfsm.Sequence(m.GetSequence()),
+		Acknowledged: lockfsm.Sequence(m.GetAcknowledged()),
+	}
+}
+
+func resultToProto(r lockfsm.Result) *lockdv1.Result {
+	m := &lockdv1.Result{
+		Status: lockdv1.Result_Status(r.Status), Session: uint64(r.Session), Ttl: duration(r.TTL),
+		Token: uint64(r.Token), CurrentToken: uint64(r.Current), LastToken: uint64(r.Last),
+		Place: uint64(r.Place), Revision: r.Revision,
+	}
+	if r.HeldKnown {
+		m.HeldTokens = new(r.HeldTokens)
+	}
+	return m
+}
+
+// resultFromProto returns false if this version does not know the status. The result must not be used then: a refusal
+// could be taken for a grant.
+func resultFromProto(m *lockdv1.Result) (lockfsm.Result, bool) {
+	return lockfsm.Result{
+		Status: lockfsm.Status(m.GetStatus()), Session: lockfsm.SessionID(m.GetSession()), TTL: m.GetTtl().AsDuration(),
+		Token: lockfsm.Token(m.GetToken()), Current: lockfsm.Token(m.GetCurrentToken()), Last: lockfsm.Token(m.GetLastToken()),
+		Place: lockfsm.Place(m.GetPlace()), Revision: m.GetRevision(), HeldTokens: m.GetHeldTokens(), HeldKnown: m.HeldTokens != nil,
+	}, isKnown(m.GetStatus())
+}
+
+func isKnown(status lockdv1.Result_Status) bool {
+	_, known := lockdv1.Result_Status_name[int32(status)]
+	return known && status != lockdv1.Result_UNSPECIFIED
+}

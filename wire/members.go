@@ -1,0 +1,58 @@
+package wire
+
+import (
+	"lockd/raft"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func transferToProto(r server.Transfer) *lockdv1.TransferLeaderRequest {
+	return &lockdv1.TransferLeaderRequest{To: uint64(r.To)}
+}
+
+func transferFromProto(m *lockdv1.TransferLeaderRequest) server.Transfer {
+	return server.Transfer{To: raft.ID(m.GetTo())}
+}
+
+func transferredToProto(a server.Transferred) *lockdv1.TransferLeaderResponse {
+	return &lockdv1.TransferLeaderResponse{Leader: uint64(a.Leader)}
+}
+
+func transferredFromProto(m *lockdv1.TransferLeaderResponse) server.Transferred {
+	return server.Transferred{Leader: raft.ID(m.GetLeader())}
+}
+
+func changeToProto(c server.ChangeMembers) *lockdv1.ChangeMembersRequest {
+	return &lockdv1.ChangeMembersRequest{
+		Add: each(c.Add, addedToProto), Promote: each(c.Promote, idToProto), Remove: each(c.Remove, idToProto),
+	}
+}
+
+func changeFromProto(m *lockdv1.ChangeMembersRequest) server.ChangeMembers {
+	return server.ChangeMembers{Change: raft.Change{
+		Add: each(m.GetAdd(), memberFromProto), Promote: each(m.GetPromote(), idFromProto), Remove: each(m.GetRemove(), idFromProto),
+	}}
+}
+
+func changedToProto(a server.MembersChanged) *lockdv1.ChangeMembersResponse {
+	return &lockdv1.ChangeMembersResponse{
+		Members: each(a.Membership.Members, memberToProto), Learners: each(a.Membership.Learners, memberToProto),
+	}
+}
+
+func changedFromProto(m *lockdv1.ChangeMembersResponse) server.MembersChanged {
+	return server.MembersChanged{Membership: raft.Membership{
+		Members: each(m.GetMembers(), memberFromProto), Learners: each(m.GetLearners(), memberFromProto),
+	}}
+}
+
+// addedToProto keeps an address that is not UTF-8, so that the request is refused instead of changed.
+func addedToProto(m raft.Member) *lockdv1.Member {
+	added := memberToProto(m)
+	added.Address = m.Address
+	return added
+}
+
+func idToProto(id raft.ID) uint64 { return uint64(id) }
+
+func idFromProto(id uint64) raft.ID { return raft.ID(id) }

@@ -1,0 +1,40 @@
+package wire
+
+import (
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+// These rows complete the table of operations (server/operations.go): they convert each request and answer to and from
+// its message. The rest of the protocol follows from lockd.proto: the gRPC method, the HTTP route, and the field in the
+// frames of a stream.
+func init() {
+	defineCheckedRequest(alwaysValid(openToProto), openFromProto)
+	defineCheckedRequest(renewToProto, alwaysValid(renewFromProto))
+	defineRequest(closeToProto, closeFromProto)
+	defineCheckedRequest(alwaysValid(acquireToProto), acquireFromProto)
+	defineRequest(releaseToProto, releaseFromProto)
+	defineRequest(cancelToProto, cancelFromProto)
+	defineExtensibleAnswer(resultToProto, resultFromProto)
+
+	defineRequest(holdToProto, holdFromProto)
+	defineRequest(unholdToProto, unholdFromProto)
+	defineExtensibleAnswer(holdingToProto, holdingFromProto)
+
+	defineRequest(checkToProto, checkFromProto)
+	defineAnswer(checkedToProto, checkedFromProto)
+	defineRequest(showToProto, showFromProto)
+	defineAnswer(shownToProto, shownFromProto)
+	defineRequest(listToProto, listFromProto)
+	defineAnswer(listedToProto, listedFromProto)
+	defineRequest(sessionsToProto, sessionsFromProto)
+	defineAnswer(sessionsListedToProto, sessionsListedFromProto)
+	defineEmptyRequest[server.Backup, lockdv1.SaveSnapshotRequest]() // snapshot.go converts its answer to chunks
+
+	defineEmptyRequest[server.Inspect, lockdv1.StatusRequest]()
+	defineAnswer(inspectedToProto, inspectedFromProto)
+	defineRequest(transferToProto, transferFromProto)
+	defineAnswer(transferredToProto, transferredFromProto)
+	defineRequest(changeToProto, changeFromProto)
+	defineAnswer(changedToProto, changedFromProto)
+}

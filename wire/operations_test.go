@@ -1,0 +1,38 @@
+package wire
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"lockd/internal/product/grpccall"
+	"lockd/internal/product/operation"
+	"lockd/wire/lockdv1"
+)
+
+// Package calltest demands a sample of each request, with which the tests of package transport try every way to it.
+func TestEveryMethodIsInTheTableOfOperations(t *testing.T) {
+	for name, method := range grpccall.Methods() {
+		if method.Name == lockdv1.Lockd_Connect_FullMethodName {
+			continue // it carries the others
+		}
+		t.Run(method.Name, func(t *testing.T) {
+			message, err := protoregistry.GlobalTypes.FindMessageByName(name)
+			require.NoError(t, err)
+			request, err := RequestFromProto(message.New().Interface())
+			require.NoError(t, err, "%s has no row in wire/operations.go", name)
+			traits := operation.Of(request)
+			require.NotZero(t, traits.Path, "%T has no row in server/operations.go", request)
+			require.Equal(t, method.Streams, traits.Streams, "lockd.proto and server/operations.go disagree on whether it streams")
+			if traits.Streams {
+				return
+			}
+			response := method.Response.New().Interface()
+			require.Contains(t, answerDecoders, reflect.TypeOf(response), "%T has no row in wire/operations.go", response)
+			require.NotPanics(t, func() { require.NoError(t, setRequest(new(lockdv1.Call), request)) })
+			require.NotPanics(t, func() { setOneof(new(lockdv1.Reply), response) })
+		})
+	}
+}
