@@ -124,7 +124,7 @@ func (o *options) folder() (path string, remove func(), err error) {
 		return "", nil, fmt.Errorf("%s: %w", o.scratch, err)
 	}
 	if system.Type == tmpfs {
-		return "", nil, fmt.Errorf("%s is in memory, where a sync costs nothing: name a directory on a disk with --scratch", o.scratch)
+		return "", nil, fmt.Errorf("%s is in memory, where an fsync costs nothing: name a directory on a disk with --scratch", o.scratch)
 	}
 	path, err = os.MkdirTemp(o.scratch, "lockd-bench-")
 	return path, func() { _ = os.RemoveAll(path) }, err

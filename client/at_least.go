@@ -15,21 +15,23 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// AtLeast keeps the lock taken for a minimum time after its grant, also if it is unlocked or lost before, or if its
-// holder's machine dies. So a job that is due on several machines runs on one of them, however short it is: the time
-// must be longer than the machines' clocks are apart, and shorter than the interval of the job. Use it with TryDo or
-// TryLock: Do and Lock wait until the time is over, and the job is repeated then.
+// AtLeast keeps the lock taken for at least the duration atLeast after it is granted, even if it is unlocked or lost
+// earlier or its holder's machine dies. Use it to run a job that is scheduled on several machines on only one of them,
+// however short the job is. atLeast must be longer than the clock skew between the machines, and shorter than the job's
+// interval. Combine it with TryDo or TryLock: Do and Lock would wait until the minimum time is over, and then run the
+// job again.
 //
-// The time needs its unit: AtLeast(30) is 30 nanoseconds. The client warns of less than a millisecond: see WithLogger.
+// The duration needs a unit: AtLeast(30) is 30 nanoseconds. The client logs a warning if it is less than a millisecond
+// (see WithLogger).
 //
-// Unlock returns at once all the same. Until the time is over, the lock has its token and no holder: TryLock finds it
-// busy and Lock waits, in this process as in others. Client.Release ends the time early.
+// Unlock still returns immediately. Until the minimum time is over, the lock keeps its token but has no holder: TryLock
+// reports it as busy and Lock waits, in this process as well as in others. Client.Release ends the minimum time early.
 //
-// If the session is lost before the grant is known, the error of TryDo and TryLock is an ErrUnknownOutcome. The lock
-// may then be kept although nobody has done the work.
+// If the session is lost before the client learns of the grant, TryDo and TryLock return an error that matches
+// ErrUnknownOutcome. The lock may then stay taken although nobody has done the work.
 //
-// All members of the cluster must support it. Otherwise the error matches errors.ErrUnsupported, and names those whose
-// programs are too old.
+// All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
+// members whose binaries are too old.
 func AtLeast(atLeast time.Duration) MutexOption {
 	return func(m *Mutex) { m.atLeast = atLeast }
 }
@@ -45,9 +47,9 @@ func (m *Mutex) explainMinimum(ctx context.Context, err error) error {
 	if !is || m.atLeast == 0 || refusal.Status != lockfsm.Unsupported && refusal.Reason != server.Invalid {
 		return err
 	}
-	detail := "a minimum time needs newer programs on all members"
+	detail := "a minimum time needs newer binaries on all members"
 	if outdated := m.session.client.outdatedMembers(ctx); len(outdated) > 0 {
-		detail = "a minimum time needs a newer program on " + strings.Join(outdated, ", ")
+		detail = "a minimum time needs a newer binary on " + strings.Join(outdated, ", ")
 	}
 	return &RefusedError{Operation: refusal.Operation, Subject: refusal.Subject, Status: lockfsm.Unsupported, Detail: detail}
 }

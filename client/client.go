@@ -37,7 +37,7 @@ const (
 	streamWindow, connectionWindow = 1 << 20, 4 << 20
 )
 
-// Client is a client of one cluster. Its methods may be called from many goroutines.
+// Client is a client of one cluster. It is safe for concurrent use.
 type Client struct {
 	settings     settings
 	endpoints    []string
@@ -58,10 +58,10 @@ type Client struct {
 	turns    turns
 }
 
-// New returns a client of the cluster that serves gRPC at the endpoints, each in the form host:port. One endpoint is
-// enough. With several the client can do without members that are down, so list every member, or put the address of a
-// load balancer before them. New does not connect; the first call does. The error names the endpoint or option that is
-// wrong.
+// New returns a client of the cluster that serves gRPC at endpoints, each in the form host:port. One endpoint is
+// enough, but with several the client can fail over when a server is down. So list every server, or give the address of
+// a load balancer in front of them. New does not connect; the first call does. If an endpoint or option is invalid, the
+// error names it.
 func New(endpoints []string, options ...Option) (*Client, error) {
 	settings := newSettings(options)
 	c := &Client{
@@ -118,16 +118,16 @@ func (c *Client) dialOptions(to *connections) []grpc.DialOption {
 	}, c.settings.dialing...)
 }
 
-// Endpoints are the addresses that New was given, in their order and without surrounding blanks.
+// Endpoints returns the addresses that were passed to New, in the same order and without surrounding white space.
 func (c *Client) Endpoints() []string { return slices.Clone(c.endpoints) }
 
 // closeGrace is how long Close waits for the answers to what was given back.
 const closeGrace = 2 * time.Second
 
-// Close closes the connections. Calls that wait for a lock end at once. Close waits for two seconds at most until the
-// servers have answered what was given back before, in the background, too. From here on no lock is held. But a lock
-// that was not unlocked stays with the servers until its TTL has passed, because its holder may still be at work. A
-// second Close does no harm.
+// Close closes the client's connections. Calls that are waiting for a lock return immediately. Close waits up to two
+// seconds for the servers to acknowledge earlier releases, including those that continue in the background. After
+// Close, no lock counts as held. However, the servers keep a lock that was not unlocked until its TTL has passed,
+// because its holder may still be working. Close is idempotent.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	if c.closed {

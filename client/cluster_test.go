@@ -43,7 +43,7 @@ type cluster struct {
 	// lose decides about a command that was carried out whether its answer is lost.
 	lose          func(server.Request) bool
 	full          string           // why the leader takes no Acquire on; empty: it does
-	released      map[int]bool     // members that run the program of the release, which knows no minimum times
+	released      map[int]bool     // members that run the released binary, which knows no minimum times
 	commands      []server.Request // that reached the leader
 	refused       int              // requests, by who does not lead
 	name          uint64           // drawn: members' incarnations begin with it

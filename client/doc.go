@@ -1,80 +1,85 @@
-// Package client is the Go client of lockd: locks that several machines share, each grant with a fencing token.
+// Package client is the Go client of lockd. It provides locks that several machines share, with a fencing token for
+// each grant.
 //
 //	c, err := client.New([]string{"10.0.0.1:7400", "10.0.0.2:7400", "10.0.0.3:7400"})
 //	err = c.Do(ctx, "video/17", func(ctx context.Context) error {
 //		return store.Write(ctx, client.Token(ctx), ...)
 //	})
 //
-// [Client.Do] and [Client.TryDo] run a function while they hold a lock. [Client.Locks] returns the lock itself, for
-// work that does not fit into one function. Both open sessions as they need them, and replace those that are lost.
-// [Client.NewSession] opens a session for a program that wants to manage it: its locks are lost together, and for good.
+// [Client.Do] and [Client.TryDo] run a function while holding a lock. [Client.Locks] gives access to the lock itself,
+// for work that does not fit into one function. All three open sessions as needed and replace lost ones.
+// [Client.NewSession] opens a session that the application manages itself: if that session is lost, all its locks are
+// lost together and permanently.
 //
 // # What holding a lock means
 //
-// The client renews a session for as long as the process runs and reaches the servers. After that, the servers wait for
-// the TTL of the session and hand its locks to the next waiters. The session counts the same time on its own clock,
-// which also runs while the machine sleeps. It counts slightly less than the TTL, so the client knows first that a lock
-// is lost:
+// The client renews a session for as long as the process runs and can reach the servers. When renewals stop, the
+// servers wait for the session's TTL and then grant its locks to the next waiters. The client measures the same lease
+// on its own clock, which keeps running while the machine is suspended. It uses slightly less than the TTL, so it knows
+// that a lock is lost before the servers grant it to another client:
 //
-//   - [Mutex.Held] looks at the clock when it is called. A process that was stopped for an hour gets the right answer
-//     from its first call.
-//   - [Session.Left] is the time that is left of the lease.
-//   - [Mutex.Context] is canceled when the lease ends, at the latest, with the cause [ErrLost]. In a process that was
-//     stopped it is canceled as soon as the process runs again.
+//   - [Mutex.Held] reads the clock on every call. A process that was stopped for an hour gets the right answer from its
+//     first call.
+//   - [Session.Left] returns the remaining time of the lease.
+//   - [Mutex.Context] is canceled with the cause [ErrLost] no later than when the lease expires. If the process was
+//     stopped, the context is canceled as soon as the process runs again.
 //
-// None of them helps if the process is paused between the check and the operation. And in a virtual machine that its
-// host pauses, to migrate it or to take a snapshot, no clock counts the pause. When it resumes, Held may be true and
-// the context alive for as long as was left of the lease, though another client has been granted the lock. Only the
-// resource can prevent damage then: pass it [Mutex.Token] with every operation, reads included, and let it refuse a
-// token lower than the highest that it has seen. Package fence does that.
+// None of these helps if the process is paused between the check and the operation. Also, when a host pauses a virtual
+// machine to migrate it or to take a snapshot, no clock in the guest counts the pause. After the guest resumes, Held
+// may return true and the context may stay alive for the rest of the lease, although another client has been granted
+// the lock. Only the resource can prevent damage in these cases: pass it [Mutex.Token] with every operation, including
+// reads, and have it reject any token that is lower than the highest it has seen. Package fence implements this check.
 //
-// A session is held, in jeopardy or lost. In jeopardy no renewal was acknowledged for two thirds of the lease, and the
-// holder of a lock should finish its work. Lost is final: open another session.
+// A session is held, in jeopardy or lost. It is in jeopardy when no renewal has been acknowledged for two thirds of the
+// lease; the holder of a lock should then finish its work. A lost session never recovers, so open a new one.
 //
 // # Waiting, and giving up
 //
-// [Mutex.Lock] waits in the servers' queue, first come first served, until the lock is granted or ctx ends. When ctx
-// ends, Lock returns at once, and the client cancels the request in the background, together with a grant that may be
-// on its way. Unlock and Close are alike, but give the servers up to a second although the context has ended: a program
-// that is told to stop often ends its contexts before its deferred calls run. [Client.Close] waits for what is still
-// given back in the background.
+// [Mutex.Lock] waits in the servers' FIFO queue until the lock is granted or ctx is done. When ctx is done, Lock
+// returns immediately, and the client cancels the request in the background, together with any grant that is in flight.
+// Unlock and Close behave similarly, but give the servers up to one second even if ctx is done, because a program that
+// is shutting down often cancels its contexts before its deferred calls run. [Client.Close] waits for releases that are
+// still running in the background.
 //
-// A Mutex is like a sync.Mutex: it is not reentrant, and goroutines that share it, or another Mutex of the same name,
-// exclude each other.
+// Like a sync.Mutex, a Mutex is not reentrant. Goroutines exclude each other whether they share one Mutex or use
+// different ones with the same name.
 //
 // # Errors
 //
-// A *[RefusedError] says that nothing was done, and why. It matches [ErrBusy] after a TryLock and [ErrTimedOut] after a
-// bounded wait. [ErrLost] says that the session or the lock was lost. [ErrUnknownOutcome] says that a request was sent
-// and that its answer will never be known; what it was granted ends with the session. If a context ends, its error is
-// returned. Servers that can't be reached or don't lead cause no error before that: the client follows the leader and
-// repeats requests under their numbers, so that none is executed twice.
+// A *[RefusedError] means that the request was not executed, and gives the reason. It matches [ErrBusy] after a TryLock
+// and [ErrTimedOut] after a bounded wait. [ErrLost] means that the session or the lock was lost. [ErrUnknownOutcome]
+// means that a request was sent but its result will never be known; anything that it was granted ends with the session.
+// If the context is done, the call returns the context's error. Until then, unreachable servers and leader changes
+// cause no error: the client follows the leader and retries each request with its original sequence number, so that no
+// request is executed twice.
 //
 // # How it works
 //
-// Package client/session makes all decisions about sessions. This package drives it. Whoever has an input for a session
-// steps it directly, under the session's mutex: the caller, the reader of a connection or the session's timer
-// (step.go). So no other goroutine has to be woken, and no step waits for the network. Each endpoint in use has one
-// connection (link.go) with one stream (stream.go), which carries the calls of all sessions and packs simultaneous ones
-// into one message. Streams use a framed connection (framed.go), or gRPC if the server does not support that
-// (channel.go). Queries use gRPC. After each step the session publishes its state and the end of its lease as one
-// value, which any goroutine may compare with the clock.
+// Package client/session makes all decisions about sessions, and this package drives it. The goroutine that has an
+// input for a session (the caller, a connection's reader or the session's timer) steps the session directly, under the
+// session's mutex (step.go). No other goroutine has to be woken, and no step waits for the network. Each endpoint in
+// use has one connection (link.go) with one stream (stream.go), which carries the calls of all sessions and batches
+// concurrent calls into one message. Streams use a framed connection (framed.go), or gRPC if the server does not
+// support framed connections (channel.go). Queries use gRPC. After each step, the session publishes its state and the
+// expiry of its lease as one value, which any goroutine can compare with the clock.
 //
 // # Finding the leader
 //
-// Commands go to the leader. A server that does not lead refuses them and names the address that the leader advertises.
-// The client connects to that address even if it is not among the endpoints (leader.go). The server there must identify
-// itself before anything else is sent: in the client's network the address may belong to another cluster, which would
-// report the session as unknown. If the leader can't be reached at its address, the server that refused is asked to
-// relay, and the client retries the direct connection from time to time. So one endpoint is enough, also that of a load
-// balancer. A connection to a server that knows no leader or does not answer is then replaced (connections.go).
+// Commands go to the leader. Any other server refuses them and returns the address that the leader advertises. The
+// client connects to that address even if it is not one of the endpoints (leader.go). The server at that address must
+// identify itself before the client sends anything else, because in the client's network the address may belong to
+// another cluster, which would report the session as unknown. If the leader is unreachable at its address, the client
+// asks the server that refused the command to relay it, and periodically retries the direct connection. One endpoint is
+// therefore enough, even if it is a load balancer. In that case the client replaces a connection whose server knows no
+// leader or does not answer (connections.go).
 //
-// Go's timers do not count the time in which a machine sleeps. So no timer here runs for longer than a second, and
-// after a sleep the context is canceled within that time. Held does not depend on timers. In a process that was stopped
-// by a signal, overdue timers fire at once.
+// Go's timers do not advance while the machine is suspended. So no timer in this package runs for longer than a second,
+// and the context of an expired lease is canceled within a second after the machine resumes. Held does not depend on
+// timers. If a process was stopped by a signal, its overdue timers fire as soon as it continues.
 //
 // # What is left out
 //
-// More than 512 requests of one session while one of its Locks waits: use a second session, or [Client.Locks], which
-// does. Service discovery, and a choice of the member that answers queries.
+// A session can't make more than 512 requests while one of its Lock calls is waiting. Use a second session, or
+// [Client.Locks], which opens one automatically. The client has no service discovery, and does not let the caller
+// choose which server answers queries.
 package client

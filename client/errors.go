@@ -12,31 +12,33 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// Errors of this package, for errors.Is.
+// The errors of this package. Test for them with errors.Is.
 var (
-	// ErrBusy: another holder has the lock, and the caller did not want to wait. Every such error is a *RefusedError.
+	// ErrBusy means that the lock has another holder and the caller chose not to wait. Every such error is a
+	// *RefusedError.
 	ErrBusy = errors.New("another client holds the lock")
-	// ErrTimedOut: the caller's bounded wait ran out. Every such error is a *RefusedError.
+	// ErrTimedOut means that the caller's bounded wait timed out. Every such error is a *RefusedError.
 	ErrTimedOut = errors.New("the wait ran out")
-	// ErrLost: the session has ended, not by the caller, and no lock is held in it any more. Or one lock was lost, by
-	// ErrReleasedByOthers.
+	// ErrLost means that the session has ended without the caller closing it, so none of its locks is held any more. It
+	// also matches the loss of a single lock (ErrReleasedByOthers).
 	ErrLost = errors.New("the session is lost")
-	// ErrClosedByOthers: the servers no longer know the session, though it was renewed in time. Another client has
-	// closed it, like an operator with lockd sessions close, or the cluster was reinstalled or restored from a backup.
-	// It is an ErrLost.
+	// ErrClosedByOthers means that the servers no longer know the session, although it was renewed in time. Either
+	// another client closed it (for example an operator, with lockd sessions close), or the cluster was reinstalled or
+	// restored from a backup. It matches ErrLost.
 	ErrClosedByOthers error = lossError("another client has closed the session, or the cluster was reinstalled or restored")
-	// ErrReleasedByOthers: another client has released the lock by its token, like an operator with lockd release. The
-	// session lives. It is an ErrLost.
+	// ErrReleasedByOthers means that another client released the lock by its token (for example an operator, with lockd
+	// release). The session is still alive. It matches ErrLost.
 	ErrReleasedByOthers error = lossError("another client has released the lock")
-	// ErrLostAfterWork: the work of Do or TryDo has returned nil, but the lock had ended before. So what the work did
-	// is done, and must not be repeated. The error also matches the reason, which is usually ErrLost. If calls
-	// are nested, test for it at each: the outer work has failed if it returns this error of the inner one.
+	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock had already ended. The
+	// work has been done and must not be retried. The error also matches the reason why the lock ended, which is
+	// usually ErrLost. If calls are nested, test for it at each level: an outer work function that returns this error
+	// from an inner call has failed.
 	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
-	// ErrUnknownOutcome: the request was sent, and its outcome will never be known.
+	// ErrUnknownOutcome means that the request was sent and its outcome will never be known.
 	ErrUnknownOutcome = errors.New("the outcome is not known")
-	// ErrClosed: the caller has closed the session or the client.
+	// ErrClosed means that the caller has closed the session or the client.
 	ErrClosed = errors.New("the session is closed")
-	// ErrNotHeld: there is nothing to unlock.
+	// ErrNotHeld means that the lock is not held, so there is nothing to unlock.
 	ErrNotHeld = errors.New("the lock is not held")
 )
 
@@ -48,13 +50,13 @@ func (e lossError) Error() string { return string(e) }
 // Is lets errors.Is(err, ErrLost) hold.
 func (e lossError) Is(target error) bool { return target == ErrLost }
 
-// RefusedError says that a request was not executed. Exactly one of Status and Reason is not zero.
+// RefusedError reports that a request was not executed. Exactly one of Status and Reason is nonzero.
 type RefusedError struct {
 	Operation string         // "lock", "unlock", "show"
 	Subject   string         // the name of the lock, if any
-	Status    lockfsm.Status // the reason, if the lock machine refused
-	Reason    server.Reason  // the reason, if a server refused before that
-	Detail    string         // for people; may be empty
+	Status    lockfsm.Status // the reason, if the lock state machine refused the request
+	Reason    server.Reason  // the reason, if a server refused it before it reached the state machine
+	Detail    string         // a human-readable explanation; may be empty
 }
 
 func (e *RefusedError) Error() string {
@@ -81,7 +83,7 @@ func title(operation, subject string) string {
 	return fmt.Sprintf("%s %q", operation, subject)
 }
 
-// Why is the reason in words: "busy", "stale token", "disk full".
+// Why returns the reason as text, such as "busy", "stale token" or "disk full".
 func (e *RefusedError) Why() string {
 	word := lockdv1.Result_Status(e.Status).String()
 	if e.Reason != 0 {
@@ -90,8 +92,9 @@ func (e *RefusedError) Why() string {
 	return strings.ToLower(strings.ReplaceAll(word, "_", " "))
 }
 
-// Is makes the refusals that callers expect match ErrBusy and ErrTimedOut, that of an unknown session match ErrLost,
-// and that of a cluster with older members match errors.ErrUnsupported.
+// Is reports whether the refusal matches target. A busy lock matches ErrBusy, a wait that timed out matches
+// ErrTimedOut, an unknown session matches ErrLost, and a request that some members are too old for matches
+// errors.ErrUnsupported.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:
@@ -106,10 +109,10 @@ func (e *RefusedError) Is(target error) bool {
 	return false
 }
 
-// OutOfTimeError says that the caller's context ended before a server answered. It wraps only the context's error,
-// because the other errors do not tell the outcome of the request.
+// OutOfTimeError reports that the caller's context was done before a server answered. It wraps only the context's
+// error, because the other errors say nothing about the outcome of the request.
 type OutOfTimeError struct {
-	Operation string           // and its subject: release "film"
+	Operation string           // the operation and its subject, such as: release "film"
 	Cause     error            // why the context ended
 	Trouble   error            // the latest error since a server last answered, perhaps a *RefusedError; may be nil
 	Endpoints []*EndpointError // the latest error of each server since then

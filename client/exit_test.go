@@ -38,8 +38,8 @@ func work(endpoints []string, name string) {
 	<-ctx.Done()
 }
 
-// TestAProgramThatIsToldToStopLeavesNoLock ends a hundred programs by SIGTERM, ten at a time. The lock of each is free
-// when the program has ended.
+// TestAProgramThatIsToldToStopLeavesNoLock stops a hundred programs by SIGTERM, ten at a time. The lock of each is free
+// when the program has exited.
 func TestAProgramThatIsToldToStopLeavesNoLock(t *testing.T) {
 	var endpoints []string
 	for address := range startNodes(t) {

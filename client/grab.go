@@ -7,13 +7,13 @@ import (
 	"lockd/lockfsm"
 )
 
-// Forever is the Wait of GrabOptions that waits until the context ends.
+// Forever is the value of GrabOptions.Wait that waits until the context is done.
 const Forever = lockfsm.Forever
 
 // GrabOptions configures Grab.
 type GrabOptions struct {
 	TTL   time.Duration // how long the lock is held without a renewal of its session
-	Wait  time.Duration // zero (do not wait), Forever, or the longest wait
+	Wait  time.Duration // the maximum time to wait; zero (do not wait) and Forever are allowed
 	Value string        // shown with the lock while it is held
 }
 
@@ -21,13 +21,13 @@ type GrabOptions struct {
 type Grant struct {
 	Name    string
 	Token   uint64 // its fencing token
-	Session uint64 // for Renew
+	Session uint64 // the session's ID, for Renew
 }
 
-// Grab acquires a lock that is held for its TTL, counted from the end of this call, whatever happens to this process.
-// It is meant for scripts and for work that is handed on. Renew prolongs the lock, and Release ends it. While Grab
-// waits in the queue, it renews the session. After an error, everything that is left at the servers ends within the
-// TTL. The errors are those of NewSession and Lock.
+// Grab acquires the lock name and leaves it held for options.TTL, counted from the end of the call, regardless of what
+// happens to this process. It is meant for scripts, and for work that is handed to another process. Renew extends the
+// lock and Release releases it. Grab renews the session while it waits in the queue. If Grab fails, anything that it
+// left on the servers expires within the TTL. It returns the same errors as NewSession and Lock.
 func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
 	session, err := c.NewSession(ctx, options.TTL)
 	if err != nil {

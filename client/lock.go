@@ -10,8 +10,8 @@ import (
 	"lockd/lockfsm"
 )
 
-// Lock is a lock that Locks has taken. It belongs to one grant: its token never changes, and Unlock never releases a
-// later grant of the same name. Its methods may be called from many goroutines.
+// Lock is a lock that was acquired through Locks. It represents one grant: its token never changes, and Unlock never
+// releases a later grant of the same name. It is safe for concurrent use.
 type Lock struct {
 	locks *Locks
 	mutex *Mutex
@@ -27,17 +27,17 @@ func newLock(ctx context.Context, locks *Locks, mutex *Mutex, done func()) *Lock
 	return l
 }
 
-// Name is the lock's name.
+// Name returns the lock's name.
 func (l *Lock) Name() string { return l.mutex.name }
 
-// Token is the fencing token of the grant. It may be passed to the resource even if the lock is lost: the resource then
-// refuses it.
+// Token returns the fencing token of the grant. It is safe to pass the token to the resource even if the lock is lost,
+// because the resource rejects stale tokens.
 func (l *Lock) Token() uint64 { return l.grant.token }
 
-// Held reports whether the lock is held at this moment, by the clock: see Mutex.Held.
+// Held reports whether the lock is held now, according to the local clock. See Mutex.Held.
 func (l *Lock) Held() bool { return l.grant.held() }
 
-// Left is how long the lock is held if no renewal is acknowledged any more. It is zero if the lock is not held.
+// Left returns how long the lock remains held if no further renewal is acknowledged, or zero if the lock is not held.
 func (l *Lock) Left() time.Duration {
 	if !l.Held() {
 		return 0
@@ -45,12 +45,12 @@ func (l *Lock) Left() time.Duration {
 	return l.mutex.session.Left()
 }
 
-// Context returns a context that lasts for as long as the lock is held, and carries its token: see Mutex.Context and
-// Token.
+// Context returns a context that is canceled when the lock is no longer held, and that carries the lock's token. See
+// Mutex.Context and Token.
 func (l *Lock) Context() context.Context { return context.WithValue(l.grant.context(), lockKey{}, l) }
 
-// Unlock gives the lock back: see Mutex.Unlock. Call it also if the lock was lost, so that others in this process can
-// ask for the name again. If the lock was lost before, the error is an ErrLost.
+// Unlock releases the lock, like Mutex.Unlock. Call it even if the lock was lost, so that other goroutines in this
+// process can acquire the same name. If the lock was already lost, the error matches ErrLost.
 func (l *Lock) Unlock(ctx context.Context) error {
 	defer l.endTurn()
 	err := l.mutex.Unlock(ctx)
@@ -68,10 +68,12 @@ func (l *Lock) endTurn() {
 
 func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
-// LockAgain takes the lock again if it was lost, and returns the new grant, which replaces l: only the new one is to be
-// unlocked. It waits like Locks.Lock, and with AtLeast also until the minimum time of the lost grant is over. Nobody
-// else in this process gets the name meanwhile. If LockAgain fails, l is still to be unlocked. If l is held, LockAgain
-// returns l. After Unlock the error is ErrNotHeld. One goroutine may call it at a time.
+// LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
+// new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over. No
+// other goroutine in this process can acquire the name meanwhile.
+//
+// If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. After Unlock it returns
+// ErrNotHeld. It must not be called concurrently.
 func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	if l.unlocked() {
 		return nil, about("lock", l.Name(), ErrNotHeld)

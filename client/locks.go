@@ -8,16 +8,15 @@ import (
 	"lockd/lockfsm"
 )
 
-// DefaultTTL is the lease of the sessions that Locks opens, unless TTL says otherwise.
+// DefaultTTL is the TTL of the sessions that Locks opens, unless the TTL option sets another.
 const DefaultTTL = 10 * time.Second
 
-// Locks takes locks, and opens the sessions that this needs: the first one with the first lock, and another one when a
-// session is lost. So a program that runs for months works on after each outage. Its methods may be called from many
-// goroutines.
+// Locks acquires locks and manages the sessions that they need. It opens a session for the first lock, and a new one
+// whenever a session is lost, so a long-running program works again after an outage. It is safe for concurrent use.
 //
-// Goroutines that ask the same Client for the same name take turns: only one of them at a time holds the lock or waits
-// in the servers' queue. The next one begins after the last one has called Unlock, even if that lock was lost. So no
-// two of them work under the same name, and each process has one place in the queue.
+// Goroutines that ask the same Client for the same name take turns: only one at a time holds the lock or waits in the
+// servers' queue. The next goroutine proceeds after the previous one has called Unlock, even if the lock was lost. So
+// two of them never work under the same name at the same time, and each process has one place in the queue.
 type Locks struct {
 	client *Client
 	pool   *sessionPool
@@ -28,13 +27,14 @@ type LocksOption func(*locksSettings)
 
 type locksSettings struct{ ttl time.Duration }
 
-// TTL sets for how long the servers keep a lock after they have lost contact with its holder: from a second to a day.
+// TTL sets how long the servers keep a lock after they lose contact with its holder. ttl must be between one second and
+// one day.
 func TTL(ttl time.Duration) LocksOption {
 	return func(s *locksSettings) { s.ttl = ttl }
 }
 
-// Locks returns the client's locks with these options. It sends nothing, and there is nothing to close: all Locks with
-// the same options share their sessions.
+// Locks returns a Locks that uses the given options. It sends no request, and the result need not be closed: all Locks
+// of a client that have the same options share their sessions.
 func (c *Client) Locks(options ...LocksOption) *Locks {
 	settings := locksSettings{ttl: DefaultTTL}
 	for _, option := range options {
@@ -53,12 +53,13 @@ func (c *Client) TryDo(ctx context.Context, name string, work func(context.Conte
 	return c.Locks().TryDo(ctx, name, work, options...)
 }
 
-// Do waits for its turn, and calls work while it holds the lock. The context of work is a child of ctx, ends when the
-// lock is lost, and carries the fencing token: see Token. Then Do gives the lock back, even if ctx has ended.
+// Do acquires the lock name, waiting if necessary, and calls work while holding it. The context passed to work is
+// derived from ctx, is canceled when the lock is lost, and carries the fencing token (see Token). When work returns, Do
+// releases the lock, even if ctx is done.
 //
-// The error is that of work. If the lock was lost before work returned, the error also matches ErrLost, and if work
-// returned nil all the same, ErrLostAfterWork. Test for that before you repeat the work. If work was not called, the
-// error is that of Lock.
+// Do returns the error of work. If the lock was lost before work returned, the error also matches ErrLost; if work
+// nevertheless returned nil, it matches ErrLostAfterWork too. Test for ErrLostAfterWork before retrying the work. If
+// work was not called, Do returns the error of Lock.
 func (l *Locks) Do(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	lock, err := l.Lock(ctx, name, options...)
 	if err != nil {
@@ -67,7 +68,8 @@ func (l *Locks) Do(ctx context.Context, name string, work func(context.Context) 
 	return lock.during(ctx, work)
 }
 
-// TryDo is Do without waiting for another holder. If there is one, work is not called, and the error is ErrBusy.
+// TryDo is like Do, but does not wait. If the lock has another holder, TryDo does not call work, and the error matches
+// ErrBusy.
 func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	lock, err := l.TryLock(ctx, name, options...)
 	if err != nil {
@@ -76,12 +78,12 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 	return lock.during(ctx, work)
 }
 
-// Lock waits until the lock is granted or ctx ends. If the session is lost while Lock waits, Lock queues again in
-// another one. It gives up when no server has let it open a session within the time of WithServerTimeout. So if no
-// server can be reached, Lock fails within that time and the TTL. The errors are those of NewSession and Mutex.Lock.
-// Under the context of a lock of the same name Lock fails at once, because it would wait for itself.
+// Lock waits until the lock name is granted or ctx is done. If the session is lost during the wait, Lock queues again
+// in a new session. It gives up if it can't open a session within the timeout of WithServerTimeout. So if no server is
+// reachable, Lock fails within that timeout plus the TTL. It returns the same errors as NewSession and Mutex.Lock. If
+// ctx is derived from the context of a lock with the same name, Lock fails immediately, because it would deadlock.
 //
-// Call Unlock when the work is done, also if the lock was lost.
+// Call Unlock when the work is done, even if the lock was lost.
 func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {
 	if l.client.heldBy(ctx, name) {
 		return nil, about("lock", name, errNested)
@@ -93,8 +95,9 @@ func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (
 	return l.acquire(ctx, name, lockfsm.Forever, options, done)
 }
 
-// TryLock is Lock without waiting for another holder. If there is one, or if another goroutine waits for the lock, the
-// error is ErrBusy. If the servers do not answer within the time of WithServerTimeout, the error is an *OutOfTimeError.
+// TryLock is like Lock, but does not wait. If the lock has another holder, or another goroutine is waiting for it, the
+// error matches ErrBusy. If the servers do not answer within the timeout of WithServerTimeout, the error is an
+// *OutOfTimeError.
 func (l *Locks) TryLock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {
 	done, free := l.client.turns.try(name)
 	if !free {
@@ -137,8 +140,8 @@ func needsOtherSession(err error) bool {
 	return errors.Is(err, ErrLost) || is && refusal.Status == lockfsm.TooManyRequests
 }
 
-// Token is the fencing token of the lock whose Do, TryDo or Context has made ctx, or zero. Pass it to the resource with
-// every operation: see package fence.
+// Token returns the fencing token that Do, TryDo or Lock.Context stored in ctx, or zero if there is none. Pass it to
+// the resource with every operation (see package fence).
 func Token(ctx context.Context) uint64 {
 	if lock, is := ctx.Value(lockKey{}).(*Lock); is {
 		return lock.Token()

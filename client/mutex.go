@@ -11,11 +11,12 @@ import (
 	"lockd/lockfsm"
 )
 
-// Mutex is a lock that all clients of the cluster share by its name. Like a sync.Mutex it is not reentrant. Its methods
-// may be called from many goroutines.
+// Mutex is a named lock that all clients of the cluster share. Like a sync.Mutex, it is not reentrant. It is safe for
+// concurrent use.
 //
-// Unlock belongs to the name, not to a grant. If goroutines share a Mutex, and another client releases the lock of one
-// by its token, the late Unlock of that one releases the lock of the next. A Lock of Locks has no such mistake.
+// Unlock applies to the name, not to a particular grant. If goroutines share a Mutex and another client releases one
+// goroutine's lock by its token, that goroutine's later Unlock releases the lock of the next goroutine. The Lock that
+// Locks returns does not have this problem.
 type Mutex struct {
 	session *Session
 	name    string
@@ -27,12 +28,12 @@ type Mutex struct {
 // MutexOption configures a Mutex.
 type MutexOption func(*Mutex)
 
-// WithValue sets a text that people see with the lock while it is held: at most 4,096 bytes.
+// WithValue sets a text of at most 4,096 bytes that is shown with the lock while it is held.
 func WithValue(value string) MutexOption {
 	return func(m *Mutex) { m.value = []byte(value) }
 }
 
-// Mutex returns the lock with this name: 1 to 255 bytes of text without control characters.
+// Mutex returns the lock with the given name, which must be 1 to 255 bytes of text without control characters.
 func (s *Session) Mutex(name string, options ...MutexOption) *Mutex {
 	return newMutex(s, name, options)
 }
@@ -45,18 +46,19 @@ func newMutex(s *Session, name string, options []MutexOption) *Mutex {
 	return m
 }
 
-// Name is the lock's name.
+// Name returns the lock's name.
 func (m *Mutex) Name() string { return m.name }
 
-// Lock waits until the lock is granted or ctx ends. When ctx ends, Lock returns its error at once, and the request is
-// canceled in the background. Other errors are a *RefusedError, ErrLost, ErrUnknownOutcome and ErrClosed.
+// Lock waits until the lock is granted or ctx is done. When ctx is done, Lock returns the context's error immediately
+// and cancels the request in the background. The other possible errors are a *RefusedError, ErrLost, ErrUnknownOutcome
+// and ErrClosed.
 func (m *Mutex) Lock(ctx context.Context) error { return m.acquire(ctx, lockfsm.Forever) }
 
-// TryLock is Lock without waiting for another holder. If there is one, the error is ErrBusy.
+// TryLock is like Lock, but does not wait. If the lock has another holder, the error matches ErrBusy.
 func (m *Mutex) TryLock(ctx context.Context) error { return m.acquire(ctx, lockfsm.NoWait) }
 
-// LockWithin is Lock with a limit on the wait in the queue, by the servers' clock. After that time the error is
-// ErrTimedOut. Then the request has certainly left the queue, which is not known when a context ends.
+// LockWithin is like Lock, but stays in the queue for at most wait, measured by the servers' clock. After that, the
+// error matches ErrTimedOut and the request has certainly left the queue. A canceled context gives no such guarantee.
 func (m *Mutex) LockWithin(ctx context.Context, wait time.Duration) error {
 	if wait <= 0 {
 		return m.TryLock(ctx)
@@ -130,12 +132,14 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 	panic(fmt.Sprintf("client: %T is no answer to %s", event, operation))
 }
 
-// Unlock releases the lock. From this call on the lock is not held, whatever the servers answer. Unlock returns when
-// they have answered. If ctx ends first, or has ended already, it gives them a second in all. Then it returns the error
-// of ctx and continues in the background. Other errors:
-// ErrNotHeld if the lock was not held, ErrLost if it was lost before, ErrClosed if the end of the session has released
-// it, and a *RefusedError if another client has released it by its token. That can go unnoticed if the request had to
-// be repeated while a Lock of the session has been waiting for more than a thousand requests.
+// Unlock releases the lock and returns when the servers have answered. The lock counts as not held from the start of
+// the call, whatever they answer. If ctx is done first, or was already done, Unlock gives the servers one second in
+// total, then returns the context's error and continues in the background.
+//
+// The other possible errors are ErrNotHeld if the lock was not held, ErrLost if it was already lost, ErrClosed if
+// closing the session released it, and a *RefusedError if another client released it by its token. The last case can go
+// unnoticed if the request had to be retried while a Lock call of the same session had been waiting for more than a
+// thousand requests.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	const operation = "unlock"
 	g := m.grant.Swap(nil)
@@ -160,8 +164,8 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 	return m.outcome(operation, event)
 }
 
-// Token is the fencing token of the latest grant until Unlock, or zero. It may be passed to the resource even if the
-// lock is lost: the resource then refuses it.
+// Token returns the fencing token of the latest grant, or zero before the first grant and after Unlock. It is safe to
+// pass the token to the resource even if the lock is lost, because the resource rejects stale tokens.
 func (m *Mutex) Token() uint64 {
 	if g := m.grant.Load(); g != nil {
 		return g.token
@@ -169,8 +173,8 @@ func (m *Mutex) Token() uint64 {
 	return 0
 }
 
-// Place is the position of the latest granted request in the servers' log until Unlock, or zero. Requests for one lock
-// are granted in the order of their places.
+// Place returns the position of the latest granted request in the servers' log, or zero before the first grant and
+// after Unlock. Requests for one lock are granted in the order of their places.
 func (m *Mutex) Place() uint64 {
 	if g := m.grant.Load(); g != nil {
 		return g.place
@@ -178,17 +182,17 @@ func (m *Mutex) Place() uint64 {
 	return 0
 }
 
-// Held reports whether the lock is held at this moment, by the clock. It becomes false before another client can be
-// granted the lock. A virtual machine that its host has paused is the exception, because no clock there counts the
-// pause. Held never blocks and sends nothing.
+// Held reports whether the lock is held now, according to the local clock. It becomes false before another client can
+// be granted the lock. The exception is a virtual machine that its host has paused, because no clock in the guest
+// counts the pause. Held never blocks and sends no request.
 func (m *Mutex) Held() bool {
 	g := m.grant.Load()
 	return g != nil && g.held()
 }
 
-// Context returns a context that lasts for as long as the lock is held. Its cause is an ErrLost if the session or the
-// lock was lost, ErrClosed if the caller closed the session, and context.Canceled after Unlock. If the lock is not
-// held, the context has already ended with the cause ErrNotHeld.
+// Context returns a context that is canceled when the lock is no longer held. Its cause matches ErrLost if the session
+// or the lock was lost, ErrClosed if the caller closed the session, and context.Canceled after Unlock. If the lock is
+// not held, the context is already canceled with the cause ErrNotHeld.
 func (m *Mutex) Context() context.Context {
 	if g := m.grant.Load(); g != nil {
 		return g.context()
@@ -198,8 +202,9 @@ func (m *Mutex) Context() context.Context {
 	return ctx
 }
 
-// Locker returns the Mutex for code without contexts and errors. It waits for ever and panics on any error. A lost lock
-// is only noticed by Unlock, which is too late if the code must be sure to hold it.
+// Locker returns m as a sync.Locker, for code that uses neither contexts nor errors. The Locker waits indefinitely and
+// panics on any error. Only its Unlock notices that the lock was lost, which is too late for code that must be sure to
+// hold it.
 func (m *Mutex) Locker() sync.Locker { return locker{m} }
 
 type locker struct{ mutex *Mutex }

@@ -60,28 +60,28 @@ func newSettings(options []Option) settings {
 	return s
 }
 
-// WithTLS makes every connection a TLS connection. Without it connections are not encrypted. The configuration is used
-// unchanged. If its ServerName is empty, each server's certificate must match the host of its endpoint. See also
-// WithTLSFiles.
+// WithTLS makes all connections use TLS; by default they are not encrypted. config is used unchanged. If its ServerName
+// is empty, each server's certificate must match the host of its endpoint. See also WithTLSFiles.
 func WithTLS(config *tls.Config) Option {
 	return func(s *settings) { s.tls = config }
 }
 
-// WithOwner names the client for people who look at locks and queues: at most 255 bytes of text without control
-// characters. The default is the host, the process ID and the program.
+// WithOwner sets the name under which the client appears in listings of locks and queues. owner must be at most 255
+// bytes of text without control characters. The default consists of the host name, the process ID and the program's
+// name.
 func WithOwner(owner string) Option {
 	return func(s *settings) { s.owner = owner }
 }
 
-// WithDrift says how far the rate of any clock, here or at the servers, may be off, in parts per million: 1 to 500,000.
-// The client relies on a lease for TTL·(1−drift)/(1+drift). The default is 1,000, a millisecond per second.
+// WithDrift sets the maximum rate error of the client's and the servers' clocks, from 1 to 500,000 parts per million.
+// The client relies on a lease for TTL·(1−drift)/(1+drift). The default is 1,000, which is one millisecond per second.
 func WithDrift(partsPerMillion int) Option {
 	return func(s *settings) { s.drift = int64(partsPerMillion) }
 }
 
 // WithLogger logs broken connections, lost sessions, problems with certificate files, and requests that are retried
-// because a server is overloaded or its disk is full. By default none of that is logged. A warning about a duration
-// that seems to lack its unit, as in AtLeast(30), goes to this logger, and by default to that of package slog.
+// because a server is overloaded or its disk is full. By default these are not logged. A warning about a duration that
+// seems to lack its unit, as in AtLeast(30), goes to this logger, or to slog.Default if none is set.
 func WithLogger(logger *slog.Logger) Option {
 	return func(s *settings) { s.logger, s.ownLogger = logger, logger }
 }
@@ -89,22 +89,23 @@ func WithLogger(logger *slog.Logger) Option {
 // defaultServerTimeout is how long Locks wait for the servers, unless WithServerTimeout says otherwise.
 const defaultServerTimeout = 10 * time.Second
 
-// WithServerTimeout limits how long calls wait for servers that can't be reached or have no leader: NewSession, and
-// TryDo and TryLock of Locks. Do and Lock can't tell this from a long queue before their session is lost: they fail
-// within this time and the TTL. The wait for another holder is not limited. Without this option NewSession waits until
-// its context ends, and the others for ten seconds.
+// WithServerTimeout limits how long NewSession, Locks.TryDo and Locks.TryLock wait for servers that are unreachable or
+// have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, so they fail
+// within limit plus the TTL. The option does not limit the wait for another holder. By default, NewSession waits until
+// its context is done, and the other calls use a limit of ten seconds.
 func WithServerTimeout(limit time.Duration) Option {
 	return func(s *settings) { s.timeout = limit }
 }
 
-// WithDialer makes all connections with the given function, for example through SSH or SOCKS. It is called with
-// endpoints, and with the address that the leader advertises, which may not be an endpoint. If it can't reach the
-// leader, another member relays the traffic.
+// WithDialer makes the client open all connections with dial, for example through SSH or SOCKS. dial is called with the
+// endpoints and with the address that the leader advertises, which need not be an endpoint. If dial can't reach the
+// leader, another server relays the traffic.
 func WithDialer(dial func(ctx context.Context, address string) (net.Conn, error)) Option {
 	return func(s *settings) { s.dial = dial }
 }
 
-// WithDialOptions adds options for gRPC connections. With any of them the client uses only gRPC.
+// WithDialOptions adds options for gRPC connections. If any are given, the client uses only gRPC and no framed
+// connections.
 func WithDialOptions(options ...grpc.DialOption) Option {
 	return func(s *settings) { s.dialing = append(s.dialing, options...) }
 }

@@ -22,12 +22,12 @@ import (
 // CheckOption configures a Check.
 type CheckOption func(*server.Check)
 
-// ByLease lets the leader answer by its lease, as the field Lease of the other queries does. This saves a round of
-// messages between the servers. The answer is reliable as long as no server's clock drifts by more than a thousandth,
-// as it does in a virtual machine that its host pauses. Other queries rely on no clock.
+// ByLease lets the leader answer from its leader lease, like the Lease field of the other queries. This saves a round
+// trip between the servers. The answer is reliable as long as no server's clock drifts by more than 0.1 %; the clock of
+// a virtual machine that its host pauses exceeds that. Queries without this option do not depend on clocks.
 func ByLease() CheckOption { return func(check *server.Check) { check.Lease = true } }
 
-// Check asks whether a lock is held under a token.
+// Check asks the servers whether the lock name is held under token.
 func (c *Client) Check(ctx context.Context, name string, token uint64, options ...CheckOption) (server.Checked, error) {
 	check := server.Check{Name: name, Token: lockfsm.Token(token)}
 	for _, option := range options {
@@ -38,15 +38,15 @@ func (c *Client) Check(ctx context.Context, name string, token uint64, options .
 
 // Holder describes who holds a lock.
 type Holder struct {
-	Token   uint64        // the fencing token; zero: the lock is free
-	Owner   string        // the holder's name, as WithOwner gave it
-	Value   string        // the text of WithValue
-	Left    time.Duration // of the holder's lease, or of the minimum time if the lock is kept
-	Kept    bool          // nobody holds the lock any more, and it stays taken for the time of AtLeast
+	Token   uint64        // the fencing token, or zero if the lock is free
+	Owner   string        // the holder's name, as set by WithOwner
+	Value   string        // the text set by WithValue
+	Left    time.Duration // the rest of the holder's lease, or of the minimum time if Kept is set
+	Kept    bool          // the lock has no holder any more, but stays taken for the duration of AtLeast
 	Waiters int           // how many others wait for the lock
 }
 
-// Holder asks who holds a lock.
+// Holder returns the current holder of the lock name.
 func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
 	shown, err := c.Show(ctx, server.Show{Name: name})
 	l := shown.Lock
@@ -68,27 +68,30 @@ func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.Ses
 	return query[server.SessionsListed](ctx, c, "sessions", "", page)
 }
 
-// Transfer hands leadership to a member or, if to is zero, to the most suitable one. It returns the new leader.
+// Transfer transfers leadership to the member whose ID is to, or to the most suitable member if to is zero. It returns
+// the ID of the new leader.
 func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
 	answer, err := c.ask(ctx, "transfer-leader", "", &lockdv1.TransferLeaderRequest{To: to})
 	transferred, err := as[server.Transferred]("transfer-leader", answer, err)
 	return uint64(transferred.Leader), err
 }
 
-// ChangeMembers adds, promotes and removes members in one step, and returns the voters and learners after it. If the
-// change was already made by an earlier attempt whose answer was lost, it is refused as a change that makes no sense.
+// ChangeMembers adds, promotes and removes members in one step, and returns the resulting voters and learners. It is
+// not idempotent: if an earlier attempt made the change but its reply was lost, the retry is refused as an invalid
+// change.
 func (c *Client) ChangeMembers(ctx context.Context, change server.ChangeMembers) (server.MembersChanged, error) {
 	return query[server.MembersChanged](ctx, c, "change-members", "", change)
 }
 
-// Renew renews a session for its full TTL. It is meant for sessions that no client renews, as Grab leaves them.
+// Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those
+// of Grab.
 func (c *Client) Renew(ctx context.Context, session uint64) error {
 	_, err := c.ask(ctx, "renew", fmt.Sprint(session), &lockdv1.RenewSessionRequest{Session: session})
 	return err
 }
 
-// CloseSession ends a session, and its locks go to the next waiters. If the session does not exist, the error is an
-// ErrLost.
+// CloseSession closes a session, and the servers grant its locks to the next waiters. If the session does not exist,
+// the error matches ErrLost.
 func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 	request := &lockdv1.CloseSessionRequest{Session: session}
 	u := &unaryCall{client: c, operation: "close", subject: fmt.Sprint(session), try: invoking(request), timeout: attemptTimeout}
@@ -99,8 +102,8 @@ func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 	return err
 }
 
-// Release releases a lock by its token, whoever holds it. ErrUnknownOutcome means that the lock is no longer held under
-// the token, and that an earlier attempt whose answer was lost may have released it.
+// Release releases the lock name if it is held under token, regardless of who holds it. ErrUnknownOutcome means that
+// the lock is no longer held under token, and that an earlier attempt whose reply was lost may have released it.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	request := &lockdv1.ReleaseRequest{Name: name, Token: token}
 	u := &unaryCall{client: c, operation: "release", subject: name, try: invoking(request), timeout: attemptTimeout}
@@ -111,7 +114,7 @@ func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	return err
 }
 
-// Status asks the server at one endpoint, once, for its view of itself and the cluster.
+// Status returns how the server at endpoint sees itself and the cluster. It asks once and does not retry.
 func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected, error) {
 	at := slices.Index(c.endpoints, strings.TrimSpace(endpoint))
 	if at < 0 {
@@ -130,9 +133,9 @@ type BackupInfo struct {
 	Bytes int
 }
 
-// Backup writes a backup from which a new cluster can be started (lockd snapshot restore): the state of all locks and
-// sessions at one confirmed moment, in the format of lockfsm.Restore. It writes nothing until it has received
-// everything.
+// Backup writes a backup from which a new cluster can be started with lockd snapshot restore. The backup holds the
+// state of all locks and sessions at one confirmed point in time, in the format that lockfsm.Restore reads. Nothing is
+// written until the whole backup has been received.
 func (c *Client) Backup(ctx context.Context, to io.Writer) (BackupInfo, error) {
 	u := &unaryCall{client: c, operation: "backup", try: saveSnapshot, timeout: time.Hour}
 	answer, err := u.run(ctx)

@@ -68,7 +68,7 @@ type EndpointError struct {
 
 func (e *EndpointError) Error() string { return e.Endpoint + ": " + e.Said() }
 
-// Said is the error without the endpoint and without the text that gRPC adds.
+// Said returns the error's text without the endpoint and without the text that gRPC adds.
 func (e *EndpointError) Said() string { return plain(e.Err) }
 
 func (e *EndpointError) Unwrap() error { return e.Err }

@@ -12,8 +12,8 @@ import (
 	"lockd/server"
 )
 
-// The servers may refuse a request for lack of room. A caller whose time is up must learn that, not only that the time
-// is up.
+// The servers may refuse a request for lack of capacity. A caller whose time is up must learn that, not only that the
+// time is up.
 func TestOutOfTimeErrorTellsThatTheServersAreOverloaded(t *testing.T) {
 	c := newCluster(t, 1)
 	s := open(t, c.client())

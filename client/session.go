@@ -19,11 +19,11 @@ type State = session.State
 const (
 	StateHeld     = session.Safe     // its locks are held
 	StateJeopardy = session.Jeopardy // its locks are held, but a renewal is overdue
-	StateLost     = session.Gone     // no lock is held, for ever
+	StateLost     = session.Gone     // no lock is held; this state is final
 	StateClosed   = session.Closed   // the caller closed it: no lock is held
 )
 
-// Session is a session at the servers, which a timer renews. Its methods may be called from many goroutines.
+// Session is a session on the servers, which the client renews in the background. It is safe for concurrent use.
 type Session struct {
 	client  *Client
 	handles atomic.Uint64 // number of handles so far
@@ -58,9 +58,9 @@ type sessionStatus struct {
 // opening is the operation in the errors of NewSession.
 const opening = "open a session"
 
-// NewSession opens a session. If the servers get no renewal for the TTL, they hand its locks to the next waiters. The
-// TTL is from a second to a day; ten seconds are a good choice. The error is a *RefusedError, that of ctx, or
-// ErrClosed.
+// NewSession opens a session. If the servers receive no renewal for ttl, they grant the session's locks to the next
+// waiters. ttl must be between one second and one day; ten seconds is a good choice. The error is a *RefusedError, the
+// context's error or ErrClosed.
 //
 // Close the session when it is no longer needed.
 func (c *Client) NewSession(ctx context.Context, ttl time.Duration) (*Session, error) {
@@ -132,10 +132,10 @@ func newSession(c *Client, ttl time.Duration) *Session {
 	return s
 }
 
-// ID is the session's ID at the servers.
+// ID returns the ID that the servers assigned to the session.
 func (s *Session) ID() uint64 { return s.status.Load().id }
 
-// State is the state of the session at this moment, by the clock.
+// State returns the current state of the session, according to the local clock.
 func (s *Session) State() State { return s.stateAt(s.client.settings.clock()) }
 
 func (s *Session) stateAt(now time.Duration) State {
@@ -154,8 +154,8 @@ func (s *Session) held() bool {
 	return status.usable() && s.client.settings.clock() < status.until
 }
 
-// Left is how much of the lease is left now, by the clock, if no renewal is acknowledged before its end. The holder of
-// a lock has that long to finish. It is zero when no lock is held.
+// Left returns the remaining time of the lease according to the local clock, assuming that no further renewal is
+// acknowledged. The holder of a lock has that long to finish. Left returns zero if the session is lost or closed.
 func (s *Session) Left() time.Duration {
 	status := s.status.Load()
 	if !status.usable() {
@@ -171,15 +171,15 @@ func (s *Session) room() int {
 	return s.logic.Room()
 }
 
-// Changes returns a channel with each new state. A slow reader gets only the latest. The channel is closed after
-// StateLost or StateClosed. There is one channel, for one reader.
+// Changes returns a channel that receives each new state. A slow reader gets only the latest state. The channel is
+// closed after StateLost or StateClosed. Every call returns the same channel, so only one goroutine should read it.
 func (s *Session) Changes() <-chan State { return s.changes }
 
-// Done is closed when the session is lost or closed, and holds no lock any more.
+// Done returns a channel that is closed when the session is lost or closed, and so no longer holds any lock.
 func (s *Session) Done() <-chan struct{} { return s.done }
 
-// Err is why the session has ended: ErrLost, ErrClosedByOthers (which is an ErrLost) or ErrClosed. It is nil before
-// that. Like State it looks at the clock.
+// Err returns why the session has ended: ErrLost, ErrClosedByOthers (which matches ErrLost) or ErrClosed. It returns
+// nil while the session is alive. Like State, it reads the clock.
 func (s *Session) Err() error {
 	if s.State() == StateLost {
 		s.step(session.Timeout{}) // a process that was stopped may not have noticed yet
@@ -197,9 +197,10 @@ func (s *Session) reason() error {
 	}
 }
 
-// Close ends the session, and its locks go to the next waiters. It returns when the servers have confirmed that or the
-// lease is over. If ctx ends first, or has ended already, Close gives them a second in all, and closing then continues
-// in the background. A second Close does no harm. The error is ErrLost if the session was lost before, or that of ctx.
+// Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
+// confirmed this or the lease has expired. If ctx is done first, or was already done, Close gives the servers one
+// second in total and then continues in the background. It is safe to call Close again. It returns ErrLost if the
+// session was already lost, or the context's error.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()
@@ -224,9 +225,9 @@ func (s *Session) closeError() error {
 	return nil
 }
 
-// Orphan stops renewing the session without closing it. The servers keep it and its locks for one more TTL, counted
-// from this call, so that each lock becomes one with a time limit, known by its token. For this process the session is
-// closed, and open requests are dropped. After an error nothing has changed.
+// Orphan stops renewing the session without closing it. The servers keep the session and its locks for one more TTL,
+// counted from this call, so each lock becomes a time-limited lock that is identified by its token. In this process the
+// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed.
 func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err

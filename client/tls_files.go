@@ -11,18 +11,18 @@ import (
 	"lockd/internal/product/certificates"
 )
 
-// TLSFiles are PEM files for connections to the servers. Empty fields are not used.
+// TLSFiles names the PEM files for connections to the servers. Empty fields are ignored.
 type TLSFiles struct {
-	// Authorities contains the certificates with which those of servers are verified, instead of the system's.
+	// Authorities is the file with the CA certificates that verify the servers, instead of the system's roots.
 	Authorities string
-	// Certificate is presented to servers that request one, and Key is its key. Set both or neither.
+	// Certificate is the client certificate for servers that request one, and Key is its private key. Set both or
+	// neither.
 	Certificate, Key string
 }
 
-// WithTLSFiles makes every connection a TLS connection, with certificates from files. The client reads them again
-// within ten seconds after a change, so that it may run for longer than its certificate is valid. Existing connections
-// are not changed. If the new files can't be used, the old certificates stay in use, and the logger is told: see
-// WithLogger.
+// WithTLSFiles makes all connections use TLS, with the certificates in files. The client reloads the files within ten
+// seconds of a change, so it can run for longer than one certificate is valid. Existing connections are not affected.
+// If the new files are unusable, the client keeps the old certificates and logs the problem (see WithLogger).
 func WithTLSFiles(files TLSFiles) Option {
 	return func(s *settings) { s.tlsFiles = &files }
 }

@@ -44,7 +44,7 @@ func (c *Client) ask(ctx context.Context, operation, subject string, request pro
 	return u.run(ctx)
 }
 
-// run follows leaders and repeats the call until ctx ends, as long as it was not executed or may be repeated. A refusal
+// run follows leaders and retries the call until ctx ends, as long as it was not executed or is idempotent. A refusal
 // that will not change with time is returned as a *RefusedError.
 func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 	for {

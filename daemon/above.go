@@ -12,17 +12,18 @@ import (
 	"lockd/wire"
 )
 
-// A cluster that is founded above a token (Config.Above) begins in an epoch of its own, as a recovered one does.
+// A cluster that is bootstrapped above a token (Config.Above) begins in an epoch of its own, as a recovered one does.
 //
-// Founders tell each other the token in their hellos, and refuse those with another one. The token is no part of the
-// promise, so a wrong setting is corrected by a restart. For the same reason the hellos alone are not safe: a founder
-// may act on one whose sender has since been restarted with another token, or with a program that knows none.
+// Initial members tell each other the token in their hellos, and refuse those with another one. The token is no part of
+// the promise, so a wrong setting is corrected by a restart. For the same reason the hellos alone are not safe: an
+// initial member may act on one whose sender has since been restarted with another token, or with a binary that does
+// not support --above.
 //
 // So the cluster's ID contains the epoch. Members that began in different epochs belong to different clusters, and
 // exchange no message. Both clusters have the promised membership, and a directory is formed once. Therefore at most
 // one of them has a majority, and the other never commits an entry.
 
-// ErrNotAbove means that Config.Above was given for an existing cluster that was neither founded nor recovered above
+// ErrNotAbove means that Config.Above was set for an existing cluster that was neither bootstrapped nor recovered above
 // that token.
 var ErrNotAbove = errors.New("the cluster exists already, and did not begin above the token")
 
@@ -42,14 +43,15 @@ func foundAbove(m raft.Membership, above lockfsm.Token) targetCluster {
 	return c
 }
 
-// foundedBy tells whether these members have founded the cluster, in whatever epoch and at whatever index.
+// foundedBy tells whether these members have bootstrapped the cluster, in whatever epoch and at whatever index.
 func foundedBy(m raft.Membership, cluster wal.ClusterID) bool {
 	hash := clusterOf(m)
 	random, _ := randomStart(m)
 	return len(m.Members) > 0 && (cluster == random || [8]byte(hash[8:]) == [8]byte(cluster[8:]))
 }
 
-// firstSnapshot is what the log of each founder begins with. It follows from the cluster's ID, and from no setting.
+// firstSnapshot is what the log of each initial member begins with. It follows from the cluster's ID, and from no
+// setting.
 func (c targetCluster) firstSnapshot() raft.Snapshot {
 	if random, draw := randomStart(c.membership); c.cluster == random {
 		first := firstsnapshot.Fresh(draw)
@@ -65,11 +67,11 @@ func (c targetCluster) firstSnapshot() raft.Snapshot {
 	return raft.Snapshot{Index: raft.Index(epoch), Term: 1, Membership: c.membership, Data: data}
 }
 
-// checkSameAbove refuses a founder that was given another token.
+// checkSameAbove refuses an initial member that was given another token.
 func (f *formation) checkSameAbove(hello wire.Hello) error {
 	if other := lockfsm.Token(hello.Since); other != f.above {
-		return fmt.Errorf("member %d is to found the cluster above the token %d, and member %d above %d. Start all "+
-			"founding members with the same --above, and with a lockd that has this flag",
+		return fmt.Errorf("member %d is to bootstrap the cluster above the token %d, and member %d above %d. Start all "+
+			"initial members with the same --above, and with a lockd that has this flag",
 			hello.From, other, f.identity.Member, f.above)
 	}
 	return nil
@@ -81,6 +83,6 @@ func checkAbove(id raft.ID, above lockfsm.Token, entry raft.Index) error {
 	if lowest, err := lockfsm.NextEpoch(above, 0); above == 0 || err == nil && entry >= raft.Index(lowest) {
 		return nil
 	}
-	return fmt.Errorf("%w %d. Start member %d without --above. To raise the tokens, stop all nodes, and found a "+
+	return fmt.Errorf("%w %d. Start member %d without --above. To raise the tokens, stop all nodes, and bootstrap a "+
 		"new cluster in empty data directories or run lockd recover --above %[2]d", ErrNotAbove, above, id)
 }

@@ -20,7 +20,7 @@ func (c *cluster) startAbove(id raft.ID, above lockfsm.Token) {
 
 func TestAClusterThatIsFoundedAboveATokenStaysAboveIt(t *testing.T) {
 	t.Parallel()
-	const above = 1<<63 - 1<<54 - 1 // leaves one epoch to found in, and one to recover
+	const above = 1<<63 - 1<<54 - 1 // leaves one epoch to bootstrap in, and one to recover
 	c := newCluster(t, 3)
 	for id := range c.members {
 		c.startAbove(id, above)

@@ -16,7 +16,7 @@ func restartAbove(f *formation, above lockfsm.Token) *formation {
 	return newFormation(f.identity, f.membership, f.configured, above, "", wire.Address{})
 }
 
-// promisedAbove are three founders that have promised, and have not told each other yet.
+// promisedAbove are three initial members that have promised, and have not told each other yet.
 func promisedAbove(above lockfsm.Token) (a, b, c *formation) {
 	a, b, c = trio()
 	a, b, c = restartAbove(a, above), restartAbove(b, above), restartAbove(c, above)
@@ -25,7 +25,7 @@ func promisedAbove(above lockfsm.Token) (a, b, c *formation) {
 	return a, b, c
 }
 
-// A program that knows no such token sends the hello of one that was given zero.
+// A binary that knows no such token sends the hello of one that was given zero.
 func TestFoundersWithDifferentTokensWaitAndSayWhy(t *testing.T) {
 	for _, other := range []lockfsm.Token{0, 36} {
 		a, b, c := trio()

@@ -61,8 +61,8 @@ func (f *formation) checkVersion(hello wire.Hello) error {
 	return err
 }
 
-// tooOldError is the error of a member whose program can't read what the others write. The member takes no part in the
-// cluster until it has a later program.
+// tooOldError is the error of a member whose binary can't read what the others write. The member takes no part in the
+// cluster until it has a newer binary.
 func tooOldError(id raft.ID, needed, supports lockfsm.Version) error {
 	return fmt.Errorf("member %d is too old for the cluster: %w",
 		id, &lockfsm.VersionError{Needed: needed, Supported: supports})
@@ -76,7 +76,7 @@ func (f *formation) checkMember(hello wire.Hello) error {
 	case cluster != wal.ClusterID{} && cluster != f.identity.Cluster:
 		return fmt.Errorf("member %d belongs to another cluster: to %v, and member %d to %v. Correct the addresses "+
 			"in the lists of members. After a recovery, start every member from its new data directory. If "+
-			"they were founded with different --above or releases, found the cluster again in empty data directories",
+			"they were bootstrapped with different --above or releases, bootstrap the cluster again in empty data directories",
 			hello.From, cluster, f.identity.Member, f.identity.Cluster)
 	case isMember, f.hasNewerMembership(hello):
 		return nil

@@ -46,7 +46,7 @@ func TestNamesAreChecked(t *testing.T) {
 	}
 }
 
-// A member whose program can't read what the others write is refused by whichever side notices it. The logs of both say
+// A member whose binary can't read what the others write is refused by whichever side notices it. The logs of both say
 // what to install.
 func TestAMemberThatIsTooOldIsToldOnBothSides(t *testing.T) {
 	a, b, c := trio()

@@ -8,7 +8,7 @@ import (
 	"lockd/wal"
 )
 
-// bootstrap makes durable what the formation decides. When the cluster is founded or joined, it starts the loop.
+// bootstrap makes durable what the formation decides. When the cluster is bootstrapped or joined, it starts the loop.
 func (d *Daemon) bootstrap() {
 	explain := time.NewTicker(repeatInterval)
 	defer explain.Stop()
@@ -23,7 +23,7 @@ func (d *Daemon) bootstrap() {
 				return
 			}
 			d.formation.promised(m)
-			d.logger.Info("promised to found a cluster", "members", describeMembers(m))
+			d.logger.Info("promised to bootstrap a cluster", "members", describeMembers(m))
 			d.peers.Reintroduce()
 		case c := <-d.formation.target:
 			d.enterCluster(c)
@@ -75,15 +75,15 @@ func (d *Daemon) persist(attempt func() error) bool {
 	}
 }
 
-// retryWhileFull repeats an attempt to write until the disk has room. That is safe, because nothing was acknowledged
-// yet.
+// retryWhileFull repeats an attempt to write until the disk has free space. That is safe, because nothing was
+// acknowledged yet.
 func (d *Daemon) retryWhileFull(attempt func() error) error {
 	for {
 		err := attempt()
 		if !errors.Is(err, wal.ErrDiskFull) {
 			return err
 		}
-		d.logger.Error("disk full: the cluster can't be formed until there is room")
+		d.logger.Error("disk full: the cluster can't be formed until there is free space")
 		select {
 		case <-d.closing:
 			return err

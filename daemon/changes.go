@@ -124,7 +124,7 @@ func announcesRollback(e raft.Envelope) bool {
 	return is
 }
 
-// noteVersion logs the version in force. From then on, members whose programs are too old for it are refused.
+// noteVersion logs the version in force. From then on, members whose binaries are too old for it are refused.
 func (l *loop) noteVersion() {
 	if now := l.server.Machine().Version(); now != l.version {
 		l.version = now
@@ -140,7 +140,7 @@ func (l *loop) noteRejections() {
 		return
 	}
 	if now := l.clock(); now >= l.rejected.next {
-		l.logger.Error("dropped a message that no correct member sends: the sender's memory or program may be damaged", "why", last, "count", count)
+		l.logger.Error("dropped a message that no correct member sends: the sender's memory or binary may be damaged", "why", last, "count", count)
 		l.rejected.next = now + 10*time.Second
 	}
 	l.rejected.count = count

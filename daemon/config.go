@@ -20,84 +20,90 @@ import (
 	"lockd/wire"
 )
 
-// Config configures a node. Fields that are zero get their defaults, where they have one.
+// Config configures a node. A field with the zero value gets its default, if it has one.
 type Config struct {
-	// Member is this node's number in the cluster. It must not be zero.
+	// Member is this node's member ID. It must not be zero.
 	Member raft.ID
-	// Members are the founding members of the cluster, this one included, and the addresses (host:port) at which they
-	// listen for each other. The list must be the same at all founding members. Members that were added later, and
-	// their addresses, are found in the log. This node's own address is told to the other members, which dial it if
-	// they can't reach the node elsewhere. An address that stands for all interfaces is not told.
+	// Members maps the initial members of the cluster, including this one, to their peer addresses (host:port). It must
+	// be the same on all initial members. Members that are added later, and their addresses, are recorded in the log.
+	// The node advertises its own address to the other members, which dial it if they can't reach the node at another
+	// address. A wildcard address is not advertised.
 	Members map[raft.ID]string
-	// Join makes a fresh data directory join an existing cluster instead of founding one. The node waits until the
-	// members of that cluster have added it, by its number and its incarnation.
+	// Join makes a node with a fresh data directory join an existing cluster instead of bootstrapping one. The node
+	// waits until that cluster has added it, by its member ID and incarnation.
 	Join bool
-	// Above is a token of an earlier cluster whose marks resources still have. The new cluster's tokens are higher than
-	// all that the earlier one can grant. It must be the same at all founding members, and may stay set afterwards. A
-	// node neither starts in nor joins a cluster that did not begin above it: see ErrNotAbove. Zero: there is none.
+	// Above is a token of an earlier cluster whose marks are still stored in resources, or zero if there is none. The
+	// new cluster's tokens are higher than any that the earlier cluster can grant. Above must be the same on all
+	// initial members, and may stay set after the bootstrap. A node refuses to start in or to join a cluster that did
+	// not begin above this token (see ErrNotAbove).
 	Above lockfsm.Token
 
-	// Directory holds the node's data, and is created if it does not exist. Files, when not nil, is used instead.
+	// Directory holds the node's data, and is created if it does not exist. If Files is not nil, it is used instead.
 	Directory string
 	Files     wal.FS
 
-	// The addresses to listen on, as host:port. PeerAddress is by default this member's entry in Members. ClientAddress
-	// is for gRPC and framed connections. Without HTTPAddress there is no HTTP.
+	// PeerAddress, ClientAddress and HTTPAddress are the addresses to listen on, as host:port. PeerAddress defaults to
+	// this member's entry in Members. ClientAddress serves gRPC and framed connections. If HTTPAddress is empty, the
+	// node does not serve HTTP.
 	PeerAddress, ClientAddress, HTTPAddress string
-	// PeerListener, when not nil, is used instead of PeerAddress. It is for programs that have to know the port before
-	// the node runs.
+	// PeerListener, if not nil, is used instead of PeerAddress. It is for programs that need to know the port before
+	// the node starts.
 	PeerListener net.Listener
-	// The addresses that others are told instead of those that the node listens on. They are needed if the latter stand
-	// for all interfaces, or if there is a proxy in front of them.
+	// AdvertiseClient and AdvertiseHTTP are advertised instead of the addresses that the node listens on. Set them if
+	// the node listens on a wildcard address or is reached through a proxy.
 	AdvertiseClient, AdvertiseHTTP string
 
-	// PeerTLS serves both directions between members, and is mutual if it asks for client certificates. Nil:
-	// connections are not encrypted. The probes answer without a client certificate even if HTTPTLS requires one
+	// PeerTLS, ClientTLS and HTTPTLS configure TLS for the three listeners; with nil, connections are not encrypted.
+	// PeerTLS is used for both incoming and outgoing connections between members, and gives mutual TLS if it requests
+	// client certificates. The health probes answer without a client certificate even if HTTPTLS requires one
 	// (tls.RequireAndVerifyClientCert).
 	PeerTLS, ClientTLS, HTTPTLS *tls.Config
-	// PeerDialTLS, when not nil, returns the configuration for each connection to another member, in place of PeerTLS.
-	// With it, and with GetConfigForClient in the other configurations, certificates and authorities can be renewed
-	// while the node runs.
+	// PeerDialTLS, if not nil, returns the configuration for each outgoing connection to another member, in place of
+	// PeerTLS. Together with GetConfigForClient in the other configurations, it allows certificates and CAs to be
+	// rotated while the node runs.
 	PeerDialTLS func() *tls.Config
-	// PublicMetrics makes /metrics, too, answer clients without a certificate.
+	// PublicMetrics makes /metrics answer clients without a certificate, as the health probes do.
 	PublicMetrics bool
-	// HTTPHosts are further names under which HTTP is served, if it listens on a loopback address without TLS.
-	// Addresses, names without a dot, and the hosts of HTTPAddress and AdvertiseHTTP need no entry.
+	// HTTPHosts lists additional host names that the node accepts if it serves HTTP on a loopback address without TLS.
+	// IP addresses, names without a dot, and the hosts of HTTPAddress and AdvertiseHTTP are always accepted.
 	HTTPHosts []string
 
-	// ElectionTimeout is how long a leader may be silent, and Heartbeat how often it sends a message, at most a third
-	// of the timeout. Both must be the same at all members. The defaults are 300 ms and 50 ms, and the default timeout
-	// grows up to 3 s if the members measure slow disks or links. If either field is set, the timeout does not change.
+	// ElectionTimeout is how long a leader may be silent before an election starts. Heartbeat is the interval of the
+	// leader's heartbeats, at most a third of the timeout. Both must be the same on all members. The defaults are 300
+	// ms and 50 ms, and the default timeout grows up to 3 s if the members measure slow disks or links. If either field
+	// is set, the timeout is fixed.
 	ElectionTimeout, Heartbeat time.Duration
 
-	// ScrubInterval is the time in which all data at rest on the disk is read once, to find what has rotted: an hour by
-	// default. It takes longer if there is so much data that the pauses between two pieces of 64 KiB do not fit.
+	// ScrubInterval is the period in which the node reads all its data on disk once, to detect corruption at rest. The
+	// default is one hour. A pass takes longer if the data is too large to be read in that time with the minimum delay
+	// between two pieces of 64 KiB.
 	ScrubInterval time.Duration
 
 	Limits Limits
-	// Logger is slog.Default by default. The node never waits for it while it serves: another goroutine writes the
-	// lines, and drops them if the handler fails or lags too far. SIGPIPE is caught during these writes.
+	// Logger defaults to slog.Default. The node never blocks on it while serving: another goroutine writes the lines,
+	// and drops them if the handler fails or lags too far. SIGPIPE is caught during these writes.
 	Logger *slog.Logger
-	// Metrics, when not nil, are served together with the node's own.
+	// Metrics, if not nil, collects metrics that are served together with the node's own.
 	Metrics prometheus.Collector
 
-	// Compute, when not nil, is called before the node computes for long outside of its loop, and done when that is
-	// over. A program that limits its processors may want to allow more of them meanwhile.
+	// Compute, if not nil, is called before the node starts a long computation outside its loop, and the returned done
+	// is called when the computation has finished. A program that limits GOMAXPROCS can use it to raise the limit
+	// meanwhile.
 	Compute func() (done func())
 
 	// maxElectionTimeout bounds how far the election timeout may grow. Zero: the timeout is fixed.
 	maxElectionTimeout time.Duration
 }
 
-// Limits bound the load that a node accepts. Fields that are zero get their defaults.
+// Limits bounds the load that a node accepts. A field with the zero value gets its default.
 type Limits struct {
-	Calls         int   // in flight at this node, including those that wait for a lock: 100,000
-	StreamCalls   int   // in flight on one Connect stream: 20,000
-	SnapshotBytes int   // of log between two snapshots, approximately: 8 MiB
-	SegmentBytes  int64 // of one file of the log: wal.DefaultSegmentSize
-	// StateBytes is how large the state may grow on this member; the process needs up to eight times as much memory.
-	// The leader refuses new sessions and locks beyond the smallest value of any voter. The memory for the
-	// connections of the whole process follows from it, too. Zero: no limit.
+	Calls         int   // maximum calls in flight at this node, including those that wait for a lock; default 100,000
+	StreamCalls   int   // maximum calls in flight on one Connect stream; default 20,000
+	SnapshotBytes int   // approximate size of the log between two snapshots; default 8 MiB
+	SegmentBytes  int64 // size of one log segment; default wal.DefaultSegmentSize
+	// StateBytes is the maximum size of the state on this member, or zero for no limit. The process needs up to eight
+	// times as much memory. The leader refuses new sessions and locks beyond the smallest value of any voter. The
+	// memory limit for the connections of the whole process is also derived from it.
 	StateBytes int64
 }
 
@@ -138,7 +144,7 @@ func (c *Config) validate() error {
 	case len(c.Members) == 0:
 		return errors.New("the list of members is empty")
 	case len(c.Members) > wal.MaxMembers:
-		return fmt.Errorf("%d members are too many: the most is %d", len(c.Members), wal.MaxMembers)
+		return fmt.Errorf("%d members are too many: the maximum is %d", len(c.Members), wal.MaxMembers)
 	case c.Members[0] != "":
 		return errors.New("zero is no member")
 	case c.Directory == "" && c.Files == nil:
@@ -206,7 +212,7 @@ func validateAddress(name, address string) error {
 
 func (c *Config) ids() []raft.ID { return slices.Sorted(maps.Keys(c.Members)) }
 
-// ParseMembers reads a list of members and their peer addresses, such as "1=10.0.0.1:7401,2=10.0.0.2:7401".
+// ParseMembers parses a list of members and their peer addresses, such as "1=10.0.0.1:7401,2=10.0.0.2:7401".
 func ParseMembers(list string) (map[raft.ID]string, error) {
 	members := map[raft.ID]string{}
 	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(list), ","), ",") {
@@ -239,5 +245,5 @@ func (c *Config) raft(incarnation uint64) raft.Config {
 const clockInterval = min(time.Second, lockfsm.MinTTL)
 
 // renewalDelay is how long a leader collects renewals. With it, thousands of idle clients cause at most four entries a
-// second, each of which costs a sync on every disk. Short sessions wait for less: see server.Config.
+// second, each of which costs an fsync on every disk. Short sessions wait for less: see server.Config.
 const renewalDelay = 250 * time.Millisecond

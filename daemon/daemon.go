@@ -23,7 +23,7 @@ const closeTimeout = time.Second
 // logTimeout bounds how long a node that starts or closes waits for its logger to write the queued lines.
 const logTimeout = time.Second
 
-// Daemon is a running node. Make it with Start.
+// Daemon is a running node. Create one with Start.
 type Daemon struct {
 	config          Config
 	logger          *slog.Logger
@@ -54,17 +54,18 @@ type Daemon struct {
 	writers      sync.WaitGroup
 
 	closeOnce sync.Once
-	err       error // why the node ended; valid when done is closed
+	err       error // why the node stopped; valid when done is closed
 	done      chan struct{}
 }
 
-// Start starts a node, and returns when the node listens. Ready tells whether the cluster is formed and has a leader.
+// Start starts a node and returns once it is listening. Use Ready to find out whether the cluster is formed and has a
+// leader.
 //
-// Errors name the setting, the address or the file that they are about. Errors of the data directory wrap wal.ErrInUse,
+// Errors name the setting, the address or the file that caused them. Errors of the data directory wrap wal.ErrInUse,
 // wal.ErrWrongMember, wal.ErrNewerFormat, wal.ErrDiskFull or ErrNotAbove, or are one of these:
-//   - a *wal.DamageError, if the directory's identity is damaged, or if a file holds what no program could have written
-//   - a *server.Outdated, if only a later program can read what the directory holds; a running node ends with the same
-//     error when other members send it such data
+//   - a *wal.DamageError, if the directory's identity is damaged or a file holds data that no version of lockd writes
+//   - a *server.Outdated, if the directory holds data that only a newer binary can read; a running node stops with the
+//     same error when other members send it such data
 func Start(config Config) (*Daemon, error) {
 	config = config.withDefaults()
 	if err := config.validate(); err != nil {
@@ -83,10 +84,10 @@ func Start(config Config) (*Daemon, error) {
 	return d, nil
 }
 
-// Done is closed when the node has ended, by itself or by Stop.
+// Done returns a channel that is closed when the node has stopped, because of an error or a call of Stop.
 func (d *Daemon) Done() <-chan struct{} { return d.done }
 
-// Err is why the node ended by itself. Nil: it runs, or was stopped.
+// Err returns the error that stopped the node, or nil if the node is running or was stopped by Stop.
 func (d *Daemon) Err() error {
 	select {
 	case <-d.done:
@@ -96,16 +97,16 @@ func (d *Daemon) Err() error {
 	}
 }
 
-// Incarnation is the number of the data directory. A cluster needs it to add this node.
+// Incarnation returns the random number that identifies the data directory. A cluster needs it to add this node.
 func (d *Daemon) Incarnation() uint64 { return d.incarnation }
 
-// Formed says whether the data directory belongs to a cluster.
+// Formed reports whether the data directory belongs to a cluster.
 func (d *Daemon) Formed() bool { return d.formation.pending() == nil }
 
-// fail ends the node for a reason. Closing has a goroutine of its own, because it waits for the goroutines that call
+// fail stops the node for a reason. Closing has a goroutine of its own, because it waits for the goroutines that call
 // fail.
 func (d *Daemon) fail(err error) {
-	d.logger.Error("the node ends because of an error", "cause", err)
+	d.logger.Error("the node stops because of an error", "cause", err)
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
@@ -113,9 +114,9 @@ func (d *Daemon) fail(err error) {
 	}()
 }
 
-// Stop hands leadership over, answers all open calls, and ends the node. From the call on, the node is not ready. When
-// ctx ends early, Stop waits no longer for other members, nor for a disk that hangs: then the data directory stays in
-// use until the disk responds. Stop returns what went wrong in closing.
+// Stop transfers leadership, answers all pending calls and shuts the node down. The node is not ready from the start of
+// the call. If ctx is done first, Stop no longer waits for other members or for a hanging disk; in the latter case the
+// data directory stays in use until the disk responds. Stop returns any error that occurred while closing.
 func (d *Daemon) Stop(ctx context.Context) error {
 	d.logger.Info("stopping")
 	d.markStopping()
@@ -164,8 +165,8 @@ func (d *Daemon) close(ctx context.Context, cause error) {
 	})
 }
 
-// closeConnections ends all connections at the same time. Other members may learn that this node is gone while a client
-// still receives its answers.
+// closeConnections closes all connections at the same time. Other members may learn that this node is gone while a
+// client still receives its answers.
 func (d *Daemon) closeConnections(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
@@ -181,7 +182,7 @@ func (d *Daemon) closeConnections(ctx context.Context) error {
 }
 
 // closeDisk lets the writers finish what is queued, and closes the log. If the disk hangs for longer than both ctx and
-// closeTimeout, the node ends without it. What was still to be written was not acknowledged.
+// closeTimeout, the node stops without it. What was still to be written was not acknowledged.
 func (d *Daemon) closeDisk(ctx context.Context) error {
 	close(d.disk.stop)
 	close(d.saver.stop)
@@ -202,6 +203,6 @@ func (d *Daemon) closeDisk(ctx context.Context) error {
 	case err := <-closed:
 		return err
 	case <-ctx.Done():
-		return errors.New("the disk hangs: the node ended without it")
+		return errors.New("the disk hangs: the node stopped without it")
 	}
 }

@@ -68,7 +68,7 @@ func (d *Daemon) checkProgress(v *view) error {
 	case v.behind > 0:
 		return fmt.Errorf("this node has applied the log up to entry %d, and lacks %d that are committed", v.status.Applied, v.behind)
 	case stalled > max(maxStall, 2*d.config.ElectionTimeout) && v.status.Full:
-		return fmt.Errorf("the disk is full: records have been waiting for room for %v", stalled.Round(time.Millisecond))
+		return fmt.Errorf("the disk is full: records have been waiting for free space for %v", stalled.Round(time.Millisecond))
 	case stalled > max(maxStall, 2*d.config.ElectionTimeout):
 		return fmt.Errorf("the disk has made nothing durable for %v", stalled.Round(time.Millisecond))
 	}

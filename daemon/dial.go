@@ -31,8 +31,8 @@ func (d *Daemon) dialMembers() {
 	}
 }
 
-// The pauses between two attempts to record a new address in the log. The leader may be busy with another change, or
-// its program may be too old.
+// The delays between two attempts to record a new address in the log. The leader may be busy with another change, or
+// its binary may be too old.
 const (
 	minRelocationDelay = time.Second
 	maxRelocationDelay = time.Minute

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	roomInterval = 100 * time.Millisecond // how often a full disk is asked for room
+	roomInterval = 100 * time.Millisecond // how often a full disk is checked for free space
 	markDelay    = 100 * time.Millisecond // how long the log must be idle before it gets a mark
 )
 
@@ -33,11 +33,11 @@ type disk struct {
 	// The fields below belong to the goroutine.
 	pending        []raft.Record    // taken from the queue, and not appended yet
 	appended       uint64           // sequence of the latest record that was appended
-	durable        uint64           // sequence of the latest durable record; lower only if the disk had no room
+	durable        uint64           // sequence of the latest durable record; lower only if the disk had no free space
 	releaseThrough raft.Index       // the log is to delete entries up to here
-	awaitingRoom   bool             // appended records found no room: they are written again after roomInterval
+	awaitingRoom   bool             // appended records found no free space: they are written again after roomInterval
 	full           bool             // as last told to the server
-	lastSync       time.Time        // when the latest sync ended
+	lastSync       time.Time        // when the latest fsync ended
 	markTimer      <-chan time.Time // fires when the log may have become idle; nil: it has its mark
 }
 
@@ -90,10 +90,11 @@ func (d *disk) stalled() time.Duration {
 	return time.Since(d.waitingSince)
 }
 
-// run works until stop is closed, and then finishes what is queued. An error ends the node, because after a failed
-// write or sync nobody knows what is durable. A full disk is no error: records that found no room are written again.
+// run works until stop is closed, and then finishes what is queued. An error stops the node, because after a failed
+// write or fsync nobody knows what is durable. A full disk is no error: records that found no free space are written
+// again.
 func (d *disk) run() error {
-	var retry <-chan time.Time // runs on over all wake-ups: a busy disk must look for room, too
+	var retry <-chan time.Time // runs on over all wake-ups: a busy disk must look for free space, too
 	for {
 		if !d.awaitingRoom {
 			if err := d.save(); err != nil {
@@ -123,7 +124,8 @@ func (d *disk) run() error {
 	}
 }
 
-// retryForRoom lets records that found no room be written again. When they are durable, it reserves room for more.
+// retryForRoom lets records that found no free space be written again. When they are durable, it reserves space for
+// more.
 func (d *disk) retryForRoom() error {
 	if d.awaitingRoom {
 		d.awaitingRoom = false
@@ -145,9 +147,9 @@ func (d *disk) markWhenIdle() error {
 	return d.log.Mark()
 }
 
-// save makes the queued records durable, any number of them with one sync.
+// save makes the queued records durable, any number of them with one fsync.
 //
-// A sync occupies its processor until Go's scheduler takes that away, and there may be only one processor. So the
+// An fsync occupies its processor until Go's scheduler takes that away, and there may be only one processor. So the
 // messages that the loop has handed out together with the records go first: the other members write while this one
 // does.
 func (d *disk) save() error {
@@ -186,7 +188,7 @@ func (d *disk) takeQueue() {
 	d.releaseThrough, d.releaseQueued = max(d.releaseThrough, d.releaseQueued), 0
 }
 
-// append passes records to the log until one finds no room.
+// append passes records to the log until one finds no free space.
 func (d *disk) append() (err error) {
 	appended := 0
 	for ; appended < len(d.pending); appended++ {
@@ -206,8 +208,8 @@ func (d *disk) append() (err error) {
 	return err
 }
 
-// sync writes the appended records and makes them durable. If they find no room, the log keeps them, and the server is
-// not told that they are durable.
+// sync writes the appended records and makes them durable. If they find no free space, the log keeps them, and the
+// server is not told that they are durable.
 func (d *disk) sync() error {
 	if d.appended == d.durable {
 		return nil
@@ -223,7 +225,7 @@ func (d *disk) sync() error {
 	if d.markTimer == nil {
 		d.markTimer = time.After(markDelay)
 	}
-	runtime.Gosched() // the calls that wait for this sync go first
+	runtime.Gosched() // the calls that wait for this fsync go first
 	defer d.noteProgress()
 	return d.log.Prepare()
 }
@@ -240,16 +242,16 @@ func (d *disk) releaseLog() error {
 	return nil
 }
 
-// noteRoom tells the server when the disk is full, and when it has room again.
+// noteRoom tells the server when the disk is full, and when it has free space again.
 func (d *disk) noteRoom(full bool) {
 	if full == d.full {
 		return
 	}
 	d.full = full
 	if full {
-		d.logger.Error("disk full: commands are refused until there is room")
+		d.logger.Error("disk full: commands are refused until there is free space")
 	} else {
-		d.logger.Info("disk has room again")
+		d.logger.Info("disk has free space again")
 	}
 	d.inbox.postUrgent(raft.Room{Full: full})
 }

@@ -41,7 +41,7 @@ func (f limitedFile) Allocate(size int64) error {
 	return f.File.Allocate(size)
 }
 
-// WriteAt writes one half, and then finds no room.
+// WriteAt writes one half, and then finds no free space.
 func (f limitedFile) WriteAt(data []byte, offset int64) (int, error) {
 	if f.directory.full.Load() && f.directory.copies.Load() {
 		written, err := f.File.WriteAt(data[:len(data)/2], offset)
@@ -175,7 +175,7 @@ func TestABusyDiskLooksForRoomToo(t *testing.T) {
 		d.add(raft.Record{Sequence: sequence, Term: 1, Entries: []raft.Entry{entry}})
 		require.NoError(t, d.save())
 	}
-	require.Empty(t, d.pending, "all found room, but the next one may not")
+	require.Empty(t, d.pending, "all found free space, but the next one may not")
 	directory.full.Store(false)
 
 	ended := make(chan error)

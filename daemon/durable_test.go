@@ -23,14 +23,14 @@ import (
 	"lockd/wal"
 )
 
-// hangingDirectory is a directory whose syncs can be held up.
+// hangingDirectory is a directory whose fsyncs can be held up.
 type hangingDirectory struct {
 	wal.FS
-	syncing chan struct{} // gets a value for each sync that is held up
-	from    string        // not empty: syncs are held up as soon as a file is created whose name begins with this
+	syncing chan struct{} // gets a value for each fsync that is held up
+	from    string        // not empty: fsyncs are held up as soon as a file is created whose name begins with this
 
 	mutex sync.Mutex
-	held  chan struct{} // not nil: every sync waits until this is closed
+	held  chan struct{} // not nil: every fsync waits until this is closed
 }
 
 func newHangingDirectory(t *testing.T) *hangingDirectory {
@@ -192,7 +192,7 @@ func TestANodeStopsWhileTheDiskHangsInFoundingTheCluster(t *testing.T) {
 	config.Files = directory
 	d, err := Start(config)
 	require.NoError(t, err)
-	<-directory.syncing // of the first snapshot, with which the cluster is founded
+	<-directory.syncing // of the first snapshot, with which the cluster is bootstrapped
 	hurry, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorContains(t, d.Stop(hurry), "the disk hangs")

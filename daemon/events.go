@@ -37,7 +37,7 @@ func (d *Daemon) refused(by wire.Hello, reason string) {
 	}
 }
 
-// closed reports that a member closed its connection: its process may have ended.
+// closed reports that a member closed its connection: its process may have exited.
 func (d *Daemon) closed(member raft.ID) {
 	if d.running.Load() {
 		d.inbox.postUrgent(raft.Closed{Member: member})

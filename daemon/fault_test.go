@@ -125,8 +125,8 @@ func TestAStrangerWhoPosesAsAMemberIsRefused(t *testing.T) {
 	c.awaitLog(1, "peer refused")
 }
 
-// smallDisk is a directory with room for a number of bytes. If it copies on write, nothing can be overwritten without
-// room.
+// smallDisk is a directory with free space for a number of bytes. If it copies on write, nothing can be overwritten
+// without free space.
 type smallDisk struct {
 	wal.FS
 	room   atomic.Int64
@@ -167,7 +167,7 @@ func (f smallFile) WriteAt(data []byte, offset int64) (int, error) {
 	return f.File.WriteAt(data, offset)
 }
 
-// startOnSmallDisks starts three members. The returned function sets the room on each of their disks.
+// startOnSmallDisks starts three members. The returned function sets the space on each of their disks.
 func startOnSmallDisks(t *testing.T, copies bool) (c *cluster, setRoom func(bytes int64)) {
 	c = newCluster(t, 3)
 	disks := map[raft.ID]*smallDisk{}
@@ -215,7 +215,7 @@ func TestWhatACommitFoundNoRoomForIsDoneWhenThereIsSome(t *testing.T) {
 	setRoom(1 << 40)
 	require.Greater(t, (<-waiting).GetToken(), before)
 	for id := range c.nodes {
-		c.awaitLog(id, "disk has room again")
+		c.awaitLog(id, "disk has free space again")
 		require.NoError(t, c.nodes[id].Err())
 	}
 }
@@ -236,7 +236,7 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 		cancel()
 		switch refusal = wire.RefusalIn(err); {
 		case refusal != nil:
-		case status.Code(err) == codes.DeadlineExceeded: // accepted just before the disks were full, and written when there is room again
+		case status.Code(err) == codes.DeadlineExceeded: // accepted just before the disks were full, and written when there is free space again
 		default:
 			require.NoError(t, err)
 			granted[name] = result.GetToken()
@@ -244,7 +244,7 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 		require.Less(t, i, 10_000)
 	}
 	require.Greater(t, len(granted), 3)
-	var full []raft.ID // members that refused a command for lack of room, and perhaps others
+	var full []raft.ID // members that refused a command for lack of free space, and perhaps others
 	await(t, func() bool {
 		for id, log := range c.logs {
 			if strings.Contains(log.String(), "disk full") {
@@ -260,7 +260,7 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 		return err == nil
 	})
 	for _, id := range full {
-		c.awaitLog(id, "disk has room again")
+		c.awaitLog(id, "disk has free space again")
 	}
 	for name, token := range granted {
 		checked, err := c.clients[c.leader()].Check(within(t), &lockdv1.CheckRequest{Name: name, Token: token})
@@ -269,7 +269,7 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 	}
 }
 
-// slowDisk is a directory whose syncs take a fixed time.
+// slowDisk is a directory whose fsyncs take a fixed time.
 type slowDisk struct {
 	wal.FS
 	takes time.Duration
@@ -322,7 +322,7 @@ func TestMembersTellHowFarTheyAreFromEachOther(t *testing.T) {
 	require.Regexp(t, `\nlockd_election_time_seconds \d`, c.metrics(1))
 }
 
-// brokenDisk fails every sync once it is broken.
+// brokenDisk fails every fsync once it is broken.
 type brokenDisk struct {
 	wal.FS
 	broken atomic.Bool
@@ -360,7 +360,7 @@ func TestAFailedSyncEndsTheNode(t *testing.T) {
 	session := c.session(c.clients[leader])
 	disks[leader].broken.Store(true)
 	_, err := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: "a", Session: session, Sequence: 1})
-	if err != nil { // the others may have committed the entry before the sync failed
+	if err != nil { // the others may have committed the entry before the fsync failed
 		require.Equal(t, lockdv1.Refusal_UNKNOWN, wire.RefusalIn(err).GetReason(), err)
 	}
 	<-c.nodes[leader].Done()
@@ -397,8 +397,8 @@ func TestAFormedMemberChecksItsConnectionsAgain(t *testing.T) {
 		membership.Members = append(membership.Members, raft.Member{ID: id, Incarnation: hello.Incarnation})
 	}
 	membership.Members = append(membership.Members, raft.Member{ID: 3, Incarnation: 33})
-	c.awaitLog(1, "promised to found a cluster")
-	c.awaitLog(2, "promised to found a cluster")
+	c.awaitLog(1, "promised to bootstrap a cluster")
+	c.awaitLog(2, "promised to bootstrap a cluster")
 	var posed []net.Conn
 	for _, id := range []raft.ID{1, 2} {
 		connection, _ := pose(id, membership)

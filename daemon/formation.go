@@ -13,9 +13,9 @@ import (
 )
 
 // formation knows which members belong to this one's cluster. It makes the hellos, judges those of other members
-// (admission.go), and decides when the cluster can be founded (founding.go). It has no goroutine.
+// (admission.go), and decides when the cluster can be bootstrapped (founding.go). It has no goroutine.
 type formation struct {
-	configured  []raft.ID     // the founding members, in rising order; empty: the node joins a cluster
+	configured  []raft.ID     // the initial members, in rising order; empty: the node joins a cluster
 	above       lockfsm.Token // Config.Above
 	peerAddress string        // where this member asks others to dial it; empty: at no address
 	own         wire.Address  // where this member serves clients
@@ -34,7 +34,7 @@ type formation struct {
 	// the promised directories are kept.
 	hellos  map[raft.ID]wire.Hello
 	chosen  raft.Membership // the promise that is on the disk or about to be; empty: none yet
-	decided bool            // a cluster to found or to join
+	decided bool            // a cluster to bootstrap or to join
 	// obstacle is why this member may never belong to a cluster, as far as it can tell.
 	obstacle string
 }

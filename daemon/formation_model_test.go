@@ -18,7 +18,7 @@ type model struct {
 	t     *rapid.T
 	nodes []*modelNode
 	sent  []sentHello
-	// founded is every membership with which a cluster was founded, even if its directories are lost since.
+	// founded is every membership with which a cluster was bootstrapped, even if its directories are lost since.
 	founded     []raft.Membership
 	incarnation uint64
 }
@@ -104,7 +104,7 @@ func (n *model) write(node *modelNode, dies bool) {
 	}
 }
 
-// check is the invariant: two founded clusters are the same, or have no directory in common.
+// check is the invariant: two bootstrapped clusters are the same, or have no directory in common.
 func (n *model) check() {
 	for i, a := range n.founded {
 		for _, b := range n.founded[:i] {
@@ -212,7 +212,7 @@ func TestFormationSucceedsHoweverOftenNodesRestart(t *testing.T) {
 	})
 }
 
-// Founders are restarted with other tokens at any time, while their earlier hellos are still on their way.
+// Initial members are restarted with other tokens at any time, while their earlier hellos are still on their way.
 func TestNoFounderBeginsBelowItsToken(t *testing.T) {
 	tokens := rapid.SampledFrom([]lockfsm.Token{0, 35, 1 << 60})
 	rapid.Check(t, func(t *rapid.T) {

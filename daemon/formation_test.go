@@ -69,7 +69,7 @@ func formedTrio(t *testing.T) (a, b, c *formation) {
 	return a, b, c
 }
 
-// A member tells its address in its own entry of the membership. Older programs, which don't look for the address
+// A member tells its address in its own entry of the membership. Older binaries, which don't look for the address
 // there, can still read the hello.
 func TestAMemberTellsWhereItListens(t *testing.T) {
 	a, b, _ := formedTrio(t)

@@ -10,9 +10,9 @@ import (
 	"lockd/wire"
 )
 
-// targetCluster is the cluster that a data directory is to belong to: one to found, or an existing one to join.
+// targetCluster is the cluster that a data directory is to belong to: one to bootstrap, or an existing one to join.
 //
-// The founding members have to agree on who they are. Each of them knows the data directories of the others only from
+// The initial members have to agree on who they are. Each of them knows the data directories of the others only from
 // their hellos, and any of them may have lost its directory since, or have heard of different ones. If hellos alone
 // were enough, two halves of the same nodes could found two clusters. The second, empty one would grant the tokens of
 // the first again. So the members exchange promises:
@@ -20,17 +20,17 @@ import (
 //  1. A member that has heard of the directories of all others promises the membership of exactly these directories.
 //     The promise is durable before any hello tells it. A directory promises once in its life, and never takes the
 //     promise back.
-//  2. A member founds the promised cluster when every directory in it has told the same promise. Promises hold for
+//  2. A member bootstraps the promised cluster when every directory in it has told the same promise. Promises hold for
 //     ever. So it does not matter how old a hello is, or whether its sender still runs.
-//  3. A member that hears that its promised cluster is founded joins it.
+//  3. A member that hears that its promised cluster is bootstrapped joins it.
 //
-// Therefore all directories of a cluster have promised it. Since each promises only once, two founded clusters have no
-// directory in common, and no directory votes in both. A member that acts on old hellos after an hour's pause does no
-// harm, and neither does one that was given a wrong address.
+// Therefore all directories of a cluster have promised it. Since each promises only once, two bootstrapped clusters
+// have no directory in common, and no directory votes in both. A member that acts on old hellos after an hour's pause
+// does no harm, and neither does one that was given a wrong address.
 //
-// The price is that a promise may be void: one of its directories was lost before the cluster was founded. The member
-// can't know that no other member has founded the cluster, and waits. It reports that (voidPromise). The operator, who
-// sees all nodes, empties its data directory.
+// The price is that a promise may be void: one of its directories was lost before the cluster was bootstrapped. The
+// member can't know that no other member has bootstrapped the cluster, and waits. It reports that (voidPromise). The
+// operator, who sees all nodes, empties its data directory.
 type targetCluster struct {
 	cluster    wal.ClusterID
 	membership raft.Membership // empty: the cluster exists, and the node joins it
@@ -38,10 +38,10 @@ type targetCluster struct {
 
 func (c targetCluster) joins() bool { return len(c.membership.Members) == 0 }
 
-// checkFounder is the rule of a member that founds a cluster with others.
+// checkFounder is the rule of a member that bootstraps a cluster with others.
 func (f *formation) checkFounder(hello wire.Hello) error {
 	if !slices.Contains(f.configured, hello.From) {
-		return fmt.Errorf("member %d is unknown to member %d, whose members are %s. Give all founding members the "+
+		return fmt.Errorf("member %d is unknown to member %d, whose members are %s. Give all initial members the "+
 			"same list of members, and start a later one with join: true",
 			hello.From, f.identity.Member, joinIDs(f.configured))
 	}
@@ -63,7 +63,7 @@ func (f *formation) checkFounder(hello wire.Hello) error {
 	return nil
 }
 
-// checkPromise says why this member can't found a cluster with another founding member. Any data directory will do
+// checkPromise says why this member can't bootstrap a cluster with another initial member. Any data directory will do
 // while it has not chosen its promise.
 func (f *formation) checkPromise(hello wire.Hello) error {
 	if err := f.checkSameAbove(hello); err != nil {
@@ -74,11 +74,11 @@ func (f *formation) checkPromise(hello wire.Hello) error {
 	}
 	if expected, _ := incarnationOf(f.chosen, hello.From); hello.Incarnation != expected {
 		return voidPromise("member %d lost its data directory, or two nodes run as this member: its incarnation is "+
-			"%016x, and member %d has promised to found a cluster with %016x",
+			"%016x, and member %d has promised to bootstrap a cluster with %016x",
 			hello.From, hello.Incarnation, f.identity.Member, expected)
 	}
 	if len(hello.Membership.Members) > 0 && !sameMembers(hello.Membership, f.chosen) {
-		return voidPromise("members %d and %d have promised to found different clusters: %s, and %s",
+		return voidPromise("members %d and %d have promised to bootstrap different clusters: %s, and %s",
 			hello.From, f.identity.Member, describeMembers(hello.Membership), describeMembers(f.chosen))
 	}
 	return nil
@@ -90,7 +90,7 @@ func voidPromise(format string, details ...any) error {
 		"their data directories, which hold nothing yet, and start them again", details...)
 }
 
-// checkFoundedCluster says why a cluster that was founded is not the one that this member has promised.
+// checkFoundedCluster says why a cluster that was bootstrapped is not the one that this member has promised.
 func (f *formation) checkFoundedCluster(hello wire.Hello) error {
 	self := f.identity.Member
 	expected, found := incarnationOf(hello.Membership, self)
@@ -109,7 +109,8 @@ func (f *formation) checkFoundedCluster(hello wire.Hello) error {
 		hello.From, self, self, replaceAdvice)
 }
 
-// advance takes the next step that is possible: to choose a promise, or to found the cluster that all have promised.
+// advance takes the next step that is possible: to choose a promise, or to bootstrap the cluster that all have
+// promised.
 func (f *formation) advance() {
 	if f.identity.Formed() {
 		return
@@ -123,7 +124,7 @@ func (f *formation) advance() {
 	}
 }
 
-// unheard are the founding members that have sent no hello.
+// unheard are the initial members that have sent no hello.
 func (f *formation) unheard() (ids []raft.ID) {
 	for _, id := range f.configured {
 		if _, heard := f.hellos[id]; !heard && id != f.identity.Member {
@@ -149,7 +150,7 @@ func (f *formation) conflict() error {
 	would := f.heardMembership()
 	for _, id := range f.configured {
 		if other := f.hellos[id].Membership; len(other.Members) > 0 && !sameMembers(other, would) {
-			return voidPromise("member %d has promised to found a cluster of %s, and member %d has heard of %s",
+			return voidPromise("member %d has promised to bootstrap a cluster of %s, and member %d has heard of %s",
 				id, describeMembers(other), f.identity.Member, describeMembers(would))
 		}
 	}
@@ -178,7 +179,7 @@ func (f *formation) decide(c targetCluster) {
 
 // clusterOf is the ID of the cluster that these members found. It is a hash of their numbers and incarnations. So each
 // member finds the same ID by itself, and a cluster of other directories has another one. A cluster that is
-// founded above a token adds its epoch (above.go), and one with a random start has another hash (random_start.go).
+// bootstrapped above a token adds its epoch (above.go), and one with a random start has another hash (random_start.go).
 func clusterOf(m raft.Membership) (cluster wal.ClusterID) {
 	sum := sha256.Sum256(raft.AppendMembership([]byte("lockd cluster "), m))
 	copy(cluster[:], sum[:])

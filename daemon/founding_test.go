@@ -101,7 +101,7 @@ func TestAMemberDoesNotPromiseAgainstAnother(t *testing.T) {
 	require.ErrorContains(t, ofReplaced, "member 3 lost its data directory")
 	_, _ = meet(b, replaced)
 	require.Empty(t, b.promising)
-	require.ErrorContains(t, b.pending(), "member 1 has promised to found a cluster of 1:000000000000000b, 2:0000000000000016, 3:0000000000000021")
+	require.ErrorContains(t, b.pending(), "member 1 has promised to bootstrap a cluster of 1:000000000000000b, 2:0000000000000016, 3:0000000000000021")
 
 	a = unformed(1, 111)
 	meetAll(a, b, replaced)

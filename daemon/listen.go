@@ -31,13 +31,13 @@ func listen(who, setting, address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// PeerAddress is where the node listens for other members.
+// PeerAddress returns the address on which the node listens for other members.
 func (d *Daemon) PeerAddress() string { return d.peerListener.Addr().String() }
 
-// ClientAddress is where the node serves gRPC.
+// ClientAddress returns the address on which the node serves gRPC.
 func (d *Daemon) ClientAddress() string { return d.clientListener.Addr().String() }
 
-// HTTPAddress is where the node serves HTTP. Empty: nowhere.
+// HTTPAddress returns the address on which the node serves HTTP, or "" if it does not serve HTTP.
 func (d *Daemon) HTTPAddress() string {
 	if d.httpListener == nil {
 		return ""

@@ -45,7 +45,7 @@ type loop struct {
 	electionTime time.Duration // as last passed on
 	hole         raft.Hole     // the missing part of the log, as last logged
 	version      lockfsm.Version
-	fail         func(error) // ends the node; nil: it was called
+	fail         func(error) // stops the node; nil: it was called
 	abstains     bool        // whether the node abstains from votes, as last logged
 	rejected     rejections
 	removed      bool                  // whether the node was removed from its cluster, as last logged

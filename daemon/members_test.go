@@ -141,8 +141,8 @@ func TestTheLeaderIsRemoved(t *testing.T) {
 	require.NotZero(t, c.acquire("a", c.session(c.clients[c.leader()]), 1))
 }
 
-// A node with an empty disk under the number of a member is not that member, whether it founds or joins. It may join
-// when that member is removed.
+// A node with an empty disk under the number of a member is not that member, whether it bootstraps or joins. It may
+// join when that member is removed.
 func TestAnEmptyDiskUnderAnOldNumber(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)

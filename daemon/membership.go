@@ -54,7 +54,7 @@ func describeMembers(m raft.Membership) string {
 func randomNonzero() uint64 {
 	for {
 		var random [8]byte
-		_, _ = rand.Read(random[:]) // it never fails: the process ends instead
+		_, _ = rand.Read(random[:]) // it never fails: the process exits instead
 		if drawn := binary.LittleEndian.Uint64(random[:]); drawn != 0 {
 			return drawn
 		}

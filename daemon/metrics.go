@@ -93,7 +93,7 @@ var gauges = []gauge{
 		}
 		return 0
 	}),
-	measured("disk_full", "1 while the disk has no room for more records.", func(v *view) uint64 {
+	measured("disk_full", "1 while the disk has no free space for more records.", func(v *view) uint64 {
 		if v.status.Full {
 			return 1
 		}
@@ -115,7 +115,7 @@ var gauges = []gauge{
 		func(v *view) uint64 { return uint64(v.status.Hole.First) }),
 	measured("log_missing_last", "The last entry that may be missing from the log, 0 when none is missing.", func(v *view) uint64 { return uint64(v.status.Hole.Last) }),
 	measured("version", "The version in force, in which the cluster writes its data.", func(v *view) uint64 { return uint64(v.version) }),
-	measured("version_supported", "The latest version that this node's program can read.", func(*view) uint64 { return uint64(supported) }),
+	measured("version_supported", "The latest version that this node's binary can read.", func(*view) uint64 { return uint64(supported) }),
 	measured("in_doubt", "1 while the node abstains from votes, because its last record is lost and not all other voters have told their terms.", func(v *view) uint64 {
 		if v.status.Doubt {
 			return 1

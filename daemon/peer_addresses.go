@@ -14,7 +14,7 @@ import (
 // which is tried first:
 //
 //  1. the cluster's log, for members that were added or have moved
-//  2. this node's configuration, for founding members
+//  2. this node's configuration, for initial members
 //  3. the member itself, which tells its address in each hello
 //
 // So a member may get a new address in its own configuration alone: it dials the others, and they learn where to find

@@ -13,7 +13,7 @@ import (
 // errStopping says that the node is closing, or is about to.
 var errStopping = errors.New("the node is stopping")
 
-// errStarting is for the moment between the founding of the cluster and the first turn of the loop.
+// errStarting is for the moment between the bootstrap of the cluster and the first turn of the loop.
 var errStarting = errors.New("the node is starting")
 
 // startupState says why the loop does not run yet.
@@ -36,8 +36,9 @@ func (d *Daemon) healthy(ctx context.Context) error {
 	return err
 }
 
-// Ready says why this node should get no calls at the moment. Nil: it hears the leader and can answer it, has applied
-// what the leader has committed, and its disk works. Then another member may be restarted.
+// Ready returns nil if the node is ready for calls, and otherwise an error that says why it is not. A node is ready if
+// it hears from the leader and can reply to it, has applied what the leader has committed, and has a working disk. It
+// is then safe to restart another member.
 func (d *Daemon) Ready(ctx context.Context) error {
 	if err := d.Err(); err != nil {
 		return err

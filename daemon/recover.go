@@ -17,43 +17,42 @@ import (
 	"lockd/wal"
 )
 
-// Recovery describes the cluster that is to succeed one that can't go on.
+// Recovery describes the new cluster that replaces one that can't continue.
 type Recovery struct {
 	Members []raft.ID
-	// Addresses are where the members listen for each other, as host:port. A missing address is taken from the old
-	// cluster's log.
+	// Addresses are the members' peer addresses, as host:port. A missing address is taken from the old cluster's log.
 	Addresses map[raft.ID]string
-	// Directory is created by the recovery, with a directory in it for each member, named by its number. It must not
-	// exist.
+	// Directory is the directory that the recovery creates, with a subdirectory for each member, named after its ID. It
+	// must not exist yet.
 	Directory string
-	// Above is a token of another cluster that was recovered from the same old cluster. Zero: there is none.
+	// Above is a token of another cluster that was recovered from the same old cluster, or zero if there is none.
 	Above lockfsm.Token
-	// GrantDelay is for how long the new cluster grants no lock, counted while it has a leader. With the longest TTL of
-	// the old cluster, no old holder believes in its lease any more by then. At most lockfsm.MaxTTL.
+	// GrantDelay is how long the new cluster waits before it grants any lock. Only time during which it has a leader
+	// counts. If GrantDelay is the longest TTL of the old cluster, the leases of all old holders have expired by then.
+	// The maximum is lockfsm.MaxTTL.
 	GrantDelay time.Duration
 }
 
 // Recovered is a new cluster, ready to be started.
 type Recovered struct {
 	Cluster     wal.ClusterID
-	Epoch       lockfsm.Epoch      // all tokens of the cluster are higher
-	Directories map[raft.ID]string // one for each member, formed, and to be used once
+	Epoch       lockfsm.Epoch      // all tokens of the new cluster are higher than this
+	Directories map[raft.ID]string // a bootstrapped data directory for each member; use each only once
 }
 
 // initialSegmentSize is the length of a new directory's first segment. It is short, because the directory is to be
 // copied to another machine.
 const initialSegmentSize = 64 << 10
 
-// Recover creates the data directories of a new cluster. The new cluster knows no sessions and no lock holders. Its
-// tokens are higher than all that the old cluster can grant, and than those of the old cluster's other known
-// successors. The version in force stays. The old directory gets a mark that retires it, and is not changed
-// otherwise.
+// Recover creates the data directories of a new cluster, which has no sessions and no lock holders. Its tokens are
+// higher than any that the old cluster can grant, and higher than those of the old cluster's other known successors.
+// The cluster version stays the same. The old directory is marked as retired, and is otherwise unchanged.
 //
-// The members need not agree on the founding by promises over the network (founding.go), because one process writes all
-// directories. Members of the old cluster have another cluster ID, and are refused.
+// The members need not exchange promises over the network to bootstrap (founding.go), because one process writes all
+// directories. Members of the old cluster have a different cluster ID and are refused.
 //
-// The new directory appears as a whole or not at all. Errors wrap fs.ErrExist, lockfsm.ErrNoMoreEpochs,
-// wal.ErrDiskFull, or an error of the operating system.
+// The new directory is created atomically. Errors wrap fs.ErrExist, lockfsm.ErrNoMoreEpochs, wal.ErrDiskFull, or an
+// error of the operating system.
 func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	recovery.Directory = filepath.Clean(recovery.Directory)
 	if err := r.Check(recovery); err != nil {
@@ -75,8 +74,8 @@ func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	return recovered, r.writeCluster(recovery.Directory, recovered.Cluster, first)
 }
 
-// Locate returns the members' addresses that the new cluster will know. A member that is missing is found by the lists
-// in the members' configurations.
+// Locate returns the peer addresses that the new cluster will have in its log. A member that is missing from the result
+// is reached at the address in the other members' Config.Members.
 func (r *Salvage) Locate(recovery Recovery) map[raft.ID]string {
 	addresses := maps.Clone(recovery.Addresses)
 	if addresses == nil {
@@ -91,7 +90,7 @@ func (r *Salvage) Locate(recovery Recovery) map[raft.ID]string {
 	return addresses
 }
 
-// Check says what stands in the way of a recovery, as far as that can be told in advance.
+// Check returns an error if recovery can't succeed, as far as that is known in advance.
 func (r *Salvage) Check(recovery Recovery) error {
 	_, err := lockfsm.NextEpoch(r.highestToken(recovery), 0)
 	if err := errors.Join(err, recovery.validate()); err != nil {

@@ -11,20 +11,22 @@ import (
 	"lockd/wal"
 )
 
-// Salvage is what is left of a cluster that can't go on: one of its data directories, or a saved snapshot.
+// Salvage is what is left of a cluster that can't continue: one of its data directories, or a saved snapshot.
 type Salvage struct {
-	// Name identifies the old cluster to the operator who gives it up: the cluster's ID or, since a saved snapshot does
-	// not contain that, a digest of the snapshot.
+	// Name identifies the old cluster to the operator who abandons it. It is the cluster's ID or, for a saved snapshot,
+	// which does not contain the ID, a digest of the snapshot.
 	Name   string
-	Member raft.ID // the owner of the directory; zero: this is a saved snapshot
-	// Machine is the lock machine after the last readable entry. Whether that entry was committed can't be told from
-	// one member alone. It does not matter: a recovery takes over only the epoch of the tokens, which no entry changes.
+	Member raft.ID // the member that owned the directory, or zero for a saved snapshot
+	// Machine is the lock state machine after the last readable entry. One member alone can't tell whether that entry
+	// was committed. This does not matter, because a recovery takes over only the epoch of the tokens, which no entry
+	// changes.
 	Machine *lockfsm.Machine
 	Damage  []*wal.DamageError
-	// Addresses are the members' addresses in the old cluster's log. Founding members are missing unless they have
-	// moved, since their addresses stand in their configurations. A saved snapshot has no addresses.
+	// Addresses are the members' addresses in the old cluster's log. Initial members appear only if their address has
+	// changed, because their original addresses are in their configurations. A saved snapshot has no addresses.
 	Addresses map[raft.ID]string
-	// Successor is another cluster that was recovered from the same directory before. Zero: there is none.
+	// Successor is the cluster that was previously recovered from the same directory, or the zero value if there is
+	// none.
 	Successor wal.Successor
 
 	directory string
@@ -54,7 +56,7 @@ func loggedAddresses(s *wal.Salvage) map[raft.ID]string {
 	last := s.Snapshot.Membership
 	for i := range s.Entries {
 		if e := &s.Entries[i]; e.Kind == raft.KindMembers {
-			if m, err := raft.DecodeMembership(e.Data); err == nil { // else it is a later program's
+			if m, err := raft.DecodeMembership(e.Data); err == nil { // else a newer binary wrote it
 				last = m
 			}
 		}
@@ -68,13 +70,13 @@ func loggedAddresses(s *wal.Salvage) map[raft.ID]string {
 	return addresses
 }
 
-// What can be wrong with the file of a saved snapshot.
+// The errors for a file that is not a valid saved snapshot.
 var (
 	ErrNoSnapshot      = errors.New("not a saved snapshot")
 	ErrDamagedSnapshot = errors.New("a saved snapshot that is damaged or cut short, or none at all")
 )
 
-// maxVersionsAhead is how many versions ahead of this program a snapshot may be. Versions are counted one by one, while
+// maxVersionsAhead is how many versions ahead of this binary a snapshot may be. Versions are counted one by one, while
 // the first bytes of a text or an archive would be a version far beyond that.
 const maxVersionsAhead = 6
 

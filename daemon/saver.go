@@ -40,8 +40,8 @@ func (s *saver) order(snapshot server.Snapshotting) {
 	}
 }
 
-// run works until stop is closed. An error of the disk ends the node. The goroutine has a thread of its own: its system
-// calls are long, and on a shared thread the news that records are durable would wait for them.
+// run works until stop is closed. An error of the disk stops the node. The goroutine has a thread of its own: its
+// system calls are long, and on a shared thread the news that records are durable would wait for them.
 func (s *saver) run() error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// scrubPause is the least time between two pieces of 64 KiB. However much there is to read, the disk has most of
+	// scrubPause is the minimum time between two pieces of 64 KiB. However much there is to read, the disk has most of
 	// its time for records.
 	scrubPause = 5 * time.Millisecond
 	// replaceInterval is how often the server is reminded of damaged files until they are replaced.
 	replaceInterval = time.Second
 )
 
-// scrubber searches the files that the log has at rest for rot, evenly over its interval, and has the server replace
-// damaged ones. It only reads from the disk.
+// scrubber searches the files that the log has at rest for corruption, evenly over its interval, and has the server
+// replace damaged ones. It only reads from the disk.
 type scrubber struct {
 	log      *wal.Log
 	inbox    *inbox
@@ -58,7 +58,7 @@ func (s *scrubber) run() error {
 	}
 }
 
-// pieceDelay is how long to wait before the next piece, when so many bytes are left to read in the remaining time.
+// pieceDelay is how long to wait before the next piece, so that the remaining bytes are spread over the remaining time.
 func pieceDelay(left int64, remaining time.Duration) time.Duration {
 	pieces := (left + wal.ScrubPiece - 1) / wal.ScrubPiece
 	return max(scrubPause, remaining/time.Duration(1+pieces))
@@ -70,10 +70,10 @@ func (s *scrubber) step(scrub *wal.Scrub) (over bool) {
 	var damage *wal.DamageError
 	switch {
 	case errors.As(err, &damage):
-		s.logger.Error("a file in use has rotted on the disk: a new snapshot will replace it",
+		s.logger.Error("a file in use is corrupt on disk: a new snapshot will replace it",
 			"file", damage.File, "byte", damage.Offset, "first", uint64(damage.First), "last", uint64(damage.Last), "damage", damage)
 	case err != nil:
-		s.logger.Warn("a file can't be checked for rot", "cause", err)
+		s.logger.Warn("a file can't be checked for corruption", "cause", err)
 	}
 	return over
 }
@@ -82,7 +82,7 @@ func (s *scrubber) step(scrub *wal.Scrub) (over bool) {
 func (s *scrubber) requestReplacement() (damaged bool) {
 	if _, healed := s.log.Rot(); healed > s.replaced {
 		s.replaced = healed
-		s.logger.Info("files that had rotted are replaced", "files", healed)
+		s.logger.Info("corrupt files are replaced", "files", healed)
 	}
 	cure := s.log.Cure()
 	if cure == 0 {

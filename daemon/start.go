@@ -54,7 +54,7 @@ func (d *Daemon) open() error {
 // checkDirectory finds settings that contradict what the data directory holds.
 func (c *Config) checkDirectory(recovered wal.Recovered) error {
 	if c.Join && len(recovered.Identity.Promised.Members) > 0 {
-		return errors.New("the data directory has promised to found a cluster, and can't join another one: empty it, if no cluster was founded with it")
+		return errors.New("the data directory has promised to bootstrap a cluster, and can't join another one: empty it, if no cluster was bootstrapped with it")
 	}
 	if entry := recovered.Stored.Snapshot.Index; entry != 0 {
 		return checkAbove(c.Member, c.Above, entry)
@@ -121,7 +121,8 @@ func (d *Daemon) serve(node *server.Server) {
 	}
 }
 
-// founders are the members with which this node founds a cluster, if its data directory belongs to none.
+// founders returns the initial members with which this node bootstraps a cluster, if its data directory belongs to
+// none.
 func (d *Daemon) founders() []raft.ID {
 	if d.config.Join {
 		return nil

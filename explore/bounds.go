@@ -19,7 +19,7 @@ type Bounds struct {
 	Late       int
 	Proposals  int
 	Changes    int // membership changes, each of which removes one or more voters
-	Removed    int // the most voters that one change removes
+	Removed    int // the maximum number of voters that one change removes
 	Duplicates int // messages that arrive again
 	Crashes    int // losses of power, each of which loses unfinished records
 	Timeouts   int // election timeouts, heartbeats and quorum checks

@@ -60,8 +60,8 @@
 // Pre-votes. The number of a pre-vote only says whether a message belongs to the present one (pre_vote.go).
 //
 // Loss needs no action: a message that never arrives was lost. The bound Late keeps messages from arriving ever later:
-// when time passes for any member, at most so many messages and unfinished records stay in flight. With Late 0 the
-// network delivers or loses each message before anything falls due, in any order. Lost are messages that arrive after a
+// when time passes for any member, at most Late messages and unfinished records stay in flight. With Late 0 the network
+// delivers or loses each message before anything falls due, in any order. Lost are messages that arrive after a
 // timeout, or another action that lets time pass, which came after their sending. Each step of Late brings back more of
 // them.
 //

@@ -55,7 +55,7 @@ func configuration(id raft.ID) raft.Config {
 	}
 }
 
-// founder returns a member of a new cluster. All are alike.
+// founder returns an initial member of a new cluster. All are alike.
 func founder(id raft.ID, nodes int) *member {
 	stored := raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1}}
 	for other := raft.ID(1); other <= raft.ID(nodes); other++ {

@@ -74,7 +74,7 @@ func benchmarkCost(b *testing.B, prepare func(*testing.B, *Guard) func(Token) er
 	}
 }
 
-// BenchmarkCostOfWrite writes 1 KiB into a file, without a sync.
+// BenchmarkCostOfWrite writes 1 KiB into a file, without an fsync.
 func BenchmarkCostOfWrite(b *testing.B) {
 	benchmarkCost(b, func(b *testing.B, guard *Guard) func(Token) error {
 		file, err := os.Create(filepath.Join(b.TempDir(), "document"))

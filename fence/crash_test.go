@@ -12,8 +12,8 @@ import (
 
 var errDisk = errors.New("the disk says no")
 
-// powerLossMachine is a machine with a durable guard that can lose power. Its disk keeps only what was synced: the
-// content of a file at its last sync, under the name it had at the last sync of the directory.
+// powerLossMachine is a machine with a durable guard that can lose power. Its disk keeps only what was fsynced: the
+// content of a file at its last fsync, under the name it had at the last fsync of the directory.
 type powerLossMachine struct {
 	prefix    string // of its directories; there is a new one after each loss of power
 	losses    int
@@ -23,7 +23,7 @@ type powerLossMachine struct {
 	synced  map[*os.File][]byte
 	renamed *os.File // the file of marks as the running system sees it
 	placed  *os.File // the file of marks as the disk has it
-	newest  *os.File // the file that was synced last
+	newest  *os.File // the file that was fsynced last
 }
 
 func newPowerLossMachine(t *rapid.T, prefix string) *powerLossMachine {

@@ -8,15 +8,15 @@
 // either side closes this gap, because the delay can always come right before the write. Only the resource itself sees
 // both clients.
 //
-// So every grant carries a fencing token, a number that only rises. The holder sends the token with each operation, and
-// the resource remembers the highest token that it has seen, its mark:
+// So every grant carries a fencing token, a number that only increases. The holder sends the token with each operation,
+// and the resource remembers the highest token that it has seen, its mark:
 //
 //	client A is granted the lock with token 34, reads, and is stopped
 //	A's lease runs out; client B is granted the lock with token 35
 //	B writes with 35: accepted, and the mark of the resource is 35
 //	A continues and writes with 34: refused
 //
-// A [Guard] keeps these marks. [Guard.Do] compares the token with the mark of the resource, raises the mark, and runs
+// A [Guard] stores these marks. [Guard.Do] compares the token with the mark of the resource, raises the mark, and runs
 // the operation. No other operation on the same resource runs in between; other resources are not affected. A token
 // equal to the mark is accepted, because one grant covers any number of operations. Zero is never a token.
 //
@@ -36,40 +36,40 @@
 //
 // [New] keeps marks in memory. This is right for a resource in the memory of the same process. A resource that outlives
 // the process needs [Open]. Otherwise a restart forgets token 35, and A's late write is accepted after all. A durable
-// guard syncs a raised mark to disk before the operation begins, so after any crash the mark is on disk if the
-// operation had an effect. An equal token writes nothing: a holder pays for one sync per resource, not per operation.
+// guard fsyncs a raised mark to disk before the operation begins, so after any crash the mark is on disk if the
+// operation had an effect. An equal token writes nothing: a holder pays for one fsync per resource, not per operation.
 //
 // The marks are in one file of fixed-size records (record.go shows the format). Open reads the file, drops a record
-// that a crash left unfinished, and writes the file again, because what it read may have been in the page cache only.
-// Any other damage is a [DamageError] that names the file and the position. A guard that guessed could accept an old
-// holder.
+// that a crash left unfinished, and writes the file again, because the data may have been only in the page cache. Any
+// other damage is a [DamageError] that names the file and the position. The guard does not guess, because a wrong guess
+// could admit an old holder.
 //
-// A failed sync is not retried: the guard then refuses everything with [ErrBroken] until its directory is opened again.
-// A full disk or quota refuses only the operations whose marks find no room, and the guard accepts them again once
-// there is room. Marks of different resources are synced one after the other. So the number of syncs per second limits
-// how often locks change hands, but not how fast holders work. Only one guard can open a directory at a time. The
-// directory belongs on a local file system, since the guard is only as durable as the syncs and renames of that file
-// system.
+// A failed fsync is not retried: the guard then refuses everything with [ErrBroken] until its directory is opened
+// again. If the disk or the quota is full, the guard refuses only the operations whose marks can't be written, and
+// accepts them again once there is free space. Marks of different resources are fsynced one after the other. So the
+// fsync rate limits how often locks change hands, but not how fast holders work. Only one guard can open a directory at
+// a time. Put the directory on a local file system, because the guard is only as durable as that file system's fsync
+// and rename.
 //
-// Marks are never deleted, because a deleted mark would let an old token in. A resource costs less than 250 bytes of
+// Marks are never deleted, because a deleted mark would admit an old token. A resource costs less than 250 bytes of
 // memory for the life of its guard, whatever the length of its name, since names are kept as hashes. On disk it costs
 // 64 bytes, and up to three times that plus 256 KiB between compactions. Resource names should come from existing
-// resources, not from untrusted input, which could fill both.
+// resources, not from untrusted input, which could exhaust memory and disk.
 //
 // # What a guard cannot do
 //
-// It does not know whether a token was ever granted. A client that invents a high token locks out the true holder. So
-// authenticate clients first.
+// A guard does not know whether a token was ever granted. A client that invents a high token locks out the true holder.
+// So authenticate clients first.
 //
-// It protects only what happens inside Do. If an operation hands its work to a goroutine, a queue or another machine
-// and returns, that work runs unguarded. Pass the token along and compare it again at the other end. The same holds for
-// an operation that a crash cuts short while a storage system still executes it.
+// A guard protects only what happens inside Do. If an operation hands its work to a goroutine, a queue or another
+// machine and returns, that work runs unguarded. Pass the token along and compare it again at the other end. The same
+// holds for an operation that a crash interrupts while a storage system still executes it.
 //
-// It does not undo. An operation that fails halfway or panics leaves its effects, so its mark stays raised.
+// A guard does not roll back. An operation that fails halfway or panics leaves its effects, so its mark stays raised.
 //
-// It does not interrupt. If a holder stops in the middle of an operation, the next holder waits until the operation
-// ends. So limit its time: over HTTP with the server's ReadTimeout, or by reading the whole request before calling the
-// guard.
+// A guard does not interrupt an operation. If a holder stops in the middle of an operation, the next holder waits until
+// the operation ends. So limit the duration of operations. Over HTTP, set the server's ReadTimeout, or read the whole
+// request before calling the guard.
 //
 // Two guards for one resource do not protect it, because processes do not share marks.
 package fence

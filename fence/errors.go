@@ -7,44 +7,44 @@ import (
 
 // Errors with which a Guard refuses an operation. The operation was not run.
 var (
-	// ErrNoToken refuses token zero, which no grant has.
+	// ErrNoToken means that the token is zero, which is never granted.
 	ErrNoToken = errors.New("fence: no fencing token (zero is never one)")
 
 	// ErrStale is wrapped by every *StaleError.
 	ErrStale = errors.New("fence: stale fencing token")
 
-	// ErrBroken means that the marks on disk are no longer reliable: a sync or a rename failed, or the file is damaged.
-	// The guard refuses everything from then on. To recover, close the guard, check the disk, and open the directory
-	// again.
+	// ErrBroken means that the marks on disk are no longer reliable: an fsync or a rename failed, or the file is
+	// damaged. The guard refuses everything from then on. To recover, close the guard, check the disk, and open the
+	// directory again.
 	ErrBroken = errors.New("fence: guard out of service")
 
-	// ErrClosed refuses operations after Close.
+	// ErrClosed means that the guard has been closed.
 	ErrClosed = errors.New("fence: guard is closed")
 )
 
-// StaleError refuses a token that is lower than one which the resource has seen. The lock was granted to another client
-// since, and the client with this token must stop. If every holder is refused, the mark is that of an earlier lock
-// cluster: a new one begins with token 1, unless it is founded above the old tokens.
+// StaleError reports that a token is lower than one that the resource has already seen. The lock has since been granted
+// to another client, and the client with this token must stop. If every holder is refused, the mark comes from an
+// earlier lockd cluster: a new cluster starts at token 1 unless it is bootstrapped with --above.
 type StaleError struct {
 	Resource string
-	Token    Token // the one presented
-	Highest  Token // the highest one seen
+	Token    Token // the token that was presented
+	Highest  Token // the highest token that the resource has seen
 }
 
 func (e *StaleError) Error() string {
 	return fmt.Sprintf("%v: resource %q has seen token %d, which is higher than %d "+
-		"(the lock was lost; or its cluster is new, and must be founded with --above %d)",
+		"(the lock was lost; or its cluster is new, and must be bootstrapped with --above %d)",
 		ErrStale, e.Resource, e.Highest, e.Token, e.Highest)
 }
 
-// Unwrap lets errors.Is(err, ErrStale) hold.
+// Unwrap returns ErrStale.
 func (e *StaleError) Unwrap() error { return ErrStale }
 
-// DamageError says where a file of marks is damaged. A crash does not cause this; a faulty disk or a manual change
-// does. Restore the directory from a copy, or start with a new one and tokens above all that were granted so far.
+// DamageError reports where a file of marks is damaged. A crash does not cause this; a faulty disk or a manual change
+// does. Restore the directory from a copy, or start with a new one and tokens above all earlier tokens.
 type DamageError struct {
 	File   string
-	Offset int64 // bytes from the file's beginning
+	Offset int64 // in bytes from the start of the file
 	Reason string
 }
 
@@ -52,5 +52,5 @@ func (e *DamageError) Error() string {
 	return fmt.Sprintf("fence: %s is damaged at byte %d: %s", e.File, e.Offset, e.Reason)
 }
 
-// Unwrap lets errors.Is(err, ErrBroken) hold.
+// Unwrap returns ErrBroken.
 func (e *DamageError) Unwrap() error { return ErrBroken }

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// lockExclusively locks the directory until it is closed or the process ends. Two guards on one directory would each
+// lockExclusively locks the directory until it is closed or the process exits. Two guards on one directory would each
 // know only the tokens that they have seen themselves.
 func lockExclusively(directory *os.File) error {
 	err := syscall.Flock(int(directory.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

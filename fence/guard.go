@@ -14,14 +14,13 @@ type Token uint64
 // digest is the hash of a resource's name. It gives every mark the same size in memory and on disk.
 type digest [sha256.Size]byte
 
-// Guard remembers the highest token seen for each resource, and refuses a lower one.
-// Its methods may be called from many goroutines.
+// Guard remembers the highest token seen for each resource, and refuses a lower one. It is safe for concurrent use.
 type Guard struct {
 	mu        sync.Mutex
 	resources map[digest]*resource // never shrinks: without its mark, a resource would accept old tokens
 	refusal   error                // if set, the guard refuses everything: ErrClosed, or an error that wraps ErrBroken
 
-	writing sync.Mutex // held while a mark is written and synced
+	writing sync.Mutex // held while a mark is written and fsynced
 	log     *markLog   // nil: marks are kept in memory only
 }
 
@@ -60,16 +59,16 @@ func open(directory string, disk disk) (*Guard, error) {
 	return guard, nil
 }
 
-// Do runs an operation on a resource, unless the resource has seen a higher token. It waits until no other operation on
+// Do runs operation, unless resource has already seen a token higher than token. It waits until no other operation on
 // the resource runs, compares the token, raises the mark (on disk first, if the guard is durable) and runs the
 // operation. Everything that a holder does under its lock must go through Do, reads included.
 //
 // Do returns the error of the operation. If the operation was not run, the error is ErrNoToken, a *StaleError,
-// ErrClosed, an error that wraps ErrBroken, the error of a mark that could not be written, or that of the context if it
-// ended during the wait. The context has no effect once the operation runs. The mark stays raised whatever the
+// ErrClosed, an error that wraps ErrBroken, the error of a mark that could not be written, or the context's error if
+// ctx was done during the wait. The context has no effect once the operation runs. The mark stays raised whatever the
 // operation returns.
 //
-// An operation must not call Do for its own resource, nor Close: both would wait for the operation itself.
+// An operation must not call Do for its own resource, nor Close: both would deadlock.
 func (g *Guard) Do(ctx context.Context, resource string, token Token, operation func() error) error {
 	if token == 0 {
 		return ErrNoToken
@@ -101,7 +100,7 @@ func (g *Guard) Do(ctx context.Context, resource string, token Token, operation 
 	return operation()
 }
 
-// Close waits for running operations, refuses later ones and unlocks the directory. Further calls have no effect.
+// Close waits for running operations, refuses later ones and unlocks the directory. It is idempotent.
 func (g *Guard) Close() error {
 	g.refuse(ErrClosed)
 	for _, entry := range g.allResources() {
@@ -132,7 +131,7 @@ func (g *Guard) persistMark(name digest, token Token) error {
 	}
 	err := g.log.append(mark{name, token})
 	if errors.Is(err, ErrBroken) {
-		// A failed sync may have affected earlier records, so even the mark of an equal token may be missing on disk.
+		// A failed fsync may have affected earlier records, so even the mark of an equal token may be missing on disk.
 		g.refuse(err)
 	}
 	return err

@@ -15,9 +15,9 @@ const (
 	HighestHeader = "Fencing-Token-Highest"
 )
 
-// Handler guards the requests that it passes to next, reads and writes alike, as Do guards operations. While next
-// serves a request, no other request on the same resource is let in. The function resource names the resource of a
-// request.
+// Handler returns a handler that guards the requests that it passes to next, both reads and writes, as Do guards
+// operations. While next serves a request, no other request for the same resource is admitted. The function resource
+// returns the name of a request's resource.
 //
 // Handler refuses requests with the reason in plain text:
 //

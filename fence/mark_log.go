@@ -22,7 +22,7 @@ type markLog struct {
 	directory *os.File // locked for this process while it is open
 	file      *os.File // the file of marks
 	sealed    int      // number of records in the file when it was created
-	records   int      // number of synced records, the sealed ones included
+	records   int      // number of fsynced records, the sealed ones included
 }
 
 // disk contains the steps of writing that can fail, so that tests can make each of them fail.
@@ -66,8 +66,8 @@ func (l *markLog) recover() (map[digest]Token, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	// The marks may have been read from the page cache only. After a failed sync the kernel treats such pages as clean:
-	// another sync would write nothing. So write the whole file again.
+	// The marks may have been read from the page cache only. After a failed fsync the kernel treats such pages as
+	// clean: another fsync would write nothing. So write the whole file again.
 	return marks, l.rewrite(marks)
 }
 
@@ -115,7 +115,7 @@ func (l *markLog) read() (map[digest]Token, error) {
 	return marks, err
 }
 
-// rewrite replaces the file by a complete and synced one. A crash at any step leaves either the old file or the new
+// rewrite replaces the file by a complete and fsynced one. A crash at any step leaves either the old file or the new
 // one.
 func (l *markLog) rewrite(marks map[digest]Token) error {
 	fresh, err := os.OpenFile(l.path(newMarksName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -159,12 +159,12 @@ func (l *markLog) syncParent() error {
 	return l.sync(parent)
 }
 
-// syncRecords syncs a file of marks. Some file systems allocate space only at this point, and may find the disk full.
+// syncRecords fsyncs a file of marks. Some file systems allocate space only at this point, and may find the disk full.
 // The page without space then stays on disk as it was, with all earlier marks. The next mark is written to the same
-// place, or the whole file is written again, so the next sync covers what this one did not.
+// place, or the whole file is written again, so the next fsync covers what this one did not.
 func (l *markLog) syncRecords(file *os.File) error {
 	if err := l.disk.sync(file); diskFull(err) {
-		return fmt.Errorf("fence: sync marks: %w", err)
+		return fmt.Errorf("fence: fsync marks: %w", err)
 	} else if err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
 	}

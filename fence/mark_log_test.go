@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// unsynced is the operating system's disk without syncs, which saves time.
+// unsynced is the operating system's disk without fsyncs, which saves time.
 var unsynced = disk{(*os.File).WriteAt, func(*os.File) error { return nil }, os.Rename}
 
 func reopen(t *testing.T, directory string, disk disk) *Guard {
@@ -292,7 +292,7 @@ func TestAFullDiskRefusesOneOperationAndThenServesAgain(t *testing.T) {
 	serveThroughAFullDisk(t, disk, &full)
 }
 
-// With delayed allocation the sync finds the disk full, not the write. A rename may need space too.
+// With delayed allocation the fsync finds the disk full, not the write. A rename may need space too.
 func TestASyncThatFindsNoRoomRefusesOneOperationToo(t *testing.T) {
 	full := false
 	disk := unsynced
@@ -338,7 +338,7 @@ func serveThroughAFullDisk(t *testing.T, disk disk, full *bool) {
 	require.Equal(t, Token(36), highest(t, reopen(t, directory, disk), "a"))
 }
 
-// The n-th sync or rename fails, for every n. The guard then refuses everything, and opening the directory again finds
+// The n-th fsync or rename fails, for every n. The guard then refuses everything, and opening the directory again finds
 // every mark under which an operation ran.
 func TestAfterAFailedSyncNothingIsBelieved(t *testing.T) {
 	for n := 1; ; n++ {

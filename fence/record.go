@@ -15,8 +15,8 @@ import (
 // The crc (CRC-64/ECMA) covers the 56 bytes before it. Ordinals count from 1, so that a record at a wrong place is
 // noticed. The mark of a resource is the highest token in its records.
 //
-// The file is created whole, by renaming, with `sealed` records in it. Later records are appended and synced one at a
-// time. So a crash can leave at most one unfinished record, at the end of the file and behind the sealed ones. A record
+// The file is created whole, by renaming, with `sealed` records in it. Later records are appended and fsynced one at a
+// time. So a crash can leave at most one unfinished record, at the end of the file and after the sealed ones. A record
 // lies within one sector, because 64 divides 512, and a sector is written as a whole. An unfinished record is therefore
 // either too short, or all zeros where the file system extended the file before it wrote the data. Only such a record
 // is dropped. A complete record with a wrong crc is damage, even if it is the last one: dropping it would lower a mark

@@ -12,7 +12,7 @@
 //     an expiry, but not before the whole TTL has passed since the call of the last answered renewal. The TTL is
 //     counted in true time, by the fastest clock that History.Drift and History.Slack allow. A model that let sessions
 //     expire at any time would excuse every double grant.
-//   - A lock that was acquired for at least a time stays held until so long after the call of the Acquire, in true
+//   - A lock that was acquired with a minimum time stays held for that time after the call of the Acquire, in true
 //     time, also if a session releases it, or its holder's session ends. How much longer it is kept then is not
 //     checked. A session can release it once, and the refusal of a session's Release says nothing about it. A Release
 //     without a session frees the lock at once.

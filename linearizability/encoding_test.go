@@ -56,7 +56,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{strings.Replace(header, "1", "3", 1), "line 1: version 3 is not known"},
 		{strings.Replace(header, "1000", "1000000", 1), "line 1: a drift of 1000000"},
 		{header + "nonsense\n", "line 2: it is not what it should be"},
-		{header + "{} {}\n", "line 2: something stands behind the object"},
+		{header + "{} {}\n", "line 2: unexpected data after the object"},
 		{header + `{"event":"call","colour":"blue"}`, `line 2: it is not what it should be: json: unknown field "colour"`},
 		{"[1]", "line 1: it is not what it should be: a line is one JSON object, but found: array"},
 		{`{"close_proves_life":1}`, `should be: "close_proves_life" is true or false, but found: number`},

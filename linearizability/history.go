@@ -57,8 +57,8 @@ type Operation struct {
 	Value    uint64        // Read: the value read; Write: the value written
 	Base     uint64        // Write: the value that it replaces
 	TTL      time.Duration // Open; Renew, if it was granted a TTL of its own
-	// AtLeast is the minimum time that an Acquire asks for: the lock stays taken until so long after the grant, also if
-	// it is released by a session, or its holder's session ends. Zero: none.
+	// AtLeast is the minimum time that an Acquire asks for: the lock stays taken for this duration after the grant,
+	// also if it is released by a session, or its holder's session ends. Zero: none.
 	AtLeast time.Duration
 
 	// Call and Return number the events of the history, the call and the answer of each operation, in their order from

@@ -102,7 +102,7 @@ func parse(text []byte, into any) error {
 		return fmt.Errorf("it is not what it should be: %w", withoutGoNames(err))
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return errors.New("something stands behind the object")
+		return errors.New("unexpected data after the object")
 	}
 	return nil
 }

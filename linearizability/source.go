@@ -76,7 +76,8 @@ func findTears(h *History) tears {
 	return t
 }
 
-// appendLostCalls appends operations that stand for so many calls whose lines are lost, if any file is torn.
+// appendLostCalls appends operations that stand for the given number of calls whose lines are lost, if any file is
+// torn.
 func (t tears) appendLostCalls(calls []int, count int) []int {
 	if t.earliest < 0 {
 		return calls

@@ -114,7 +114,7 @@ func newChain(s *lockHistory) *chain {
 	return c
 }
 
-// delayGrants moves a grant behind the call of an operation that observed the lock not held under the token, if the
+// delayGrants moves a grant after the call of an operation that observed the lock not held under the token, if the
 // grant cannot have ended before that operation returned.
 func (c *chain) delayGrants() {
 	for _, i := range c.notHeld {

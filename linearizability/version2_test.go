@@ -185,7 +185,7 @@ func TestFileOfAClientThatWroteNothingIsMerged(t *testing.T) {
 	require.Equal(t, Pass, Judge(h, testBudget).Result)
 }
 
-// The first release wrote this file, and passed it in so many steps.
+// The first release wrote this file, and passed it in this many steps.
 func TestReleasedHistoryIsReadAndWrittenAsItWas(t *testing.T) {
 	text, err := os.ReadFile("testdata/released.jsonl")
 	require.NoError(t, err)

@@ -19,7 +19,7 @@ type Place uint64
 type Command interface{ isCommand() }
 
 // Open creates a session. If a live session was opened with the same nonce, Open returns that session, so an Open whose
-// answer was lost may be repeated. With nonce zero each Open creates a new session.
+// answer was lost is safe to retry. With nonce zero each Open creates a new session.
 type Open struct {
 	Nonce uint64
 	TTL   time.Duration // MinTTL to MaxTTL
@@ -69,8 +69,8 @@ type Acquire struct {
 	Name  string
 	Value []byte        // for people: shown with the lock while it is held
 	Wait  time.Duration // NoWait, Forever, or the longest wait in cluster time
-	// AtLeast is the lock's minimum time: it stays taken until so long after its grant, even if its holder has given it
-	// back or is gone. Zero: there is none. It needs a version in force that Supports it.
+	// AtLeast is the lock's minimum time: it stays taken for this duration after its grant, even if its holder has
+	// given it back or is gone. Zero: there is none. It needs a version in force that Supports it.
 	AtLeast time.Duration
 }
 

@@ -114,7 +114,7 @@
 //
 // Every command and every snapshot begins with the version of its encoding (version.go). The state contains the version
 // in force. It starts with Oldest and rises by Upgrade, and no command of a later version is applied. So a log contains
-// nothing that an older program cannot read until every member runs a program that can. A program that reads a later
+// nothing that an older binary cannot read until every member runs a binary that can. A binary that reads a later
 // version all the same, after a downgrade for example, gets a VersionError that says what to install. A command has the
 // same effect in every version: a request that is repeated after an Upgrade gets its first answer. A recovered cluster
 // starts with the version that was in force in the lost one.

@@ -122,7 +122,7 @@ func (v Version) appendDelta(dst []byte, number, other uint64) []byte {
 }
 
 // Decode decodes a command that Encode wrote in any supported version. The command shares no memory with data. The
-// error is a *FormatError. It wraps a *VersionError if a later program can read the command.
+// error is a *FormatError. It wraps a *VersionError if a newer binary can read the command.
 func Decode(data []byte) (Command, error) {
 	r := newReader("command", data)
 	r.readVersion()

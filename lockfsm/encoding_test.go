@@ -65,7 +65,7 @@ func TestTheBytesOfAMinimumTimeNeverChange(t *testing.T) {
 	require.Equal(t, "0405010201016101760100", hex.EncodeToString(version4.Encode(nil, acquire)))
 	acquire.AtLeast = 30 * time.Second
 	require.Equal(t, "0405010201016101760180b09dc2df01", hex.EncodeToString(version4.Encode(nil, acquire)))
-	require.Panics(t, func() { version3.Encode(nil, acquire) }, "an older program would not keep the lock")
+	require.Panics(t, func() { version3.Encode(nil, acquire) }, "an older binary would not keep the lock")
 }
 
 func drawCommand(t *rapid.T, v Version) Command {
@@ -133,7 +133,7 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		{"a version from the future", "0709", ErrVersion},
 		{"an upgrade to a version from the future", "010a07", ErrVersion},
 		{"no version", "0009", ErrVersion},
-		{"a version without anything behind", "01", ErrTruncated},
+		{"a version without anything after it", "01", ErrTruncated},
 		{"a kind from the future", "010b", ErrKind},
 		{"no kind", "0100", ErrKind},
 		{"a byte too much", "010900", ErrTrailing},

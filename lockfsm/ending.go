@@ -6,7 +6,7 @@ import "cmp"
 // entry does only a step of such work, and later entries do the rest: see "Work in steps" in doc.go.
 
 const (
-	// defaultStep is the work of a step: so many waits, grants or stored answers end. It takes a few milliseconds.
+	// defaultStep is the work of a step: this many waits, grants or stored answers end. It takes a few milliseconds.
 	defaultStep = 1024
 	// smallSteps is how many times smaller the steps of other commands than Close, Expire and Clock are. Hundreds of
 	// those may be in the log ahead of a renewal.

@@ -3,8 +3,8 @@ package lockfsm
 import "errors"
 
 // Epoch is the lower bound of a cluster's tokens: each token lies above it. Its log starts there too, so sessions and
-// places also lie above it. The epoch of a new cluster is zero, unless it is founded above a token: then all that is
-// said here of a recovered cluster holds for it. In epoch zero the log begins at a random index of generation zero.
+// places also lie above it. The epoch of a new cluster is zero, unless it is bootstrapped above a token: then all that
+// is said here of a recovered cluster holds for it. In epoch zero the log begins at a random index of generation zero.
 //
 //	 63   62        53   52                       0
 //	+---+-------------+----------------------------+

@@ -21,7 +21,7 @@ const (
 // What the machine holds at most. Beyond, a command is refused, and what is held stays.
 const (
 	MaxSessions = 250_000
-	MaxLocks    = 2_000_000 // held and kept ones: a free lock takes no room
+	MaxLocks    = 2_000_000 // held and kept ones: a free lock takes no space
 	MaxWaiters  = 20_000    // of one lock
 	MaxRequests = 1024      // remembered answers of one session that it has not acknowledged
 )

@@ -109,8 +109,8 @@ func (m *Machine) Locks(prefix, after string, limit int) (views []LockView, more
 	return views, false
 }
 
-// Waiters lists at most limit waiters of a lock, from the first one behind the place after. With place zero it starts
-// at the front of the queue.
+// Waiters lists at most limit waiters of a lock, from the first one whose place is higher than after. With place zero
+// it starts at the front of the queue.
 func (m *Machine) Waiters(name string, after Place, limit int) (views []WaiterView) {
 	for at, w := range m.queue.from(queueKey{name, after}) {
 		if at.place == after && at.name == name {

@@ -314,7 +314,7 @@ func (t *tree[K, V]) shiftLeft(n *node[K, V], at int) {
 	n.keys[at], n.values[at] = right.removeAt(0)
 }
 
-// merge joins the child at a position, the pair behind it and the next child into one node.
+// merge joins the child at a position, the pair after it and the next child into one node.
 func (t *tree[K, V]) merge(n *node[K, V], at int) {
 	left, right := t.ownChild(n, at), n.children[at+1]
 	left.insertAt(left.count, n.keys[at], n.values[at])

@@ -11,7 +11,7 @@ import "fmt"
 // how the versions differ.
 type Version uint8
 
-// The versions that this program reads and writes. Old ones are kept for as long as a log or a backup may hold them.
+// The versions that this binary reads and writes. Old ones are kept for as long as a log or a backup may hold them.
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
@@ -34,7 +34,7 @@ const (
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older
-// program would carry the command out without it.
+// binary would carry the command out without it.
 func (v Version) Supports(command Command) bool {
 	acquire, is := command.(Acquire)
 	return !is || acquire.AtLeast == 0 || v >= version4

@@ -6,8 +6,9 @@ type budget struct {
 	bytes  int64
 }
 
-// SmallestBudget returns the smallest Config.Budget of this member and the voters, and whose it is. A voter that is
-// down counts with what it last told this process, because it must fit when it returns. Zero: none has a limit.
+// SmallestBudget returns the member with the smallest Config.Budget among this member and the voters, and that budget.
+// A voter that is down counts with the budget that it last reported to this process, because the state must fit when it
+// returns. The budget is zero if none of them has a limit.
 func (n *Node) SmallestBudget() (ID, int64) {
 	return n.measured.smallestBudget.member, n.measured.smallestBudget.bytes
 }

@@ -6,41 +6,42 @@ import (
 	"time"
 )
 
-// Why a change of the membership was refused. None of them was begun.
+// The errors with which a membership change is refused. A refused change has had no effect.
 var (
-	// ErrNoCommitYet: until an entry of its own term is committed, a leader does not know how far the log is committed,
-	// and so not which membership it would change. Where servers change one at a time, a change before that is unsafe
-	// (Ongaro's correction of 2015 to thesis §4.1). Here each change needs a majority of the old voters, and the rule
-	// keeps the proof short.
+	// ErrNoCommitYet means that the leader has not yet committed an entry of its own term. Until then it does not know
+	// the commit index, and so does not know which membership it would change. With single-server changes, an earlier
+	// change is unsafe (Ongaro's 2015 correction to thesis §4.1). Here every change needs a majority of the old voters,
+	// and the rule keeps the proof short.
 	ErrNoCommitYet = errors.New("raft: nothing is committed in this term yet")
-	// ErrChanging: a second change at the same time would put three memberships in force.
+	// ErrChanging means that another change is in progress. A concurrent change would put three memberships in force.
 	ErrChanging    = errors.New("raft: another change of the membership is under way")
 	ErrKnownMember = errors.New("raft: a node of that number belongs to the cluster already")
 	ErrNotInside   = errors.New("raft: no such node belongs to the cluster")
 	ErrNoLearner   = errors.New("raft: no node of that number is a learner")
-	// ErrQuiet: the cluster could commit nothing after this change, and perhaps never again.
+	// ErrQuiet means that the leader has not recently heard from a quorum of the new membership. After such a change
+	// the cluster could not commit anything, perhaps permanently.
 	ErrQuiet       = errors.New("raft: too few of those that would vote have been heard lately")
 	ErrNobodyVotes = errors.New("raft: nobody would be left to vote")
 	ErrTooMany     = errors.New("raft: the cluster has as many nodes as it may have")
-	// ErrNoNode: the log can't hold the node that is to be added.
+	// ErrNoNode means that a node to be added can't be stored in the log: its ID is zero or its address is too long.
 	ErrNoNode = errors.New("raft: a node needs an ID that is not zero, and its address has at most 65,535 bytes")
 )
 
-// MaxMembers is how many nodes a cluster may have, learners included.
+// MaxMembers is the maximum number of members in a cluster, including learners.
 const MaxMembers = 28
 
-// Change is what is to become of the membership, in one step, however much it is. An added node is a learner first, and
-// votes when it has caught up. Adding a node that already belongs to the cluster, by its ID and incarnation, only
-// changes its address.
+// Change describes a membership change, which is made in one step regardless of its size. An added node starts as a
+// learner, and becomes a voter when it has caught up. Adding a node whose ID and incarnation are already in the cluster
+// only changes its address.
 type Change struct {
 	Add     []Member
-	Promote []ID // learners, at once
+	Promote []ID // learners that become voters without waiting to catch up
 	Remove  []ID // voters or learners
 }
 
-// Reconfigure changes the membership. The change is decided when the entry at the returned index is committed. If it
-// changes the voters, the old ones go on voting beside the new ones until the leader has committed another entry, which
-// it appends by itself.
+// Reconfigure proposes a membership change and returns the index of its entry. The change is decided when that entry is
+// committed. If it changes the voters, the membership is joint until the leader has committed a second entry, which it
+// appends automatically.
 func (n *Node) Reconfigure(now time.Duration, change Change) (Index, error) {
 	n.advance(now)
 	switch {

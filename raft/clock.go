@@ -15,8 +15,8 @@ func (n *Node) advance(now time.Duration) {
 	n.now = now
 }
 
-// Clock is the cluster time that a leader would put on an entry now. At any other member it is the time of the last
-// entry in its log.
+// Clock returns the cluster time. On a leader this is the time that a new entry would get now; on any other member it
+// is the time of the last entry in its log.
 func (n *Node) Clock() time.Duration {
 	if n.role == Leader {
 		return n.lead.clock

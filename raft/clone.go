@@ -2,10 +2,11 @@ package raft
 
 import "slices"
 
-// Clone returns a second node in the same state. An explorer steps the two in different ways to see what else could
-// have happened. They share the source of randomness. The node must have been drained.
+// Clone returns a second node in the same state, so that a model checker can step the two with different inputs. Both
+// nodes share the source of randomness. n must have been drained.
 //
-// Entries, messages and snapshots never change and are shared. Whatever is appended to or changed in place is copied.
+// Entries, messages and snapshots are immutable and are shared. Everything that is appended to or modified in place is
+// copied.
 func (n *Node) Clone() *Node {
 	n.mustBeDrained()
 	c := *n

@@ -20,11 +20,11 @@ type world struct {
 	random    *rand.Rand
 	now       time.Duration
 	nodes     []*member
-	founders  int // how many of the nodes founded the cluster
+	founders  int // how many of the nodes bootstrapped the cluster
 	inFlight  []Envelope
 	cut       [][]bool
 	leaders   map[Term]Member
-	chosen    []Entry // all committed entries; the first has index 2, behind the founding snapshot
+	chosen    []Entry // all committed entries; the first has index 2, after the bootstrap snapshot
 	proposed  int
 	reads     map[uint64]Index // by ID: the highest committed index when the read began
 	served    int
@@ -47,7 +47,7 @@ type world struct {
 // rates says how often things happen in a world. They are drawn from its seed.
 type rates struct {
 	loss, repeat, reorder int // of 100 messages
-	maxPause              int // the most time that passes at once, in hundredths of an election timeout
+	maxPause              int // the maximum time that passes at once, in hundredths of an election timeout
 	drainEvery            int // the mean number of moves from one drain of a member to the next
 
 	// The weights of the moves, from which pick draws.
@@ -158,7 +158,7 @@ func (s *Stored) store(r Record) {
 	s.updateDamage()
 }
 
-// loseEntries damages a log: the entries first..last can't be read any more, and those behind them can.
+// loseEntries damages a log: the entries first..last can't be read any more, and those after them can.
 func (s *Stored) loseEntries(first, last Index) {
 	entries, under := s.Entries, s.Snapshot.Index+1
 	end := Position{s.last(), s.term(s.last())}

@@ -5,53 +5,54 @@ import (
 	"time"
 )
 
-// Config configures a node; DefaultConfig is where to begin. Durations must be positive, and the same on all members.
+// Config configures a node. Start from DefaultConfig. Durations must be positive and the same on all members.
 type Config struct {
 	ID ID
-	// Incarnation is that of the node's data directory, by which the membership knows it.
+	// Incarnation identifies the node's data directory in the membership.
 	Incarnation uint64
-	// ElectionTimeout is how long a member waits for a leader at least, and less than twice that, before it campaigns.
-	// A leader that does not hear from a majority for so long steps down. An election takes a round trip and two syncs,
-	// one after the other: where that is longer, none succeeds unless MaxElectionTimeout is set.
+	// ElectionTimeout is the minimum time that a member waits for a leader before it campaigns; the actual wait is less
+	// than twice as long. A leader that does not hear from a majority for ElectionTimeout steps down. An election takes
+	// one round trip and two consecutive fsyncs. If these take longer than the timeout, no election succeeds unless
+	// MaxElectionTimeout is set.
 	ElectionTimeout time.Duration
-	// MaxElectionTimeout lets the election timeout grow up to this, as the members measure slow links and disks
-	// (Node.ElectionTimeout). Zero: it is fixed.
+	// MaxElectionTimeout is the limit up to which the election timeout grows when the members measure slow links and
+	// disks (see Node.ElectionTimeout). If it is zero, the timeout is fixed.
 	MaxElectionTimeout time.Duration
-	// MeasureInterval is how often members measure their links. Zero: never. All members must be able to read the
-	// messages that this takes, Ping and Pong.
+	// MeasureInterval is how often members measure their links; zero disables measuring. All members must be able to
+	// decode the Ping and Pong messages that measuring uses.
 	MeasureInterval time.Duration
-	// Heartbeat is how often a leader sends something at least. At most a third of ElectionTimeout.
+	// Heartbeat is the maximum interval between a leader's messages to a follower. It must be at most a third of
+	// ElectionTimeout.
 	Heartbeat time.Duration
-	// Drift is by how much the rate of any member's clock may be off, in parts per million. Only reads by lease depend
-	// on it.
+	// Drift is the maximum rate error of any member's clock, in parts per million. Only lease reads depend on it.
 	Drift int64
-	// Version is the latest version of the state machine's commands and snapshots that this member's program can read.
+	// Version is the latest version of the state machine's commands and snapshots that this member's binary can read.
 	// Members only report it to their leader (FollowerStatus.Version).
 	Version uint8
-	// Budget is how many bytes the state machine may take on this member. Members only report it to each other, when
-	// they measure their links (Node.SmallestBudget). Zero: there is no limit.
+	// Budget is the maximum size of the state machine on this member in bytes, or zero for no limit. Members only
+	// report it to each other when they measure their links (see Node.SmallestBudget).
 	Budget int64
-	// Random is the source of election timeouts, and of numbers by which a restarted node recognises answers to its
-	// earlier process. So it must be seeded anew at each start.
+	// Random is the source of election timeouts, and of the nonces by which a restarted node recognises replies to its
+	// previous process. It must therefore get a new seed at each start.
 	Random rand.Source
 
-	MaxAppendBytes      int // entry data in one Append (one entry may exceed it)
-	MaxInflight         int // Appends to one follower that are not answered
-	MaxInflightBytes    int // and their entry data
-	MinInflightBytes    int // to which that bound falls where answers are late; at most MaxInflightBytes
-	MaxUncommittedBytes int // above which Propose refuses: entries that are not committed, or not durable at the leader
-	ChunkBytes          int // snapshot data in one Chunk
-	KeepBytes           int // entries kept behind a snapshot for slow followers, by what they take in memory
+	MaxAppendBytes      int // maximum entry data in one Append (a single entry may exceed it)
+	MaxInflight         int // maximum number of unanswered Appends to one follower
+	MaxInflightBytes    int // maximum entry data in those Appends
+	MinInflightBytes    int // the minimum to which that limit shrinks when replies are late; at most MaxInflightBytes
+	MaxUncommittedBytes int // Propose refuses above this size of entries that are uncommitted, or not durable at the leader
+	ChunkBytes          int // maximum snapshot data in one Chunk
+	KeepBytes           int // memory for entries that a snapshot covers but that are kept for slow followers
 
-	// ChunkPause is the least time between two Chunks to one follower. With ChunkBytes it bounds the rate at which a
-	// snapshot is sent. Zero: as fast as they are answered.
+	// ChunkPause is the minimum time between two Chunks to one follower. Together with ChunkBytes it limits the rate at
+	// which a snapshot is sent. If it is zero, Chunks are sent as fast as they are acknowledged.
 	ChunkPause time.Duration
 }
 
-// DefaultConfig suits members on one network whose disks sync within some 50 ms. For others also set MaxElectionTimeout
-// and MeasureInterval, to 3 s and 1 s for example. They are zero here because members that run an earlier version of
-// this package can't read a Ping. The incarnation is that of the node's data directory (wal: Recovered.Identity), and
-// the seed is drawn at random at each start.
+// DefaultConfig returns a configuration for members on one network whose fsyncs take up to about 50 ms. For slower
+// links or disks, also set MaxElectionTimeout and MeasureInterval, for example to 3 s and 1 s. They are zero by default
+// because members that run an earlier version of this package can't decode a Ping. incarnation identifies the node's
+// data directory (see Recovered.Identity in package wal), and seed must be chosen at random at each start.
 func DefaultConfig(id ID, incarnation, seed uint64) Config {
 	return Config{
 		ID: id, Incarnation: incarnation, Random: rand.NewPCG(seed, uint64(id)),

@@ -7,7 +7,7 @@ import (
 
 func typeName(m Message) string { return strings.TrimPrefix(fmt.Sprintf("%T", m), "*raft.") }
 
-// Describe shows a message to a reader. An entry, or a place in the log, is written index/term.
+// Describe returns a human-readable form of m. Entries and log positions are written as index/term.
 func Describe(m Message) string {
 	switch m := m.(type) {
 	case *PreVote:
@@ -57,7 +57,7 @@ func Describe(m Message) string {
 	}
 }
 
-// DescribeRecord shows what is to be written.
+// DescribeRecord returns a human-readable form of r.
 func DescribeRecord(r Record) string {
 	text := fmt.Sprintf("term %d vote %d", r.Term, r.Vote)
 	if r.Snapshot != nil {
@@ -66,7 +66,7 @@ func DescribeRecord(r Record) string {
 	return text + ifSet(len(r.Entries) > 0, " entries "+DescribeEntries(r.Entries))
 }
 
-// DescribeEntries shows entries as index/term:data.
+// DescribeEntries formats each entry as index/term:data.
 func DescribeEntries(entries []Entry) string {
 	var words []string
 	for _, e := range entries {

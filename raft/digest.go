@@ -8,15 +8,18 @@ import (
 	"time"
 )
 
-// AppendState appends everything that the future of a drained node depends on. Two nodes with the same bytes react in
-// the same way to all further inputs. Members appear under the IDs that rename gives them, and in the order of those,
-// so that an explorer can fold states that differ only in which member is which.
+// AppendState appends to dst all the state that determines the future behaviour of a drained node, and returns the
+// extended slice. Two nodes with the same encoding react identically to all further inputs. Members are encoded under
+// the IDs that rename returns, and in the order of those IDs, so that a model checker can merge states that differ only
+// by a permutation of the members.
 //
 // Two things are left to the caller:
-//   - Time. Of the clocks the bytes have only what was decided by them, such as whether a leader is still heard. Two
-//     nodes with the same bytes react alike if so little time passes that nothing else falls due, or more than any
-//     timeout. Cluster time is left out, as no decision depends on it.
-//   - Attempt and the numbers of ReadIndex requests, which mean something only beside the messages that carry them.
+//   - Time. The encoding contains no clock readings, only what was decided from them, such as whether the node still
+//     hears from a leader. Two nodes with the same encoding react identically if so little time passes that nothing
+//     else becomes due, or if more time passes than any timeout. Cluster time is left out, because no decision depends
+//     on it.
+//   - Attempt and the numbers of ReadIndex requests, which are meaningful only together with the messages that carry
+//     them.
 func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 	n.mustBeDrained()
 	d := digest{dst, rename}
@@ -63,11 +66,11 @@ func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 	return d.bytes
 }
 
-// Attempt is the number of the latest pre-vote, by which a node recognises the answers.
+// Attempt returns the number of the latest pre-vote, which the node uses to match replies to it.
 func (n *Node) Attempt() uint64 { return n.attempt }
 
-// AppendMessage appends everything that a message says, except times. Members appear under the IDs that rename gives
-// them.
+// AppendMessage appends to dst all fields of message except times, and returns the extended slice. Members are encoded
+// under the IDs that rename returns.
 func AppendMessage(dst []byte, message Message, rename func(ID) ID) []byte {
 	d := digest{dst, rename}
 	d.message(message)

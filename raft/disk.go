@@ -14,7 +14,7 @@ type disk struct {
 	snapshot         *Snapshot // received, and in no record yet
 	unsaved          Index     // the first entry that is in no record yet
 
-	full bool // the disk has no room for more records
+	full bool // the disk has no free space for more records
 
 	pending       []pendingRecord
 	recordStarted time.Duration // when the disk began with the first pending record

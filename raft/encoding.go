@@ -11,8 +11,8 @@ import (
 //	full:   zero 8 | format 1 | voters | former voters | learners
 //	list:   count 4 | (id 8 | incarnation 8 | length 2 | address) ...
 //
-// A membership of voters without addresses is plain, as the founders of a cluster are. Zero is no ID, so no plain
-// membership begins like a full one. Each membership has exactly one encoding.
+// A membership that has only voters without addresses, such as the initial members of a cluster, uses the plain form.
+// Zero is not a valid ID, so a plain encoding never begins like a full one. Each membership has exactly one encoding.
 const (
 	plainMember    = 8 + 8
 	fullPrefix     = 8 + 1
@@ -36,7 +36,8 @@ func (m *Membership) Plain() bool {
 	return len(m.Former)+len(m.Learners) == 0
 }
 
-// AppendMembership encodes a membership. Its addresses are at most 65,535 bytes long.
+// AppendMembership appends the encoding of m to dst and returns the extended slice. Each address in m must be at most
+// 65,535 bytes long.
 func AppendMembership(dst []byte, m Membership) []byte {
 	if m.Plain() {
 		for i := range m.Members {
@@ -73,8 +74,9 @@ func DecodeMembership(data []byte) (Membership, error) {
 	return m, nil
 }
 
-// DecodeStoredMembership is DecodeMembership for memberships in snapshots and promises on disk. Earlier versions wrote
-// founders there in the order in which the caller gave them. In log entries members are always sorted by ID.
+// DecodeStoredMembership is like DecodeMembership, but for memberships in snapshots and promises on disk, where earlier
+// versions wrote the initial members in the order that the caller gave. In log entries, members are always sorted by
+// ID.
 func DecodeStoredMembership(data []byte) (Membership, error) {
 	m, err := decodeMembership(data)
 	if err != nil {

@@ -198,7 +198,7 @@ func Example() {
 		directories[id] = wal.OS(path)
 		cluster[id] = &replica{id: id, directory: directories[id], inbox: make(chan func(), 1000), cluster: cluster}
 	}
-	check(wal.Bootstrap(directories)) // founds the cluster, unless that is done
+	check(wal.Bootstrap(directories)) // bootstraps the cluster, unless that is done
 	for _, r := range cluster {
 		r.start()
 	}

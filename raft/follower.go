@@ -29,8 +29,8 @@ func (n *Node) onAppend(from ID, m *Append) {
 	// Commit only up to the last entry of this message. A longer log may end in entries that the leader does not have.
 	n.commitTo(min(m.Commit, max(match, n.commit)))
 	if !news && n.hardStateDurable() {
-		// Answer heartbeats at once. If they waited for earlier entries to sync, one slow disk could depose a healthy
-		// leader.
+		// Answer heartbeats at once. If they waited for earlier entries to become durable, one slow disk could depose a
+		// healthy leader.
 		n.deliver(n.envelope(from, &Appended{Term: n.term, Round: m.Round, Match: min(match, n.disk.stable), Full: n.disk.full, Version: n.config.Version}))
 		return
 	}
@@ -38,7 +38,7 @@ func (n *Node) onAppend(from ID, m *Append) {
 }
 
 // appendNew appends the entries that are new, and tells whether there were any. The log is cut only where an entry
-// differs: a delayed Append may end before this log does, and the entries behind it may be acknowledged and committed.
+// differs: a delayed Append may end before this log does, and the entries after it may be acknowledged and committed.
 func (n *Node) appendNew(entries []Entry) bool {
 	for i := range entries {
 		e := &entries[i]
@@ -76,7 +76,7 @@ func (n *Node) refuseAppend(m *Append) Message {
 	return n.mismatch(m)
 }
 
-// mismatch tells the leader where to look next: behind the end of this log, or where its conflicting term begins.
+// mismatch tells the leader where to look next: past the end of this log, or where its conflicting term begins.
 func (n *Node) mismatch(m *Append) *Mismatch {
 	reply := &Mismatch{Term: n.term, Round: m.Round, PrevIndex: m.PrevIndex, Last: n.log.last()}
 	if n.log.knows(m.PrevIndex) {

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The founders may be given in any order. In a membership change they are written into the log, where the order counts.
+// The initial members may be given in any order. In a membership change they are written into the log, where the order
+// counts.
 func TestFoundersMayBeGivenInAnyOrder(t *testing.T) {
 	stored := foundation(3)
 	slices.Reverse(stored.Snapshot.Membership.Members)
@@ -24,7 +25,7 @@ func TestFoundersMayBeGivenInAnyOrder(t *testing.T) {
 	s.drain()
 }
 
-// A leader of an earlier version sends the founders in the order in which they were given.
+// A leader of an earlier version sends the initial members in the order in which they were given.
 func TestAReceivedSnapshotMayBeUnsorted(t *testing.T) {
 	s := newSolo(t, Stored{})
 	s.hear(2, &Chunk{Term: 2, Index: 9, IndexTerm: 2, Membership: Membership{Members: membersOf(3, 1, 2)}, Total: 0})

@@ -2,35 +2,36 @@ package raft
 
 import "time"
 
-// Input is something that happened to a node: one of the structs below.
+// Input is an event that the caller passes to Node.Step. It is one of the structs below.
 type Input interface{ isInput() }
 
-// Receive is a message from another member. The envelope must have the sender's incarnation; without it no answer
-// counts.
+// Receive delivers a message from another member. The envelope must carry the sender's incarnation; otherwise the node
+// does not count replies.
 type Receive struct{ Envelope Envelope }
 
-// Persisted says that the record with this sequence number, and all before it, are durable.
+// Persisted reports that the record with this sequence number and all earlier records are durable.
 type Persisted struct{ Sequence uint64 }
 
-// Snapshotted says that the state machine's snapshot is durable, so that the log may drop the entries that it covers.
-// The snapshot must not have been begun before Covered reached its index. The node keeps the data and sends them to
-// members that are far behind, so each snapshot needs a new buffer.
+// Snapshotted reports that the state machine's snapshot is durable, so the log may drop the entries that it covers. The
+// snapshot must not have been started before Node.Covered reached its index. The node keeps the data and sends it to
+// members that lag far behind, so each snapshot needs a new buffer.
 type Snapshotted struct{ Snapshot Snapshot }
 
-// Timeout is due at Node.Deadline. An early or a repeated one does no harm.
+// Timeout is the input that is due at Node.Deadline. An early or repeated Timeout is harmless.
 type Timeout struct{}
 
-// Unreachable says that messages to a member were lost on this side: the queue was full or the connection broke.
+// Unreachable reports that messages to a member were dropped locally, because the queue was full or the connection
+// broke.
 type Unreachable struct{ Member ID }
 
-// Closed says that a member closed the connection on which it sends, as it does when its process ends. It is only a
+// Closed reports that a member closed the connection on which it sends, as happens when its process exits. It is only a
 // hint: if that member is the leader, the follower starts a pre-vote soon instead of waiting for the election timeout,
-// and members that still hear the leader refuse. A follower that has promised the leader a lease waits for its end
-// first.
+// and members that still hear from the leader reject it. A follower that has promised the leader a lease first waits
+// for the lease to expire.
 type Closed struct{ Member ID }
 
-// Room says whether the disk has room for more records. Followers report it to their leader, so that leadership goes to
-// a member with room.
+// Room reports whether the disk has free space for more records. Followers pass this on to their leader, so that
+// leadership goes to a member with free space.
 type Room struct{ Full bool }
 
 // stepByPointer takes an input that was given by pointer. It neither keeps nor prints the input, or the compiler would

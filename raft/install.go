@@ -6,7 +6,7 @@ import "time"
 // window for Appends allows (flow.go), so that heartbeats do not queue behind a snapshot on a slow link.
 //
 // A follower takes the chunks in order and answers each with how much it has. If one is missing, the follower drops
-// those behind it. Each Chunk and each heartbeat in between has a round of its own, so the leader can tell a loss: an
+// those after it. Each Chunk and each heartbeat in between has a round of its own, so the leader can tell a loss: an
 // answer to the last chunk, or to a later round, names less than was sent. The leader then goes on from what the
 // follower has, as it does when the transport reports a loss.
 

@@ -64,8 +64,8 @@ func (n *Node) clearLeaderState() {
 	n.leader = 0
 }
 
-// Propose appends a copy of a command to the log and returns its index. If the entry that is committed at that index
-// has the node's present term, it is this command. Otherwise the command is lost.
+// Propose appends a copy of command to the log and returns its index. If the entry that is eventually committed at that
+// index has the term in which Propose was called, it is this command. Otherwise the command was lost.
 func (n *Node) Propose(now time.Duration, command []byte) (Index, error) {
 	n.advance(now)
 	switch {

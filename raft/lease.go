@@ -24,7 +24,7 @@ const unrecordedLease = 300 * time.Millisecond
 // maxLease is the longest Lease that a correct leader sends. A longer one has a flipped bit.
 const maxLease = time.Minute
 
-// firstTerm is the term of the snapshot that founded the cluster. It has no leader.
+// firstTerm is the term of the snapshot that bootstrapped the cluster. It has no leader.
 const firstTerm = 1
 
 // million is the unit of Config.Drift.
@@ -36,7 +36,7 @@ func (n *Node) useLease() bool {
 	return n.Leased(n.now)
 }
 
-// Leased tells whether a read by lease would be served at once.
+// Leased reports whether a lease read at the time now would be served immediately.
 func (n *Node) Leased(now time.Duration) bool {
 	l := n.lead
 	if n.role != Leader || l.leasesVoid || n.commit < l.termStart {
@@ -92,8 +92,8 @@ func (n *Node) onLease(from ID, m *Lease) {
 }
 
 // recordPromise writes a promise to disk that is longer than all before, and returns the length that may be promised.
-// The recorded length doubles, so that few promises need a write. A full disk keeps its room for votes: then no more is
-// promised than is recorded.
+// The recorded length doubles, so that few promises need a write. A full disk keeps its space for votes: then no more
+// is promised than is recorded.
 func (n *Node) recordPromise(length time.Duration) time.Duration {
 	d := &n.disk
 	known := max(d.longestLease, min(unrecordedLease, n.config.ElectionTimeout))

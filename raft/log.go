@@ -89,7 +89,8 @@ func (l *log) slice(from, to Index) []Entry {
 // from is slice for a range that may begin before the first entry that is kept.
 func (l *log) from(from, to Index) []Entry { return l.slice(max(from, l.base()+1), to) }
 
-// upTo returns entries from..last, cut off so that their data fit into so many bytes. At least one entry is returned.
+// upTo returns entries from..last, cut off so that their data fit into the given number of bytes. At least one entry is
+// returned.
 func (l *log) upTo(from, last Index, bytes int) []Entry {
 	to := from
 	for size := len(l.at(from).Data); to < last; to++ {

@@ -9,7 +9,7 @@ import (
 
 // dumbLog is the simplest log: it keeps all entries, and searches them one by one.
 type dumbLog struct {
-	terms    []Term // by index; the founding snapshot is entry 1
+	terms    []Term // by index; the bootstrap snapshot is entry 1
 	base     Index  // the index up to which the real log may have forgotten its entries
 	snapshot Index
 }
@@ -132,7 +132,7 @@ func TestLogRefusesNonsense(t *testing.T) {
 	}
 	require.Panics(t, func() { fresh().append(Entry{Index: 6, Term: 2}) }, "a hole")
 	require.Panics(t, func() { fresh().append(Entry{Index: 5, Term: 1}) }, "a term that falls")
-	require.Panics(t, func() { fresh().at(1) }, "behind the snapshot")
+	require.Panics(t, func() { fresh().at(1) }, "covered by the snapshot")
 	require.Panics(t, func() { fresh().at(5) }, "beyond the end")
 	require.Panics(t, func() { fresh().cut(1) }, "into the snapshot")
 	require.Panics(t, func() { newLog(Stored{Snapshot: Snapshot{Index: 4}, Entries: entriesOf(6, 1)}) }, "a hole on disk")

@@ -7,8 +7,8 @@ import "slices"
 // these by TermGap, and goes on as a member with a damaged log (repair.go). docs/raft.md says why this is enough, and
 // who must answer.
 
-// TermGap is by how much the new term of a member that lost its vote is above all terms that it was told. No candidate
-// gets as far by elections of which nobody else hears.
+// TermGap is how far a member that has lost its vote sets its new term above the highest term that the others reported.
+// No candidate can advance that far through elections that no other member hears of.
 const TermGap = 1 << 20
 
 // lostVote is what a member knows of the others' terms while it abstains.
@@ -128,12 +128,12 @@ func (n *Node) takeNewTerm() {
 	n.damage.claim = LostVoteClaim(n.log.last(), n.term)
 }
 
-// LostVoteClaim is the claim of a member that has lost its last record and can read its log up to an entry. Whatever
-// the log held was of an earlier term than this one. So only a log that has something of a later term is up to date
-// with the claim.
+// LostVoteClaim returns the log position that a member claims if it has lost its last record and can read its log up to
+// the index last. term is the new term of the member, and every entry that its log held is from an earlier one. So only
+// a log with entries that are newer than all of those can be up to date with the claim.
 func LostVoteClaim(last Index, term Term) Position { return Position{last + 1, term} }
 
-// InDoubt tells whether this member abstains, because its disk has lost its last record.
+// InDoubt reports whether this member abstains because its disk has lost its last record.
 func (n *Node) InDoubt() bool { return n.lostVote != nil }
 
 // awaitedVoters are those whose answer is missing to a member that lost its vote. The list is also empty while no other

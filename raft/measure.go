@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// No fixed election timeout suits every cluster. If it is shorter than a round trip and a sync, no election succeeds,
+// No fixed election timeout suits every cluster. If it is shorter than a round trip and an fsync, no election succeeds,
 // or healthy leaders are deposed again and again. If it is long, members that are near each other stay without a leader
 // for longer than necessary. So members measure both.
 //
@@ -72,11 +72,12 @@ func (s *samples) add(took time.Duration) {
 // median is zero if there are no samples.
 func (s *samples) median() time.Duration { return s.middle }
 
-// ElectionTimeout is how long a leader may be silent before others campaign. It is Config.ElectionTimeout, or longer
-// where links are slow, up to Config.MaxElectionTimeout.
+// ElectionTimeout returns how long a leader may be silent before other members campaign. It is Config.ElectionTimeout,
+// or up to Config.MaxElectionTimeout if links are slow.
 func (n *Node) ElectionTimeout() time.Duration { return n.measured.electionTimeout }
 
-// ElectionTime is how long an election may take, and whatever else waits for the disks of two members.
+// ElectionTime returns the time allowed for an election, and for any other operation that waits for the disks of two
+// members.
 func (n *Node) ElectionTime() time.Duration { return n.measured.electionTime }
 
 // ping asks all others for an answer when that is due.
@@ -174,7 +175,7 @@ func (n *Node) updateTimeouts() {
 	m.electionTime = n.config.clampTimeout(tripsInTimeout*m.roundTrip + syncsInElection*sync)
 }
 
-// clampTimeout is an election timeout for what takes so long, within the configured bounds.
+// clampTimeout returns an election timeout for the given duration, within the configured bounds.
 func (c *Config) clampTimeout(takes time.Duration) time.Duration {
 	return max(c.ElectionTimeout, min(takes, c.MaxElectionTimeout))
 }

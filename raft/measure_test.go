@@ -11,7 +11,7 @@ import (
 const ms = time.Millisecond
 
 // newFarScenario returns a cluster with the default timeouts. A message takes the time far, and a record takes the time
-// sync.
+// `sync`.
 func newFarScenario(t testing.TB, size int, far, sync time.Duration) *scenario {
 	s := newScenario(t, size)
 	s.config.ElectionTimeout, s.config.Heartbeat = 300*ms, 50*ms

@@ -68,13 +68,13 @@ func (m *Membership) find(id ID) *Member {
 // voters are all that vote, each once, sorted by ID.
 func (m *Membership) voters() []Member { return union(m.Members, m.Former) }
 
-// All are the nodes of the cluster, voters and learners, sorted by ID.
+// All returns all voters and learners, sorted by ID.
 func (m Membership) All() []Member { return union(m.voters(), m.Learners) }
 
-// Joint tells whether the voters are being changed, and two memberships are in force at once.
+// Joint reports whether the voters are being changed, so that the old and the new voters are both in force.
 func (m Membership) Joint() bool { return m.joint() }
 
-// Relocated is the membership with a new address for one node, which is found by its ID and incarnation.
+// Relocated returns a copy of m in which the member with the ID and incarnation of to has the address to.Address.
 func (m Membership) Relocated(to Member) Membership {
 	for _, list := range m.lists() {
 		if at := position(*list, to.ID); at >= 0 && (*list)[at].Incarnation == to.Incarnation {
@@ -124,8 +124,8 @@ func without(list []Member, gone []ID) []Member {
 // with is a list with one more member.
 func with(list []Member, member Member) []Member { return union(list, []Member{member}) }
 
-// findMemberships reads the memberships from the snapshot and the entries behind it. A leader of an earlier version may
-// send a snapshot whose founders are not sorted.
+// findMemberships reads the memberships from the snapshot and the entries after it. A leader of an earlier version may
+// send a snapshot whose initial members are not sorted.
 func findMemberships(l *log) []membershipEntry {
 	if sorted, err := l.snapshot.Membership.Sorted(); err == nil {
 		l.snapshot.Membership = sorted
@@ -169,9 +169,9 @@ func (n *Node) membershipAt(index Index) Membership {
 	return at.membership
 }
 
-// Known are the nodes that may belong to the cluster: those of the committed membership and of all later ones in the
-// log, any of which may be taken back. An ID may be there with two incarnations, the later one last. Of several
-// addresses the latest counts.
+// Known returns the nodes that may belong to the cluster: those in the committed membership, and those in all later
+// memberships in the log, any of which may still be overwritten. An ID may appear with two incarnations, the later one
+// last. If a node has had several addresses, Known returns the latest.
 func (n *Node) Known() []Member {
 	var known []Member
 	for i, p := range n.memberships {
@@ -196,8 +196,8 @@ func (n *Node) Known() []Member {
 	return known
 }
 
-// Sorted is the membership with each of its lists sorted by ID, as all who use it expect. It fails if there are no
-// voters, or if an ID is zero or there twice.
+// Sorted returns a copy of m with each list sorted by ID, as all users of a Membership expect. It returns an error if
+// there are no voters, or if an ID is zero or appears twice.
 func (m Membership) Sorted() (Membership, error) {
 	for _, list := range m.lists() {
 		if !slices.IsSortedFunc(*list, byID) {

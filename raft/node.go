@@ -2,7 +2,7 @@ package raft
 
 import "time"
 
-// Node is one member of the cluster. It is not safe for concurrent use. Make it with New.
+// Node is one member of the cluster. It is not safe for concurrent use. Create one with New.
 type Node struct {
 	config Config
 	id     ID
@@ -52,9 +52,9 @@ type Node struct {
 	refused []uint64
 }
 
-// New makes a member from what its disk holds. It panics if config or stored can't be right. A founder of a cluster
-// begins with what Bootstrap returns, or with package wal's function of that name. Stored{} is for a node that a leader
-// will add: the node is silent until then.
+// New returns a node with the state that stored has from its disk. It panics if config or stored is invalid. An initial
+// member of a cluster starts with the result of Bootstrap or wal.Bootstrap. Pass Stored{} for a node that a leader will
+// add; such a node sends nothing until it is added.
 func New(config Config, stored Stored, now time.Duration) *Node {
 	config.check()
 	membership, err := stored.Snapshot.Membership.Sorted()
@@ -93,9 +93,9 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 	return n
 }
 
-// Step tells the node what happened, and when. The time is that of the node's own monotonic clock, the same as New's,
-// and never falls. The node keeps what it is given: the caller must not write to the entries of a message or to the
-// data of a snapshot any more.
+// Step passes an input to the node. now is the time on the node's own monotonic clock, the same clock as for New, and
+// must never decrease. The node retains what it is given, so the caller must not modify the entries of a message or the
+// data of a snapshot afterwards.
 func (n *Node) Step(now time.Duration, input Input) {
 	n.advance(now)
 	switch in := input.(type) {
@@ -120,7 +120,7 @@ func (n *Node) Step(now time.Duration, input Input) {
 	n.checkStep()
 }
 
-// Deadline is when the next Timeout is due.
+// Deadline returns the time at which the next Timeout is due.
 func (n *Node) Deadline() time.Duration {
 	if n.role == Leader {
 		return n.lead.deadline(&n.config)
@@ -154,7 +154,8 @@ func (n *Node) timeout() {
 	}
 }
 
-// Drain collects what the steps since the last Drain led to. Output says which parts stay valid after the next Drain.
+// Drain fills out with the output of all steps since the last Drain. See Output for which parts stay valid after the
+// next Drain.
 func (n *Node) Drain(out *Output) {
 	if n.role == Leader {
 		n.replicate()
@@ -343,7 +344,7 @@ func (n *Node) checkStep() {
 	n.checkDamage()
 }
 
-// Check asserts all invariants, those of each log entry too. It is for tests and simulations.
+// Check asserts all invariants, including those of each log entry. It is for tests and simulations.
 func (n *Node) Check() {
 	n.checkStep()
 	n.log.check()

@@ -20,7 +20,7 @@ func membersEntry(index Index, term Term, m Membership) Entry {
 	return Entry{Index: index, Term: term, Kind: KindMembers, Data: AppendMembership(nil, m)}
 }
 
-// change requests a membership change, and syncs its entry.
+// change requests a membership change, and fsyncs its entry.
 func (s *solo) change(c Change) {
 	_, err := s.Reconfigure(s.clock, c)
 	require.NoError(s.t, err)

@@ -19,7 +19,7 @@ func TestPaper53ConsistencyCheck(t *testing.T) {
 		prevTerm  Term
 		brought   []Term
 		answer    Message
-		terms     []Term // of the log behind the founding snapshot, afterwards
+		terms     []Term // of the log after the bootstrap snapshot, afterwards
 		committed Index
 	}{
 		{"heartbeat at the end", 5, 3, nil, &Appended{Term: 4, Match: 5}, []Term{1, 2, 2, 3}, 5},
@@ -75,7 +75,7 @@ func TestHandedOutEntriesNeverChange(t *testing.T) {
 		cut := Index(2 + term%4)
 		prevTerm := s.log.term(cut - 1)
 		s.hear(2, &Append{Term: term, PrevIndex: cut - 1, PrevTerm: prevTerm, Entries: entriesOf(cut, term, term, term)})
-		// Entries are added one at a time, so that the array has spare room when the next leader cuts it.
+		// Entries are added one at a time, so that the array has spare capacity when the next leader cuts it.
 		for range 3 {
 			s.hear(2, &Append{Term: term, PrevIndex: s.log.last(), PrevTerm: term, Entries: entriesOf(s.log.last()+1, term)})
 		}
@@ -90,7 +90,7 @@ func TestHandedOutEntriesNeverChange(t *testing.T) {
 	}
 }
 
-// A caller may append to the entries that it got. The log does not use the room behind them.
+// A caller may append to the entries that it got. The log does not use the capacity after them.
 func TestHandedOutEntriesHaveNoRoomBehindThem(t *testing.T) {
 	l := newLog(withLog(3, 1, 2, 3))
 	_ = append(l.slice(2, 3), Entry{Index: 99})
@@ -99,7 +99,7 @@ func TestHandedOutEntriesHaveNoRoomBehindThem(t *testing.T) {
 	stored := withLog(3, 1, 2, 3)
 	l = newLog(Stored{Term: 3, Snapshot: stored.Snapshot, Entries: stored.Entries[:2]})
 	l.append(Entry{Index: 4, Term: 9})
-	require.Equal(t, Term(3), stored.Entries[2].Term, "nor behind those that it was given")
+	require.Equal(t, Term(3), stored.Entries[2].Term, "nor after those that it was given")
 }
 
 // §5.3: a probe skips a whole term of the follower's log. So finding the match takes one probe for each term, not for

@@ -220,7 +220,7 @@ func TestPaper310ClosestSuccessor(t *testing.T) {
 	s.appended(2, 2)
 	s.hear(3, &Appended{Term: 2, Match: 3, Full: true})
 	require.NoError(t, s.Transfer(s.clock, 0))
-	require.Equal(t, ID(2), s.Status().Transfer, "the other one has no room for what it would be asked to keep")
+	require.Equal(t, ID(2), s.Status().Transfer, "the other one has no free space for what it would be asked to keep")
 
 	s = established(t, 3)
 	require.ErrorIs(t, s.Transfer(s.clock, 1), ErrNotMember)
@@ -277,7 +277,7 @@ func TestPaper7ASnapshotDoesNotOvertakeTheRecords(t *testing.T) {
 	require.Equal(t, Index(3), s.Covered())
 	s.hear(2, &Append{Term: 5, PrevIndex: 3, PrevTerm: 1, Commit: 3, Entries: entriesOf(4, 5)})
 	s.hear(2, &Append{Term: 5, PrevIndex: 4, PrevTerm: 5, Commit: 4})
-	require.Equal(t, []Index{4, 3}, []Index{s.Status().Applied, s.Covered()}, "handed out behind a record that is still on its way")
+	require.Equal(t, []Index{4, 3}, []Index{s.Status().Applied, s.Covered()}, "handed out after a record that is still on its way")
 	s.saved()
 	require.Equal(t, Index(4), s.Covered())
 }
@@ -437,7 +437,7 @@ func TestPaper7ChunksAreSpaced(t *testing.T) {
 	require.Equal(t, "4567", string(one[*Chunk](t, s.wait(pause), 2).Data))
 }
 
-// §7: writes that were in flight when a snapshot replaced the log do not count for the entries behind it.
+// §7: writes that were in flight when a snapshot replaced the log do not count for the entries after it.
 func TestPaper7InstallVoidsCompletions(t *testing.T) {
 	s := newSolo(t, foundation(3))
 	s.hear(2, &Append{Term: 2, PrevIndex: 1, PrevTerm: 1, Entries: entriesOf(2, 2, 2, 2)})

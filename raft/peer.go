@@ -78,7 +78,7 @@ func (p *peer) advance(match Index, round uint64, now time.Duration, c *Config) 
 	return news
 }
 
-// noteVersion records the version of the follower's program, unless it answered a later round: another program may run
+// noteVersion records the version of the follower's binary, unless it answered a later round: another binary may run
 // there since.
 func (p *peer) noteVersion(m *Appended) {
 	if m.Round >= p.versionRound {

@@ -10,18 +10,18 @@ type pendingRead struct {
 	index Index
 }
 
-// Confirmation is how a read makes sure that its leader still led when the read began.
+// Confirmation is the way in which a read verifies that the leader was still the leader when the read began.
 type Confirmation uint8
 
-// A round costs a message to a majority and back, and trusts no clock. A lease costs nothing, and trusts all clocks to
-// within Config.Drift. Where no lease holds, the read waits for a round.
+// A heartbeat round costs a round trip to a majority, and does not depend on clocks. A lease costs no messages, but
+// assumes that all clocks are within Config.Drift. If the leader has no valid lease, the read waits for a round.
 const (
 	ByRound Confirmation = iota + 1
 	ByLease
 )
 
-// Read asks for a linearizable read. Its id comes back in Output.Reads when the read may be served, or in
-// Output.Refused when no leader confirmed it in time. A follower asks its leader to confirm it.
+// Read requests a linearizable read. id appears in Output.Reads when the read may be served, or in Output.Refused if no
+// leader confirmed it in time. A follower asks its leader to confirm the read.
 func (n *Node) Read(now time.Duration, id uint64, by Confirmation) error {
 	n.advance(now)
 	switch {
@@ -126,8 +126,8 @@ func (l *leaderState) hasPendingReads() bool {
 	return false
 }
 
-// Ask has a leader begin a round of heartbeats with the next Drain, and returns the round's number. What a member says
-// in answer to that round or a later one (FollowerStatus.Told), it says after this call. Zero: this node does not lead.
+// Ask makes a leader start a heartbeat round with the next Drain. It returns the round's number, or zero if this node
+// is not the leader. A member's reply to that round or a later one (see FollowerStatus.Told) was sent after this call.
 func (n *Node) Ask() uint64 {
 	if n.role != Leader {
 		return 0

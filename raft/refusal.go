@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Why a request was refused. A refused request was not begun. Compare with errors.Is: if there is no leader because of
-// a mistake of the caller, the error names it.
+// The errors with which a request is refused. A refused request has had no effect. Test for them with errors.Is,
+// because if a mistake of the caller is the reason that there is no leader, the error also describes that mistake.
 var (
 	ErrNotLeader    = errors.New("raft: not the leader")
 	ErrNoLeader     = errors.New("raft: no leader is known")

@@ -20,7 +20,7 @@ import (
 //     only rise, so no answer names an index, a round or a time that the leader has not reached.
 //   - It contradicts what is committed here, which is in the log of each later leader (§5.4).
 //
-// The node's own invariants are still asserted, and end the process.
+// The node's own invariants are still asserted, and crash the process.
 
 // The highest term, index and cluster time that a message may name. No cluster gets there by counting: with an election
 // each millisecond it takes nine thousand years. Without the limit, all members would adopt a number whose high bit has
@@ -38,8 +38,8 @@ func (n *Node) reject(e *Envelope, why string) {
 	n.rejection = fmt.Sprintf("%s from member %d: %s", typeName(e.Message), e.From, why)
 }
 
-// Rejected returns how many messages the node has dropped because no correct member sends them, and what was wrong with
-// the last one.
+// Rejected returns how many messages the node has dropped because no correct member could have sent them, and what was
+// wrong with the last one.
 func (n *Node) Rejected() (count uint64, last string) { return n.rejected, n.rejection }
 
 // invalid says why no correct member can have sent a message to this one. Empty: the message is valid.
@@ -261,7 +261,7 @@ func invalidEntry(e *Entry) string {
 // invalidSnapshot says why no member in this term can have a snapshot with such a part, or why the snapshot contradicts
 // what is committed here.
 func (n *Node) invalidSnapshot(m *Chunk, term Term) string {
-	_, err := m.Membership.Sorted() // earlier versions send founders in any order
+	_, err := m.Membership.Sorted() // earlier versions send initial members in any order
 	switch {
 	case m.Index == 0 || m.Index > maxIndex || m.IndexTerm > term || m.Time < 0 || m.Time > maxTime:
 		return fmt.Sprintf("no snapshot stands at entry %d of term %d, at %v", m.Index, m.IndexTerm, m.Time)

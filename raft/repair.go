@@ -7,13 +7,13 @@ import "slices"
 // entry that it had: its claim. It acknowledges only what it can read, and never campaigns. The log is intact again
 // when it is at least as up to date as the claim (§5.4.1). docs/raft.md says why this is safe.
 
-// Position is a place in the log: an entry's index and term.
+// Position identifies a log entry by its index and term.
 type Position struct {
 	Index Index
 	Term  Term
 }
 
-// Before tells whether a log that ends here is less up to date than one that ends there (§5.4.1).
+// Before reports whether a log that ends at p is less up to date than a log that ends at other (§5.4.1).
 func (p Position) Before(other Position) bool {
 	if p.Term != other.Term {
 		return p.Term < other.Term
@@ -21,15 +21,15 @@ func (p Position) Before(other Position) bool {
 	return p.Index < other.Index
 }
 
-// Damage is what a member's disk held behind its last readable entry, and has lost in part.
+// Damage describes the partly lost section of a member's log, which follows the last entry of the readable prefix.
 type Damage struct {
-	// End is where the log ended. If that is not certain, it is a position that the log did not go beyond.
+	// End is the position at which the log ended or, if that is uncertain, an upper bound for it.
 	End Position
-	// Behind are the entries behind the hole that can be read, in runs. Each run is contiguous and a part of one log,
-	// and their indexes rise.
+	// Behind holds the readable entries after the hole, as runs in ascending order of index. Each run is contiguous and
+	// belongs to a single version of the log.
 	Behind [][]Entry
-	// Doubt says that the last record is lost. Then term, vote and End are not certain, and what else is stored is what
-	// can be read. Doubt ends with the first record of a higher term: see LostVoteClaim.
+	// Doubt reports that the last record is lost. The term, the vote and End are then uncertain, and the rest of Stored
+	// holds whatever was readable. Doubt ends with the first record of a higher term (see LostVoteClaim).
 	Doubt bool
 }
 
@@ -38,8 +38,8 @@ type Damage struct {
 // Invariants: the log is less up to date than the claim; the indexes of the runs rise.
 type damagedLog struct {
 	claim Position // where the log ended, for all who want this member's vote
-	runs  []run    // what can be read behind the hole
-	// leaderMatch is up to where the log is known to equal a leader's. Up to there it is newer than the runs. Behind it
+	runs  []run    // what can be read after the hole
+	// leaderMatch is up to where the log is known to equal a leader's. Up to there it is newer than the runs. After it
 	// the log is older than they are: what was lost between them may have cut it.
 	leaderMatch Index
 }
@@ -190,7 +190,7 @@ func (n *Node) requestMissing() {
 	}
 }
 
-// members are the nodes of the memberships behind the hole. A node that joined last may be the only one that can help.
+// members are the nodes of the memberships after the hole. A node that joined last may be the only one that can help.
 func (c *damagedLog) members() (members []Member) {
 	if c == nil {
 		return nil
@@ -234,7 +234,7 @@ func (n *Node) onFetch(from ID, m *Fetch) {
 	n.deliver(n.envelope(from, reply))
 }
 
-// runWith is the run behind this member's own hole that has an entry. Nil: none has.
+// runWith returns the run after this member's own hole that contains the given entry, or nil.
 func (n *Node) runWith(index Index, term Term) *run {
 	if n.logIntact() {
 		return nil
@@ -247,7 +247,7 @@ func (n *Node) runWith(index Index, term Term) *run {
 	return nil
 }
 
-// tailOf is the last entries, at least one, with at most so many bytes of data.
+// tailOf returns the last entries, at least one, whose data fit into the given number of bytes.
 func tailOf(entries []Entry, bytes int) []Entry {
 	first := len(entries)
 	for first > 0 {
@@ -316,13 +316,13 @@ func (n *Node) checkDamage() {
 	}
 }
 
-// Hole is which entries a member with a damaged log can't read: those from First to Last, or to where the log may have
-// ended. Zero: it can read everything.
+// Hole is the range of entries that a member with a damaged log can't read: from First to Last, where Last may be only
+// the possible end of the log. The zero value means that all entries are readable.
 type Hole struct {
 	First, Last Index
 }
 
-// Hole tells which entries are missing. The last one is certain only if an entry behind it can be read.
+// Hole returns the range of missing entries. Its Last is certain only if a later entry is readable.
 func (n *Node) Hole() Hole {
 	d := n.damage
 	if d == nil {

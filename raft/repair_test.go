@@ -14,7 +14,7 @@ import (
 // These tests are about protocol-aware recovery (Alagappan et al., FAST 2018): what a member may do after its disk has
 // lost a part of its log.
 
-// damaged returns the disk of member 1 of three. Its log had entries of these terms behind the founding snapshot, and
+// damaged returns the disk of member 1 of three. Its log had entries of these terms after the bootstrap snapshot, and
 // first..last are lost.
 func damaged(first, last Index, terms ...Term) Stored {
 	stored := withLog(3, terms...)
@@ -74,8 +74,8 @@ func TestPARAcknowledgesWhatItCanRead(t *testing.T) {
 	require.EqualValues(t, 5, s.Status().Stable)
 }
 
-// The leader's log decides. Entries behind the hole that contradict it were never committed. The claim remains until
-// the log is up to date with it.
+// The leader's log decides. Entries after the hole that contradict it were never committed. The claim remains until the
+// log is up to date with it.
 func TestPARALeaderMayContradict(t *testing.T) {
 	s := newSolo(t, damaged(3, 3, 2, 2, 2, 2))
 	s.hear(2, &Append{Term: 4, PrevIndex: 2, PrevTerm: 2})
@@ -105,7 +105,7 @@ func TestPARAnOlderPrefixGivesWay(t *testing.T) {
 func TestPARASnapshotFillsTheHole(t *testing.T) {
 	s := newSolo(t, damaged(3, 3, 2, 2, 2))
 	s.hear(2, &Chunk{Term: 2, Index: 3, IndexTerm: 2, Total: 1, Sum: checksum([]byte("x")), Data: []byte("x"), Membership: foundation(3).Snapshot.Membership})
-	require.Zero(t, s.Status().Hole, "what is behind the snapshot goes on from it")
+	require.Zero(t, s.Status().Hole, "what is after the snapshot goes on from it")
 	require.Equal(t, []Term{2}, termsOf(s.Entries(4)))
 }
 
@@ -166,7 +166,7 @@ func TestPARAPeerOverrulesAnOlderPrefix(t *testing.T) {
 	require.Equal(t, []Term{2, 3, 3, 3}, termsOf(s.Entries(0)))
 }
 
-// Entries that have matched a leader's log since the damage are newer than anything behind the hole, and are kept.
+// Entries that have matched a leader's log since the damage are newer than anything after the hole, and are kept.
 func TestPARNoPeerOverrulesALeader(t *testing.T) {
 	stored := withLog(3, 2, 2, 2)
 	stored.Term = 3
@@ -189,7 +189,7 @@ func TestPARAnAnswerIsCertainAndBounded(t *testing.T) {
 	}
 	require.Equal(t, []Term{2}, termsOf(ask(4, 2).Entries), "two would be more than fits")
 	require.Equal(t, Term(1), ask(3, 2).PrevTerm+ask(2, 1).PrevTerm-1)
-	require.Len(t, ask(7, 3).Entries, 1, "from behind its own hole")
+	require.Len(t, ask(7, 3).Entries, 1, "from after its own hole")
 	require.Empty(t, ask(6, 3).Entries)
 	require.Empty(t, ask(4, 3).Entries)
 	require.Empty(t, ask(9, 3).Entries)
@@ -248,7 +248,7 @@ func TestPARAWholeMemberMayLackWhatItAcknowledged(t *testing.T) {
 	require.Less(t, one[*Append](t, sent, 2).PrevIndex, Index(5), "it goes back")
 }
 
-// Sometimes only the nodes that joined last can help each other. They know each other from entries behind the hole.
+// Sometimes only the nodes that joined last can help each other. They know each other from entries after the hole.
 // Replies are checked by index and term, whoever sent them.
 func TestPARUnknownNodesMayHelp(t *testing.T) {
 	stored := damaged(3, 3, 2, 2)

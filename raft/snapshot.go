@@ -36,20 +36,21 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(data []byte) uint64 { return uint64(crc32.Checksum(data, castagnoli)) }
 
-// SnapshotAt describes the snapshot that the state machine may take at an index, without the data. The index must be
-// committed, and not before the last snapshot.
+// SnapshotAt returns the metadata of a snapshot at index, to which the caller adds the data. index must be committed,
+// and must not be before the last snapshot.
 func (n *Node) SnapshotAt(index Index) Snapshot {
 	assert(index <= n.commit && n.log.knows(index), "no snapshot can be taken at %d: committed up to %d", index, n.commit)
 	return Snapshot{Index: index, Term: n.log.term(index), Time: n.log.time(index), Membership: n.membershipAt(index)}
 }
 
-// Covered is the highest index at which a snapshot may be made durable now. Later entries were handed out, but their
-// records are still on their way to the disk. If a snapshot became durable before them, a power loss could leave it
-// beside an older term. The member would then accept a deposed leader, whose entries contradict the snapshot.
+// Covered returns the highest index at which a snapshot may be made durable now. Later entries have been returned by
+// Drain, but their records are not durable yet. If a snapshot became durable before those records, a power loss could
+// leave it on disk together with an older term. The member would then accept a deposed leader, whose entries contradict
+// the snapshot.
 func (n *Node) Covered() Index { return n.disk.covered }
 
-// Latest is the last snapshot: the state machine's own, which is durable, or the leader's, which may still be on its
-// way to the disk. Index 0: none.
+// Latest returns the latest snapshot: either the state machine's own, which is durable, or one from the leader, which
+// may not be durable yet. Its Index is 0 if there is none.
 func (n *Node) Latest() Snapshot { return n.log.snapshot }
 
 // compact drops the entries that the state machine's own snapshot covers.

@@ -84,7 +84,7 @@ func TestASnapshotComesInParts(t *testing.T) {
 	s.hear(2, part(2, 2, "cd"))
 	require.Equal(t, Index(2), s.Status().Snapshot)
 	require.Equal(t, Term(2), s.Term(), "the sender is not a leader")
-	require.Zero(t, s.Status().Hole, "what it had behind it goes on from there")
+	require.Zero(t, s.Status().Hole, "what it had after it goes on from there")
 	require.Equal(t, Index(3), s.Status().Last)
 
 	s = newSolo(t, withLog(3, 2))

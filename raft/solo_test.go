@@ -27,7 +27,7 @@ func newSolo(t testing.TB, stored Stored, tune ...func(*Config)) *solo {
 	return &solo{Node: New(config, stored, 0), t: t, durable: stored}
 }
 
-// withLog returns the disk of a member. Its log has entries of these terms behind the founding snapshot.
+// withLog returns the disk of a member. Its log has entries of these terms after the bootstrap snapshot.
 func withLog(size int, terms ...Term) Stored {
 	stored := foundation(size)
 	stored.Entries = entriesOf(2, terms...)

@@ -5,58 +5,58 @@ import (
 	"time"
 )
 
-// Status is how a node sees itself.
+// Status is a node's view of its own state.
 type Status struct {
 	ID         ID
 	Role       Role
 	Term       Term
 	Vote       ID
-	Leader     ID // zero: not known
+	Leader     ID // zero if unknown
 	Commit     Index
-	Applied    Index // entries up to here were handed out to be applied
-	First      Index // the first entry kept
+	Applied    Index // the last entry that Drain has returned to be applied
+	First      Index // the first entry that is still in the log
 	Last       Index
-	Stable     Index // durable here
+	Stable     Index // the last entry that is durable on this member
 	Snapshot   Index
 	Membership Membership
 	Since      Index // the entry, or snapshot, that holds the membership
-	Transfer   ID    // the member that leadership is being handed to; zero: none
+	Transfer   ID    // the target of a leadership transfer in progress, or zero
 	Hole       Hole  // the entries that can't be read
 	Doubt      bool  // the last record is lost: the member abstains until all voters have told it their terms
-	// RolledBack says that this process runs on an old copy of its disk, as a leader has found. It stays set when the
-	// log is repaired; until then Doubt or Hole is set too.
+	// RolledBack reports that a leader has detected that this process runs on an old copy of its disk. It stays set
+	// after the log is repaired; until then, Doubt or Hole is set too.
 	RolledBack bool
-	// Awaits are the voters whose answers are missing then. The list is also empty while no other voter is known, and
-	// when all known voters have answered but a change of the membership is undecided.
+	// Awaits lists the voters that have not yet reported their terms while Doubt is set. It is also empty while no
+	// other voter is known, and when all known voters have answered but a membership change is undecided.
 	Awaits  []ID
-	Full    bool // the disk has no room
-	Stalled bool // the disk has been at work on one record for half as long as an election may take
-	// Removed is the committed entry as of which this node does not belong to the cluster. The node does not campaign
-	// then, and its directory is of no use any more. Zero: it has not heard of a removal.
+	Full    bool // the disk is full
+	Stalled bool // the disk has been writing one record for half of ElectionTime
+	// Removed is the index of the committed entry that removed this node from the cluster, or zero if the node knows of
+	// no removal. A removed node does not campaign, and its data directory can't be used any more.
 	Removed Index
 	// Rejected counts the messages since the start that were dropped because no correct member sends them. Rejection
 	// says what was wrong with the last one.
 	Rejected  uint64
 	Rejection string
-	// ElectionTimeout is the one in force (Node.ElectionTimeout).
+	// ElectionTimeout is the current election timeout (Node.ElectionTimeout).
 	ElectionTimeout time.Duration
 	// ElectionTime is how long an election may take (Node.ElectionTime).
 	ElectionTime time.Duration
-	// Sync is how long a record usually takes on this member's disk. Zero: not known yet.
+	// Sync is the median time to make a record durable on this member's disk, or zero if it is not known yet.
 	Sync time.Duration
-	// Links are what this member has measured of the others, sorted by ID. Members that have not answered lately are
-	// left out.
+	// Links holds this member's measurements of the other members, sorted by ID. Members that have not answered
+	// recently are omitted.
 	Links []LinkStatus
 }
 
-// LinkStatus is what a member knows of the link to another one, and of that one's disk.
+// LinkStatus is what a member knows about its link to another member, and about that member's disk.
 type LinkStatus struct {
 	Member    ID
-	RoundTrip time.Duration // how long a message and its answer usually take together
-	Sync      time.Duration // how long a record usually takes on its disk; zero: not known
+	RoundTrip time.Duration // the median round-trip time
+	Sync      time.Duration // the median time to make a record durable on that member's disk, or zero if unknown
 }
 
-// Status is how the node sees itself now.
+// Status returns the node's current view of its own state.
 func (n *Node) Status() Status {
 	s := Status{
 		ID: n.id, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
@@ -80,26 +80,27 @@ func (n *Node) linkStatus() (links []LinkStatus) {
 	return links
 }
 
-// FollowerStatus is how a leader sees another member.
+// FollowerStatus is a leader's view of another member.
 type FollowerStatus struct {
 	ID     ID
-	Match  Index // up to here its log is durable and equal to the leader's
+	Match  Index // its log is durable and matches the leader's up to this index
 	Active bool  // it answered within the last election timeout
-	Full   bool  // its disk has no room
+	Full   bool  // its disk is full
 	// Installing says that the member is being sent a snapshot.
 	Installing bool
 	Learner    bool // it does not vote yet
 	// Slow says that the learner could not catch up in ten rounds. It stays a learner until an operator promotes it.
 	Slow bool
-	// Version is the member's Config.Version, as it said in answer to the round Told. Zero: it has not said it to this
-	// leader.
+	// Version is the Config.Version that the member reported in its reply to the heartbeat round Told, or zero if it
+	// has not reported one to this leader.
 	Version uint8
 	Told    uint64
-	// RolledBack is an entry that the member has acknowledged to this node and then lost. Zero: there is none.
+	// RolledBack is the index of an entry that the member acknowledged to this node and then lost, or zero if there is
+	// none.
 	RolledBack Index
 }
 
-// Followers is how a leader sees the others. It is empty at any other member.
+// Followers returns the leader's view of the other members, or nil if this node is not the leader.
 func (n *Node) Followers() []FollowerStatus {
 	if n.role != Leader {
 		return nil
@@ -116,24 +117,25 @@ func (n *Node) Followers() []FollowerStatus {
 	return followers
 }
 
-// Changing tells whether a change of the membership is under way: the one in force is joint or not committed.
+// Changing reports whether a membership change is in progress, that is, whether the current membership is joint or
+// uncommitted.
 func (n *Node) Changing() bool {
 	return n.members().joint() || n.latestMembershipEntry().index > n.commit
 }
 
-// Removed is Status.Removed.
+// Removed returns Status.Removed.
 func (n *Node) Removed() Index { return n.removal.since }
 
-// Role is what the node is at the moment.
+// Role returns the node's current role.
 func (n *Node) Role() Role { return n.role }
 
-// Term is the node's current term.
+// Term returns the node's current term.
 func (n *Node) Term() Term { return n.term }
 
-// Leader is the leader of the current term. Zero: it is not known.
+// Leader returns the leader of the current term, or zero if it is unknown.
 func (n *Node) Leader() ID { return n.leader }
 
-// Entries returns the log from an index on. It is for tests and simulations that compare logs.
+// Entries returns the log entries starting at the index from. It is for tests and simulations that compare logs.
 func (n *Node) Entries(from Index) []Entry {
 	return n.log.slice(max(from, n.log.base()+1), n.log.last())
 }

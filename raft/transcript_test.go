@@ -40,7 +40,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew;
 //	> unreachable 1 3        member 1 learns that a message to 3 was lost on its side
 //	> closed 2 1             member 2 learns that 1 closed its connection
 //	> crash 1                member 1 loses power; restart starts it again
-//	> damage 1 5 6           the disk of 1, which is down, loses entries 5 to 6 and keeps those behind them
+//	> damage 1 5 6           the disk of 1, which is down, loses entries 5 to 6 and keeps those after them
 //	> lapse 1 2              the disk of 1, which is down, loses its last records; what is left has term 2 and no vote
 //	> logs                   the terms of every member's log
 func TestTranscripts(t *testing.T) {
@@ -241,7 +241,7 @@ func (s *scenario) setState(a *host, facts []string) {
 	s.start(a)
 }
 
-// parseLog reads the entries behind the first one, which is the founding snapshot.
+// parseLog reads the entries after the first one, which is the bootstrap snapshot.
 func parseLog(text string) []Entry {
 	var terms []Term
 	var data [][]byte

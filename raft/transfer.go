@@ -9,9 +9,9 @@ type transfer struct {
 	told bool          // the member was told to campaign
 }
 
-// Transfer hands leadership over: the leader accepts no more proposals, brings the member up to date, and tells it to
-// campaign at once. If to is zero, the leader chooses the member with most of the log. If there is no new leader within
-// the time that an election may take, the old one goes on.
+// Transfer starts a leadership transfer to the member whose ID is to. The leader stops accepting proposals, brings that
+// member up to date, and tells it to campaign immediately. If to is zero, the leader chooses the member whose log is
+// most up to date. If there is no new leader within ElectionTime, the old leader resumes.
 func (n *Node) Transfer(now time.Duration, to ID) error {
 	n.advance(now)
 	switch {
@@ -34,7 +34,7 @@ func (n *Node) startTransfer(to ID) {
 }
 
 // transferTarget is the voter that has most of the log. Preferred are those that were heard lately and whose disks have
-// room. Voters that are being removed are left out.
+// free space. Voters that are being removed are left out.
 func (n *Node) transferTarget() ID {
 	var best *peer
 	for i := range n.lead.peers {

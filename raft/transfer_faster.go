@@ -11,8 +11,8 @@ import (
 // a while, so that leadership does not wander. Elections don't know of this: no vote is refused or delayed for it.
 
 const (
-	slowFor     = time.Minute           // for so long another leader would have been faster
-	settledFor  = 5 * time.Minute       // for so long after a transfer, leadership is not handed to a faster member
+	slowFor     = time.Minute           // how long another member must have been the faster leader
+	settledFor  = 5 * time.Minute       // how long after a transfer leadership is not handed to a faster member
 	clearlyLess = 10 * time.Millisecond // by how much an entry must take less, and also less than half
 )
 

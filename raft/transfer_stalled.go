@@ -13,7 +13,7 @@ import (
 // So members watch how long a record takes. Its time begins when the disk has finished the record before it: a disk
 // that is slow and steady does not hang.
 
-// syncing is for how long this member's disk has been at work on one record.
+// syncing returns how long this member's disk has been at work on one record.
 func (n *Node) syncing() time.Duration {
 	if len(n.disk.pending) == 0 {
 		return 0
@@ -27,7 +27,7 @@ func (n *Node) stalled() bool { return n.syncing() >= n.ElectionTime()/2 }
 // transferFromStalledDisk hands leadership over when one record takes this leader's disk much longer than usual, and a
 // follower's disk is clearly better: it has made durable what this one has not, and usually takes less than a third of
 // what this record has taken already. Where all disks are slow, none is better, and the leader stays. It also stays
-// when a record takes twice as long as usual, because a log that prepares its next segment needs a sync for that. A
+// when a record takes twice as long as usual, because a log that prepares its next segment needs an fsync for that. A
 // follower that has not yet said how long its disk takes is assumed to have one like this.
 //
 // The bound is the configured timeout, however long the links are, so that a disk that hangs is noticed as soon in any

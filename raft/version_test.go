@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each reply of a member tells the leader the latest version of the log that its program can read.
+// Each reply of a member tells the leader the latest version of the log that its binary can read.
 func TestAnAnswerSaysWhichVersionItsSenderSupports(t *testing.T) {
 	s := newSolo(t, withLog(3), func(c *Config) { c.Version = 7 })
 	s.hear(2, &Append{Term: 2, PrevIndex: 1, PrevTerm: 1})

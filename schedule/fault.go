@@ -17,7 +17,7 @@ const (
 	Ring                   // each member hears a majority, and no two members the same one
 	Flapping               // a partition that comes and goes quickly
 	PeerReset              // a connection between members is closed, and both processes go on
-	// The members learn at once that another member's process has ended, since its machine closes the connections.
+	// The members learn at once that another member's process has exited, since its machine closes the connections.
 	PeerExit
 
 	// Of the network between clients and members.
@@ -29,9 +29,9 @@ const (
 	ClientSlow   // a client's link is very slow for a while
 
 	// Of processes.
-	PowerLoss       // a member stops, and any part of what it had not synced is lost
-	Kill            // a member's process ends; everything that it has written stays readable
-	MidWrite        // a member stops during a write or a sync
+	PowerLoss       // a member stops, and any part of what it had not fsynced is lost
+	Kill            // a member's process exits; everything that it has written stays readable
+	MidWrite        // a member stops during a write or an fsync
 	Pause           // a member is paused, and goes on as if nothing had happened
 	SlowNode        // everything that a member does is slow for a while
 	Handover        // an operator asks the leader to hand over
@@ -53,13 +53,13 @@ const (
 	WallJump          // a client's wall clock is set, forward or back
 
 	// Of disks.
-	SlowDisk  // a member's syncs are very slow for a while
-	LostWrite // a power loss takes a sector that was written and not synced
+	SlowDisk  // a member's fsyncs are very slow for a while
+	LostWrite // a power loss takes a sector that was written and not fsynced
 	// A power loss takes some sectors of a write and leaves others; power may fail again during the recovery.
 	TornWrite
 	LostName    // a power loss undoes the creation, renaming or removal of a file
 	WriteError  // a write fails, and may have written any part
-	FailedSync  // a sync fails, and the data is never written, though reads see it
+	FailedSync  // an fsync fails, and the data is never written, though reads see it
 	FullDisk    // a member's disk is full for a while
 	BitRot      // a bit of durable data flips
 	Misdirected // a write goes to another place of its file
@@ -67,7 +67,7 @@ const (
 
 	// Of the cluster itself.
 	Members // nodes are added, removed and replaced while the cluster works
-	Upgrade // members begin with programs of different versions, and are given others, sometimes older ones
+	Upgrade // members begin with binaries of different versions, and are given others, sometimes older ones
 
 	// Every run draws by the numbers of the faults, so they never change: a new fault comes last.
 

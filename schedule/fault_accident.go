@@ -4,7 +4,7 @@ package schedule
 // which come at an instant. A schedule names an accident by its place and number, and an attack by its instant.
 //
 // MidWrite and Upgrade are attacks that may also be accidents, which have a Place: a member stops again in one of the
-// writes of its recovery, and a member begins with an old program.
+// writes of its recovery, and a member begins with an old binary.
 var accidents = [Faults]bool{
 	Loss: true, Duplicate: true, Straggler: true, PeerExit: true,
 	ClientReset: true, ClientGhost: true, LateDemand: true,

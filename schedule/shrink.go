@@ -20,7 +20,7 @@ type Ending struct {
 
 // Effort bounds a Shrink, and receives its progress.
 type Effort struct {
-	// Runs is the most runs that a Shrink may use.
+	// Runs is the maximum number of runs that a Shrink may use.
 	Runs int
 	// Enough, when not nil, is called before each run, and ends the search when it returns true.
 	Enough func() bool

@@ -27,7 +27,7 @@ func (x *search) dropAll() {
 // everything is more shares than there are of anything.
 const everything = 1 << 30
 
-// dropShares tries to remove shares of a list: its halves, then its quarters, down to one of so many, later ones first.
+// dropShares tries to remove shares of a list: its halves, then its quarters, down to 1/shares of it, later ones first.
 // An attempt may remove more than was asked for, so the length of the list is read before each. Without tries the list
 // without a range.
 func dropShares(shares int, count func() int, without func(from, to int)) {

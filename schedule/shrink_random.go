@@ -49,7 +49,7 @@ const few = 3
 // maxFailures is how many random drops may fail in a row, at least.
 const maxFailures = 16
 
-// dropRandomly removes random parts until so many attempts in a row have failed that trying each fault by itself takes
+// dropRandomly removes random parts until enough attempts in a row have failed that trying each fault by itself takes
 // little longer.
 func (x *search) dropRandomly() {
 	for lost := 0; lost < maxFailures+len(x.smallest.Faults)/2 && len(x.smallest.Faults) > few && !x.ended; lost++ {

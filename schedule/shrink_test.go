@@ -41,7 +41,7 @@ func shrink(s Schedule, effort Effort, fails func(Schedule) bool) Shrunk {
 	return Shrink(s, whole(s, true), effort, func(s Schedule) Ending { return whole(s, fails(s)) })
 }
 
-// shrunk shrinks with at most so many runs, and counts them.
+// shrunk shrinks with at most the given number of runs, and counts them.
 func shrunk(t *testing.T, s Schedule, runs int, fails func(Schedule) bool) Schedule {
 	t.Helper()
 	called := 0
@@ -207,7 +207,7 @@ func TestFaultsAfterTheFailureAreRemovedAtOnce(t *testing.T) {
 	require.Less(t, tried, 60)
 }
 
-// chance simulates a coincidence: of large enough schedules one in so many fails, whatever its faults.
+// chance simulates a coincidence: of large enough schedules one in a given number fails, whatever its faults.
 func chance(in uint64, atLeast int) func(Schedule) bool {
 	return func(s Schedule) bool {
 		name := s.digest()

@@ -155,7 +155,7 @@ func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, tru
 	return c, trust, c.start(ctx)
 }
 
-// makeCertificates makes an authority, and one certificate for all, as the documentation does.
+// makeCertificates makes a CA, and one certificate for all, as the documentation does.
 func makeCertificates(ctx context.Context, folder string) (*tls.Config, error) {
 	const common = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 "
 	for _, arguments := range []string{

@@ -38,7 +38,7 @@ type clientProcess interface {
 	Deaths() []string
 }
 
-// clientGroup is a process that runs some of the clients. A fault that stops or ends it reaches all of them.
+// clientGroup is a process that runs some of the clients. A fault that stops or kills it reaches all of them.
 type clientGroup struct {
 	managedProcess
 	number   int
@@ -111,7 +111,7 @@ func (c *clientGroup) announceHealed() error {
 	return err
 }
 
-// stop ends the process, and waits until all its messages are read.
+// stop terminates the process, and waits until all its messages are read.
 func (c *clientGroup) stop() {
 	c.Kill()
 	if c.allRead != nil {

@@ -82,7 +82,7 @@ func (l *load) work(ctx context.Context, number int, session *client.Session) {
 	_ = session.Close(closing)
 }
 
-// hold takes a lock, keeps it for so long, and releases it.
+// hold takes a lock, keeps it for the given time, and releases it.
 func (l *load) hold(ctx context.Context, number int, mutex *client.Mutex, moment time.Duration) error {
 	if err := mutex.Lock(ctx); err != nil {
 		if ctx.Err() != nil {

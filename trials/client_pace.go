@@ -72,7 +72,7 @@ func (c *Cluster) measureThroughput(ctx context.Context, workers int, span time.
 	return throughputOf(grants, time.Since(began)), err
 }
 
-// runParallel calls a function so many times at once, and returns when all calls have.
+// runParallel calls a function the given number of times concurrently, and returns when all calls have.
 func runParallel(times int, what func(i int) error) error {
 	failures := make([]error, times)
 	var doing sync.WaitGroup

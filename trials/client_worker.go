@@ -65,7 +65,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// randomDuration is so long in the mean.
+// randomDuration returns a random duration with the given mean.
 func (w *worker) randomDuration(mean time.Duration) time.Duration {
 	return time.Duration(w.random.ExpFloat64() * float64(mean))
 }
@@ -214,7 +214,7 @@ func (w *worker) changeResource(ctx context.Context, mutex *client.Mutex) {
 	w.previous = held
 }
 
-// sleep waits for so long, but not after the faults are over.
+// sleep waits for the given time, but not after the faults are over.
 func (w *worker) sleep(moment time.Duration) { sleepUnless(w.group.healed, moment) }
 
 func (w *worker) read(ctx context.Context, held grant) (value uint64, allowed bool) {

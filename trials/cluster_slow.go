@@ -77,7 +77,7 @@ func (t SlowTrial) start(ctx context.Context, name string, s Slowness, ownDisks 
 // end stops all that was started.
 func (c *slowCluster) end() (err error) {
 	for _, d := range c.disks {
-		d.Resume() // a process can't end during a flush
+		d.Resume() // a process can't exit during a flush
 	}
 	if c.Cluster != nil {
 		c.Stop()

@@ -83,8 +83,8 @@ func execute(ctx context.Context, command ...string) error {
 	return nil
 }
 
-// backUp makes a copy of a member's data that takes no room: where the file system can, the copy shares its blocks with
-// the original. From then on, overwriting them takes room.
+// backUp makes a copy of a member's data that takes no space: where the file system can, the copy shares its blocks
+// with the original. From then on, overwriting them takes space.
 func (n *Node) backUp(ctx context.Context) error {
 	var system unix.Statfs_t
 	if err := unix.Statfs(n.data, &system); err != nil {

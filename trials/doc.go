@@ -33,7 +33,7 @@
 //
 // In the end all faults are taken back, and every client must get a lock within a bound. Then the judges of package
 // linearizability look at the history. The resource reports lost updates, the clients report sessions that were ended
-// early, and the places in the queue show who was served out of order. A process that ended by itself is a violation,
+// early, and the places in the queue show who was served out of order. A process that exited by itself is a violation,
 // whatever else was seen.
 //
 // # Clients in other languages

@@ -98,7 +98,7 @@ type driverClient struct {
 	worker       *worker
 	failures     sentences
 	holds        atomic.Bool  // by its last answer
-	aimedAt      atomic.Int32 // by so many faults
+	aimedAt      atomic.Int32 // the number of faults that target it
 
 	// Only the fault that has claimed the client changes what follows.
 	driver       *driver

@@ -163,7 +163,7 @@ func (n *nemesis) killAndRestart(ctx context.Context, s schedule.Strike, victim 
 	}
 	n.injected(s.Fault)
 	victim.Kill()
-	n.observed(s.Fault) // Kill has waited for the end of the process
+	n.observed(s.Fault) // Kill has waited for the process to exit
 	sleep(ctx, time.Duration(s.Lasts))
 	n.fail(victim.Start())
 }
@@ -251,7 +251,7 @@ func (n *nemesis) crashClient(ctx context.Context, s schedule.Strike) {
 	defer n.releaseGroup(victim)
 	n.injected(s.Fault)
 	victim.Kill()
-	n.observed(s.Fault) // Kill has waited for the end of the process
+	n.observed(s.Fault) // Kill has waited for the process to exit
 	sleep(ctx, time.Duration(s.Lasts))
 	n.fail(victim.start())
 }

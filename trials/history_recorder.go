@@ -74,7 +74,7 @@ func (c *recorder) sums() (operations, grants int) {
 	return len(c.operations) + len(c.pending), c.grants
 }
 
-// unserved are the clients, out of so many, that were not served after the faults.
+// unserved are the clients, out of the given number, that were not served after the faults.
 func (c *recorder) unserved(clients int) []int {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -107,7 +107,7 @@ func (w *Link) awaitOpen(closed <-chan struct{}) bool {
 	}
 }
 
-// sleepUnless waits for so long. It is false if the channel is closed before.
+// sleepUnless waits for the given time. It returns false if the channel is closed before.
 func sleepUnless(closed <-chan struct{}, duration time.Duration) bool {
 	if duration <= 0 {
 		return true

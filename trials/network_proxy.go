@@ -30,7 +30,7 @@ type proxiedConnection struct {
 // NewProxy listens on a free loopback port.
 func NewProxy(to string) (*Proxy, error) { return newProxy(to, newLink(), newLink()) }
 
-// NewDelayedProxy does the same for an address that is so far away, one way.
+// NewDelayedProxy does the same for an address with the given one-way latency.
 func NewDelayedProxy(to string, delay time.Duration) (*Proxy, error) {
 	p, err := NewProxy(to)
 	if err != nil {

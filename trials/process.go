@@ -12,28 +12,28 @@ import (
 	"time"
 )
 
-// childCommand is a command whose process ends with ctx, and with this process.
+// childCommand is a command whose process is killed when ctx is done or this process exits.
 func childCommand(ctx context.Context, name string, arguments ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, name, arguments...)
 	command.SysProcAttr = childAttributes()
 	return command
 }
 
-// managedProcess is a process of a trial, which can be started again after it has ended. Only processes that were
+// managedProcess is a process of a trial, which can be started again after it has exited. Only processes that were
 // started here are ever signalled.
 type managedProcess struct {
-	wholeGroup bool // signals reach its children too, and they end with it
+	wholeGroup bool // signals reach its children too, and they are killed with it
 
 	mutex    sync.Mutex // guards what follows
 	process  *exec.Cmd
 	ended    chan struct{}
-	expected bool     // the process was told to end, or may end by itself
-	deaths   []string // how processes ended that were not expected to
+	expected bool     // the process was told to exit, or may exit by itself
+	deaths   []string // how processes exited that were not expected to
 }
 
-// launch starts the process. If it ends by itself, the end of its log is kept.
+// launch starts the process. If it exits by itself, the end of its log is kept.
 func (c *managedProcess) launch(process *exec.Cmd, logTail func() string) error {
-	// In a group of its own, so that Ctrl-C reaches the trial alone, which ends the process itself.
+	// In a group of its own, so that Ctrl-C reaches the trial alone, which terminates the process itself.
 	process.SysProcAttr = childAttributes()
 	process.SysProcAttr.Setpgid = true
 	c.mutex.Lock()
@@ -46,9 +46,9 @@ func (c *managedProcess) launch(process *exec.Cmd, logTail func() string) error 
 	return nil
 }
 
-// await notes the end of a process, and whether it was expected.
+// await notes the exit of a process, and whether it was expected.
 func (c *managedProcess) await(process *exec.Cmd, ended chan struct{}, logTail func() string) {
-	_ = process.Wait() // the process's state says how it ended
+	_ = process.Wait() // the process's state says how it exited
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.wholeGroup {
@@ -60,7 +60,7 @@ func (c *managedProcess) await(process *exec.Cmd, ended chan struct{}, logTail f
 	close(ended)
 }
 
-// Deaths tell of each process that ended by itself.
+// Deaths tell of each process that exited by itself.
 func (c *managedProcess) Deaths() []string {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -129,7 +129,7 @@ func (c *managedProcess) signal(signal syscall.Signal, ends bool) bool {
 	return c.process.Process.Signal(signal) == nil
 }
 
-// expect says that the process may end by itself from now on.
+// expect says that the process may exit by itself from now on.
 func (c *managedProcess) expect() {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

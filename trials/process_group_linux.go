@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// groupRuns tells whether any process of a process group still runs. A process that has ended, and only waits to be
+// groupRuns tells whether any process of a process group still runs. A process that has exited, and only waits to be
 // reaped by its parent, does not.
 func groupRuns(group int) bool {
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, file := range files {
 		stat, err := os.ReadFile(file)
 		if err != nil {
-			continue // it ended meanwhile
+			continue // it exited meanwhile
 		}
 		// pid (name) state ppid pgrp …, and a name may contain anything
 		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))

@@ -10,7 +10,7 @@ import (
 func isStopped(pid int) bool {
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	if err != nil {
-		return false // it has ended
+		return false // it has exited
 	}
 	// pid (name) state …, and a name may contain anything
 	_, rest, _ := strings.Cut(string(stat[strings.LastIndexByte(string(stat), ')'):]), " ")

@@ -35,7 +35,7 @@ func (r CatchUpReport) Share() float64 { return r.During / ((r.Before + r.After)
 
 const (
 	measureTime    = 10 * time.Second // over which throughput is measured
-	minMeasureTime = time.Second      // the least, if the member catches up sooner
+	minMeasureTime = time.Second      // the minimum, if the member catches up sooner
 	caughtUpLag    = 1000             // entries: a busy cluster has as many in flight
 )
 
@@ -158,7 +158,7 @@ func (c *Cluster) restartAndCatchUp(ctx context.Context, watcher *client.Client,
 	return time.Since(start), err
 }
 
-// awaitLag waits until the leader sees a member so far behind.
+// awaitLag waits until the leader sees a member lag far enough behind.
 func (c *Cluster) awaitLag(ctx context.Context, watcher *client.Client, laggard *Node, progress io.Writer, enough func(lag uint64) bool) error {
 	for {
 		leader, err := c.AwaitLeader(ctx, watcher)

@@ -119,7 +119,7 @@ func (r *cutoffRun) run(ctx context.Context, c *Cluster, contender *client.Clien
 	}
 	for groupRuns(r.group) {
 		select {
-		case err := <-granted: // a violation, unless the last process has ended just now
+		case err := <-granted: // a violation, unless the last process has exited just now
 			r.commandEnded = time.Now()
 			_ = syscall.Kill(-r.group, syscall.SIGKILL)
 			return err

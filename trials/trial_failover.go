@@ -181,7 +181,7 @@ func suspend(n *Node) error {
 
 func (n *Node) stallFile() string { return filepath.Join(n.data, "STALL") }
 
-// stall makes the member's disk hang: no sync completes.
+// stall makes the member's disk hang: no fsync completes.
 func (n *Node) stall() error { return os.WriteFile(n.stallFile(), nil, 0o600) }
 
 func acquireAndRelease(ctx context.Context, mutex *client.Mutex) error {

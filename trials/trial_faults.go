@@ -183,8 +183,8 @@ func (s *runningTrial) groupConfig(number int) groupConfig {
 	return config
 }
 
-// injectFaults runs the nemesis for the duration of the schedule. It ends early when a process has ended by itself: the
-// trial has failed by then.
+// injectFaults runs the nemesis for the duration of the schedule. It ends early when a process has exited by itself:
+// the trial has failed by then.
 func (s *runningTrial) injectFaults(ctx context.Context) error {
 	watching, unwatch := context.WithCancel(ctx)
 	s.unwatch = unwatch
@@ -239,7 +239,7 @@ func (s *runningTrial) heal(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), nil
 }
 
-// deaths are sentences about processes that ended by themselves.
+// deaths are sentences about processes that exited by themselves.
 func (s *runningTrial) deaths() []string {
 	var sentences []string
 	for _, n := range s.cluster.Nodes {
@@ -255,7 +255,7 @@ func (s *runningTrial) deaths() []string {
 	return sentences
 }
 
-// end ends all processes, and waits until all their messages are read. It may be called twice.
+// end terminates all processes, and waits until all their messages are read. It is idempotent.
 func (s *runningTrial) end() {
 	s.unwatch()
 	for _, c := range s.groups {
@@ -285,7 +285,7 @@ func (s *runningTrial) judge(r *Report) {
 	r.Contended, r.Framed, r.Sessions, r.Refusals = c.contended, c.framed, c.sessions, c.refusals
 	r.Elections, r.Crews = s.nemesis.leaderWatch.elections(), len(s.groups)
 	r.Faults, _ = s.nemesis.tally()
-	if !r.Cancelled { // the signal that cancels a job may end its other processes, too
+	if !r.Cancelled { // the signal that cancels a job may kill its other processes, too
 		if len(s.deaths()) == 0 { // otherwise heal did not wait for the clients
 			r.Unserved = c.unserved(s.trial.Schedule.Clients)
 		}

@@ -112,7 +112,7 @@ func (t *fullDisks) fillOne(ctx context.Context, n *Node) (time.Duration, error)
 	if err != nil {
 		return 0, err
 	}
-	defer makeRoom() //nolint:errcheck // there is room already, unless an earlier step failed
+	defer makeRoom() //nolint:errcheck // there is free space already, unless an earlier step failed
 	if err := n.awaitFull(ctx, true); err != nil {
 		return 0, err
 	}
@@ -131,8 +131,8 @@ func (t *fullDisks) fillOne(ctx context.Context, n *Node) (time.Duration, error)
 	return gap, t.cluster.awaitLag(ctx, t.watcher, n, t.progress, func(lag uint64) bool { return lag <= caughtUpLag })
 }
 
-// fillMost fills the disks of all members but one. No client can be served then. When there is room again, the cluster
-// must recover by itself.
+// fillMost fills the disks of all members but one. No client can be served then. When there is free space again, the
+// cluster must recover by itself.
 func (t *fullDisks) fillMost(ctx context.Context) (time.Duration, error) {
 	most := t.cluster.Nodes[1:]
 	var fillers []func() error
@@ -158,14 +158,14 @@ func (t *fullDisks) fillMost(ctx context.Context) (time.Duration, error) {
 	}
 	for t.load.pairs.Load() == done {
 		if time.Since(start) > 30*time.Second || ctx.Err() != nil {
-			return 0, errors.New("no client is served half a minute after there is room again")
+			return 0, errors.New("no client is served half a minute after there is free space again")
 		}
 		sleep(ctx, time.Millisecond)
 	}
 	return time.Since(start), nil
 }
 
-// fill begins to fill a member's disk, and fills room that gets free as well: btrfs frees some later. remove gives all
+// fill begins to fill a member's disk, and fills space that is freed as well: btrfs frees some later. remove gives all
 // of it back, and may be called again.
 func (t *fullDisks) fill(ctx context.Context, n *Node) (remove func() error, err error) {
 	fmt.Fprintf(t.progress, "\rfilling the disk of member %d                    ", n.ID)
@@ -184,7 +184,7 @@ func (t *fullDisks) fill(ctx context.Context, n *Node) (remove func() error, err
 	}), nil
 }
 
-// fillUp writes to a file until the disk is full, and whenever there is room again, until the context ends.
+// fillUp writes to a file until the disk is full, and whenever there is free space again, until the context ends.
 func fillUp(ctx context.Context, file io.Writer) error {
 	const most, least = 1 << 20, 512
 	content := make([]byte, most)
@@ -202,7 +202,7 @@ func fillUp(ctx context.Context, file io.Writer) error {
 	return nil
 }
 
-// awaitFull waits until the member reports that its disk is full, or has room again.
+// awaitFull waits until the member reports that its disk is full, or has free space again.
 func (n *Node) awaitFull(ctx context.Context, full bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -32,7 +32,7 @@ func (r JoinReport) BrokenBounds() []string {
 	return append(broken, r.Disturbance.BrokenBounds()...)
 }
 
-// Join gives a cluster so many bytes of state, and adds a member that is so far away, one way, while clients work.
+// Join loads `state` bytes into a cluster, then adds a member with one-way latency `delay` while clients work.
 func Join(ctx context.Context, c *Cluster, state int, delay time.Duration, clients int, progress io.Writer) (report JoinReport, err error) {
 	holders, err := connect(c, 16)
 	if err != nil {
@@ -143,7 +143,7 @@ func (c *Cluster) joinFar(d *farLinks) (newcomer *Node, address string, err erro
 // largestValue is how many bytes a lock's value may have.
 const largestValue = 4096
 
-// fillState lets clients hold locks with values, so many bytes in all.
+// fillState lets clients hold locks with values, up to the given total size.
 func fillState(ctx context.Context, holders []*client.Client, bytes int) error {
 	value := client.WithValue(strings.Repeat("v", largestValue))
 	return runParallel(len(holders), func(i int) error {

@@ -104,7 +104,7 @@ func pauseOnce(ctx context.Context, next *client.Client, arguments []string, nam
 		return 0, "", err
 	}
 	defer holder.Wait()         //nolint:errcheck // what it found, it printed
-	defer holder.Process.Kill() //nolint:errcheck // it may have ended
+	defer holder.Process.Kill() //nolint:errcheck // it may have exited
 	lines := bufio.NewReader(output)
 	if line, err := lines.ReadString('\n'); err != nil {
 		return 0, "", fmt.Errorf("the holder never held: %q, %w", line, err)

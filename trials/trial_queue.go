@@ -82,7 +82,7 @@ func takeTurn(ctx context.Context, history *History, number int, c *client.Clien
 	return session.Close(ctx)
 }
 
-// awaitQueue waits until so many sessions queue, and returns how many of them `lockd show` prints.
+// awaitQueue waits until the given number of sessions queue, and returns how many of them `lockd show` prints.
 func awaitQueue(ctx context.Context, c *Cluster, watcher *client.Client, sessions int, progress io.Writer) (printed int, err error) {
 	for waiters := 0; waiters != sessions; sleep(ctx, 20*time.Millisecond) {
 		shown, err := watcher.Show(ctx, server.Show{Name: queuedLock, Limit: 1})

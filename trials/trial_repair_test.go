@@ -20,12 +20,12 @@ func TestDamageIsRepairedUnderLoad(t *testing.T) {
 	binary, err := Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	const segment, snapshot = "0000000000000001.segment", "snapshot-*"
-	const repaired, replaced = "the log is repaired", "files that had rotted are replaced"
+	const repaired, replaced = "the log is repaired", "corrupt files are replaced"
 	for name, d := range map[string]damage{
-		"a flipped byte in the log":      {file: segment, change: flipByte(40*512 + 100), found: "the log is damaged", repaired: repaired},
-		"a flipped byte in the snapshot": {file: snapshot, change: flipByte(20), found: "the snapshot is not as it was written", repaired: repaired},
-		"a lost log":                     {file: segment, change: cutTo(512), found: "the last record of the log is lost", repaired: repaired},
-		"rot in a running member":        {file: snapshot, change: flipByte(40), found: `"file":"snapshot-`, repaired: replaced, running: true},
+		"a flipped byte in the log":              {file: segment, change: flipByte(40*512 + 100), found: "the log is damaged", repaired: repaired},
+		"a flipped byte in the snapshot":         {file: snapshot, change: flipByte(20), found: "the snapshot is not as it was written", repaired: repaired},
+		"a lost log":                             {file: segment, change: cutTo(512), found: "the last record of the log is lost", repaired: repaired},
+		"corruption at rest in a running member": {file: snapshot, change: flipByte(40), found: `"file":"snapshot-`, repaired: replaced, running: true},
 	} {
 		t.Run(name, func(t *testing.T) { d.isRepaired(t, binary) })
 	}

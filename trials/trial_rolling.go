@@ -106,7 +106,7 @@ func (r *rollingRestart) restart(ctx context.Context, n *Node, binary string) er
 	return n.AwaitReady(ctx)
 }
 
-// versions are the one in force at a member, and the latest that its program supports.
+// versions are the one in force at a member, and the latest that its binary supports.
 func (r *rollingRestart) versions(ctx context.Context, n *Node) (inForce, supports int, err error) {
 	seen, err := r.watcher.Status(ctx, n.Client)
 	return int(seen.Version), int(seen.Supports), err
@@ -154,7 +154,7 @@ func (r *rollingRestart) tryOldBinary(ctx context.Context, n *Node) error {
 	case <-n.Ended():
 	case <-time.After(10 * time.Second):
 		n.Kill()
-		return fmt.Errorf("member %d runs with a program that does not support version %d, which is in force", n.ID, r.After)
+		return fmt.Errorf("member %d runs with a binary that does not support version %d, which is in force", n.ID, r.After)
 	}
 	words := strings.Split(strings.TrimSpace(n.logTail()), "\n")
 	r.Refused = words[len(words)-1]

@@ -10,14 +10,14 @@ import (
 	"lockd/raft"
 )
 
-// bootstrapSegment is the length of a founder's first segment. It is small, because the directory may have to be copied
-// to another machine.
+// bootstrapSegment is the length of an initial member's first segment. It is small, because the directory may have to
+// be copied to another machine.
 const bootstrapSegment = 64 << 10
 
-// Bootstrap founds a cluster: it makes each directory that of a member, with an incarnation of its own. Each member
-// then opens its directory with Open.
+// Bootstrap creates a new cluster: it makes each directory that of a member, with an incarnation of its own. Each
+// member then opens its directory with Open.
 //
-// A program may call it at each start. A cluster that exists stays as it is, and a founding that was interrupted is
+// A program may call it at each start. A cluster that exists stays as it is, and a bootstrap that was interrupted is
 // completed. Bootstrap refuses an empty directory beside those of a cluster. The member that lost it has lost its
 // promises as well: remove that member from the cluster, and let the directory join (Join) as a new node.
 func Bootstrap(directories map[raft.ID]FS) (err error) {
@@ -43,7 +43,8 @@ func Bootstrap(directories map[raft.ID]FS) (err error) {
 	return foundCluster(members, formed, fresh)
 }
 
-// openFounder opens the directory of a founder. A formed directory stays closed, because its member may be running.
+// openFounder opens the directory of an initial member. A formed directory stays closed, because its member may be
+// running.
 func openFounder(id raft.ID, directory FS) (Identity, *Log, error) {
 	identity, _, _, err := readIdentity(directory)
 	if err != nil {
@@ -62,7 +63,7 @@ func foundCluster(members []raft.Member, formed []Identity, fresh []*Log) error 
 	first := raft.Bootstrap(members...).Snapshot
 	cluster := clusterOf(first.Membership)
 	if len(fresh) == 0 {
-		cluster = formed[0].Cluster // members may have joined since it was founded
+		cluster = formed[0].Cluster // members may have joined since it was bootstrapped
 	}
 	for _, other := range formed {
 		if other.Cluster != cluster {
@@ -78,8 +79,8 @@ func foundCluster(members []raft.Member, formed []Identity, fresh []*Log) error 
 	return nil
 }
 
-// clusterOf derives the cluster's name from its founders. Their incarnations were drawn at random, so no other cluster
-// has that name.
+// clusterOf derives the cluster's name from its initial members. Their incarnations were drawn at random, so no other
+// cluster has that name.
 func clusterOf(founders raft.Membership) ClusterID {
 	sum := sha256.Sum256(raft.AppendMembership([]byte("lockd/wal cluster "), founders))
 	return ClusterID(sum[:16])

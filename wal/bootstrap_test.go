@@ -39,7 +39,7 @@ func identities(t *testing.T, directories map[raft.ID]wal.FS) (found []wal.Ident
 	return found
 }
 
-// Founding that was interrupted is completed by the next call, and an existing cluster stays as it is.
+// A bootstrap that was interrupted is completed by the next call, and an existing cluster stays as it is.
 func TestBootstrapFoundsOneCluster(t *testing.T) {
 	stopped := 0
 	for operation := 0; ; operation++ {
@@ -72,7 +72,7 @@ func TestBootstrapLeavesARunningMemberAlone(t *testing.T) {
 	require.NoError(t, log.Sync())
 }
 
-// A member that has lost its directory has lost its promises. Founding the cluster again would hide that.
+// A member that has lost its directory has lost its promises. Bootstrapping the cluster again would hide that.
 func TestBootstrapRefusesAMemberWithoutItsDirectory(t *testing.T) {
 	_, directories := newDisks(1)
 	require.NoError(t, wal.Bootstrap(directories))

@@ -90,7 +90,7 @@ func operations(t *testing.T) int {
 	return directory.Operations()
 }
 
-// survives runs a life until one operation fails, ends the process or cuts the power. It opens the log again and
+// survives runs a life until one operation fails, kills the process or cuts the power. It opens the log again and
 // compares, cuts the power and compares again. The first opening may fail; if it succeeds, the second must find the
 // same.
 func survives(seed uint64, fail func(*disk.Disk), end func(*disk.Disk)) error {
@@ -120,8 +120,8 @@ func survives(seed uint64, fail func(*disk.Disk), end func(*disk.Disk)) error {
 	return h.check(recovered)
 }
 
-// everyWay calls try for each disk operation of a life. The operation fails or never returns, and then the process ends
-// or the power is cut.
+// everyWay calls try for each disk operation of a life. The operation fails or never returns, and then the process is
+// killed or the power is cut.
 func everyWay(t *testing.T, seeds uint64, try func(seed uint64, fail, end func(*disk.Disk)) error) (failures []error) {
 	last := operations(t)
 	for n := 1; n <= last+1; n++ {
@@ -143,8 +143,8 @@ func TestNothingAcknowledgedIsLostWhicheverOperationFails(t *testing.T) {
 	require.Empty(t, everyWay(t, 4, survives))
 }
 
-// Where the file system copies on write, a commit can find no room after any part of it was written. It is repeated
-// until it succeeds: then everything is durable, and nothing counts as durable before.
+// Where the file system copies on write, a commit can find no free space after any part of it was written. It is
+// repeated until it succeeds: then everything is durable, and nothing counts as durable before.
 func TestACommitThatFindsNoRoomIsRepeatable(t *testing.T) {
 	refused := 0
 	for seed := range uint64(300) {
@@ -175,7 +175,7 @@ func TestACommitThatFindsNoRoomIsRepeatable(t *testing.T) {
 	require.Greater(t, refused, 100)
 }
 
-// forgetful is a disk whose files are never synced.
+// forgetful is a disk whose files are never fsynced.
 type forgetful struct{ wal.FS }
 
 type neverSynced struct{ wal.File }

@@ -7,7 +7,7 @@ import (
 	"lockd/raft"
 )
 
-// Promise makes it durable that this directory has agreed to found a cluster with the membership, and never with
+// Promise makes it durable that this directory has agreed to bootstrap a cluster with the membership, and never with
 // another one: a directory promises once in its life. A crash leaves the promise made or not made.
 //
 // ErrDiskFull: nothing is promised, try again. Promise panics if the directory is formed, if it has promised another
@@ -72,12 +72,12 @@ func (l *Log) FormFrom(cluster ClusterID, first raft.Snapshot) (raft.Stored, err
 	return raft.Stored{Term: first.Term, Snapshot: first}, nil
 }
 
-// Join makes this the directory of a node that joins a cluster which others have founded. Its log is empty, and the
-// leader sends what is missing. Join returns what a later Open would. A crash leaves the directory joined or not
+// Join makes this the directory of a node that joins a cluster which others have bootstrapped. Its log is empty, and
+// the leader sends what is missing. Join returns what a later Open would. A crash leaves the directory joined or not
 // joined.
 //
 // ErrDiskFull: not joined, try again. Join panics if the directory belongs to a cluster already, or has promised to
-// found one.
+// bootstrap one.
 func (l *Log) Join(cluster ClusterID) (raft.Stored, error) {
 	if l.Identity().Formed() || cluster == (ClusterID{}) || len(l.Identity().Promised.Members) > 0 {
 		panic("wal: a directory joins one cluster, and none if it has promised to found one")

@@ -16,7 +16,7 @@ var (
 	unsorted = raft.Membership{Members: []raft.Member{founders.Members[2], founders.Members[0], founders.Members[1]}}
 )
 
-// The founders may be given in any order, and are read back after a restart.
+// The initial members may be given in any order, and are read back after a restart.
 func TestFoundersMayBeGivenInAnyOrder(t *testing.T) {
 	given := slices.Clone(unsorted.Members)
 	directory := newDisk(1)
@@ -40,7 +40,7 @@ func TestFoundersMayBeGivenInAnyOrder(t *testing.T) {
 	require.Equal(t, founders, recovered.Stored.Snapshot.Membership)
 }
 
-// A promised membership with addresses takes more room than one without.
+// A promised membership with addresses takes more space than one without.
 func TestAPromiseKeepsAddresses(t *testing.T) {
 	told := raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 11, Address: "one.example:7401"}, {ID: 2, Incarnation: 22, Address: "two.example:7401"}}}
 	directory := newDisk(1)
@@ -63,8 +63,8 @@ func TestNobodyFoundsAClusterWithAMemberTwice(t *testing.T) {
 	}
 }
 
-// Both directories in testdata were written by version 0.1.0, which stored the founders in the order in which they
-// were given.
+// Both directories in testdata were written by version 0.1.0, which stored the initial members in the order in which
+// they were given.
 func TestADirectoryWithUnsortedFoundersOpensWhole(t *testing.T) {
 	directory := t.TempDir()
 	require.NoError(t, os.CopyFS(directory, os.DirFS("testdata/unsorted-founders")))

@@ -39,8 +39,8 @@ func readAllInto(memory []byte, file File) ([]byte, error) {
 }
 
 // replaceFile makes a file of that name and content durable. A crash leaves the old file or the new one: the content is
-// synced before the rename, and the rename before replaceFile returns. ErrDiskFull: there is no room, and the old file
-// stays.
+// fsynced before the rename, and the rename before replaceFile returns. ErrDiskFull: there is no free space, and the
+// old file stays.
 func replaceFile(directory FS, name string, size int64, write func(File) error) error {
 	file, err := recreate(directory, name+newSuffix)
 	if err != nil {
@@ -68,8 +68,8 @@ func replaceFile(directory FS, name string, size int64, write func(File) error) 
 	return directory.SyncDir()
 }
 
-// recreate creates a file under a name that nobody uses. There may be a file of that name which found no room, and
-// could not be removed for the same reason.
+// recreate creates a file under a name that nobody uses. There may be a file of that name which found no free space,
+// and could not be removed for the same reason.
 func recreate(directory FS, name string) (File, error) {
 	file, err := directory.Create(name)
 	if !errors.Is(err, fs.ErrExist) {
@@ -81,8 +81,8 @@ func recreate(directory FS, name string) (File, error) {
 	return directory.Create(name)
 }
 
-// discardFile closes and removes a file that found no room, and returns the given reason. If that fails, something has
-// changed after all, and the new error is returned.
+// discardFile closes and removes a file that found no free space, and returns the given reason. If that fails,
+// something has changed after all, and the new error is returned.
 func discardFile(directory FS, file File, name string, why error) error {
 	if err := file.Close(); err != nil {
 		return errors.Join(err, directory.Remove(name))
@@ -98,9 +98,9 @@ func removeUnused(directory FS, name string, why error) error {
 	return why
 }
 
-// commit writes data and syncs it, in one request if the system has one. Earlier writes to the file need not be durable
-// afterwards. After an error nothing is known about any of the data. If the error is ErrDiskFull, the same data may be
-// committed to the same place again, and is durable if that succeeds (doc.go says why).
+// commit writes data and fsyncs it, in one request if the system has one. Earlier writes to the file need not be
+// durable afterwards. After an error nothing is known about any of the data. If the error is ErrDiskFull, the same data
+// may be committed to the same place again, and is durable if that succeeds (doc.go says why).
 func commit(file File, data []byte, offset int64) error {
 	if file, is := file.(*osFile); is {
 		if done, err := file.commit(data, offset); done {
@@ -127,8 +127,8 @@ func writeZeros(file io.WriterAt, from, to int64) error {
 
 var zeros [256 << 10]byte
 
-// removeDurably deletes a file and syncs the directory. Otherwise a crash could undo this removal and keep a later one:
-// a gap between the segments.
+// removeDurably deletes a file and fsyncs the directory. Otherwise a crash could undo this removal and keep a later
+// one: a gap between the segments.
 func removeDurably(directory FS, name string) error {
 	if err := directory.Remove(name); err != nil {
 		return err

@@ -107,7 +107,7 @@ func TestANewerFormatIsToldFromDamage(t *testing.T) {
 	require.ErrorIs(t, err, ErrNewerFormat)
 }
 
-// A program that would forget a lease must not open the directory. A file without a lease keeps the old format.
+// A binary that would forget a lease must not open the directory. A file without a lease keeps the old format.
 func TestOnlyALeaseTakesANewerFormat(t *testing.T) {
 	format := func(identity Identity) uint32 {
 		return binary.LittleEndian.Uint32(encodeIdentity(identity)[len(identityMagic):])

@@ -79,8 +79,8 @@ func (h *history) form(log *wal.Log) error {
 	return err
 }
 
-// append and save drop what found no room. Nothing of it may be in the log, except for a snapshot that came with a
-// record.
+// append and save drop what found no free space. Nothing of it may be in the log, except for a snapshot that came with
+// a record.
 func (h *history) append(log *wal.Log, record raft.Record) error {
 	before := h.states
 	h.states = append(h.states, h.now().append(record))

@@ -22,8 +22,8 @@ type Identity struct {
 	Cluster     ClusterID
 	Member      raft.ID
 	Incarnation uint64 // a random number, drawn when the directory is first used
-	// Promised is the one membership that this directory has agreed to found a cluster with: see Log.Promise. Empty:
-	// there is no promise, or the cluster is formed.
+	// Promised is the one membership that this directory has agreed to bootstrap a cluster with: see Log.Promise.
+	// Empty: there is no promise, or the cluster is formed.
 	Promised raft.Membership
 
 	lease      time.Duration // the longest raft.Record.Lease
@@ -33,16 +33,16 @@ type Identity struct {
 // Formed reports whether the cluster exists and this directory belongs to it.
 func (i Identity) Formed() bool { return i.Cluster != ClusterID{} }
 
-// identityFile holds one sector, twice: no other member has its content, so one copy may rot. The file is replaced as a
-// whole, by a rename. Old files have one copy.
+// identityFile holds one sector, twice: no other member has its content, so one copy may be corrupted. The file is
+// replaced as a whole, by a rename. Old files have one copy.
 //
 //	magic 8 | format 4 | cluster 16 | member 8 | incarnation 8 | length 4 | promised | zeros | lease 8 | check 4
 //
 // The length is that of the promised membership, in bytes, encoded as in a log's entry. The lease is in nanoseconds. A
-// file without a lease has format 1, with zeros in its place. A program that would forget the lease refuses format 2.
-// Format 3 has the same fields, and says that the directory is an old copy whose log is not repaired yet.
-// The check is the CRC32C of everything before it. Magic, format and check keep their places in every later format, so
-// that a flipped bit is never mistaken for a newer version.
+// file without a lease has format 1, with zeros in its place. A binary that would forget the lease refuses format 2.
+// Format 3 has the same fields, and says that the directory is an old copy whose log is not repaired yet. The check is
+// the CRC32C of everything before it. Magic, format and check keep their places in every later format, so that a
+// flipped bit is never mistaken for a newer version.
 const (
 	identityFile  = "identity"
 	identityMagic = "lockd-id"

@@ -42,7 +42,7 @@ func TestADirectoryThatJoins(t *testing.T) {
 	require.NoError(t, log.Close())
 }
 
-// A directory promises once: it founds that cluster, or none.
+// A directory promises once: it bootstraps that cluster, or none.
 func TestADirectoryThatHasPromisedDoesNotJoin(t *testing.T) {
 	log, _, err := wal.Open(wal.OS(t.TempDir()), wal.Options{Member: 1, Incarnation: 11})
 	require.NoError(t, err)

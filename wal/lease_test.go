@@ -11,7 +11,7 @@ import (
 	"lockd/wal"
 )
 
-// promise appends a record with a lease, and does not sync it.
+// promise appends a record with a lease, and does not fsync it.
 func promise(log *wal.Log, sequence uint64, length time.Duration) error {
 	return log.Append(raft.Record{Sequence: sequence, Term: 1, Lease: length})
 }
@@ -59,13 +59,13 @@ func TestALeaseThatOpenReturnsIsDurable(t *testing.T) {
 	}
 }
 
-// If there is no room for the lease, nothing of the record is kept, and the record may be appended again.
+// If there is no free space for the lease, nothing of the record is kept, and the record may be appended again.
 func TestALeaseThatFindsNoRoomIsPromisedLater(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
 	directory.SetCapacity(directory.Used())
 	require.ErrorIs(t, promise(log, 1, time.Second), wal.ErrDiskFull)
-	require.NoError(t, promise(log, 1, 0), "votes and terms have their room")
+	require.NoError(t, promise(log, 1, 0), "votes and terms have their space")
 	directory.SetCapacity(1 << 20)
 	require.NoError(t, promise(log, 2, time.Second))
 	require.NoError(t, log.Close())

@@ -22,7 +22,7 @@ type Log struct {
 	snapshots       snapshotStore
 	failure         failure
 	full            atomic.Bool
-	copiesOnWrite   bool // a write to reserved room found the disk full
+	copiesOnWrite   bool // a write to reserved space found the disk full
 
 	sealedMutex  sync.Mutex // guards changes of sealed, and segment.damaged
 	sealed       []*segment // oldest first
@@ -38,7 +38,7 @@ type Log struct {
 	epoch    uint32
 	sequence uint64 // of the last record appended
 	synced   uint64 // of the last record known to be durable; at most sequence
-	marked   uint64 // of the last record with a mark behind it
+	marked   uint64 // of the last record with a mark after it
 	term     raft.Term
 	vote     raft.ID
 }
@@ -66,7 +66,7 @@ func (f *failure) get() error {
 	return f.err
 }
 
-// usable returns the error after which the log refuses all work, if there was one. After a failed write or sync nobody
+// usable returns the error after which the log refuses all work, if there was one. After a failed write or fsync nobody
 // knows what the disk holds: a second try could succeed and prove nothing.
 func (l *Log) usable() error {
 	if err := l.failure.get(); err != nil {
@@ -86,14 +86,14 @@ func (l *Log) noteFailure(err error) error {
 // Identity returns the identity of the directory.
 func (l *Log) Identity() Identity { return *l.identity.Load() }
 
-// Full reports that there is no room for another segment, or that a Sync has found none. The rest of the current
+// Full reports that there is no free space for another segment, or that a Sync has found none. The rest of the current
 // segment is best kept for votes and terms: refuse proposals until Reserve succeeds.
 func (l *Log) Full() bool { return l.full.Load() }
 
 // reopenHint says how a node comes to contradict its own log.
 const reopenHint = ": raft.New must be given what Open has returned, at each start"
 
-// Append adds a record behind all earlier ones, to be made durable by the next Sync. A snapshot in the record, and a
+// Append adds a record after all earlier ones, to be made durable by the next Sync. A snapshot in the record, and a
 // lease longer than all before it, are durable when Append returns.
 //
 // ErrDiskFull: the record was not kept, though its snapshot or lease may be durable already, and the same Append may be
@@ -163,7 +163,7 @@ func (r record) last() raft.Index {
 	return r.base.index
 }
 
-// makeRoom begins a new segment if a record of that size, in bytes, and the mark behind it don't fit into the current
+// makeRoom begins a new segment if a record of that size, in bytes, and the mark after it don't fit into the current
 // one.
 func (l *Log) makeRoom(size int64) error {
 	size += sectorSize
@@ -211,7 +211,7 @@ func (l *Log) Sync() error {
 	return l.noteFailure(l.flush())
 }
 
-// Mark writes a mark behind the last record, which says that the record was synced (see doc.go). Call it when the log
+// Mark writes a mark after the last record, which says that the record was fsynced (see doc.go). Call it when the log
 // has been idle for a moment: under load the next record says the same, and no record has to wait for a mark.
 func (l *Log) Mark() error {
 	if err := l.usable(); err != nil || l.synced != l.sequence || l.marked == l.synced {
@@ -233,7 +233,7 @@ func (l *Log) Prepare() error {
 	return nil // nothing is lost, and Full reports it
 }
 
-// flush writes and syncs the pending records.
+// flush writes and fsyncs the pending records.
 func (l *Log) flush() error {
 	if l.synced == l.sequence {
 		return nil
@@ -247,7 +247,7 @@ func (l *Log) flush() error {
 	return nil
 }
 
-// writeMark writes a mark behind the last record, without a sync: the next sync or the system's own write-back brings
+// writeMark writes a mark after the last record, without an fsync: the next fsync or the system's own write-back brings
 // the mark to the disk. From then on a last record that reads as blank is known to be lost.
 func (l *Log) writeMark() error {
 	l.mark = appendSector(l.mark[:0], header{
@@ -281,15 +281,15 @@ func (l *Log) SaveSnapshot(snapshot raft.Snapshot) error {
 }
 
 // Release deletes the oldest segments, up to the index and to the oldest snapshot that is kept: if the newest snapshot
-// is damaged, the older one and the log behind it replace it. The segment in use always stays.
+// is damaged, the older one and the log after it replace it. The segment in use always stays.
 //
 // Segments up to one that a scrub has found damaged are deleted as soon as any snapshot covers them. A log with a gap
 // is nothing to fall back to, and a restart with it would make the member recover from the others what it still has in
 // memory.
 //
-// While a claim stands, the segment that holds it stays, and so does every segment behind it (recovery_claim.go).
+// While a claim stands, the segment that holds it stays, and so does every segment after it (recovery_claim.go).
 //
-// ErrDiskFull: some of the segments may be left, and the call may be made again. On some file systems it takes room to
+// ErrDiskFull: some of the segments may be left, and the call may be made again. On some file systems it takes space to
 // remove a file.
 func (l *Log) Release(index raft.Index) error {
 	if err := l.usable(); err != nil {
@@ -325,8 +325,8 @@ func (l *Log) newestDamaged() (number uint32) {
 }
 
 // release deletes the oldest segment. The next segment has the term and the vote too, since every record has them, but
-// perhaps none of its records is synced yet. Then they are synced first. In all other cases nothing is synced here: a
-// full disk may have no room for records until a segment is deleted.
+// perhaps none of its records is fsynced yet. Then they are fsynced first. In all other cases nothing is fsynced here:
+// a full disk may have no free space for records until a segment is deleted.
 func (l *Log) release() error {
 	if l.tail.end == 0 {
 		if err := l.flush(); err != nil {
@@ -373,7 +373,7 @@ func (l *Log) reseal(oldest *segment) {
 	l.sealed = slices.Insert(l.sealed, 0, oldest)
 }
 
-// Close releases the directory. It does not sync.
+// Close releases the directory. It does not fsync.
 func (l *Log) Close() error {
 	var errs []error
 	for _, s := range []*segment{l.tail, l.next} {

@@ -64,7 +64,7 @@ func snapshotAt(index raft.Index, term raft.Term) raft.Snapshot {
 	}
 }
 
-// keep appends a record and syncs it.
+// keep appends a record and fsyncs it.
 func keep(t testing.TB, log *wal.Log, record raft.Record) {
 	t.Helper()
 	require.NoError(t, log.Append(record))
@@ -142,7 +142,7 @@ func TestWhatOpenCallsFormedStaysFormed(t *testing.T) {
 
 		directory = newDisk(seed)
 		log, _ = open(t, directory)
-		directory.FailAt(total) // the sync of the directory after the identity's rename
+		directory.FailAt(total) // the fsync of the directory after the identity's rename
 		_, err := log.Form(cluster, membership)
 		require.ErrorIs(t, err, disk.ErrFault)
 		directory.Kill()
@@ -154,7 +154,7 @@ func TestWhatOpenCallsFormedStaysFormed(t *testing.T) {
 	}
 }
 
-// A snapshot's new name may be in the system's memory only, and on a full disk Open has no other reason to sync the
+// A snapshot's new name may be in the system's memory only, and on a full disk Open has no other reason to fsync the
 // directory.
 func TestASnapshotThatOpenReturnsIsDurable(t *testing.T) {
 	for seed := range uint64(20) {
@@ -167,7 +167,7 @@ func TestASnapshotThatOpenReturnsIsDurable(t *testing.T) {
 			keep(t, log, raft.Record{Term: 1, Entries: entries(1, index, index)})
 		}
 		before := directory.Operations()
-		directory.FailAt(before + 7) // create, allocate, head, chunk, sync, rename, and this
+		directory.FailAt(before + 7) // create, allocate, head, chunk, fsync, rename, and this
 		require.ErrorIs(t, log.SaveSnapshot(snapshotAt(index, 1)), disk.ErrFault)
 		directory.Kill()
 
@@ -239,7 +239,7 @@ func TestAReceivedSnapshotReplacesTheLog(t *testing.T) {
 	directory.Crash()
 	_, recovered := open(t, directory)
 	require.Equal(t, received, recovered.Stored.Snapshot)
-	require.Equal(t, entries(5, 51, 52), recovered.Stored.Entries, "the old entries behind 50 are of another history")
+	require.Equal(t, entries(5, 51, 52), recovered.Stored.Entries, "the old entries after 50 are of another history")
 }
 
 func TestASnapshotOfOnesOwnKeepsWhatIsBehindIt(t *testing.T) {
@@ -253,7 +253,7 @@ func TestASnapshotOfOnesOwnKeepsWhatIsBehindIt(t *testing.T) {
 	require.Equal(t, entries(1, 61, 90), recovered.Stored.Entries)
 }
 
-// The other members may have committed what this member's slow disk has not synced: its snapshot is then ahead of its
+// The other members may have committed what this member's slow disk has not fsynced: its snapshot is then ahead of its
 // log, and valid.
 func TestASnapshotMayBeAheadOfTheLog(t *testing.T) {
 	directory := newDisk(3)
@@ -380,13 +380,13 @@ func TestARecordLongerThanASegmentGetsOneOfItsOwn(t *testing.T) {
 	require.Equal(t, append([]raft.Entry{long}, entries(1, 3, 3)...), recovered.Stored.Entries)
 }
 
-// What a killed process wrote and never synced is read back from the page cache. Open must make it durable before it
+// What a killed process wrote and never fsynced is read back from the page cache. Open must make it durable before it
 // returns: a loss of power right after would take it away.
 func TestWhatOpenReturnsIsDurable(t *testing.T) {
 	for seed := range uint64(20) {
 		directory := newDisk(seed)
 		log := formed(t, directory)
-		directory.FailAt(directory.Operations() + 2) // the write passes, its sync fails
+		directory.FailAt(directory.Operations() + 2) // the write passes, its fsync fails
 		require.NoError(t, log.Append(raft.Record{Term: 1, Entries: entries(1, 2, 20)}))
 		require.ErrorIs(t, log.Sync(), disk.ErrFault)
 		directory.Kill()

@@ -50,7 +50,7 @@ func (m *machine) end(t *rapid.T) {
 	m.reopen(t)
 }
 
-// append retries a record that found no room, once there is some.
+// append retries a record that found no free space, once there is some.
 func (m *machine) append(t *rapid.T, record raft.Record) {
 	err := m.history.append(m.log, record)
 	if errors.Is(err, wal.ErrDiskFull) {

@@ -108,14 +108,14 @@ func (f *osFile) Allocate(size int64) error {
 	if err == nil {
 		return nil
 	}
-	// A failed allocation may have kept a part of the room. The length has to be as before.
+	// A failed allocation may have kept a part of the space. The length has to be as before.
 	if truncateErr := f.Truncate(before); truncateErr != nil {
 		return asDiskFull(truncateErr)
 	}
 	return asDiskFull(fmt.Errorf("allocate %s: %w", f.Name(), err))
 }
 
-// WriteAt may write a part of the data and then find no room.
+// WriteAt may write a part of the data and then find no free space.
 func (f *osFile) WriteAt(data []byte, offset int64) (int, error) {
 	written, err := f.File.WriteAt(data, offset)
 	return written, asDiskFull(err)
@@ -136,7 +136,7 @@ func (f *osFile) Sync() error {
 	return nil
 }
 
-// commit writes and syncs in one request. If it returns false, the system does not support that: nothing was written,
+// commit writes and fsyncs in one request. If it returns false, the system does not support that: nothing was written,
 // or only a part that can be written again.
 func (f *osFile) commit(data []byte, offset int64) (done bool, err error) {
 	if f.direct == nil && !f.noDirect {
@@ -167,7 +167,7 @@ func (f *osFile) Close() error {
 	return err
 }
 
-// retryInterrupted repeats a system call that a signal interrupted before it began. EINTR is the one error of a sync
+// retryInterrupted repeats a system call that a signal interrupted before it began. EINTR is the one error of an fsync
 // that says nothing about the disk.
 func retryInterrupted(call func() error) error {
 	for {
@@ -177,7 +177,7 @@ func retryInterrupted(call func() error) error {
 	}
 }
 
-// asDiskFull wraps the operating system's errors for lack of room in ErrDiskFull.
+// asDiskFull wraps the operating system's errors for lack of free space in ErrDiskFull.
 func asDiskFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return fmt.Errorf("%w: %w", ErrDiskFull, err)

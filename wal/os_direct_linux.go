@@ -12,13 +12,13 @@ import (
 )
 
 // directFile is a second descriptor of a file, for direct and synchronous writes. One call hands a write to the disk,
-// and no thread of this process waits for it. With a separate write and sync, Go wakes its monitor thread for each,
+// and no thread of this process waits for it. With a separate write and fsync, Go wakes its monitor thread for each,
 // which then looks every 20 µs whether the call is over. That costs more than the calls, and delays whoever waits for
-// the sync.
+// the fsync.
 //
 // Direct writes are not available on disks with sectors of 4 KiB, to which less can't be written directly, nor on file
-// systems that are not known to sync them: 9p accepts O_DSYNC and ignores it, and so did btrfs before Linux 6.1. There
-// a file is written and synced in two steps.
+// systems that are not known to fsync them: 9p accepts O_DSYNC and ignores it, and so did btrfs before Linux 6.1. There
+// a file is written and fsynced in two steps.
 type directFile struct {
 	file    *os.File
 	eventfd *os.File // signalled by the kernel when a write is over, and polled by Go
@@ -99,7 +99,7 @@ func (d *directFile) close() error {
 	return errors.Join(errs...)
 }
 
-// commit writes data and syncs it. Its address, length and offset must be multiples of a sector.
+// commit writes data and fsyncs it. Its address, length and offset must be multiples of a sector.
 func (d *directFile) commit(data []byte, offset int64) error {
 	d.data = data
 	if err := d.queue.submit(d.file, data, offset); err != nil {

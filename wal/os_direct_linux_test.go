@@ -50,7 +50,7 @@ type refusing struct{ queue }
 
 func (refusing) submit(*os.File, []byte, int64) error { return unix.ENOSYS }
 
-// crowded is a queue whose writes find no room.
+// crowded is a queue whose writes find no free space.
 type crowded struct{ queue }
 
 func (c crowded) outcome() (int, bool) {
@@ -92,7 +92,7 @@ func TestADirectWriteIsSynced(t *testing.T) {
 	require.NotZero(t, flags&unix.O_DSYNC)
 }
 
-// A file system may accept such a write and ignore the sync.
+// A file system may accept such a write and ignore the fsync.
 func TestDirectWritesAreForKnownFileSystems(t *testing.T) {
 	full, err := os.OpenFile("/dev/full", os.O_RDWR, 0)
 	require.NoError(t, err)

@@ -30,10 +30,10 @@ const (
 	attributeCompressed    = 0x00000004
 )
 
-// disableCopyOnWrite asks btrfs to overwrite this file in place. Otherwise each record would take new room, though the
+// disableCopyOnWrite asks btrfs to overwrite this file in place. Otherwise each record would take new space, though the
 // segment's is reserved. The attribute must be set before the first byte is written, on a file that is not compressed,
 // as files in some directories are. btrfs then keeps no checksums, but the sectors have their own. Other file systems
-// overwrite in place anyway or have no such attribute: there a commit that finds no room is repeated (doc.go).
+// overwrite in place anyway or have no such attribute: there a commit that finds no free space is repeated (doc.go).
 func disableCopyOnWrite(file *os.File) {
 	attributes, err := unix.IoctlGetUint32(int(file.Fd()), unix.FS_IOC_GETFLAGS)
 	if err != nil {

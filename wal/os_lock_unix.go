@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// lockExclusively locks a file until it is closed or the process ends.
+// lockExclusively locks a file until it is closed or the process exits.
 func lockExclusively(file *os.File) error {
 	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }

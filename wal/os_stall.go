@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// stallFile makes the disk of its directory hang for as long as the file is there, in a program that was built with the
+// stallFile makes the disk of its directory hang for as long as the file is there, in a binary that was built with the
 // tag "stall". Cluster trials stall real nodes with it: to make a device hang takes privileges that they don't have.
 const stallFile = "STALL"
 

@@ -8,8 +8,8 @@ import (
 
 // recovery reads all segments, oldest first, and decides where the log ends.
 //
-// The log is the longest sequence of intact records with consecutive numbers. Behind it there may be an unfinished
-// tail: each sector there is blank or intact, since a crash leaves nothing else, and none says that a record was synced
+// The log is the longest sequence of intact records with consecutive numbers. After it there may be an unfinished tail:
+// each sector there is blank or intact, since a crash leaves nothing else, and none says that a record was fsynced
 // which the log does not have. Anything else is damage.
 type recovery struct {
 	directory      FS
@@ -23,7 +23,7 @@ type recovery struct {
 	epoch    uint32 // of the log's last record
 	tail     *segment
 	lastSync syncGroup
-	afterGap afterGap // what can be read behind the log
+	afterGap afterGap // what can be read after the log
 
 	maxSynced    uint64  // highest that any sector gives
 	maxSequence  uint64  // highest record number in any sector, wherever that stands
@@ -68,7 +68,7 @@ func (r *recovery) read(numbers []uint32) (*DamageError, error) {
 	return r.assess(), nil
 }
 
-// readSegment takes the records that continue the log, and inspects every sector behind them.
+// readSegment takes the records that continue the log, and inspects every sector after them.
 func (r *recovery) readSegment(s *segment, content []byte) error {
 	s.size = int64(len(content)) / sectorSize * sectorSize
 	content = content[:s.size]
@@ -113,7 +113,7 @@ func (r *recovery) accept(s *segment, h header, body []byte) error {
 	}
 	r.sequence, r.epoch, r.tail = h.sequence, h.epoch, s
 	s.last = max(s.last, content.last())
-	s.started, r.afterGap = true, afterGap{} // what was behind the log belongs to no log
+	s.started, r.afterGap = true, afterGap{} // what was after the log belongs to no log
 	r.noteHeader(s, h)
 	return nil
 }
@@ -128,7 +128,7 @@ func (r *recovery) noteHeader(s *segment, h header) {
 	}
 }
 
-// inspectSector looks at one sector behind the log.
+// inspectSector looks at one sector after the log.
 func (r *recovery) inspectSector(s *segment, sector uint32, content []byte) {
 	h, _, state := readSector(content[int64(sector)*sectorSize:][:sectorSize], s.number, sector)
 	s.started = s.started || sector == 0 && state != sectorBlank
@@ -149,7 +149,7 @@ func (r *recovery) inspectSector(s *segment, sector uint32, content []byte) {
 	}
 }
 
-// readAfterGap takes the record that begins at a place behind the log, if it can be read.
+// readAfterGap takes the record that begins at a place after the log, if it can be read.
 func (r *recovery) readAfterGap(at place, h header, content []byte) {
 	if h.kind != kindRecord || h.part != 0 || !r.afterGap.isLater(h, r) {
 		return
@@ -166,7 +166,7 @@ func (r *recovery) readAfterGap(at place, h header, content []byte) {
 	}
 }
 
-// end is the place behind the last record that can be read.
+// end is the place after the last record that can be read.
 func (r *recovery) end() place {
 	if r.afterGap.lastRecord != nil {
 		return r.afterGap.end
@@ -256,9 +256,9 @@ func (r *recovery) damageAt(name string, offset int64, reason string) *DamageErr
 	return damage
 }
 
-// makeDurable writes again what was read, and syncs it: a process that died before or during its sync may have left it
-// in the page cache only. Writing makes the pages dirty again, so that the next sync means what it says. Whatever
-// stands behind the end is overwritten with zeros.
+// makeDurable writes again what was read, and fsyncs it: a process that died before or during its fsync may have left
+// it in the page cache only. Writing makes the pages dirty again, so that the next fsync means what it says. Whatever
+// stands after the end is overwritten with zeros.
 //
 // The last Sync's records are written first, and alone. The drive may have written them to a wrong place of the file,
 // and then that copy is the only sign on the disk that they exist. If the whole file were written at once and power

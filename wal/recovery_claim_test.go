@@ -85,14 +85,14 @@ func TestNoSnapshotReleasesTheClaimOfADoubt(t *testing.T) {
 		require.NoError(t, directory.Remove("snapshot-0000000000000190"))
 		require.NoError(t, directory.SyncDir())
 		if !nothing {
-			// the last record that is left, or the mark behind it
+			// the last record that is left, or the mark after it
 			directory.FlipBit("0000000000000001.segment", 8*(4*disk.SectorSize+100))
 		}
 		log, recovered := open(t, directory)
 		require.True(t, recovered.Stored.Damage.Doubt)
 
-		// The doubt is over, and a leader of a later term sends a snapshot and the entries behind it. It has no entry
-		// of its own term yet.
+		// The doubt is over, and a leader of a later term sends a snapshot and the entries after it. It has no entry of
+		// its own term yet.
 		term := raft.Term(raft.TermGap + 7)
 		keep(t, log, raft.Record{Term: term})
 		given := snapshotAt(300, 7)

@@ -6,15 +6,15 @@ import (
 	"lockd/raft"
 )
 
-// afterGap is what can be read behind the end of the log. If nothing is damaged, that is the rest of an unfinished
-// tail, and is dropped. Otherwise it is the rest of the log: it has the newest term and vote, the position at which the
-// log ended, and entries that other members may have lost.
+// afterGap is what can be read after the end of the log. If nothing is damaged, that is the rest of an unfinished tail,
+// and is dropped. Otherwise it is the rest of the log: it has the newest term and vote, the position at which the log
+// ended, and entries that other members may have lost.
 //
 // Entries on both sides of a gap are never joined. The lost record may have truncated the log. Take entries 1 to 5, a
-// lost record that replaced 4 and 5, and entry 6 behind it: they look like one log from 1 to 6, which never existed.
+// lost record that replaced 4 and 5, and entry 6 after it: they look like one log from 1 to 6, which never existed.
 type afterGap struct {
 	lastHeader       header  // of the last record; zero: there is none
-	end              place   // the place behind the last record
+	end              place   // the place after the last record
 	tornParts        uint32  // parts of an incomplete record at that place; zero: there is none
 	unreadable       uint32  // sectors since the last record that belong to none
 	unreadableInGaps uint32  // such sectors, in all gaps

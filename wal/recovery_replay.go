@@ -30,14 +30,14 @@ func (r *replay) end() raft.Position {
 	return raft.Position{Index: r.last(), Term: r.prevTerm}
 }
 
-// truncate removes the entry at an index and all behind it.
+// truncate removes the entry at an index and all after it.
 func (r *replay) truncate(index raft.Index) {
 	if len(r.entries) > 0 {
 		r.entries = r.entries[:min(max(index, r.first)-r.first, raft.Index(len(r.entries)))]
 	}
 }
 
-// updateDamage forgets the damage once the log is complete again, and each run of entries behind the gap once the log
+// updateDamage forgets the damage once the log is complete again, and each run of entries after the gap once the log
 // has reached its end. docs/raft.md says when a log is complete.
 //
 // A run stays if the log ends within it and both agree on the log's last entry. Then a snapshot has covered the gap up
@@ -120,7 +120,7 @@ func (r *replay) apply(content record) (reason string) {
 	default:
 		kept := r.entries[:start-r.first]
 		if len(kept)+len(content.entries) > cap(kept) {
-			// Double the room: append grows more slowly, and would copy every entry of a long log five times.
+			// Double the capacity: append grows more slowly, and would copy every entry of a long log five times.
 			kept = slices.Grow(kept, len(kept)+len(content.entries))
 		}
 		r.entries = append(kept, content.entries...) // no other log uses this array
@@ -128,7 +128,7 @@ func (r *replay) apply(content record) (reason string) {
 	return ""
 }
 
-// compact drops the entries that a snapshot covers, and those behind them if they conflict with the snapshot (Raft
+// compact drops the entries that a snapshot covers, and those after them if they conflict with the snapshot (Raft
 // figure 13). It reports whether the snapshot replaced the whole log. A snapshot older than the first entry changes
 // nothing.
 func (r *replay) compact(index raft.Index, term raft.Term) (replaced bool) {

@@ -5,9 +5,9 @@ import (
 )
 
 // A log with a gap is not patched in place: what can be read stays as it is until nobody needs it. Everything that is
-// left goes into a new segment behind the others, as one record: the newest term and vote, the entries before and
-// behind the gap, and the position at which the log must be taken to have ended. The log then begins with that record.
-// The segment gets its name when it is durable, so a crash leaves the old log or the new one. The older segments are
+// left goes into a new segment after the others, as one record: the newest term and vote, the entries before and after
+// the gap, and the position at which the log must be taken to have ended. The log then begins with that record. The
+// segment gets its name when it is durable, so a crash leaves the old log or the new one. The older segments are
 // deleted when the log has recovered what they lack (recovery_claim.go).
 
 // lostVoteReason says why the last readable record may not be the last durable one. Empty: it is the last. The lost
@@ -15,7 +15,7 @@ import (
 // abstains until the others have told it enough (docs/raft.md).
 //
 // A later record would have begun at the end, or in the next segment's first sector. If those places are blank or hold
-// a mark or a piece of a torn write, corrupt sectors farther behind held nothing that was synced.
+// a mark or a piece of a torn write, corrupt sectors farther on held nothing that was fsynced.
 func (r *recovery) lostVoteReason() string {
 	if r.tail == nil && r.afterGap.lastRecord == nil {
 		return "nothing of it is left"
@@ -51,7 +51,7 @@ func (r *recovery) markDoubt() {
 	r.replay.damage = &lost
 }
 
-// recordLoss takes the newest term and vote from behind the damage, and notes what the log has lost.
+// recordLoss takes the newest term and vote from after the damage, and notes what the log has lost.
 func (r *recovery) recordLoss() {
 	highest := r.newestSnapshot
 	if r.replay.first > 0 {

@@ -195,7 +195,7 @@ func TestADamagedLogIsRepairedByNewEntries(t *testing.T) {
 	require.Equal(t, entries(3, 6, 6), recovered.Stored.Entries)
 }
 
-// A lost record may have truncated the log. What stands before it and behind it is not joined, however well it fits.
+// A lost record may have truncated the log. What stands before it and after it is not joined, however well it fits.
 func TestNothingIsJoinedAcrossAGap(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -209,7 +209,7 @@ func TestNothingIsJoinedAcrossAGap(t *testing.T) {
 	require.Equal(t, [][]raft.Entry{entries(3, 6, 7)}, recovered.Stored.Damage.Behind)
 }
 
-// If only votes can be read behind the gap, nobody knows where the log ended. The claim is then the highest possible
+// If only votes can be read after the gap, nobody knows where the log ended. The claim is then the highest possible
 // end.
 func TestAnUncertainEndIsBounded(t *testing.T) {
 	directory := newDisk(1)
@@ -228,7 +228,7 @@ func TestAnUncertainEndIsBounded(t *testing.T) {
 	require.GreaterOrEqual(t, recovered.Stored.Damage.End.Index, raft.Index(12))
 }
 
-// The segment of a rewritten log may rot as well. Its claim is not forgotten.
+// The segment of a rewritten log may be corrupted as well. Its claim is not forgotten.
 func TestAClaimOutlivesDamageToItself(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -250,7 +250,7 @@ func TestAClaimOutlivesDamageToItself(t *testing.T) {
 	require.False(t, recovered.Stored.Damage.End.Before(raft.Position{Index: 9, Term: 2}))
 }
 
-// The lost record may have brought a snapshot from the leader, and entries behind it. The snapshot's own file tells how
+// The lost record may have brought a snapshot from the leader, and entries after it. The snapshot's own file tells how
 // far it went.
 func TestALostRecordMayHaveBroughtASnapshot(t *testing.T) {
 	directory := newDisk(1)
@@ -293,7 +293,7 @@ func TestDamageToTheLastRecordLeavesADoubt(t *testing.T) {
 		behind  [][]raft.Entry
 	}{
 		{[]int64{4}, entries(2, 2, 4), nil},                                 // the last record
-		{[]int64{5}, entries(2, 2, 5), nil},                                 // the mark behind it
+		{[]int64{5}, entries(2, 2, 5), nil},                                 // the mark after it
 		{[]int64{2, 5}, entries(2, 2, 2), [][]raft.Entry{entries(2, 4, 5)}}, // that, and a record in the middle
 		{[]int64{0, 1, 2, 3, 4, 5}, nil, nil},                               // all
 	} {
@@ -356,7 +356,7 @@ func TestAClaimOutlivesItsDoubt(t *testing.T) {
 	keep(t, log, raft.Record{Term: 901, Entries: entries(2, 2, 3)})
 	keep(t, log, raft.Record{Term: 901, Entries: entries(2, 4, 5)})
 	require.NoError(t, log.Close())
-	for _, sector := range []int64{1, 2} { // the term, or what came behind it
+	for _, sector := range []int64{1, 2} { // the term, or what came after it
 		damaged := imageOf(t, directory).disk(t)
 		damaged.FlipBit("0000000000000002.segment", 8*(sector*disk.SectorSize+100))
 		_, recovered := open(t, damaged)
@@ -365,7 +365,7 @@ func TestAClaimOutlivesItsDoubt(t *testing.T) {
 	}
 }
 
-// Nothing was ever written behind the end. A flipped bit there is no loss.
+// Nothing was ever written after the end. A flipped bit there is no loss.
 func TestRotWhereNothingStoodIsNoLoss(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -427,7 +427,7 @@ func TestADirectoryWithoutASnapshotThatCanBeRead(t *testing.T) {
 	}
 }
 
-// One of the identity's two copies may rot, and is then written again.
+// One of the identity's two copies may be corrupted, and is then written again.
 func TestOneCopyOfAnIdentityIsEnough(t *testing.T) {
 	for sector := range int64(2) {
 		directory := newDisk(1)
@@ -529,8 +529,8 @@ func torn(before, after image, name string, chosen uint) (mixed image, changed i
 	return mixed, changed
 }
 
-// Three records of one, three and one sectors are written and not synced. Whichever sectors a power failure leaves, the
-// log opens with the longest sequence of intact records.
+// Three records of one, three and one sectors are written and not fsynced. Whichever sectors a power failure leaves,
+// the log opens with the longest sequence of intact records.
 func TestEveryTornWriteIsCut(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -543,7 +543,7 @@ func TestEveryTornWriteIsCut(t *testing.T) {
 	add(raft.Record{Term: 1, Entries: entries(1, 2, 2)})
 	add(raft.Record{Term: 1, Entries: entries(1, 3, 26)})
 	add(raft.Record{Term: 2, Vote: 2})
-	directory.FailAt(directory.Operations() + 2) // no mark is written after the failed sync
+	directory.FailAt(directory.Operations() + 2) // no mark is written after the failed fsync
 	require.ErrorIs(t, log.Sync(), disk.ErrFault)
 	after := imageOf(t, directory)
 
@@ -564,7 +564,7 @@ func TestEveryTornWriteIsCut(t *testing.T) {
 	}
 }
 
-// A drive that loses a write leaves a blank sector, as a torn write does. The mark behind the last record tells the two
+// A drive that loses a write leaves a blank sector, as a torn write does. The mark after the last record tells the two
 // apart, once it is on the disk.
 func TestAForgottenSectorIsDamage(t *testing.T) {
 	rotting, stored := rottingLog(t)
@@ -583,7 +583,7 @@ func TestAForgottenSectorIsDamage(t *testing.T) {
 	}
 }
 
-// A mark costs a write. So there is one for records that are synced, and none for others.
+// A mark costs a write. So there is one for records that are fsynced, and none for others.
 func TestAMarkIsWrittenOnce(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -601,7 +601,7 @@ func TestAMarkIsWrittenOnce(t *testing.T) {
 	writes(0)
 }
 
-// A write of an earlier opening may reappear behind the end that a later one has cut: a file system may answer reads
+// A write of an earlier opening may reappear after the end that a later one has cut: a file system may answer reads
 // from its memory while the disk has something else.
 func TestAStaleRecordNeverJoinsALaterHistory(t *testing.T) {
 	directory := newDisk(1)
@@ -619,7 +619,7 @@ func TestAStaleRecordNeverJoinsALaterHistory(t *testing.T) {
 	require.NoError(t, log.Close())
 	name := "0000000000000001.segment"
 	resurrected := imageOf(t, later)
-	const place = 3 * disk.SectorSize // behind the beginning, the reopening and one record
+	const place = 3 * disk.SectorSize // after the beginning, the reopening and one record
 	copy(resurrected[name][place:], stale[name][place:place+disk.SectorSize])
 
 	_, recovered := open(t, resurrected.disk(t))
@@ -651,8 +651,8 @@ func TestWhatADoubtLeavesBehindGoesWithIt(t *testing.T) {
 	require.EqualValues(t, 7, recovered.Stored.Entries[len(recovered.Stored.Entries)-1].Index)
 }
 
-// Entries that a snapshot covers may rot without loss: what can be read behind the snapshot is kept, however far before
-// it the gap begins.
+// Entries that a snapshot covers may be corrupted without loss: what can be read after the snapshot is kept, however
+// far before it the gap begins.
 func TestRotBelowASnapshotLosesNothingBehindIt(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)

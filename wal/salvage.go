@@ -18,7 +18,7 @@ type Salvage struct {
 	// Entries follow the snapshot without a gap, and each is certainly intact. One member alone can't know whether the
 	// last of them were committed.
 	Entries []raft.Entry
-	// Damage is what could not be read. First and Last of each tell which entries behind Salvage.Last are missing for
+	// Damage is what could not be read. First and Last of each tell which entries after Salvage.Last are missing for
 	// it; zero if an older snapshot and the log replace what was damaged.
 	Damage []*DamageError
 	// Successor is the cluster for which the directory was retired before. Zero: it was not.

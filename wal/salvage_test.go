@@ -65,8 +65,8 @@ func TestAnUnfinishedTailIsNoDamageToASalvage(t *testing.T) {
 	require.Equal(t, entries(1, 2, 3), salvaged.Entries)
 }
 
-// Whichever sector rots, a salvage reads a state that the log once had, and says what is missing behind it. Only the
-// identity can't be missing: without it the directory could be anybody's.
+// Whichever sector is corrupted, a salvage reads a state that the log once had, and says what is missing after it. Only
+// the identity can't be missing: without it the directory could be anybody's.
 func TestASalvageGoesAsFarAsEverythingIsCertain(t *testing.T) {
 	rotting, stored := rottingLog(t)
 	once := map[string]bool{fmt.Sprint(stored.Entries): true}
@@ -105,7 +105,7 @@ func TestASalvageGoesAsFarAsEverythingIsCertain(t *testing.T) {
 	}
 }
 
-// The log begins with the fourth entry. Without the snapshot before it, nothing can be said about the entries behind.
+// The log begins with the fourth entry. Without the snapshot before it, nothing can be said about the entries after it.
 func TestASalvageDoesNotReadOnBehindAGap(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)

@@ -13,9 +13,9 @@ import (
 	"lockd/raft"
 )
 
-// Scrub reads the sealed segments and the snapshots again, a piece at a time, to find rot while the member still has
-// their content in memory. Without it nobody reads them before the next start, and by then the same entry may have
-// rotted on other members too.
+// Scrub reads the sealed segments and the snapshots again, a piece at a time, to find corruption at rest while the
+// member still has their content in memory. Without it nobody reads them before the next start, and by then the same
+// entry may have been corrupted on other members too.
 //
 // A pass reads each file that was at rest when the pass began, except for those that are deleted meanwhile: snapshots
 // replace segments, and newer snapshots older ones, at any time. The log remembers which files are damaged (Log.Cure),
@@ -168,7 +168,7 @@ func (s *Scrub) readPiece(f scrubFile) ([]byte, error) {
 }
 
 // checkSectors applies the rules of recovery to a piece of a segment: up to the segment's end there are intact records
-// with consecutive numbers, and behind it no sector is corrupt. It returns what is wrong with the sector at the offset,
+// with consecutive numbers, and after it no sector is corrupt. It returns what is wrong with the sector at the offset,
 // if anything is.
 func (s *Scrub) checkSectors(segment *segment, piece []byte) (reason string) {
 	if len(piece) < sectorSize {
@@ -189,7 +189,7 @@ func (s *Scrub) checkSectors(segment *segment, piece []byte) (reason string) {
 	return ""
 }
 
-// canFollow reports whether the sector can stand behind another one in a sealed segment.
+// canFollow reports whether the sector can stand after another one in a sealed segment.
 func (h header) canFollow(before header, first bool) bool {
 	switch {
 	case h.kind != kindRecord:

@@ -145,8 +145,8 @@ func TestWhatIsDamagedStaysUntilItIsReplaced(t *testing.T) {
 	require.Zero(t, log.Cure())
 }
 
-// The newest snapshot rots and the state has not changed since: the same snapshot is written again, and the older one
-// stays.
+// The newest snapshot is corrupted and the state has not changed since: the same snapshot is written again, and the
+// older one stays.
 func TestADamagedNewestSnapshotIsWrittenAgain(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
@@ -166,7 +166,7 @@ func TestADamagedNewestSnapshotIsWrittenAgain(t *testing.T) {
 	require.Equal(t, snapshotAt(9, 1), recovered.Stored.Snapshot)
 }
 
-// Files are deleted in the middle of a pass. That is no damage, even if they had rotted.
+// Files are deleted in the middle of a pass. That is no damage, even if they were corrupt.
 func TestWhatGoesDuringAPassIsNoDamage(t *testing.T) {
 	for steps := range 12 {
 		directory := newDisk(1)
@@ -205,7 +205,7 @@ func TestAScrubSkipsSegmentsFromBeforeARewrite(t *testing.T) {
 }
 
 // A damaged snapshot that was replaced does not come back after a loss of power, as it would if its removal was not
-// synced.
+// fsynced.
 func TestWhatWasReplacedDoesNotComeBack(t *testing.T) {
 	for seed := range uint64(20) {
 		directory := newDisk(seed)

@@ -9,7 +9,7 @@ import (
 
 // A segment is a sequence of sectors, and each sector says by itself what it is. The disk writes a sector wholly or not
 // at all. So a sector that was never written still holds what it held before (zeros, or the mark), and a sector that is
-// neither blank nor intact has rotted: no crash leaves one.
+// neither blank nor intact was corrupted at rest: no crash leaves one.
 //
 //	 0        4        8        12       16                24
 //	+--------+--------+--------+--------+-----------------+-----------------+
@@ -31,7 +31,7 @@ import (
 //	          epoch is never taken for a part of a later one
 //	part      of parts: the record's sectors, from 0
 //	extent    how many sectors the segment has: a file that was cut short shows, by a copy
-//	          that stopped half-way, say. A crash can't do that: the room is reserved first
+//	          that stopped half-way, say. A crash can't do that: the space is reserved first
 const (
 	sectorSize = 512
 	headerSize = 52

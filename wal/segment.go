@@ -43,8 +43,8 @@ func hexNumber(text string) (uint64, bool) {
 	return n, err == nil && len(text) == 16
 }
 
-// Reserve reserves the next segment, so that Full becomes false again. ErrDiskFull: there is still no room. Prepare
-// does the same in passing while there is room; once the disk was full, call Reserve now and then.
+// Reserve reserves the next segment, so that Full becomes false again. ErrDiskFull: there is still no free space.
+// Prepare does the same in passing while there is free space; once the disk was full, call Reserve now and then.
 func (l *Log) Reserve() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (l *Log) Reserve() error {
 	return l.noteFailure(l.reserve(0))
 }
 
-// reserve finds room for the next segment, of at least that size.
+// reserve finds free space for the next segment, of at least that size.
 func (l *Log) reserve(size int64) error {
 	err := l.allocateNext(max(size, l.segmentSize))
 	if err == nil || errors.Is(err, ErrDiskFull) {
@@ -67,8 +67,8 @@ func (l *Log) reserve(size int64) error {
 	return err
 }
 
-// noteDiskFull notes that a write to reserved room has found none. Such a file system copies on write, and a
-// reservation proves nothing: the log counts as full until there is as much room again.
+// noteDiskFull notes that a write to reserved space has found none. Such a file system copies on write, and a
+// reservation proves nothing: the log counts as full until there is as much free space again.
 func (l *Log) noteDiskFull(err error) error {
 	if errors.Is(err, ErrDiskFull) {
 		l.copiesOnWrite = true
@@ -124,7 +124,7 @@ func (l *Log) prepare() error {
 	switch {
 	case len(l.sealed) > 0 && l.isObsolete(l.sealed[0]):
 		return l.release()
-	case l.full.Load(): // the current segment may have to last until Reserve finds room
+	case l.full.Load(): // the current segment may have to last until Reserve finds free space
 		return nil
 	case l.next == nil:
 		return l.reserve(0)
@@ -134,8 +134,8 @@ func (l *Log) prepare() error {
 	return l.noteDiskFull(l.next.zero(min(l.next.size, l.tail.end+int64(len(zeros)))))
 }
 
-// zero writes real zeros up to an offset. Reserved room reads as zero without them, but then each first write to a
-// block makes the file system sync metadata of its own too.
+// zero writes real zeros up to an offset. Reserved space reads as zero without them, but then each first write to a
+// block makes the file system flush metadata of its own too.
 func (s *segment) zero(to int64) error {
 	if s.zeroed >= to {
 		return nil
@@ -150,8 +150,8 @@ func (s *segment) zero(to int64) error {
 	return nil
 }
 
-// roll seals the current segment and begins the next, which has room for a record of that size. A sealed segment is
-// synced: only the last segment can hold an unfinished record.
+// roll seals the current segment and begins the next, which has free space for a record of that size. A sealed segment
+// is fsynced: only the last segment can hold an unfinished record.
 func (l *Log) roll(size int64) error {
 	if err := l.reserve(size); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (s *snapshotStore) clearDamaged(index raft.Index) {
 	s.rot.replaced.Add(1)
 }
 
-// removeDamaged deletes the damaged snapshots, if the newest one is intact. The directory is synced, so that no
+// removeDamaged deletes the damaged snapshots, if the newest one is intact. The directory is fsynced, so that no
 // snapshot which counts as replaced comes back after a crash.
 func (s *snapshotStore) removeDamaged() error {
 	if s.isDamaged(s.indexes[len(s.indexes)-1]) {

@@ -70,7 +70,7 @@ func startFive(ctx context.Context, s *service.System, folder string) (*servers,
 	return all, nil
 }
 
-// kill ends all servers at once.
+// kill kills all servers at once.
 func (s *servers) kill() {
 	for _, p := range s.processes {
 		p.Kill()

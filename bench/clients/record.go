@@ -17,7 +17,7 @@ type event struct {
 
 // What is done to a copy, or to the service.
 const (
-	told      = "told" // to end, by SIGTERM
+	told      = "told" // to exit, by SIGTERM
 	killed    = "killed"
 	stopped   = "stopped" // by SIGSTOP, as a long pause
 	continued = "continued"

@@ -113,7 +113,7 @@ func markdown(cells [][]string) string {
 	return text.String()
 }
 
-// spread returns the median in seconds, with the least and the most in parentheses.
+// spread returns the median in seconds, with the minimum and the maximum in parentheses.
 func spread(all []time.Duration) string {
 	slices.Sort(all)
 	middle, least, most := seconds(all[len(all)/2]), seconds(all[0]), seconds(all[len(all)-1])

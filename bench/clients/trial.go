@@ -167,11 +167,11 @@ func (t *trial) mark(kind, name string) int {
 	return length
 }
 
-// end sends a signal to a copy and waits until it has ended. A copy that does not end by itself is killed.
+// end sends a signal to a copy and waits until it has exited. A copy that does not exit by itself is killed.
 func (t *trial) end(name string, signal syscall.Signal) {
 	running := t.copies[name]
 	delete(t.copies, name)
-	_ = running.Process.Signal(signal) // it fails if the copy has ended already
+	_ = running.Process.Signal(signal) // it fails if the copy has exited already
 	overdue := time.AfterFunc(patience, func() { _ = running.Process.Kill() })
 	defer overdue.Stop()
 	_ = running.Wait() // its log tells why it ended

@@ -23,9 +23,9 @@ const (
 	settling = 5 * time.Second
 )
 
-// Idle measures what so many clients cost the leader while they renew their sessions and ask for nothing: memory for
-// each of them, and processor time for all. Both are compared with the same leader before the clients came, which takes
-// processor time for its heartbeats alone.
+// Idle measures what the given number of clients cost the leader while they renew their sessions and ask for nothing:
+// memory for each of them, and processor time for all. Both are compared with the same leader before the clients came,
+// which takes processor time for its heartbeats alone.
 func Idle(ctx context.Context, c *service.Cluster, size int, duration time.Duration) (workload.Figures, error) {
 	leader, err := c.Leader(ctx)
 	if err != nil {

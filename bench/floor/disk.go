@@ -17,7 +17,7 @@ const (
 	logSize = 64 << 20 // of zeros that are on the disk, as in a log that was reserved
 )
 
-// Disk measures the disk alone: three logs write a command at the same time, until two of them have synced it.
+// Disk measures the disk alone: three logs write a command at the same time, until two of them have fsynced it.
 func Disk(folder string, size int, duration time.Duration) ([]time.Duration, error) {
 	files := make([]*os.File, members)
 	for i := range files {
@@ -40,7 +40,7 @@ func Disk(folder string, size int, duration time.Duration) ([]time.Duration, err
 	return took, nil
 }
 
-// writeAll writes to all files and syncs them. It returns how long a majority of them took.
+// writeAll writes to all files and fsyncs them. It returns how long a majority of them took.
 func writeAll(files []*os.File, data []byte, at int64) (time.Duration, error) {
 	took, errs := make([]time.Duration, len(files)), make([]error, len(files))
 	var writing sync.WaitGroup

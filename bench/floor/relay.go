@@ -18,7 +18,7 @@ import (
 )
 
 // Relay measures the machine alone. A command goes from a client to a leader, from there to two followers, and into the
-// logs of all three. The client gets its answer when two have synced the command. No process decides or encodes
+// logs of all three. The client gets its answer when two have fsynced the command. No process decides or encodes
 // anything.
 //
 // The three are processes of this program, which must call Serve when its arguments ask for that.
@@ -116,7 +116,7 @@ func serve(ctx context.Context, folder string, member int, ends []*os.File) erro
 		err = errors.Join(err, inherited.Close())
 	}
 	if err == nil {
-		go process.Wait() //nolint:errcheck // it is killed, or says on its own why it ended
+		go process.Wait() //nolint:errcheck // it is killed, or says on its own why it exited
 	}
 	return err
 }

@@ -26,8 +26,8 @@ const (
 )
 
 // Snapshot waits until the leader has taken a snapshot of all held locks. It measures how long that took, the longest
-// turn of the loop and the longest sync of the log meanwhile, and the latency for a client that acquires and releases a
-// lock all the time.
+// turn of the loop and the longest fsync of the log meanwhile, and the latency for a client that acquires and releases
+// a lock all the time.
 func Snapshot(ctx context.Context, c *service.Cluster) (workload.Figures, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotSpan)
 	defer cancel()

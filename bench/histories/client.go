@@ -25,7 +25,7 @@ type job struct {
 }
 
 // recipe opens a session and waits for the job's lock. Unlock releases the lock and ends the session; its failures are
-// part of the history. The process ends afterwards, and also after an error.
+// part of the history. The process exits afterwards, and also after an error.
 type recipe func(ctx context.Context, r *recorder, j job) (unlock func(), err error)
 
 // runClient locks when a line comes on standard input, prints a line when it holds the lock, and unlocks at the next
@@ -92,7 +92,7 @@ func startClient(ctx context.Context, j job) (*clientProcess, error) {
 func (c *clientProcess) lock() <-chan error {
 	granted := make(chan error, 1)
 	go func() {
-		fmt.Fprintln(c.input) // if the process has ended, the read fails too
+		fmt.Fprintln(c.input) // if the process has exited, the read fails too
 		_, err := c.output.Read(make([]byte, 1))
 		if err != nil {
 			err = fmt.Errorf("client %d failed, or was not granted its lock within %v", c.number, timeout)
@@ -104,7 +104,7 @@ func (c *clientProcess) lock() <-chan error {
 
 // unlock returns when the client has tried to release its lock, and has ended.
 func (c *clientProcess) unlock() error {
-	fmt.Fprintln(c.input) // if the process has ended, Wait says why
+	fmt.Fprintln(c.input) // if the process has exited, Wait says why
 	if err := c.command.Wait(); err != nil {
 		return fmt.Errorf("client %d: %w", c.number, err)
 	}

@@ -249,7 +249,7 @@ func (m *etcdMember) respond(messages []raftpb.Message) {
 	}
 }
 
-// save makes queued appends durable, with one sync for all, until the queue is closed.
+// save makes queued appends durable, with one fsync for all, until the queue is closed.
 func (m *etcdMember) save() error {
 	var appends []raftpb.Message
 	for {
@@ -332,7 +332,7 @@ func (m *etcdMember) refuseOpen(err error) {
 	}
 }
 
-// silentLogger drops all messages, but still panics where the library wants the program to end.
+// silentLogger drops all messages, but still panics where the library wants the program to exit.
 type silentLogger struct{}
 
 func (silentLogger) Debug(...any)            {}

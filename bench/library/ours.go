@@ -172,7 +172,7 @@ func (m *ourMember) close() error {
 	return errors.Join(errs...)
 }
 
-// stopOnError ends the member if its disk has failed, so that waiting proposals are answered.
+// stopOnError stops the member if its disk has failed, so that waiting proposals are answered.
 func (m *ourMember) stopOnError(err error) {
 	if err != nil {
 		m.inbox.close()
@@ -274,7 +274,7 @@ func (m *ourMember) snapshot() {
 	})
 }
 
-// save makes records durable, many with one sync.
+// save makes records durable, many with one fsync.
 func (m *ourMember) save() error {
 	var records []raft.Record
 	for {

@@ -46,7 +46,7 @@ func (c *Cluster) link(address string) (string, error) {
 	return link.Address(), nil
 }
 
-// dismantle removes simulated disks and links, after all processes have ended.
+// dismantle removes simulated disks and links, after all processes have exited.
 func (c *Cluster) dismantle() {
 	for _, link := range c.links {
 		link.Close()

@@ -36,8 +36,8 @@ func (c *Cluster) Metrics(ctx context.Context, p *Process) (Metrics, error) {
 	return readMetrics(response.Body)
 }
 
-// readMetrics parses the part of Prometheus's text format that lockd uses: a series in a line, with its value behind
-// the last space.
+// readMetrics parses the part of Prometheus's text format that lockd uses: a series in a line, with its value after the
+// last space.
 func readMetrics(from io.Reader) (Metrics, error) {
 	found := Metrics{}
 	lines := bufio.NewScanner(from)

@@ -43,7 +43,7 @@ func (p *Process) Start() error {
 	defer log.Close() //nolint:errcheck // the process has its own
 	running := exec.Command(p.command[0], p.command[1:]...)
 	running.Stdout, running.Stderr = log, log
-	// In its own process group, the server gets no Ctrl-C: this program ends it. It does not outlive this program
+	// In its own process group, the server gets no Ctrl-C: this program terminates it. It does not outlive this program
 	// either.
 	running.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	p.mutex.Lock()
@@ -54,16 +54,16 @@ func (p *Process) Start() error {
 	ended := make(chan struct{})
 	p.running, p.ended = running, ended
 	go func() {
-		_ = running.Wait() // the log tells why it ended
+		_ = running.Wait() // the log tells why it exited
 		close(ended)
 	}()
 	return nil
 }
 
-// Kill sends SIGKILL, and returns when the process has ended.
+// Kill sends SIGKILL, and returns when the process has exited.
 func (p *Process) Kill() {
 	if running, ended := p.current(); running != nil {
-		_ = running.Process.Kill() // it fails if the process has ended already
+		_ = running.Process.Kill() // it fails if the process has exited already
 		<-ended
 	}
 }

@@ -27,7 +27,7 @@ func (s *System) Secured() *System {
 // identity is the certificate that all servers of a cluster use, and that they and the clients trust.
 type identity struct {
 	pair      string      // file with the key and its certificate
-	authority string      // file with the certificate alone, which is its own authority
+	authority string      // file with the certificate alone, which is its own CA
 	trust     *tls.Config // for clients; nil: no TLS
 }
 

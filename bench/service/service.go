@@ -250,7 +250,7 @@ func (c *Cluster) AwaitGrant(ctx context.Context) error {
 		}
 		for _, p := range c.Processes {
 			if !p.Running() {
-				return fmt.Errorf("%s: a server ended: %s", c.System.Name, p.LogTail())
+				return fmt.Errorf("%s: a server exited: %s", c.System.Name, p.LogTail())
 			}
 		}
 		if ctx.Err() != nil {

@@ -35,8 +35,8 @@ type Config struct {
 	// with each attempt, up to a quarter of the lease. The session lengthens it when an answer shows that it was too
 	// short, and shortens it again when answers come quickly.
 	Resend time.Duration
-	// Pause is the first pause of a session that knows no leader or was refused for lack of room. It grows up to
-	// LongestPause. Each pause is drawn between half and all of that time.
+	// Pause is the initial backoff of a session that knows no leader or was refused for lack of capacity. It grows up
+	// to LongestPause. Each pause is drawn between half and all of that time.
 	Pause, LongestPause time.Duration
 
 	Random rand.Source

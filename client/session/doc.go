@@ -62,10 +62,10 @@
 // # What a refusal means
 //
 // Not the leader, overloaded, disk full, stopping: the request was not executed, and is sent again. This happens at
-// once if the refusal names a leader. Otherwise it happens after a random, growing pause, so that a thousand clients
-// that lost one leader do not return at the same moment. Unknown: the request may have been executed, and is sent again
-// under its number. A refused renewal is followed by a new one, whose lease counts from its own first attempt. An
-// unanswered renewal is repeated, and its lease counts from the old first attempt.
+// once if the refusal names a leader. Otherwise it happens after an exponential backoff with jitter, so that a thousand
+// clients that lost one leader do not return at the same moment. Unknown: the request may have been executed, and is
+// sent again under its number. A refused renewal is followed by a new one, whose lease counts from its own first
+// attempt. An unanswered renewal is repeated, and its lease counts from the old first attempt.
 //
 // The application learns the outcome of each Acquire, Release and Cancel exactly once. Rejected means that the request
 // was not executed. Refused, Granted, Released and Canceled are answers of the lock machine. Unknown means that the

@@ -92,7 +92,7 @@ const (
 	NotLeader   Reason = iota + 1
 	Overloaded         // try again later
 	Invalid            // the command can never succeed as it is
-	DiskFull           // try again when there is room
+	DiskFull           // try again when there is free space
 	Stopping           // the server hands over to another one
 	FateUnknown        // the command may have been executed, or may still be
 )

@@ -22,7 +22,7 @@ const renewalSlots = 60
 
 // renewal is when the next renewal is due: when a third of the lease has passed, or slightly earlier, at an instant
 // that all sessions with this lease and clock share. So the renewals of a thousand sessions in one process go to the
-// leader in one message, one log entry and one sync.
+// leader in one message, one log entry and one fsync.
 func (l *lease) renewal() time.Duration {
 	due := l.end - l.length + l.length/3
 	return due - due%max(1, l.length/renewalSlots)

@@ -121,7 +121,7 @@ func (s *Session) cancel(l *lock) {
 }
 
 // Refused reports why the servers have not accepted a handle's request so far, if they keep refusing it for lack of
-// room.
+// capacity.
 func (s *Session) Refused(now time.Duration, handle Handle) (why Refusal, refused bool) {
 	l := s.locks[handle]
 	if l == nil || l.request == nil || l.request.refusals == 0 {

@@ -80,7 +80,7 @@ func (s *Session) restartRenewal(r *request) {
 	r.maybeExecuted = false
 }
 
-// retryLater sends a request again after a pause that grows with each refusal.
+// retryLater sends a request again after a backoff that increases with each refusal.
 func (s *Session) retryLater(r *request) {
 	r.resendAt(s.now+s.pause(r.refusals), false)
 	r.refusals++

@@ -20,7 +20,7 @@ type request struct {
 	inFlight      bool          // the latest attempt may still be answered
 	maybeExecuted bool          // an earlier attempt may have been executed
 	due           time.Duration // when to send; while in flight, when to give up on the answer
-	refusals      int           // refusals for lack of room since the last answer
+	refusals      int           // refusals for lack of capacity since the last answer
 	lastRefusal   Refusal       // the latest of these refusals
 	lastSent      time.Duration // time of the latest attempt
 	// verifiedSequence is set when the request repeats a granted Acquire to learn the lock's current holder. It is the

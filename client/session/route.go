@@ -67,7 +67,7 @@ func (s *Session) tryNextEndpoint() {
 // endpointAfter is the next endpoint in turn.
 func (s *Session) endpointAfter(e Endpoint) Endpoint { return (e + 1) % Endpoint(s.config.Endpoints) }
 
-// pauseRoute holds all requests back. The pause doubles with each round in which no endpoint answered.
+// pauseRoute holds all requests back. The backoff doubles with each round in which no endpoint answered.
 func (s *Session) pauseRoute() {
 	s.route.pause = s.now + s.pause((s.route.failedGuesses-1)/s.config.Endpoints)
 }

@@ -132,7 +132,8 @@ func TestCircularHintsAreFollowedWithPauses(t *testing.T) {
 	require.Greater(t, hops, 6)
 }
 
-// While no member leads, the endpoints are tried in turn, with pauses that double with each round up to the longest.
+// While no member leads, the endpoints are tried in turn, with a backoff that doubles with each round up to its
+// maximum.
 func TestPausesGrowWithoutALeader(t *testing.T) {
 	s := opened(t, 3)
 	s.step(Acquire{Handle: 1, Name: "a"})

@@ -168,7 +168,7 @@ func TestALateCertificateIsRefused(t *testing.T) {
 	requirePair(t, files.Path, "a.example")
 }
 
-// issuing is an authority for addresses, too.
+// issuing is a CA for addresses, too.
 type issuing struct {
 	authority
 	meanwhile func()

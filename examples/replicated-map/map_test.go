@@ -48,7 +48,7 @@ func (c *cluster) start(ids ...int) {
 	}
 }
 
-// kill ends members like a loss of power, except that the system still writes what they have written.
+// kill stops members like a loss of power, except that the system still writes what they have written.
 func (c *cluster) kill(ids ...int) {
 	for _, id := range ids {
 		_ = c.members[id].Process.Kill()

@@ -99,7 +99,7 @@ func (p *process) says(beginning string) string {
 	}
 }
 
-// exits waits for the end of the process.
+// exits waits for the process to exit.
 func (p *process) exits(status int) {
 	p.t.Helper()
 	_, _ = io.Copy(io.Discard, p.output)

@@ -14,7 +14,7 @@ import (
 
 // BenchmarkWrite compares transactions that change a document: without a guard, with the mark in a column of the
 // document, and with the mark in a table. They take turns, so that other load on the machine meets all. It reports
-// medians in microseconds, without the time in which a disk syncs.
+// medians in microseconds, without the time spent in fsync.
 func BenchmarkWrite(b *testing.B) {
 	for _, d := range databases {
 		b.Run(d.name, func(b *testing.B) {

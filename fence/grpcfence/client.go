@@ -12,8 +12,8 @@ import (
 	"lockd/fence"
 )
 
-// UnaryClientInterceptor makes the error of a call with a stale token wrap a *fence.StaleError. The error keeps its
-// status.
+// UnaryClientInterceptor returns an interceptor that makes the error of a call with a stale token wrap a
+// *fence.StaleError. The error keeps its gRPC status.
 func UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, request, response any, connection *grpc.ClientConn,
 		invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {

@@ -12,13 +12,13 @@
 //
 // # Streams
 //
-// A stream is one operation: no other call on its resource is let in until its handler returns, not even one of the
+// A stream is one operation: no other call on its resource is admitted until its handler returns, not even one of the
 // same holder. So a client that is paused in the middle of a stream blocks the next holder. Set the server's
-// grpc.KeepaliveParams, which end the streams of a client that does not answer.
+// grpc.KeepaliveParams, which close the streams of a client that does not answer.
 //
 // # Guarding in the handler
 //
 // A handler may compare the token by itself: for each message of a long stream, or with the guard of a database or an
 // object store. Leave its method unguarded, read the token with [Token], and return the guard's error. The interceptors
-// send a [fence.StaleError] for that token as they send their own.
+// send a [fence.StaleError] for that token in the same way as their own refusals.
 package grpcfence

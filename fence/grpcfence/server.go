@@ -13,13 +13,13 @@ import (
 	"lockd/fence"
 )
 
-// ResourceFunc names the resource of a call. A call that is not guarded, such as a health check, needs no token. The
-// method has the form "/package.Service/Method". The request is nil for a stream, which is let in before its first
-// message: name its resource by the method or by metadata.
+// ResourceFunc returns the name of the resource that a call accesses, and whether the call is guarded. An unguarded
+// call, such as a health check, needs no token. method has the form "/package.Service/Method". request is nil for a
+// stream, because a stream is admitted before its first message; derive its resource from the method or from metadata.
 type ResourceFunc func(ctx context.Context, method string, request any) (name string, guarded bool)
 
-// UnaryServerInterceptor runs each guarded call as an operation of [fence.Guard.Do], reads and writes alike. Chain it
-// after authentication: a client that invents a high token locks out the true holder.
+// UnaryServerInterceptor returns an interceptor that runs each guarded call as an operation of [fence.Guard.Do], reads
+// and writes alike. Chain it after authentication: a client that invents a high token locks out the true holder.
 func UnaryServerInterceptor(guard *fence.Guard, resource ResourceFunc) grpc.UnaryServerInterceptor {
 	i := interceptor{guard, resource}
 	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {

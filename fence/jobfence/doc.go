@@ -1,4 +1,4 @@
-// Package jobfence does jobs from a queue that delivers at least once, and stores the result of each exactly once.
+// Package jobfence processes jobs from a queue that delivers at least once, and stores the result of each exactly once.
 //
 //	worker := jobfence.Worker{Queue: queue, Locks: c.Locks(), Handler: jobfence.Objects(results, encode)}
 //	worker.Run(ctx)
@@ -6,9 +6,9 @@
 // # Why a token is not enough
 //
 // A queue delivers a job again if it gets no acknowledgement in time. A lock keeps the second worker from starting
-// while the first one works, and a token stops the late write of a worker that was paused. Neither stops a repeat: if
-// the first worker stores its result and crashes, the second one has a good lock and the highest token. So a [Worker]
-// follows these rules:
+// while the first one works, and a token stops the late write of a worker that was paused. Neither prevents duplicate
+// work: if the first worker stores its result and crashes, the second one has a valid lock and the highest token. So a
+// [Worker] follows these rules:
 //
 //   - It takes the job's lock without waiting. If the lock is busy, it asks for a later delivery. It must not
 //     acknowledge, because the holder may still crash.
@@ -17,13 +17,14 @@
 //   - It acknowledges only a job whose result it has written or seen.
 //   - If it has lost the lock, it tells the queue nothing. The delivery may belong to another worker by now.
 //
-// The work itself may run more than once, since a worker can crash just before it stores the result. Effects other than
-// the result, such as an e-mail, may be repeated. docs/jobs.md says what happens after a crash at each step.
+// The work itself may run more than once, since a worker can crash just before it stores the result. Side effects other
+// than the result, such as sending an e-mail, may therefore happen more than once. docs/jobs.md says what happens after
+// a crash at each step.
 //
 // # Jobs that keep failing
 //
-// A job comes again until it has a result. To give it up after some attempts, let the work look at [Job.Attempt], and
-// return a result that says so. docs/jobs.md has an example.
+// A job is redelivered until it has a result. To give up after a number of attempts, have the work function check
+// [Job.Attempt] and return a result that records the failure. docs/jobs.md has an example.
 //
 // Packages natsqueue and pgqueue implement [Queue] for NATS JetStream and for a table of PostgreSQL.
 package jobfence

@@ -10,12 +10,12 @@ import (
 	"lockd/fence/sqlfence"
 )
 
-// Handler creates the result of a job unless that exists. It returns nil only if it has stored or seen the result. The
-// context is that of the job's lock: it carries the token, and ends when the lock is lost.
+// Handler creates the result of a job unless the result already exists. It returns nil only if it has stored or seen
+// the result. ctx is the context of the job's lock: it carries the token, and is canceled when the lock is lost.
 type Handler func(ctx context.Context, job Job) error
 
-// Objects returns a handler that stores what work returns as the document with the job's ID. It calls work only if
-// there is no such document. Read a result with the guard's Peek.
+// Objects returns a handler that stores the result of work as a document whose key is the job's ID. It calls work only
+// if there is no such document. Read a result with the guard's Peek.
 func Objects(guard *objectfence.Guard, work func(context.Context, Job) ([]byte, error)) Handler {
 	return func(ctx context.Context, job Job) error {
 		// A result never changes, so seeing it needs no token. Read would upload it again to raise its mark.
@@ -34,7 +34,7 @@ func Objects(guard *objectfence.Guard, work func(context.Context, Job) ([]byte, 
 	}
 }
 
-// Rows stores results in a SQL database. The job's ID names the mark. All fields are required.
+// Rows stores results in a SQL database. The job's ID is the name of its mark. All fields are required.
 type Rows[Result any] struct {
 	Guard sqlfence.Guard
 
@@ -46,7 +46,7 @@ type Rows[Result any] struct {
 	Store func(context.Context, *sql.Tx, Job, Result) error
 }
 
-// Handle is a Handler.
+// Handle is the Handler that computes the result of job and stores it, unless it already exists.
 func (r Rows[Result]) Handle(ctx context.Context, job Job) error {
 	exists := false
 	err := r.Guard.Tx(ctx, job.ID, token(ctx), func(tx *sql.Tx) (err error) {

@@ -8,19 +8,19 @@ import (
 // Job is a piece of work.
 type Job struct {
 	// ID is the name of the job's lock and of its result, for example "video/17". Jobs with the same ID are one job,
-	// also if they come from different queues.
+	// even if they come from different queues.
 	ID string
-	// Data says what to do.
+	// Data is the job's payload.
 	Data []byte
-	// Attempt is 1 when the job is delivered for the first time, and rises with each delivery. That includes those in
+	// Attempt is 1 for the first delivery of the job, and increases with each delivery. This includes deliveries in
 	// which a worker crashed, found the lock busy, or could not reach lockd or the store. A Worker sets it for its
-	// handler; a Queue need not.
+	// handler; a Queue need not set it.
 	Attempt int
 }
 
-// Queue delivers each job again and again until it is acknowledged. Package queuetest checks an implementation.
+// Queue redelivers each job until it is acknowledged. Package queuetest checks an implementation.
 type Queue interface {
-	// Next waits for a delivery until ctx ends. It may be called from many goroutines.
+	// Next waits for a delivery until ctx is done. It must be safe for concurrent use.
 	Next(ctx context.Context) (Delivery, error)
 }
 
@@ -28,14 +28,14 @@ type Queue interface {
 type Delivery struct {
 	Job     Job
 	Attempt int           // 1 for the first delivery of the job
-	Timeout time.Duration // positive: the job is delivered again after the worker has been silent for so long
+	Timeout time.Duration // the job is redelivered when the worker has been silent for Timeout; must be positive
 	Receipt
 }
 
 // Receipt tells a queue what became of a delivery. A call that fails or comes late may cause or delay another
 // delivery, and does no other harm.
 type Receipt interface {
-	// Extend starts the timeout of the delivery again.
+	// Extend restarts the timeout of the delivery.
 	Extend(ctx context.Context) error
 	// Ack removes the job from the queue.
 	Ack(ctx context.Context) error

@@ -16,18 +16,18 @@ import (
 // receiptTimeout bounds the last call to the queue for a delivery, and so delays the end of Run at most.
 const receiptTimeout = 5 * time.Second
 
-// Worker does the jobs of a queue. All fields but Logger are required.
+// Worker processes the jobs of a queue. All fields but Logger are required.
 type Worker struct {
 	Queue   Queue
 	Locks   *client.Locks
 	Handler Handler
-	Logger  *slog.Logger // gets failures; nil: slog.Default()
+	Logger  *slog.Logger // logs failures; the default is slog.Default()
 }
 
-// Run does one job after the other until ctx ends. It outlasts outages of the queue, the lock service and the store:
-// a failure is logged, and its job is delivered again. A panic of the handler is such a failure. Jobs that keep failing
-// are postponed so that they take about half of the time at most. To do several jobs at a time, call Run from several
-// goroutines.
+// Run processes jobs one at a time until ctx is done. It survives outages of the queue, the lock service and the store:
+// it logs each failure, and the job is redelivered. A panic in the handler counts as a failure. Jobs that keep failing
+// are postponed, so that they take at most about half of the worker's time. To process jobs concurrently, call Run from
+// several goroutines.
 func (w Worker) Run(ctx context.Context) {
 	var retries retrySchedule
 	for ctx.Err() == nil {
@@ -89,7 +89,7 @@ func (w Worker) handle(ctx context.Context, d Delivery) error {
 // job's.
 type handlerError struct{ error }
 
-// call calls the handler. Its panic must not end the process: the job would go on to end every other worker.
+// call calls the handler. Its panic must not crash the process: the job would go on to crash every other worker.
 func (w Worker) call(ctx context.Context, d Delivery) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

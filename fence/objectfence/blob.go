@@ -17,7 +17,7 @@ import (
 type BlobStore interface {
 	Store
 
-	// PutBlob stores data durably, from its current position to its end. It may repeat its requests.
+	// PutBlob stores data durably, from its current position to its end. It may retry its requests.
 	PutBlob(ctx context.Context, key, name string, data io.ReadSeeker) error
 
 	// GetBlob opens a blob. If there is none, the error wraps fs.ErrNotExist.
@@ -26,7 +26,7 @@ type BlobStore interface {
 	// ListBlobs returns the names of an object's blobs, in any order.
 	ListBlobs(ctx context.Context, key string) (names []string, err error)
 
-	// DeleteBlob removes a blob. A missing one is no error.
+	// DeleteBlob removes a blob. It is not an error if the blob does not exist.
 	DeleteBlob(ctx context.Context, key, name string) error
 }
 

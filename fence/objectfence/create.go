@@ -9,15 +9,15 @@ import (
 )
 
 // Create writes a document that is never changed or deleted afterwards, like the result of a job. It usually costs one
-// request. Of all calls for a key, at most one returns nil, also if answers are lost. The error is
+// request. Of all calls for a key, at most one returns nil, even if responses are lost. The error is
 //
 //   - an ErrExists: the document of another call is there,
 //   - a *fence.StaleError: there is none, but a later holder has called Read,
 //   - an ErrNotWritten or ErrConflict: this call wrote nothing,
 //   - an ErrUnknownOutcome: the document may be written, even later. It is safe to call Create again.
 //
-// The first document stays, even that of a holder that has lost its lock. A holder that must shut out earlier ones
-// before it begins its work calls Read first.
+// The first document is kept, even if its writer had lost its lock. A holder that must fence off earlier holders before
+// it starts its work should call Read first.
 func (g *Guard) Create(ctx context.Context, key string, token fence.Token, document []byte) error {
 	if token == 0 {
 		return fence.ErrNoToken

@@ -17,17 +17,17 @@ import (
 
 // Directory is a Store and a BlobStore in a directory of a local Unix file system, for the processes of one machine.
 // Each object is a file, whose name is the key, escaped as in URLs. Writers take no lock, so a process that is stopped
-// in the middle of a write holds up no other.
+// in the middle of a write does not block the others.
 type Directory struct {
 	path   string
-	broken atomic.Pointer[error] // a sync failed: what the files say may not be on disk
+	broken atomic.Pointer[error] // an fsync failed: what the files say may not be on disk
 }
 
-// NewDirectory returns the store in a directory that exists.
+// NewDirectory returns a store in the directory path, which must exist.
 func NewDirectory(path string) *Directory { return &Directory{path: path} }
 
 // Get implements Store. The version is a hash of the object. The object is on disk when Get returns, even if its writer
-// has died before the sync: a worker that sees a result acknowledges its job.
+// died before the fsync. This matters because a worker that sees a result acknowledges its job.
 func (d *Directory) Get(ctx context.Context, key string) (body []byte, version string, err error) {
 	if body, version, err = d.read(ctx, key); version != "" {
 		err = d.sync(d.path)
@@ -88,7 +88,7 @@ func (d *Directory) check(ctx context.Context, key string) error {
 	return ctx.Err()
 }
 
-// sync makes the entries of a directory durable. After a failed sync the store refuses all work.
+// sync makes the entries of a directory durable. After a failed fsync the store refuses all work.
 func (d *Directory) sync(path string) error {
 	directory, err := os.Open(path)
 	if err != nil {

@@ -9,24 +9,24 @@
 // # How it works
 //
 // Such a store can't compare numbers, but it can write on condition that the object has not changed since it was read.
-// So the mark, which is the highest token seen, stands in the object itself:
+// So the mark, which is the highest token seen, is stored in the object itself:
 //
 //	fence TOKEN MARK-NONCE DOCUMENT-NONCE present|absent\n
 //	document
 //
 // A read under a token first writes the object again with that token as its mark. It returns the document only after
-// this write has succeeded. From then on every write of an earlier holder fails: one that is on its way names a version
-// that is gone, and one that begins with a read finds the higher mark.
+// this write has succeeded. From then on every write of an earlier holder fails: a write in flight names a version that
+// no longer exists, and a write that begins with a read finds the higher mark.
 //
-// Nonces are random texts. Each write has a new MARK-NONCE, so no two versions of an object have the same bytes, and a
-// version that is gone never comes back. Each document has its own DOCUMENT-NONCE, which a raise of the mark keeps. So
-// a holder whose write got no answer can recognise its document, even under the mark of a later holder.
+// Nonces are random strings. Each write has a new MARK-NONCE, so no two versions of an object have the same bytes, and
+// a version that is gone never comes back. Each document has its own DOCUMENT-NONCE, which is kept when the mark is
+// raised. So a holder whose write got no answer can recognise its document, even under the mark of a later holder.
 //
 // # Retries
 //
-// A guard repeats a write that meets another one or gets no answer up to ten times, and a request that the store
-// throttles until its waits add up to a minute. It waits with exponential backoff and jitter, and for as long as the
-// store asks. The end of the context ends the retries.
+// A guard retries a write up to ten times if it conflicts with another write or gets no response. It retries a
+// throttled request until the waits add up to one minute. It uses exponential backoff with jitter, and waits at least
+// as long as the store asks. Retries stop when the context is done.
 //
 // # What is guaranteed
 //
@@ -39,11 +39,11 @@
 //
 // # What is not
 //
-// Each object is guarded by itself. Documents that must change together belong into one object.
+// Each object is guarded separately. Documents that must change together belong in one object.
 //
 // An object that is deleted or restored by hand loses its mark, and old holders can write again. Use [Object.Delete],
 // which keeps the mark.
 //
-// Each read under a token writes the whole object, and causes the store's notifications. So let no notification start
-// the program that reads the object, and use a [LargeGuard] for documents above about a megabyte.
+// Each read under a token writes the whole object, and triggers the store's event notifications. So don't let a
+// notification start the program that reads the object, and use a [LargeGuard] for documents above about a megabyte.
 package objectfence

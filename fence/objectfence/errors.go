@@ -8,53 +8,54 @@ import (
 
 // Errors of a guard. A stale token is refused with a *fence.StaleError, which wraps fence.ErrStale.
 var (
-	// ErrConflict: the object was changed since it was read, but not by a later holder. Either two users of one grant
-	// work on the object at the same time, or somebody writes without a guard. Nothing was written.
+	// ErrConflict means that the object was changed since it was read, but not by a later holder. Either two users of
+	// one grant work on the object at the same time, or somebody writes without a guard. Nothing was written.
 	ErrConflict = errors.New("objectfence: the object was changed since it was read")
 
-	// ErrUnknownOutcome: the store has not answered a write, and it can't be found out whether it took effect. It may
-	// also do so later, until the object is read under a token again.
+	// ErrUnknownOutcome means that the store did not respond to a write, and the guard can't determine whether the
+	// write took effect. It may still take effect later, until the object is next read under a token.
 	ErrUnknownOutcome = errors.New("objectfence: the outcome of the write is not known")
 
-	// ErrNoMark: the object was not written by a guard. Adopt puts it under one.
+	// ErrNoMark means that the object was not written by a guard. Use Guard.Adopt to start guarding it.
 	ErrNoMark = errors.New("objectfence: the object has no mark")
 
-	// ErrUnconditional: the store ignores the conditions of writes, so nothing on it can be guarded.
+	// ErrUnconditional means that the store ignores the conditions of writes, so nothing on it can be guarded.
 	ErrUnconditional = errors.New("objectfence: the store ignores the condition of a write")
 
-	// ErrExists: Create has found another document, and left it as it is.
+	// ErrExists means that Create found an existing document and left it unchanged.
 	ErrExists = errors.New("objectfence: the document exists already")
 )
 
 // Errors of a LargeGuard, besides those of any guard.
 var (
-	// ErrNoDocument: the document was deleted, or never written.
+	// ErrNoDocument means that the document was deleted, or never written.
 	ErrNoDocument = errors.New("objectfence: there is no document")
 
-	// ErrNotLarge: a Guard has written the object, so it holds a document and not the name of a blob.
+	// ErrNotLarge means that a Guard has written the object, so it holds a document and not the name of a blob.
 	ErrNotLarge = errors.New("objectfence: the object is not the head of a large one")
 
-	// ErrBlobMissing: the current blob was deleted without a guard, so the document is lost.
+	// ErrBlobMissing means that the current blob was deleted without a guard, so the document is lost.
 	ErrBlobMissing = errors.New("objectfence: the blob that the head names is missing")
 )
 
 // Errors of a Store. Any other error of Put means that the write may have taken effect, or may do so later.
 var (
-	// ErrPreconditionFailed: the object does not have the version that the write asked for, or another write was under
-	// way. This one never takes effect.
+	// ErrPreconditionFailed means that the object does not have the version that the write asked for, or another write
+	// was under way. The refused write never takes effect.
 	ErrPreconditionFailed = errors.New("the object has another version")
 
-	// ErrNotWritten: the store refused the write for another reason. It never takes effect.
+	// ErrNotWritten means that the store refused the write for another reason. The write never takes effect.
 	ErrNotWritten = errors.New("the store refused the write")
 )
 
 // ThrottledError is the error of a request that a Store may accept later, such as one that got 429 or 503. A guard
-// repeats the request with backoff, until its waits add up to a minute.
+// retries the request with backoff, until its waits add up to a minute.
 //
-// By itself it does not say whether a write took effect. If the write never does, Err wraps ErrNotWritten.
+// A ThrottledError alone does not say whether a write took effect. If the write can never take effect, Err wraps
+// ErrNotWritten.
 type ThrottledError struct {
 	Err        error
-	RetryAfter time.Duration // the least wait that the store has asked for; may be zero
+	RetryAfter time.Duration // the minimum wait that the store asked for; may be zero
 }
 
 func (e *ThrottledError) Error() string {

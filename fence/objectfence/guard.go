@@ -9,15 +9,15 @@ import (
 	"lockd/fence"
 )
 
-// Guard reads and writes the objects of a store under fencing tokens. Its methods may be called from many goroutines,
-// and any number of guards may use the same store.
+// Guard reads and writes the objects of a store under fencing tokens. It is safe for concurrent use, and any number of
+// guards may use the same store.
 type Guard struct{ store Store }
 
-// Open returns a guard for a store. It first proves on an object of its own, "fence-probe", that the store refuses a
-// write whose condition does not hold. If it doesn't, the error wraps ErrUnconditional. If writes of that object stay
-// throttled, Open uses one of "fence-probe-0" to "fence-probe-255".
+// Open returns a guard for store. It first uses an object of its own, "fence-probe", to verify that the store refuses a
+// write whose condition does not hold. If the store accepts such a write, the error wraps ErrUnconditional. If writes
+// to that object stay throttled, Open uses one of "fence-probe-0" to "fence-probe-255" instead.
 //
-// A reader that may not write needs no guard: see Peek.
+// A reader without write permission needs no guard (see Peek).
 func Open(ctx context.Context, store Store) (*Guard, error) {
 	if err := probeStore(ctx, store); err != nil {
 		return nil, err
@@ -25,11 +25,11 @@ func Open(ctx context.Context, store Store) (*Guard, error) {
 	return &Guard{store}, nil
 }
 
-// Update reads a document, lets change make the new one of it, and writes that. A document that does not exist is nil.
-// If change fails, Update writes nothing and returns its error. The other errors are those of Read and Object.Write.
-// Only after an ErrUnknownOutcome may the document have been written.
+// Update reads the document at key, passes it to change, and writes the result. If the document does not exist, change
+// receives nil. If change fails, Update writes nothing and returns that error. The other errors are those of Read and
+// Object.Write. ErrUnknownOutcome is the only error after which the document may have been written.
 //
-// One goroutine at a time may update an object under a grant: another one gets ErrConflict.
+// Only one goroutine at a time may update an object under one grant; a concurrent update gets ErrConflict.
 func (g *Guard) Update(ctx context.Context, key string, token fence.Token, change func(old []byte) ([]byte, error)) error {
 	object, err := g.Read(ctx, key, token)
 	if err != nil {
@@ -42,20 +42,20 @@ func (g *Guard) Update(ctx context.Context, key string, token fence.Token, chang
 	return object.Write(ctx, document)
 }
 
-// Read returns an object, after it has raised the object's mark to the token. From then on, no earlier holder can
-// change the object. If a later holder was there, the error is a *fence.StaleError.
+// Read raises the mark of the object at key to token, and then returns the object. From then on, no earlier holder can
+// change the object. If the mark is already higher than token, the error is a *fence.StaleError.
 func (g *Guard) Read(ctx context.Context, key string, token fence.Token) (*Object, error) {
 	return g.raise(ctx, key, token, false)
 }
 
-// Adopt is Read for an object that was written without a guard, and puts it under one. Nobody may write it without a
-// guard any more. It may be called again.
+// Adopt is like Read, but also accepts an object that was written without a guard, and starts guarding it. From then on
+// the object must be written only through guards. Adopt is idempotent.
 func (g *Guard) Adopt(ctx context.Context, key string, token fence.Token) (*Object, error) {
 	return g.raise(ctx, key, token, true)
 }
 
-// Peek returns a document to a reader that holds no lock. The document is whole, but a holder may be about to change
-// it: base no write on it. If the document does not exist, Peek returns nil.
+// Peek returns the document at key to a reader that holds no lock, or nil if it does not exist. The document is
+// complete, but a holder may be about to change it, so don't base a write on it.
 func (g *Guard) Peek(ctx context.Context, key string) ([]byte, error) {
 	return Peek(ctx, g.store, key)
 }

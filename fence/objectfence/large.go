@@ -8,9 +8,9 @@ import (
 	"lockd/fence"
 )
 
-// LargeGuard is a guard for documents that are too large to be sent with each raise of the mark, or to be held in
-// memory. Each write goes to a new blob. A small guarded object, the head, names the current one. The methods may be
-// called from many goroutines.
+// LargeGuard is a guard for documents that are too large to be sent each time the mark is raised, or to be held in
+// memory. Each write goes to a new blob. A small guarded object, the head, names the current blob. A LargeGuard is safe
+// for concurrent use.
 type LargeGuard struct {
 	heads *Guard
 	store BlobStore
@@ -25,7 +25,8 @@ func OpenLarge(ctx context.Context, store BlobStore) (*LargeGuard, error) {
 	return &LargeGuard{heads, store}, nil
 }
 
-// Read raises the mark as Guard.Read does, without moving the document. It has the same errors, and ErrNotLarge.
+// Read raises the mark as Guard.Read does, without transferring the document. It returns the same errors, and
+// ErrNotLarge.
 func (g *LargeGuard) Read(ctx context.Context, key string, token fence.Token) (*LargeObject, error) {
 	head, err := g.heads.Read(ctx, key, token)
 	if err != nil {
@@ -38,8 +39,8 @@ func (g *LargeGuard) Read(ctx context.Context, key string, token fence.Token) (*
 	return &LargeObject{g.store, head, blob}, nil
 }
 
-// Peek opens a document for a reader that holds no lock: base no write on it. The caller closes it. If the document
-// does not exist, the error wraps ErrNoDocument.
+// Peek opens the document at key for a reader that holds no lock, so don't base a write on it. The caller must close
+// the result. If the document does not exist, the error wraps ErrNoDocument.
 func (g *LargeGuard) Peek(ctx context.Context, key string) (io.ReadCloser, error) {
 	return PeekLarge(ctx, g.store, key)
 }

@@ -10,15 +10,16 @@ import (
 	"lockd/fence"
 )
 
-// LargeObject is a large object as a holder has read it. It belongs to one goroutine.
+// LargeObject is a large object as a holder has read it. It is not safe for concurrent use.
 type LargeObject struct {
 	store BlobStore
 	head  *Object
 	blob  string // that the head named at this holder's last read or write; empty: none
 }
 
-// Open opens the document as it was read, or written last. The caller closes it. If there is none, the error wraps
-// ErrNoDocument. If another writer has removed it since, the error is a *fence.StaleError or an ErrConflict.
+// Open opens the document as it was last read or written through o. The caller must close the result. If there is no
+// document, the error wraps ErrNoDocument. If another writer has removed it since, the error is a *fence.StaleError or
+// an ErrConflict.
 func (o *LargeObject) Open(ctx context.Context) (io.ReadCloser, error) {
 	if o.blob == "" {
 		return nil, fmt.Errorf("read %q: %w", o.head.key, ErrNoDocument)
@@ -46,8 +47,8 @@ func (o *LargeObject) explainMissingBlob(ctx context.Context) error {
 	return fmt.Errorf("%w: %s", ErrBlobMissing, o.blob)
 }
 
-// Write replaces the document by data, from its current position to its end, and removes the old blob. The errors are
-// those of Object.Write. A write that fails may leave its blob, until a later holder calls Clean.
+// Write replaces the document with data, from its current position to its end, and removes the old blob. The errors are
+// those of Object.Write. A write that fails may leave an unused blob until a later holder calls Clean.
 func (o *LargeObject) Write(ctx context.Context, data io.ReadSeeker) error {
 	blob := newBlobName(o.head.token)
 	if err := o.putBlob(ctx, blob, data); err != nil {

@@ -8,7 +8,7 @@ import (
 	"lockd/fence"
 )
 
-// Object is an object as a holder has read it. It belongs to one goroutine.
+// Object is an object as a holder has read it. It is not safe for concurrent use.
 type Object struct {
 	store   Store
 	key     string
@@ -16,17 +16,17 @@ type Object struct {
 	content content // at the last read or write of this holder
 }
 
-// Document returns the document as it was read, or written last. It is nil if there is none.
+// Document returns the document as it was last read or written through o, or nil if there is none.
 func (o *Object) Document() []byte { return o.content.document }
 
 // Write replaces the document, if nobody has changed the object since it was read or written through o. It may be
-// called again and again. If the document was not written, the error is
+// called any number of times. If the document was not written, the error is
 //
-//   - a *fence.StaleError: a later holder was there, so the caller must stop,
-//   - an ErrConflict: the caller may read again and repeat the change,
-//   - an ErrNotWritten, with the reason: that of the store, or that ctx had ended before.
+//   - a *fence.StaleError: a later holder has raised the mark, so the caller must stop,
+//   - an ErrConflict: the caller may read again and retry the change,
+//   - an ErrNotWritten, with the reason: the store's error, or that ctx was already done.
 //
-// After an ErrUnknownOutcome the document may have been written or not: if it matters, read again and look for the
+// After an ErrUnknownOutcome the document may or may not have been written. To find out, read again and look for the
 // change.
 func (o *Object) Write(ctx context.Context, document []byte) error {
 	return o.write(ctx, append([]byte{}, document...), true)

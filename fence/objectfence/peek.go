@@ -8,7 +8,7 @@ import (
 	"io/fs"
 )
 
-// Peek is Guard.Peek for a reader that may not write to the store, and so can't open a guard.
+// Peek is Guard.Peek for a reader that has no write permission, and so can't open a guard.
 func Peek(ctx context.Context, store Store, key string) ([]byte, error) {
 	found, err := loadPatiently(ctx, store, key)
 	if err != nil {
@@ -17,7 +17,7 @@ func Peek(ctx context.Context, store Store, key string) ([]byte, error) {
 	return found.document, nil
 }
 
-// PeekLarge is LargeGuard.Peek for a reader that may not write to the store, and so can't open a guard.
+// PeekLarge is LargeGuard.Peek for a reader that has no write permission, and so can't open a guard.
 func PeekLarge(ctx context.Context, store BlobStore, key string) (io.ReadCloser, error) {
 	data, err := openCurrent(ctx, store, key)
 	if err != nil {

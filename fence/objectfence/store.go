@@ -2,18 +2,18 @@ package objectfence
 
 import "context"
 
-// Store is what a guard needs of an object store. Its methods may be called from many goroutines. Reads must see every
-// write that was acknowledged before. The error of a request that the store has throttled wraps a *ThrottledError. The
-// package storetest checks an implementation.
+// Store is the interface that a guard requires of an object store. It must be safe for concurrent use. Reads must see
+// every write that was acknowledged before. The error of a request that the store has throttled wraps a
+// *ThrottledError. The package storetest checks an implementation.
 type Store interface {
-	// Get returns an object and its version. If there is none, the version is empty, and the error nil. If writes
-	// overlap the call, the version may be that of an earlier body than the one returned: a write on it just fails. It
-	// must never be that of a later body.
+	// Get returns the object at key and its version. If the object does not exist, it returns an empty version and a
+	// nil error. If writes run concurrently with the call, the version may belong to an earlier body than the one
+	// returned, which only makes a conditional write fail. It must never belong to a later body.
 	Get(ctx context.Context, key string) (body []byte, version string, err error)
 
-	// Put writes an object if it still has this version. An empty version means that there must be none yet. Put
-	// returns the new version. It sends the write once: if a repeated write is refused because the first one took
-	// effect, nobody can tell. The error wraps ErrPreconditionFailed or ErrNotWritten only if the write never takes
-	// effect.
+	// Put writes body to key if the object still has the given version, and returns the new version. An empty version
+	// means that the object must not exist yet. Put must not retry: a retry that is refused because the first attempt
+	// took effect can't be distinguished from a conflict. The error wraps ErrPreconditionFailed or ErrNotWritten only
+	// if the write can never take effect.
 	Put(ctx context.Context, key string, body []byte, version string) (string, error)
 }

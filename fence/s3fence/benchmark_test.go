@@ -35,7 +35,7 @@ func BenchmarkVersitygw(b *testing.B) {
 	compare(b, bucket, get, put)
 }
 
-// The plain write is as durable as the guarded one: a new file, a sync, a rename, and a sync of the directory.
+// The plain write is as durable as the guarded one: a new file, an fsync, a rename, and an fsync of the directory.
 func BenchmarkDirectory(b *testing.B) {
 	path := b.TempDir()
 	file, next := filepath.Join(path, "plain"), filepath.Join(path, "next")

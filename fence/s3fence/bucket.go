@@ -1,5 +1,5 @@
 // Package s3fence guards objects on S3, and on servers that speak its protocol, with fencing tokens: see package
-// objectfence. The server must know conditional writes (If-Match and If-None-Match); objectfence.Open proves it.
+// objectfence. The server must support conditional writes (If-Match and If-None-Match); objectfence.Open verifies that.
 package s3fence
 
 import (
@@ -26,7 +26,7 @@ import (
 type Bucket struct {
 	Client *s3.Client
 	Name   string
-	Prefix string // of the keys of all objects, for example "documents/"; may be empty
+	Prefix string // the prefix of all keys, for example "documents/"; may be empty
 
 	// UnquotedETags sends If-Match without the quotes around the ETag. Some versions of Ceph, and services that are
 	// built on it, refuse every write otherwise.
@@ -50,8 +50,8 @@ func (b Bucket) Get(ctx context.Context, key string) (body []byte, version strin
 	return body, version, err
 }
 
-// Put implements objectfence.Store. Whatever the client's settings are, it sends one PUT. If the SDK sent another one
-// after a lost answer, S3 would refuse it because the first one has changed the object.
+// Put implements objectfence.Store. It sends exactly one PUT, regardless of the client's retry settings. If the SDK
+// retried after a lost response, S3 would refuse the retry because the first attempt had changed the object.
 //
 // An object that is replaced keeps its content headers, user metadata, tags, storage class and encryption key. Put asks
 // for them first, with a HEAD, and with one more request if there are tags.

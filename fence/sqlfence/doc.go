@@ -9,16 +9,16 @@
 //
 // # Where the marks are
 //
-// By default they are in a table, which has to be created once:
+// By default the marks are stored in a table, which has to be created once:
 //
 //	CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL);    -- PostgreSQL, SQLite
 //	CREATE TABLE fence (name VARBINARY(255) PRIMARY KEY, token BIGINT NOT NULL);  -- MySQL, MariaDB
 //
-// The column is binary in MySQL and MariaDB because their texts don't tell "a" from "A". The guard inserts the row of a
-// resource when it is first used.
+// The column is binary in MySQL and MariaDB because their text comparisons are case-insensitive. The guard inserts the
+// row of a resource when it is first used.
 //
 // If a resource is one row of a table, its mark can be in a column of that row: see [Column]. The row must exist before
-// its first holder comes.
+// it is first used.
 //
 // # How a transaction is guarded
 //
@@ -31,13 +31,13 @@
 //
 // # What a guard cannot do
 //
-// It guards only statements of its transactions. In MySQL and MariaDB a transaction also ends at a deadlock, and when a
-// table is defined or changed. Statements after that would run unguarded, so the operation must return the errors of
-// its statements, and must not define tables.
+// A guard protects only the statements in its transactions. In MySQL and MariaDB a transaction also ends at a deadlock,
+// and when a table is defined or changed. Statements after that would run unguarded, so the operation must return the
+// errors of its statements, and must not define tables.
 //
-// It does not interrupt. If a holder stops in the middle of a transaction, the next one waits until the transaction
-// ends. The context of the lock ends it when the lock is lost. If the whole machine has stopped, only the server can:
-// docs/fencing-sql.md names the timeouts for that.
+// A guard does not interrupt a transaction. If a holder stops in the middle of a transaction, the next one waits until
+// the transaction ends. The lock's context aborts the transaction when the lock is lost. If the whole machine has
+// stopped, only the database server can abort it; docs/fencing-sql.md names the timeouts for that.
 //
 // Never delete a mark, because the resource would accept old tokens again.
 package sqlfence

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// ErrUnknownOutcome means that the connection was lost, or the context ended, while the database committed. The
-// transaction may have been committed or not.
+// ErrUnknownOutcome means that the connection was lost, or the context was canceled, during the commit. The transaction
+// may or may not have been committed.
 //
 // To find out, call Tx again with the same token and look for the change. That transaction waits until the lost one has
 // ended, so what it reads is final.

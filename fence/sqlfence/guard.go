@@ -12,37 +12,38 @@ import (
 	"lockd/fence"
 )
 
-// Guard runs transactions, and refuses those of earlier holders. Its fields must not change while it is in use; its
-// methods may be called from many goroutines.
+// Guard runs transactions, and refuses those of earlier holders. Its fields must not change while it is in use. It is
+// safe for concurrent use.
 type Guard struct {
 	DB      *sql.DB
 	Dialect Dialect
 
-	// Marks says in which column the marks are. By default they are in a table of their own, named fence.
+	// Marks is the column that stores the marks. By default they are in a separate table named fence.
 	Marks Column
 
-	// Isolation is the isolation level of the transactions, by default that of the database. The guard holds at all.
+	// Isolation is the isolation level of the transactions; the default is the database's. The guard is correct at
+	// every level.
 	Isolation sql.IsolationLevel
 }
 
-// Column is a column with marks, beside the data that they guard. The names stand in the statements as they are given
-// here, so quote them if SQL needs it, and never take them from input.
+// Column identifies a column that stores marks next to the data that they guard. The names are inserted into SQL
+// statements verbatim, so quote them if SQL requires it, and never take them from untrusted input.
 type Column struct {
 	Table string
 	Key   string // the column that identifies a row
 	Mark  string // the column with the mark: BIGINT NOT NULL DEFAULT 0
 }
 
-// Tx runs an operation in a transaction, unless a later holder has been there. It raises the mark of the resource and
-// commits what the operation did. The resource is the name of the mark, or the key of its row if the guard has a
-// Column. The token is that of the lock: fence.Token(client.Token(ctx)). Everything that a holder does under its lock
-// must go through Tx, reads included.
+// Tx runs operation in a transaction, unless the mark of resource is already higher than token. It raises the mark and
+// commits it together with the operation's changes. resource is the name of the mark or, if the guard has a Column, the
+// key of its row. token is the lock's token: fence.Token(client.Token(ctx)). Everything that a holder does under its
+// lock must go through Tx, including reads.
 //
-// Transactions on the same resource run one after the other. Tx waits for those that run, and repeats its own after a
-// serialization failure or a deadlock, until the context ends. So the operation may run several times: set what it
-// returns to the outside anew each time. It must use the transaction for everything, close its rows, return the
-// transaction's errors, and neither commit nor roll back. It must not call Tx for its own resource, which would wait
-// for itself.
+// Transactions on the same resource are serialized. Tx waits for running transactions, and retries its own after a
+// serialization failure or a deadlock, until ctx is done. So operation may run several times, and must reset any
+// results that it passes to its caller on each run. It must use the transaction for everything, close its rows, return
+// the transaction's errors, and neither commit nor roll back. It must not call Tx for its own resource, which would
+// deadlock.
 //
 // If the mark is in a Column, Tx verifies it before the COMMIT. If the operation has replaced its row, Tx raises the
 // mark again. If it has deleted the row, Tx fails.

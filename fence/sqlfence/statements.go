@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Dialect is the SQL of a database.
+// Dialect selects the SQL dialect of the database.
 type Dialect string
 
 const (

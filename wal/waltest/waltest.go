@@ -24,7 +24,7 @@ func TestFS(t *testing.T, fresh func(*testing.T) wal.FS) {
 		{"the directory is locked once", lockedOnce},
 		{"what is written is read back", writtenIsRead},
 		{"a read beyond the end is short", shortRead},
-		{"a write behind the end leaves zeros before it", gapIsZero},
+		{"a write past the end leaves zeros before it", gapIsZero},
 		{"allocation lengthens with zeros and keeps the content", allocation},
 		{"a file is created once", createdOnce},
 		{"a missing file is an error one can tell", missing},

@@ -6,9 +6,9 @@ from typing import Any, Optional, Sequence
 class Error(Exception): """The servers refused the request. Also the base of the other errors."""
 class Busy(Error): """The lock was not granted within the wait."""
 class Lost(Error): """The lock was lost before its block ended."""
-class Unavailable(Error): """No server answered, or a limit of the service is reached."""
+class Unavailable(Error): """No server answered, or the service has reached a limit."""
 
-def _now() -> float:  # counts while the machine sleeps, which time.monotonic does only on Windows
+def _now() -> float:  # counts while the machine is suspended, which time.monotonic does only on Windows
     if sys.platform == "win32":
         return time.monotonic()
     return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
@@ -29,7 +29,7 @@ class Lock:
         self._request = {"name": name, "ttl": ttl, "noWait": wait == 0, "owner": owner, "value": value}
         self._failures: dict[str, object] = {}  # by address, since the last answer
         self._limit = ""  # the limit that the last answer has named
-        self._outcome: futures.Future[Optional[Error]] = futures.Future()  # of the wait; None is the grant
+        self._outcome: futures.Future[Optional[Error]] = futures.Future()  # the result of the wait; None means granted
         self._ended = threading.Event()
 
     @property
@@ -116,7 +116,7 @@ class Lock:
             return Error(f"{url}: {self._failures[url]}")
         return self._why_not() if _now() >= give_up and set(self._failures) == set(self._urls) else None
 
-    def _end(self) -> bool:  # stops saying "held", and tells whether the lock was lost before
+    def _end(self) -> bool:  # marks the lock as not held, and returns whether it was already lost
         lost = not self.held
         self._ended.set()
         return lost

@@ -5,7 +5,7 @@ import { type Code, Ticket } from "./ticket.js";
 
 /** `ttlMs` is 10000 by default. `waitMs: 0` does not queue; by default only `signal` ends the wait. */
 export type Options = Partial<{ ttlMs: number; waitMs: number; signal: AbortSignal; urls: string | string[] }>;
-/** `held` looks at the clock. `signal` aborts at the loss or release. `release` rejects if the lock was lost. */
+/** `held` reads the clock. `signal` aborts when the lock is lost or released. `release` rejects if it was lost. */
 export type Lock = AsyncDisposable & { token: bigint; held: boolean; signal: AbortSignal; release(): Promise<void> };
 export class LockError extends Error {
   constructor(readonly code: Code, detail: string) { super(`lockd: ${code}: ${detail}`); }

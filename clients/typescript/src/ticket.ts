@@ -6,7 +6,7 @@ export type Code = "busy" | "lost" | "refused" | "unavailable";
 type Order = { urls: string[]; request: { name: string; ttl: number; noWait: boolean; owner: string } };
 type Answer = Record<"status" | "leaseMs" | "nextMs", number> & Record<"state" | "ticket" | "token", string>;
 
-// A lease ends when either clock says so. The steady one stops while the machine sleeps, and may start anew in a
+// A lease ends when either clock says so. The monotonic one stops during a suspend, and may restart in a
 // worker. The other is the uptime where its ticks are 10 ms and not seconds, and elsewhere the time of day.
 const offset = workerData?.lockdOrigin ? Date.now() - performance.now() - workerData.lockdOrigin : 0;
 const steady = () => performance.now() + offset, TICK = 10;
@@ -15,7 +15,7 @@ const sleepless = () => fineUptime ? os.uptime() * 1000 : Date.now();
 const refuses = (status: number) => status === 501 || (status >= 400 && status < 500 && ![408, 429].includes(status));
 const slots = { ticket: 0, token: 1, member: 2, steadyEnd: 3, sleeplessEnd: 4, ended: 5 };
 
-/** Both threads have one on the same memory, so that a busy caller sees renewals without reading messages. */
+/** Each thread has a Ticket on shared memory, so that a busy caller sees renewals without reading messages. */
 export class Ticket {
   constructor(readonly order: Order, readonly memory = new SharedArrayBuffer(8 * Object.keys(slots).length)) {}
   get = (slot: keyof typeof slots) => Atomics.load(new BigUint64Array(this.memory), slots[slot]);

@@ -15,7 +15,7 @@ func checkConsumer(info *jetstream.ConsumerInfo) error {
 	var fault string
 	switch c := &info.Config; {
 	case c.MaxDeliver > 0:
-		fault = fmt.Sprintf("MaxDeliver %d, and would drop a job whose lock is busy so often: set it to -1", c.MaxDeliver)
+		fault = fmt.Sprintf("MaxDeliver %d, and would drop a job whose lock is busy that many times: set it to -1", c.MaxDeliver)
 	case c.HeadersOnly:
 		fault = "HeadersOnly, and would deliver jobs without their data"
 	case c.DeliverPolicy == jetstream.DeliverLastPerSubjectPolicy:

@@ -29,10 +29,10 @@ type Queue struct {
 	pullTimeout time.Duration
 }
 
-// New returns the queue of a consumer. It refuses a consumer that would drop a job without a result, or its data: one
-// whose messages are not acknowledged one by one, that limits their deliveries, that delivers only headers, or that
-// begins with the last message of each subject. Settings that may hold up or drop jobs are logged to the default logger
-// of log/slog.
+// New returns a queue that reads from consumer. It returns an error if the consumer could drop a job that has no
+// result, or drop a job's data. That is the case if the consumer does not acknowledge messages individually, limits
+// their deliveries, delivers only headers, or starts with the last message of each subject. Other settings that may
+// delay or drop jobs are logged to slog.Default.
 func New(consumer jetstream.Consumer) (*Queue, error) {
 	info := consumer.CachedInfo()
 	if err := checkConsumer(info); err != nil {
@@ -46,7 +46,8 @@ func New(consumer jetstream.Consumer) (*Queue, error) {
 	return &Queue{consumer, slices.Min(timeouts), pullTimeout}, nil
 }
 
-// Next implements jobfence.Queue. It fetches no message ahead, since the timeout of that one would run while it waits.
+// Next implements jobfence.Queue. It does not prefetch, because the timeout of a prefetched message would run while the
+// message waits.
 func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 	for ctx.Err() == nil {
 		pulling, cancel := context.WithTimeout(ctx, q.pullTimeout)

@@ -45,9 +45,9 @@ type Queue struct {
 	order   order
 }
 
-// Open returns the queue in a table, and fails if the table or one of its columns is missing. The name stands in the
-// statements as it is given, so never take it from input. A job is delivered again after its worker has been silent
-// for the timeout.
+// Open returns the queue that is stored in table. It fails if the table or one of its columns is missing. table is
+// inserted into SQL statements verbatim, so never take it from untrusted input. A job is redelivered when its worker
+// has been silent for timeout.
 func Open(ctx context.Context, db *sql.DB, table string, timeout time.Duration) (*Queue, error) {
 	if timeout < time.Millisecond {
 		return nil, fmt.Errorf("pgqueue: the timeout is %v, and must be at least 1ms", timeout)
@@ -59,8 +59,8 @@ func Open(ctx context.Context, db *sql.DB, table string, timeout time.Duration) 
 	return q, nil
 }
 
-// Next implements jobfence.Queue. New jobs are delivered in the order in which they were added. They take turns with
-// the due jobs that were delivered before.
+// Next implements jobfence.Queue. New jobs are delivered in the order in which they were added. They alternate with
+// jobs that are due for redelivery.
 func (q *Queue) Next(ctx context.Context) (jobfence.Delivery, error) {
 	for {
 		d, err := q.take(ctx)

@@ -22,7 +22,7 @@ var (
 	second = jobfence.Job{ID: "video/ä 2", Data: []byte("second")}
 )
 
-// Run checks what a jobfence.Worker needs of a queue. It takes some seconds.
+// Run checks that the queues from open meet the requirements of a jobfence.Worker. It takes a few seconds.
 func Run(t *testing.T, open Open) {
 	t.Run("a silent worker's job is delivered again", open.silence)
 	t.Run("an acknowledged job is not", open.ack)

@@ -12,7 +12,7 @@ import (
 	"lockd/fence/objectfence"
 )
 
-// Run runs the conformance test. The store is empty, or has objects that are not the test's.
+// Run runs the conformance test. store must be empty, or contain only objects that the test does not use.
 func Run(t *testing.T, store objectfence.Store) {
 	stories := []struct {
 		name string

@@ -1,4 +1,5 @@
-// Package s3test starts S3 servers for tests. They listen on the loopback interface, and end with the test.
+// Package s3test starts S3 servers for tests. They listen on the loopback interface, and are stopped when the test
+// finishes.
 package s3test
 
 import (
@@ -24,7 +25,7 @@ func Fake(t testing.TB) Server {
 	return Server{URL: server.URL, Key: "key", Secret: "secret"}
 }
 
-// Client returns a new client of the server. It looks for no credentials and no endpoint anywhere else.
+// Client returns a new client of the server. It does not load credentials or endpoints from anywhere else.
 func (s Server) Client() *s3.Client {
 	return s3.New(s3.Options{
 		Region: "us-east-1", BaseEndpoint: &s.URL, UsePathStyle: true,

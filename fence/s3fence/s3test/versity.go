@@ -15,8 +15,8 @@ import (
 	"lockd/internal/harness/freeport"
 )
 
-// Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux it also ends if the test is
-// killed. If it is not installed, the test is skipped.
+// Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux the server also exits if the
+// test is killed. If it is not installed, the test is skipped.
 func Versity(t testing.TB) Server {
 	t.Helper()
 	program, address := findVersity(t), freeAddress(t)
@@ -70,7 +70,7 @@ func freeAddress(t testing.TB) string {
 	return addresses[0]
 }
 
-// awaitListener reports whether the address accepts a connection before the server has ended.
+// awaitListener reports whether the address accepts a connection before the server has exited.
 func awaitListener(address string, ended <-chan struct{}) bool {
 	for {
 		if connection, err := net.Dial("tcp", address); err == nil {

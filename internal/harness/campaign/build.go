@@ -17,7 +17,7 @@ const (
 	modifiedSuffix = "+modified"
 )
 
-// ThisBuild is the build of this program. Its commit is unknown after go run, and with -buildvcs=false.
+// ThisBuild is the build of this binary. Its commit is unknown after go run, and with -buildvcs=false.
 func ThisBuild() Build {
 	info, found := debug.ReadBuildInfo()
 	if !found {

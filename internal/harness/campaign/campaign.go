@@ -19,7 +19,7 @@ type Campaign struct {
 	Jobs                int           // worlds at a time
 	Twice               bool          // run every seed twice, instead of one in checkedTwice
 	StopAtFailure       bool          // begin no more worlds after the first failure
-	CPULimit, TimeLimit time.Duration // begin no more worlds after so much; zero: no limit
+	CPULimit, TimeLimit time.Duration // begin no more worlds after this time; zero: no limit
 
 	RunWorld  func(sim.Config) sim.Report
 	Calibrate func() error // tests the judges
@@ -116,8 +116,8 @@ func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-ch
 	return seeds
 }
 
-// checkedTwice: one seed in so many is run twice by default. A cause that makes two runs of a seed differ seldom shows
-// in a single seed.
+// checkedTwice: one seed in this many is run twice by default. A cause that makes two runs of a seed differ seldom
+// shows in a single seed.
 const checkedTwice = 20
 
 func (c *Campaign) runSeed(ctx context.Context, world sim.Config) outcome {

@@ -68,8 +68,8 @@ func (t *Tally) checkCoverage(c *Campaign) {
 }
 
 // injectionsNeeded is how often a fault must have been injected before it must have made a difference. Few losses of
-// power hit a write of several sectors or a change of names that was not synced, and little of what rots is read before
-// the run is over.
+// power hit a write of several sectors or a change of names that was not fsynced, and little of what is corrupted at
+// rest is read before the run is over.
 func injectionsNeeded(f schedule.Fault) uint64 {
 	switch f {
 	case schedule.TornWrite, schedule.LostName:

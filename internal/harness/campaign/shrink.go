@@ -14,7 +14,7 @@ import (
 type Shrinker struct {
 	Watchdog
 	MaxRuns  int           // of the world
-	CPULimit time.Duration // run the world no more after so much processor time; zero: no limit
+	CPULimit time.Duration // run the world no more after this much processor time; zero: no limit
 	RunWorld func(sim.Config) sim.Report
 	Progress func(runs int, smaller schedule.Schedule)
 }

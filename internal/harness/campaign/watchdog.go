@@ -11,7 +11,7 @@ import (
 )
 
 // Stalled stands in Report.Oracle of a world that the Watchdog has given up. The message has all stacks. The world's
-// goroutine can't be ended, so the process should end soon.
+// goroutine can't be killed, so the process should exit soon.
 const Stalled sim.Oracle = "watchdog"
 
 // Interrupted reports whether a world was cancelled or given up.

@@ -91,7 +91,7 @@ func TestASlowReaderOfTheTraceIsNoStall(t *testing.T) {
 
 func TestWhatCountsAsAStall(t *testing.T) {
 	var m stallMeter
-	// stalls lets real time pass, with so much simulated and processor time in each tick.
+	// stalls lets real time pass, with the given simulated and processor time in each tick.
 	stalls := func(real, simulated, processor time.Duration) bool {
 		for now := m.reached; real > 0 && !m.exceeds(time.Minute); real -= tick {
 			now += simulated

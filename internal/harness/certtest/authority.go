@@ -19,14 +19,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Authority signs certificates.
+// Authority is a CA that signs certificates.
 type Authority struct {
 	PEM         []byte
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-// NewAuthority returns a new authority, which no configuration trusts yet.
+// NewAuthority returns a new CA, which no configuration trusts yet.
 func NewAuthority(t testing.TB, name string) *Authority {
 	t.Helper()
 	a := &Authority{key: newKey(t)}
@@ -55,8 +55,7 @@ func (a *Authority) Issue(t testing.TB, name string, life time.Duration) (certif
 	return encode("CERTIFICATE", signed), encode("PRIVATE KEY", encoded)
 }
 
-// Config returns a configuration with a certificate of this authority, which trusts the other one, for servers and
-// clients.
+// Config returns a configuration with a certificate of this CA, which trusts the other one, for servers and clients.
 func (a *Authority) Config(t testing.TB, name string, trusted *Authority) *tls.Config {
 	t.Helper()
 	pair, err := tls.X509KeyPair(a.Issue(t, name, time.Hour))

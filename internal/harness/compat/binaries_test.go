@@ -41,8 +41,8 @@ type mixedCluster struct {
 	folder string
 }
 
-// startMixed bootstraps a cluster whose members run these builds. Package trials starts one program for all members,
-// so that program is a script which runs the binary of the member in "serve --id N".
+// startMixed bootstraps a cluster whose members run these builds. Package trials starts one binary for all members, so
+// that binary is a script which runs the binary of the member in "serve --id N".
 func startMixed(t *testing.T, builds ...build) mixedCluster {
 	c := mixedCluster{t: t, folder: t.TempDir()}
 	for i, b := range builds {

@@ -26,7 +26,7 @@ import (
 
 // The limits of each member's process, which finds them out by itself.
 const (
-	Memory      = 512 << 20 // as RLIMIT_DATA: an allocation beyond it ends the process
+	Memory      = 512 << 20 // as RLIMIT_DATA: an allocation beyond it kills the process
 	Descriptors = 512
 )
 

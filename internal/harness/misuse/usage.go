@@ -13,11 +13,11 @@ import (
 
 // Usage is what the members' metrics and the bystanders showed during a turn.
 type Usage struct {
-	Resident  int           // bytes: the most that any member had
+	Resident  int           // bytes: the maximum of all members
 	Evicted   int           // connections, by all members
 	Snapshots int           // written by all members
 	Elections int           // terms that began
-	LeaseLeft time.Duration // the least that a bystander had
+	LeaseLeft time.Duration // the minimum of all bystanders
 }
 
 const sampleInterval = 200 * time.Millisecond

@@ -15,8 +15,8 @@ type Regression struct {
 // 4/7 · 3/6. Whole numbers of seeds make it smaller.
 const lateChance = 5.0 / 28
 
-// maxMedians: a search that takes more than so many times the published median is in vain. By the same reckoning chance
-// does that seven times in a million searches. The limit is in seeds, because processors differ in speed.
+// maxMedians: a search that takes more than this many times the published median is in vain. By the same reckoning
+// chance does that seven times in a million searches. The limit is in seeds, because processors differ in speed.
 const maxMedians = 200
 
 // maxSeeds is after how many seeds the search for a mutant is in vain. If none are published, the processor time alone

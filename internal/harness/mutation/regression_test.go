@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hundred are the results of a hundred mutants with a published median of ten seeds, so many of which were late.
+// hundred are the results of a hundred mutants with a published median of ten seeds, of which `late` were late.
 func hundred(late int) (Table, []Result) {
 	published, results := Table{}, []Result{}
 	for i := range 100 {

@@ -24,7 +24,7 @@ type Detection struct {
 // Result is what came of the search for a mutant.
 type Result struct {
 	Mutant Mutant
-	Err    error // the mutated program could not be run
+	Err    error // the mutated binary could not be run
 
 	Detections []Detection // by processor time, those in vain last
 	shrunk     *campaign.Shrunk

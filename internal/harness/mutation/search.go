@@ -28,7 +28,7 @@ type Run struct {
 	BaseSeeds int           // for each mutant
 	Jobs      int           // mutants at a time
 	CPULimit  time.Duration // for each mutant and base seed
-	TimeLimit time.Duration // begin no more searches after so much; zero: no limit
+	TimeLimit time.Duration // begin no more searches after this time; zero: no limit
 	Shrink    bool          // also shrink the schedule with which each mutant was found
 	Published Table         // says after how many seeds a search is in vain
 
@@ -76,11 +76,11 @@ type search struct {
 	*Run
 	mutant   Mutant
 	root     string // of the module
-	scratch  string // a folder for the mutated program and its results
+	scratch  string // a folder for the mutated binary and its results
 	maxSeeds uint64 // for each base seed
 }
 
-// run lets the mutated program look for its own bug.
+// run lets the mutated binary look for its own bug.
 func (s search) run(shared map[string]program) Result {
 	result := Result{Mutant: s.mutant}
 	defer os.RemoveAll(s.scratch)
@@ -138,12 +138,12 @@ func (s search) from(mutated program, seed uint64) (Detection, error) {
 	return s.mutant.Judge(content)
 }
 
-// hangFactor is how much longer than its processor time a mutated program may take: a bug may also make a world stand
+// hangFactor is how much longer than its processor time a mutated binary may take: a bug may also make a world stand
 // still for ever.
 const hangFactor = 10
 
-// runMutated runs the mutated program, which writes a result. A failure is what it is for, but the program has to
-// report it: the result of an earlier run is removed first.
+// runMutated runs the mutated binary, which writes a result. A failure is what it is for, but the binary has to report
+// it: the result of an earlier run is removed first.
 func (s search) runMutated(mutated program, result string, arguments []string) error {
 	if err := os.Remove(result); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -184,7 +184,7 @@ const (
 	shrinkTime  = 8 * time.Second
 )
 
-// shrink lets the mutated program shrink the schedule with which it was found. No result is no error: two runs may
+// shrink lets the mutated binary shrink the schedule with which it was found. No result is no error: two runs may
 // differ.
 func (s search) shrink(mutated program, found Detection) (*campaign.Shrunk, error) {
 	result := filepath.Join(s.scratch, "shrunk.json")

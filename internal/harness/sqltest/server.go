@@ -48,7 +48,7 @@ var (
 	}
 )
 
-// Stop ends the servers that were started, and removes their files. It is for TestMain.
+// Stop stops the servers that were started, and removes their files. It is for TestMain.
 func Stop() {
 	for _, s := range []*Server{PostgreSQL, MariaDB} {
 		if s.end != nil {

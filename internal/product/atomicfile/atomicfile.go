@@ -79,7 +79,7 @@ func writeInto(name string, write func(io.Writer) error) error {
 	return finish(file, write(file))
 }
 
-// finish syncs the file, unless there is an error already, and closes it.
+// finish fsyncs the file, unless there is an error already, and closes it.
 func finish(file *os.File, err error) error {
 	if err == nil {
 		err = syncFile(file)
@@ -90,7 +90,7 @@ func finish(file *os.File, err error) error {
 	return err
 }
 
-// syncFile syncs what can be synced: a pipe or a terminal can't, nor can directories on some file systems.
+// syncFile fsyncs what can be fsynced: a pipe or a terminal can't, nor can directories on some file systems.
 func syncFile(file *os.File) error {
 	err := file.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {

@@ -10,5 +10,5 @@ import (
 // copyOwner does nothing: a file gets its owner from the directory.
 func copyOwner(*os.File, fs.FileInfo) {}
 
-// syncDirectory does nothing: Windows can't sync a directory.
+// syncDirectory does nothing: Windows can't fsync a directory.
 func syncDirectory(string) error { return nil }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// credential is what the files of a source hold: a certificate with its key, or authorities.
+// credential is what the files of a source hold: a certificate with its key, or CA certificates.
 type credential struct {
 	apply           func(*tls.Config)
 	subject         string

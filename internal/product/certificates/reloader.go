@@ -22,7 +22,7 @@ type Files struct {
 	// Certificate is shown to the other side, followed by its intermediate certificates. Key belongs to it: give both,
 	// or neither.
 	Certificate, Key string
-	// Authorities are the certificates that verify the other side's certificate.
+	// Authorities are the CA certificates that verify the other side's certificate.
 	Authorities string
 }
 
@@ -40,14 +40,14 @@ type state struct {
 	uses   []Use
 }
 
-// Use is a certificate, or a bundle of authorities, that is in use.
+// Use is a certificate, or a CA bundle, that is in use.
 type Use struct {
 	Setting  string // of its file, with the prefix
 	Expires  time.Time
 	Failures uint64 // how often new files could not be used
 }
 
-// Open reads the files. The base is the configuration of everything that does not come from them. The authorities
+// Open reads the files. The base is the configuration of everything that does not come from them. The CA certificates
 // become its RootCAs and, if it asks for certificates of clients, its ClientCAs.
 func Open(files Files, base *tls.Config, logger *slog.Logger) (*Reloader, error) {
 	if (files.Certificate == "") != (files.Key == "") {

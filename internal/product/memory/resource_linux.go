@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// threadStacks is room for the threads that start later. In a binary that is linked with the C library, each has a
+// threadStacks is memory for the threads that start later. In a binary that is linked with the C library, each has a
 // stack of 8 MiB, which resource limits count although it is hardly used.
 const threadStacks = 12 * 8 << 20
 

@@ -102,7 +102,7 @@ func (c *Conn) Blocked() bool {
 	return c.blocked
 }
 
-// CloseWrite tells the other side, behind the data written so far, that nothing more comes. The next Flush sends it.
+// CloseWrite tells the other side, after the data written so far, that nothing more comes. The next Flush sends it.
 func (c *Conn) CloseWrite() {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -1,6 +1,6 @@
 // Package processors limits a program to one processor for as long as that is enough.
 //
-// A node of a cluster does one thing after the other: it reads, syncs and answers. With more than one processor, Go
+// A node of a cluster does one thing after the other: it reads, fsyncs and answers. With more than one processor, Go
 // wakes a thread for each goroutine that becomes ready, in case the two can run side by side, and most of these threads
 // find nothing to do. But one processor is not enough for many clients with TLS, nor while a snapshot of a million
 // locks is written, which would stop the node's loop for ten milliseconds at a time.

@@ -1,4 +1,4 @@
-// Package signals knows which signals end a program, and which of them this process was started to ignore.
+// Package signals knows which signals terminate a program, and which of them this process was started to ignore.
 package signals
 
 import (
@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// Ending are the signals that end a program which does not handle them, but for those that report a fault in the
+// Ending are the signals that terminate a program which does not handle them, but for those that report a fault in the
 // program itself. Go's runtime would swallow most of them.
 var Ending = append([]os.Signal{syscall.SIGINT, syscall.SIGTERM}, systemEnding()...)
 

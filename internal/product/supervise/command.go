@@ -26,7 +26,7 @@ type Command struct {
 	leader int  // of the command's process group
 	// reports is closed when no process of the command is left.
 	reports  chan message
-	orphaned atomic.Bool // the watchdog has ended before the command
+	orphaned atomic.Bool // the watchdog has exited before the command
 	survived atomic.Bool // a process could not be killed
 }
 
@@ -55,7 +55,7 @@ func Prepare() (*Command, error) {
 	return c, nil
 }
 
-// awaitWatchdog waits for the watchdog's end, and continues it if it is stopped. The first process of a container
+// awaitWatchdog waits for the watchdog to exit, and continues it if it is stopped. The first process of a container
 // also reaps all processes that have lost their parents.
 func (c *Command) awaitWatchdog() {
 	defer close(c.watchdogEnded)
@@ -78,7 +78,7 @@ func (c *Command) awaitWatchdog() {
 	}
 }
 
-var errWatchdogEnded = errors.New("the process that watches over the command has ended before it")
+var errWatchdogEnded = errors.New("the process that watches over the command has exited before it")
 
 // Begun reports whether the program may have run, once Run has returned.
 func (c *Command) Begun() bool { return c.begun }
@@ -130,7 +130,7 @@ func (c *Command) readReports() {
 		}
 		c.reports <- report
 	}
-	// The watchdog was killed, so the processes are ours to end. Linux has ended the command together with its
+	// The watchdog was killed, so the processes are ours to kill. Linux has killed the command together with its
 	// watchdog, and made the others our children.
 	<-c.watchdogEnded
 	c.orphaned.Store(true)
@@ -139,7 +139,7 @@ func (c *Command) readReports() {
 	c.survived.Store(tree.survived)
 }
 
-// send sends the watchdog a message. If it has ended, readReports notices.
+// send sends the watchdog a message. If it has exited, readReports notices.
 func (c *Command) send(m message) { _, _ = c.connection.Write(m.encode()) }
 
 // signal reaches every process of the command.
@@ -149,7 +149,7 @@ func (c *Command) setDeadline(at time.Duration) {
 	c.send(message{kind: setDeadline, value: int64(at)})
 }
 
-// Dismiss ends the watchdog, when every process of the command has ended, or none was started.
+// Dismiss terminates the watchdog, when every process of the command has exited, or none was started.
 func (c *Command) Dismiss() {
 	select {
 	case <-c.watchdogEnded: // and another process may have its number by now

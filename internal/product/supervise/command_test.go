@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// During a wait of days the watchdog may end, and the system may give its number to another process.
+// During a wait of days the watchdog may exit, and the system may give its number to another process.
 func TestAWatchdogThatHasEndedIsNotKilled(t *testing.T) {
 	other := exec.Command("sleep", "60")
 	require.NoError(t, other.Start())

@@ -14,7 +14,7 @@ import (
 )
 
 // Command is a command in a job object, to which everything belongs that it starts. Only this process has the job open:
-// the system ends the job's processes when this one ends, however that comes.
+// the system kills the job's processes when this one exits, however that comes.
 type Command struct {
 	job   windows.Handle
 	begun bool // the program may have run
@@ -46,13 +46,13 @@ func (c *Command) Begun() bool { return c.begun }
 // Survived is false: the system kills every process of a job.
 func (*Command) Survived() bool { return false }
 
-// Dismiss ends what is left of the command.
+// Dismiss kills what is left of the command.
 func (c *Command) Dismiss() { _ = windows.CloseHandle(c.job) }
 
-// Run runs the program, and ends everything that it has started. The status is that of the program. The error is a
+// Run runs the program, and kills everything that it has started. The status is that of the program. The error is a
 // LostError, or why the program did not run.
 //
-// Windows can't ask a program to end, so at the first sign that the lease ends, the command is killed. Ctrl-C reaches
+// Windows can't ask a program to exit, so at the first sign that the lease ends, the command is killed. Ctrl-C reaches
 // the command from the console, and lockd waits for what it makes of that.
 func (c *Command) Run(lease Lease, p Program) (syscall.WaitStatus, error) {
 	received := make(chan os.Signal, 1)

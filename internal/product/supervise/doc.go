@@ -1,27 +1,27 @@
-// Package supervise runs a command under a lease, and ends every process of the command before the lease ends. It is
-// what `lockd lock` does with its command.
+// Package supervise runs a command under a lease, and terminates every process of the command before the lease ends. It
+// is what `lockd lock` does with its command.
 //
 // No process of the command is alive when another holder is granted the lock, even when all servers are out of reach,
 // and even when lockd itself is stopped or killed. Three parts keep this promise:
 //
-//   - The lease guard (lease_guard.go) only looks at the clock. It ends the command before the lease is over: TERM
-//     when the last quarter of the lease begins without a renewal, KILL a margin before its end. The margin is a
+//   - The lease guard (lease_guard.go) only looks at the clock. It terminates the command before the lease is over:
+//     TERM when the last quarter of the lease begins without a renewal, KILL a margin before its end. The margin is a
 //     twentieth of the TTL, from 100 ms up to a second: the time that a busy machine may need to run the guard and to
-//     end the processes. The lease itself ends before the servers' does (package client). Once TERM was sent, the lock
-//     counts as lost, and a late renewal changes nothing: the command has begun to end.
-//   - The watchdog (watchdog.go) is a second process, between lockd and the command. It starts the command in a
-//     process group of its own (process_tree.go), and lockd tells it of each renewal over a socket. When the lease
-//     nears its end without news, the watchdog kills the command and all that it has started. When lockd has ended
-//     without dismissing it, it does so at once. It is in no group that a terminal or a user signals.
+//     kill the processes. The lease itself ends before the servers' does (package client). Once TERM was sent, the lock
+//     counts as lost, and a late renewal changes nothing: the command has begun to exit.
+//   - The watchdog (watchdog.go) is a second process, between lockd and the command. It starts the command in a process
+//     group of its own (process_tree.go), and lockd tells it of each renewal over a socket. When the lease nears its
+//     end without news, the watchdog kills the command and all that it has started. When lockd has exited without
+//     dismissing it, it does so at once. It is in no group that a terminal or a user signals.
 //   - lockd (command.go) continues the watchdog if it is stopped, and kills the command if the watchdog was killed.
 //
-// Run returns when every process of the group has ended. What the command leaves running in the background gets half a
-// second to end by itself, then TERM, and two seconds later KILL. On Linux all this is so for all descendants, those
+// Run returns when every process of the group has exited. What the command leaves running in the background gets half a
+// second to exit by itself, then TERM, and two seconds later KILL. On Linux all this is so for all descendants, those
 // that have left the group too: the watchdog is their reaper, and lockd the watchdog's. On macOS and the BSDs a process
 // that leaves the group is out of reach.
 //
 // On Windows a job object takes the place of the watchdog (command_windows.go): the system kills every process of the
-// job when lockd ends. No process there can be asked to end, so the first sign of the lease's end kills the command.
+// job when lockd exits. No process there can be asked to exit, so the first sign of the lease's end kills the command.
 //
 // # The terminal
 //
@@ -36,7 +36,7 @@
 //
 // When lockd and its watchdog are stopped at once, the command works on until one of them runs again. When both are
 // killed at once, Linux kills the command with them, but not the command's children; macOS and the BSDs kill nothing.
-// While lockd is stopped on Windows, nothing ends the command; on FreeBSD and NetBSD the watchdog may not count the
+// While lockd is stopped on Windows, nothing kills the command; on FreeBSD and NetBSD the watchdog may not count the
 // time for which the machine sleeps. When the whole machine or container stands still, so do all three, and the command
 // may do a little before the watchdog runs. A process in an uninterruptible system call dies when the call returns. For
 // all of these there is the fencing token: a resource that compares tokens is safe in any case.

@@ -12,12 +12,12 @@ type Lease struct {
 	Lost <-chan struct{}      // closed when the lease is known to be lost
 }
 
-// LostError says that the lease was lost. The command was ended for that reason, unless it Survived.
+// LostError says that the lease was lost. The command was terminated for that reason, unless it Survived.
 type LostError struct {
 	Stalled bool // this process itself did not run for most of the TTL
 }
 
 func (*LostError) Error() string { return "the lease was lost" }
 
-// ErrWatchdogKilled says that the watchdog was killed. The command was ended for that reason, unless it Survived.
+// ErrWatchdogKilled says that the watchdog was killed. The command was terminated for that reason, unless it Survived.
 var ErrWatchdogKilled = errors.New("the process that watches over the command was killed")

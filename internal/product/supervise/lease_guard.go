@@ -17,7 +17,7 @@ const maxSleep = 200 * time.Millisecond
 type margins struct{ terminate, kill time.Duration }
 
 // marginsFor leaves the kill a twentieth of the TTL, but at least what a busy machine may need, and no more than a
-// second; and the command the rest of a quarter to end by itself, at most ten seconds.
+// second; and the command the rest of a quarter to exit by itself, at most ten seconds.
 func marginsFor(ttl time.Duration) margins {
 	last := min(max(ttl/20, 100*time.Millisecond), time.Second)
 	return margins{terminate: min(ttl/4, last+10*time.Second), kill: last}
@@ -48,7 +48,7 @@ func (g *leaseGuard) watch() {
 	}
 }
 
-// finish sends both endings. A renewal after the first one does not put the second one off: the command is ending.
+// finish sends both endings. A renewal after the first one does not put the second one off: the command is exiting.
 func (g *leaseGuard) finish(left time.Duration) {
 	g.send(terminate)
 	began := time.Now()

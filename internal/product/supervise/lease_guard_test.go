@@ -14,7 +14,7 @@ type sent struct {
 	at     time.Duration
 }
 
-// watchLease runs a guard over a lease of which so much is left at each moment.
+// watchLease runs a guard over a lease with the given remaining time at each moment.
 func watchLease(ttl time.Duration, left func(at time.Duration) time.Duration, lost <-chan struct{}) (received []sent) {
 	began := time.Now()
 	endings, stop := make(chan ending), make(chan struct{})

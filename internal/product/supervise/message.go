@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// message is what lockd and its watchdog send each other over a stream socket. Both are the same program: the format
-// has no versions.
+// message is what lockd and its watchdog send each other over a stream socket. Both are the same binary: the format has
+// no versions.
 type message struct {
 	kind    messageKind
 	value   int64

@@ -15,19 +15,19 @@ import (
 
 // processTree is a command and everything that it starts: its process group, and on Linux all its descendants.
 //
-// One goroutine starts, reaps and signals a tree, and stays on its thread (runtime.LockOSThread): Linux ends the
+// One goroutine starts, reaps and signals a tree, and stays on its thread (runtime.LockOSThread): Linux kills the
 // command together with the thread that started it, and no number is signalled that was given to another process
-// meanwhile. The process that starts a tree has no other children: all that end are taken for the tree's.
+// meanwhile. The process that starts a tree has no other children: all that exit are taken for the tree's.
 type processTree struct {
 	leader   int                                       // the command, and the number of its process group
-	ended    bool                                      // the leader has ended and is reaped
-	onChange func(process int, status unix.WaitStatus) // is called when a process has ended or was stopped
+	ended    bool                                      // the leader has exited and is reaped
+	onChange func(process int, status unix.WaitStatus) // is called when a process has exited or was stopped
 	denials  int                                       // how often in a row kill has found a process that it may not signal
 	survived bool                                      // kill has given its warning
 	request  endRequest
 }
 
-// endRequest is the latest signal that asked the command to end.
+// endRequest is the latest signal that asked the command to exit.
 type endRequest struct {
 	signal syscall.Signal
 	probes int  // how many more probes must be denied before the signal counts as denied; zero: none is due
@@ -54,7 +54,7 @@ func startTree(p Program, onChange func(int, unix.WaitStatus)) (*processTree, er
 	return &processTree{leader: leader, onChange: onChange}, nil
 }
 
-// reap collects the processes that have ended, and says whether any is left.
+// reap collects the processes that have exited, and says whether any is left.
 func (t *processTree) reap() bool {
 	for {
 		more, left := t.reapOne(-1)
@@ -81,8 +81,8 @@ func (t *processTree) reapOne(which int) (changed, exists bool) {
 }
 
 // signal reaches the group, and the processes that have left it as far as they can be seen. Some can't be signalled,
-// and that is no error: those that have just ended, and programs that run as another user, which is reported
-// by kill and probeRequest.
+// and that is no error: those that have just exited, and programs that run as another user, which is reported by kill
+// and probeRequest.
 func (t *processTree) signal(s syscall.Signal) {
 	if t.ownsGroup() {
 		checkSignalled(s, unix.Kill(-t.leader, s))
@@ -100,8 +100,8 @@ func checkSignalled(s syscall.Signal, err error) {
 	}
 }
 
-// maxDenials is how many kills in a row must be denied before a process counts as a survivor. One that has ended and is
-// not reaped yet can't be signalled either.
+// maxDenials is how many kills in a row must be denied before a process counts as a survivor. One that has exited and
+// is not reaped yet can't be signalled either.
 const maxDenials = 10
 
 const survivorWarning = "lockd: WARNING: the command is STILL RUNNING and can't be killed: operation not permitted. " +
@@ -125,7 +125,7 @@ func (t *processTree) kill() {
 const denialWarning = "lockd: WARNING: %s did not reach the command: operation not permitted. " +
 	"It runs as another user, as with sudo.\n"
 
-// requestEnd sends a signal that asks the command to end. The caller then calls probeRequest while probes are due.
+// requestEnd sends a signal that asks the command to exit. The caller then calls probeRequest while probes are due.
 func (t *processTree) requestEnd(s syscall.Signal) {
 	t.signal(s)
 	if !t.request.warned {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes the children of processes that end before them ours, so that they can be found and waited for.
+// adoptOrphans makes the children of processes that exit before them ours, so that they can be found and waited for.
 func adoptOrphans() error {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("become the reaper of orphans: %w", err)
@@ -19,7 +19,7 @@ func adoptOrphans() error {
 	return nil
 }
 
-// leaderAttributes let the kernel end the command when its watchdog is killed.
+// leaderAttributes let the kernel kill the command when its watchdog is killed.
 func leaderAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
@@ -28,7 +28,7 @@ func leaderAttributes() *syscall.SysProcAttr {
 func (*processTree) hasOrphans() bool { return false }
 
 // ownsGroup says whether the group's number is still the tree's. The system gives it to no other group for as long as a
-// process is in the group, even one that has ended, and a child of ours stays there until we reap it.
+// process is in the group, even one that has exited, and a child of ours stays there until we reap it.
 func (t *processTree) ownsGroup() bool {
 	for t.ended {
 		if changed, exists := t.reapOne(-t.leader); !changed {
@@ -38,7 +38,7 @@ func (t *processTree) ownsGroup() bool {
 	return true
 }
 
-// children are our own and adopted ones. The kernel may leave one out while others end: asking again at each ending
+// children are our own and adopted ones. The kernel may leave one out while others exit: asking again at each ending
 // finds all.
 func children() (processes []int) {
 	lists, err := filepath.Glob("/proc/self/task/*/children")
@@ -48,7 +48,7 @@ func children() (processes []int) {
 	for _, list := range lists {
 		text, err := os.ReadFile(list)
 		if err != nil {
-			continue // the thread has ended
+			continue // the thread has exited
 		}
 		for field := range strings.FieldsSeq(string(text)) {
 			if process, err := strconv.Atoi(field); err == nil {

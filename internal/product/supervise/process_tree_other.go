@@ -12,12 +12,12 @@ import (
 // adoptOrphans does nothing: orphans belong to the system here, and only those that stay in the group are found.
 func adoptOrphans() error { return nil }
 
-// leaderAttributes make a group. The system has no way to end a process together with the one that started it.
+// leaderAttributes make a group. The system has no way to kill a process together with the one that started it.
 func leaderAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func children() []int { return nil }
 
-// hasOrphans says whether the group has members that are not our children. The system does not report their end.
+// hasOrphans says whether the group has members that are not our children. The system does not report their exit.
 // Members that we may not signal count, too.
 func (t *processTree) hasOrphans() bool {
 	err := unix.Kill(-t.leader, 0)

@@ -15,7 +15,7 @@ import (
 	"lockd/internal/product/signals"
 )
 
-// When the command has ended, processes that it left running have leftoverExitTimeout to end by themselves. Then they
+// When the command has exited, processes that it left running have leftoverExitTimeout to exit by themselves. Then they
 // get TERM, and KILL after leftoverTermTimeout.
 const (
 	leftoverExitTimeout = 500 * time.Millisecond
@@ -25,8 +25,8 @@ const (
 // forwarded are the signals that a user may mean for the command.
 var forwarded = append(slices.Clone(signals.Ending), unix.SIGABRT, unix.SIGWINCH, unix.SIGTSTP, unix.SIGCONT)
 
-// survived are the signals that must not end or stop a watchdog: they are meant for lockd or the command, which get
-// them too.
+// survived are the signals that must not terminate or stop a watchdog: they are meant for lockd or the command, which
+// get them too.
 var survived = append(slices.Clone(forwarded), unix.SIGPIPE, unix.SIGTTIN, unix.SIGTTOU)
 
 // supervisor runs one command under a lease. Everything happens in its one loop, which never waits for the network.
@@ -37,7 +37,7 @@ type supervisor struct {
 	margins  margins
 
 	deadline     time.Duration   // what the watchdog was told last; for the lease guard alone
-	status       unix.WaitStatus // of the command, once it has ended
+	status       unix.WaitStatus // of the command, once it has exited
 	lost         bool
 	late         bool             // the lease was all but over when that was noticed
 	expired      bool             // the watchdog has killed the command
@@ -109,7 +109,7 @@ func (s *supervisor) loop(received <-chan os.Signal, endings <-chan ending) {
 	}
 }
 
-// end ends all processes because the lease ends.
+// end terminates all processes because the lease ends.
 func (s *supervisor) end(e ending) {
 	if !s.lost {
 		s.lost, s.late = true, s.left() <= s.margins.kill
@@ -141,7 +141,7 @@ func (s *supervisor) handle(report message) {
 	}
 }
 
-// endLeftovers ends what the command has left running: TERM first, then KILL.
+// endLeftovers terminates what the command has left running: TERM first, then KILL.
 func (s *supervisor) endLeftovers() {
 	if s.terminated {
 		s.command.signal(unix.SIGKILL)
@@ -152,7 +152,7 @@ func (s *supervisor) endLeftovers() {
 	s.leftoverStep = time.After(leftoverTermTimeout)
 }
 
-// forward passes a signal on. After the command has ended, it reaches those that the command left running.
+// forward passes a signal on. After the command has exited, it reaches those that the command left running.
 func (s *supervisor) forward(number syscall.Signal) {
 	if number == unix.SIGCONT && s.suspended {
 		s.resume()

@@ -21,17 +21,17 @@ import (
 // alone.
 const WatchdogName = "lock-watchdog"
 
-// killInterval is how long to wait for the end of processes that were killed before looking again.
+// killInterval is how long to wait for killed processes to exit before looking again.
 const killInterval = 5 * time.Millisecond
 
 // watchdog is a process of its own between lockd and the command. It starts the command, passes signals on, and kills
 // the command and all that it has started when lockd falls silent: at the end of the lease, or at once when lockd has
-// ended without dismissing it. When the watchdog itself is killed, lockd does that.
+// exited without dismissing it. When the watchdog itself is killed, lockd does that.
 //
 // It does one thing after the other on one thread, and never waits for lockd.
 type watchdog struct {
 	lockd   int      // the connection to it
-	changes *os.File // can be read from when a child was stopped or has ended
+	changes *os.File // can be read from when a child was stopped or has exited
 
 	tree     *processTree  // nil: the lock is not granted yet
 	deadline time.Duration // all processes are killed at this instant, by the machine's clock
@@ -159,8 +159,8 @@ func (w *watchdog) start(p Program) {
 	w.report(commandStarted, int64(tree.leader))
 }
 
-// check reaps what has ended, and kills the tree at the deadline. The kill is repeated, because a process that had left
-// the group becomes ours to find when its parent ends.
+// check reaps what has exited, and kills the tree at the deadline. The kill is repeated, because a process that had
+// left the group becomes ours to find when its parent exits.
 func (w *watchdog) check(now time.Duration) {
 	if !w.tree.reap() {
 		w.allEnded = true

@@ -74,7 +74,7 @@ func (w *worker) pass(now moment) bool {
 	return strikes
 }
 
-// suffer returns when the fault is over. A signal fails only if the run has just ended the process.
+// suffer returns when the fault is over. A signal fails only if the run has just killed the process.
 func (w *worker) suffer(kind faultKind) {
 	switch process := w.process.Load(); kind {
 	case pause:

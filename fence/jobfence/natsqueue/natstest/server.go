@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Start starts a server on 127.0.0.1, and returns a connection to it. Both end with the test.
+// Start starts a server on 127.0.0.1, and returns a connection to it. Both are closed when the test finishes.
 func Start(t testing.TB) jetstream.JetStream {
 	s, err := server.NewServer(&server.Options{
 		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true, NoLog: true,
