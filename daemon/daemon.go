@@ -147,7 +147,7 @@ func (d *Daemon) markStopping() {
 	d.clients.Withdraw()
 }
 
-// close ends all parts of the node, in the order in which they depend on each other.
+// close stops all parts of the node, in the order in which they depend on each other.
 func (d *Daemon) close(ctx context.Context, cause error) {
 	d.closeOnce.Do(func() {
 		d.markStopping()

@@ -211,7 +211,7 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 		case <-ctx.Done():
 			return fmt.Errorf("member %d is not ready: %w; the end of its log: %s", n.ID, why, n.logTail())
 		case <-n.Ended():
-			return fmt.Errorf("member %d ended: %s", n.ID, n.logTail())
+			return fmt.Errorf("member %d exited: %s", n.ID, n.logTail())
 		case <-time.After(10 * time.Millisecond):
 		}
 	}

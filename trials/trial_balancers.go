@@ -171,7 +171,7 @@ func (t *balancedCluster) givenUp(ctx context.Context, f *balancerTrial) error {
 	}
 	shown, err := f.call(ctx, 0, "/v1/locks/"+name, "")
 	if err == nil && shown.Lock.Token != "0" {
-		err = fmt.Errorf("the lock is held under the token %s, though its curl has ended", shown.Lock.Token)
+		err = fmt.Errorf("the lock is held under the token %s, though its curl has exited", shown.Lock.Token)
 	}
 	return err
 }

@@ -244,12 +244,12 @@ func (s *runningTrial) deaths() []string {
 	var sentences []string
 	for _, n := range s.cluster.Nodes {
 		for _, death := range n.Deaths() {
-			sentences = append(sentences, fmt.Sprintf("member %d ended by itself: %s", n.ID, death))
+			sentences = append(sentences, fmt.Sprintf("member %d exited by itself: %s", n.ID, death))
 		}
 	}
 	for i, c := range s.groups {
 		for _, death := range c.Deaths() {
-			sentences = append(sentences, fmt.Sprintf("client group %d ended by itself: %s", i+1, death))
+			sentences = append(sentences, fmt.Sprintf("client group %d exited by itself: %s", i+1, death))
 		}
 	}
 	return sentences

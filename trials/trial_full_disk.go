@@ -84,7 +84,7 @@ func FullDisk(ctx context.Context, c *Cluster, clients int, progress io.Writer) 
 	}
 	for _, n := range c.Nodes {
 		if deaths := n.Deaths(); len(deaths) > 0 {
-			return report, fmt.Errorf("member %d ended by itself: %s", n.ID, deaths[0])
+			return report, fmt.Errorf("member %d exited by itself: %s", n.ID, deaths[0])
 		}
 	}
 	return report, nil
@@ -213,7 +213,7 @@ func (n *Node) awaitFull(ctx context.Context, full bool) error {
 			return nil
 		}
 		if !n.Running() {
-			return fmt.Errorf("member %d ended: %s", n.ID, n.logTail())
+			return fmt.Errorf("member %d exited: %s", n.ID, n.logTail())
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("member %d does not say%sin its metrics: %w; the end of its log: %s", n.ID, strings.ReplaceAll(line, "\n", " "), ctx.Err(), n.logTail())

@@ -81,7 +81,7 @@ func appendSector(buffer []byte, h header, body []byte) []byte {
 	return buffer
 }
 
-// growAligned returns the buffer with room for so many more sectors. Its memory is aligned to the sector size, as
+// growAligned returns buffer with capacity for `more` additional sectors. Its memory is aligned to the sector size, as
 // direct writes require.
 func growAligned(buffer []byte, more int) []byte {
 	needed := len(buffer) + more*sectorSize

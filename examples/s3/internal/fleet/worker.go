@@ -56,7 +56,7 @@ func (w *worker) run(ctx context.Context, arguments []string) {
 	}
 	w.process.Store(command.Process)
 	defer context.AfterFunc(ctx, func() { _ = command.Process.Kill() })()
-	assert.EqualError(f.t, command.Wait(), "signal: killed", "a copy has ended by itself:\n%s", &log)
+	assert.EqualError(f.t, command.Wait(), "signal: killed", "a copy has exited by itself:\n%s", &log)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.report.Lines = append(f.report.Lines, strings.Fields(output.String())...)
