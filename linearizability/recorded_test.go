@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// recordedVerdicts has the recordings in testdata that don't pass, with parts of their messages. docs/recording.md says
+// recordedVerdicts has the recordings in testdata that don't pass, with parts of their messages. docs/history.md says
 // how they are made, and why these verdicts are right.
 var recordedVerdicts = map[string]struct {
 	result Result
