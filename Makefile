@@ -9,7 +9,7 @@ test: ## run the tests of the root module; they need only Go
 lint: ## check the format, and run the linters
 	.ci/run lint scripts
 
-generate: ## generate the code of the protocol again; needs protoc
+generate: ## regenerate docs/reference.md and the code of the protocol; the latter needs protoc
 	go generate ./...
 
 ci: ## run the gate, or the lanes in LANES="NAME ..." or LANES=all

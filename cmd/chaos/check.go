@@ -18,7 +18,7 @@ import (
 // enoughSteps is how many steps porcupine may take in one file by default: some seconds.
 const enoughSteps = 20_000_000
 
-// checker judges histories and prints the verdicts.
+// checker checks histories and prints the verdicts.
 type checker struct {
 	steps           int
 	merge           bool
@@ -39,7 +39,7 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(command *cobra.Command, files []string) error {
 			if c.steps < 1 {
-				return fmt.Errorf("--steps is at least 1, not %d", c.steps)
+				return fmt.Errorf("--steps must be at least 1, not %d", c.steps)
 			}
 			if c.clockError != 0 && !c.merge {
 				return errors.New("--clock-error is for the files of one history: add --merge")
@@ -51,9 +51,9 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 			return exitWith(c.checkAll(files))
 		},
 	}
-	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "how many steps porcupine's search may take for one history")
-	command.Flags().BoolVar(&c.merge, "merge", false, "the files are one history, written by several clients")
-	command.Flags().DurationVar(&c.clockError, "clock-error", 0, "with --merge: how far each file's clock may be from true time")
+	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "maximum number of steps of the linearizability search (porcupine) for one history")
+	command.Flags().BoolVar(&c.merge, "merge", false, "treat the files as one history, written by several clients")
+	command.Flags().DurationVar(&c.clockError, "clock-error", 0, "with --merge: maximum offset of each file's clock from true time")
 	return command
 }
 
@@ -81,7 +81,7 @@ func (c checker) checkAll(names []string) int {
 	return exitcode.Pass
 }
 
-// check judges the history in these files, and returns its exit code.
+// check checks the history in these files, and returns its exit code.
 func (c checker) check(title string, names ...string) int {
 	history, files, err := loadHistory(c.clockError, names)
 	if err != nil {
@@ -140,7 +140,7 @@ func (c checker) print(title string, history *linearizability.History, verdict l
 		c.suggestRules(history, verdict.Violation)
 		return exitcode.Unsafe
 	case verdict.Open != "":
-		c.note("undecided: %d of %d grants could be judged, and break no rule\n%s", max(grants-verdict.OpenGrants, 0), grants, verdict.Open)
+		c.note("undecided: %d of %d grants could be checked, and break no rule\n%s", max(grants-verdict.OpenGrants, 0), grants, verdict.Open)
 	case verdict.Result == linearizability.Undecided:
 		c.note("undecided: the search ran out of steps; allow more with --steps")
 	default:

@@ -25,7 +25,7 @@ const twoGrants = oneGrant + `{"event":"call","operation":2,"at_ns":2,"client":2
 {"event":"return","operation":2,"at_ns":3,"outcome":"done","token":2}
 `
 
-// check judges texts as files, and returns what is printed and the exit code. A text that begins with -- is a flag.
+// check checks texts as files, and returns what is printed and the exit code. A text that begins with -- is a flag.
 func check(t *testing.T, texts ...string) (string, int) {
 	var files []string
 	for i, text := range texts {
@@ -82,7 +82,7 @@ func TestCheckGivesTheWorst(t *testing.T) {
 	require.Equal(t, exitcode.Unsafe, code)
 }
 
-// A file that can't be read is reported, and the files before and after it are judged all the same.
+// A file that can't be read is reported, and the files before and after it are still checked.
 func TestCheckReadsOn(t *testing.T) {
 	for _, order := range [][]string{{twoGrants, "nonsense"}, {"nonsense", twoGrants}} {
 		out, code := check(t, order...)
@@ -142,7 +142,7 @@ func TestCheckSaysHowMuchItCouldJudge(t *testing.T) {
 	text := strings.NewReplacer(`"version":1`, `"version":2,"ends_with_connection":true`, `"client":1`, `"session":1`).Replace(twoGrants)
 	out, code := check(t, text+`{"event":"ca`)
 	require.Equal(t, exitcode.Unknown, code, out)
-	require.Contains(t, out, "1 of 2 grants could be judged")
+	require.Contains(t, out, "1 of 2 grants could be checked")
 	require.Contains(t, out, "breaks off in line 6")
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
 
@@ -35,21 +36,26 @@ func clusterCommand() *cobra.Command {
 		PersistentPreRunE: checkCounts,
 	}
 	general.flags(command)
-	command.PersistentFlags().StringVar(&t.setup.Binary, "lockd", "", "the lockd binary to run (default: built from this module)")
-	command.PersistentFlags().IntVar(&t.setup.Members, "nodes", 3, "members of the cluster (without a subcommand or --client: 5)")
-	command.PersistentFlags().DurationVar(&t.limit, "time-limit", 20*time.Minute, "end a subcommand after this time")
-	command.AddCommand(t.kills(), t.failover(), t.far(), t.slow(), t.rolling(), t.replace(), t.join(), t.catchUp(), t.fullDisk(), t.misuse(), t.queue(), t.cutoff(), t.pause(), t.cron(), t.languages(), t.rules(), t.proxies(), holderCommand(), cronMachineCommand(), clientGroupCommand())
+	command.PersistentFlags().StringVar(&t.setup.Binary, "lockd", "", "the lockd `binary` to run (default: built from this module)")
+	command.PersistentFlags().IntVar(&t.setup.Members, "nodes", 3, "number of members (default: 3 with a subcommand or --client, otherwise 5)")
+	command.PersistentFlags().Lookup("nodes").DefValue = "0" // keeps pflag from printing a second default
+	command.PersistentFlags().DurationVar(&t.limit, "time-limit", 20*time.Minute, "abort a subcommand after this much wall-clock time")
+	commandline.AddGroup(command, "Trials of members", t.kills(), t.failover(), t.far(), t.slow(), t.rolling(),
+		t.replace(), t.join(), t.catchUp(), t.fullDisk(), t.misuse())
+	commandline.AddGroup(command, "Trials of clients",
+		t.queue(), t.cutoff(), t.pause(), t.cron(), t.languages(), t.rules(), t.proxies())
+	command.AddCommand(holderCommand(), cronMachineCommand(), clientGroupCommand())
 	return command
 }
 
 // checkCounts refuses counts with which a trial would show nothing.
 func checkCounts(command *cobra.Command, _ []string) error {
 	for _, flag := range []struct {
-		name  string
-		least int
+		name    string
+		minimum int
 	}{{"nodes", 1}, {"clients", 1}, {"kills", 1}, {"runs", 1}, {"sessions", 2}} {
-		if count, err := command.Flags().GetInt(flag.name); err == nil && count < flag.least { // an error: no such flag
-			return fmt.Errorf("--%s is at least %d, not %d", flag.name, flag.least, count)
+		if count, err := command.Flags().GetInt(flag.name); err == nil && count < flag.minimum { // an error: no such flag
+			return fmt.Errorf("--%s must be at least %d, not %d", flag.name, flag.minimum, count)
 		}
 	}
 	return nil
@@ -83,11 +89,11 @@ func (t *trialFlags) run(trial func(context.Context, trials.Setup) error) error 
 	})
 }
 
-// inFolder runs a trial in a folder of its own. Of a trial that is cancelled without a verdict nothing is known.
+// inFolder runs a trial in its own directory. A trial that is cancelled before its verdict is inconclusive.
 func (t *trialFlags) inFolder(trial func(context.Context, trials.Setup) error) error {
 	return cancellable(os.Stdout, func(ctx context.Context, _ io.Writer) error {
 		err := t.setup.InFolder(ctx, func(s trials.Setup) error { return trial(ctx, s) })
-		if _, judged := errors.AsType[exit](err); judged || ctx.Err() == nil {
+		if _, concluded := errors.AsType[exit](err); concluded || ctx.Err() == nil {
 			return err
 		}
 		warn("the trial was cancelled: %v", cmp.Or(err, context.Cause(ctx)))

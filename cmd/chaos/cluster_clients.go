@@ -30,7 +30,7 @@ func (t *trialFlags) queue() *cobra.Command {
 		fmt.Printf("hand-over: median %v, longest %v\n", trials.Median(report.HandOvers), report.HandOvers[len(report.HandOvers)-1])
 		return conclude(v.Violations, report.BrokenBounds())
 	})
-	command.Flags().IntVar(&sessions, "sessions", 1000, "how many")
+	command.Flags().IntVar(&sessions, "sessions", 1000, "number of sessions")
 	return command
 }
 
@@ -52,7 +52,7 @@ func (t *trialFlags) cutoff() *cobra.Command {
 
 func (t *trialFlags) pause() *cobra.Command {
 	var runs int
-	const short = "Stop a holder for longer than its TTL: it must notice the loss, and its late write must be refused"
+	const short = "Suspend a holder for longer than its TTL: it must notice the loss, and its late write must be refused"
 	command := t.clusterTrial("pause", short, func(ctx context.Context, c *trials.Cluster) error {
 		self, err := os.Executable()
 		if err != nil {
@@ -66,7 +66,7 @@ func (t *trialFlags) pause() *cobra.Command {
 			report.Runs, len(report.Violations) == 0, trials.Median(report.Told), report.Told[len(report.Told)-1])
 		return conclude(report.Violations, report.BrokenBounds())
 	})
-	command.Flags().IntVar(&runs, "runs", 10, "how many")
+	command.Flags().IntVar(&runs, "runs", 10, "number of runs")
 	return command
 }
 
@@ -81,7 +81,7 @@ func holderCommand() *cobra.Command {
 }
 
 func (t *trialFlags) cron() *cobra.Command {
-	const short = "Run jobs of a millisecond on ten machines whose clocks are a second apart: each must run once in each tick"
+	const short = "Run jobs of a millisecond on ten machines with a clock skew of one second: each must run once in each tick"
 	return t.clusterTrial("cron", short, func(ctx context.Context, c *trials.Cluster) error {
 		self, err := os.Executable()
 		if err != nil {
@@ -110,7 +110,7 @@ func cronMachineCommand() *cobra.Command {
 func (t *trialFlags) languages() *cobra.Command {
 	return &cobra.Command{
 		Use: "languages [EXAMPLES]", Args: cobra.MaximumNArgs(1),
-		Short: "Acquire, check and release a lock with curl and with Node.js (default folder: ./examples)",
+		Short: "Acquire, check and release a lock with curl and with Node.js (default directory: ./examples)",
 		RunE: func(_ *cobra.Command, args []string) error {
 			examples, err := filepath.Abs(append(args, "examples")[0])
 			if err != nil {

@@ -18,7 +18,7 @@ import (
 	"lockd/trials"
 )
 
-// faultTrial is the general trial: faults drawn from a seed, or read from a file, and the judges of the simulator.
+// faultTrial is the general trial: faults drawn from a seed, or read from a file, and the oracles of the simulator.
 type faultTrial struct {
 	trialFlags *trialFlags
 	duration   time.Duration
@@ -36,9 +36,9 @@ const faultTrialHelp = `Run real lockd processes on this machine, inject faults,
 Without a subcommand, the faults are drawn from --seed, or read from the file --schedule. Members are killed and
 stopped, the leader is replaced, and connections are reset. Links are cut, slowed down and made lossy. Processes with
 clients are stopped, killed and cut off, also while they hold locks. All connections go through proxies in this process,
-so no privilege is needed.
+so no privileges are needed.
 
-TCP loses no bytes: a lost packet arrives late, with all that follow it, and what is sent into a cut link arrives when
+TCP loses no bytes: a lost packet arrives late and delays all later ones, and data sent over a cut link arrives when
 the link works again. Several clients share a process, and a fault of one of them affects all. In a schedule, server 0
 is the leader at that time. chaos replay takes a file of --save-schedule only if its profile is replaced by another.
 
@@ -47,20 +47,20 @@ checked at the end as in the simulator. With --no-guard the resource accepts eve
 lost update.
 
 With --client, each client is a process of that command, in any language. It is first tried against the rules of
-docs/clients.md, as by the subcommand rules. The defaults are then 3 nodes and 6 clients.
+docs/clients.md, as by the subcommand rules. The defaults are then 3 members and 6 clients.
 
-The processes listen on free loopback ports, keep their data in a temporary folder, and end with the command. Run the
+The processes listen on free loopback ports, keep their data in a temporary directory, and exit with the command. Run the
 command inside the module, or name a lockd binary with --lockd.
 
 `
 
 func (t *faultTrial) flags(command *cobra.Command) {
 	flags := command.Flags()
-	flags.DurationVar(&t.duration, "duration", 2*time.Minute, "how long faults are injected")
+	flags.DurationVar(&t.duration, "duration", 2*time.Minute, "how long to inject faults; then everything heals, and every client must be served")
 	flags.Uint64Var(&t.seed, "seed", 1, "seed of the faults")
-	flags.IntVar(&t.clients, "clients", 50, "number of clients, in up to ten processes")
+	flags.IntVar(&t.clients, "clients", 50, "number of clients, 1 to 1000, in up to ten processes")
 	flags.StringVar(&t.follow, "schedule", "", "inject the faults of this `file`, which also sets nodes, clients and duration")
-	flags.StringVar(&t.save, "save-schedule", "", "write the schedule to this `file`, for --schedule")
+	flags.StringVar(&t.save, saveScheduleFlag, "", "write the schedule to this `file`, for --schedule")
 	flags.StringVar(&t.history, "history", "", "write the clients' history to this `file`, for chaos check")
 	flags.StringVar(&t.driver, "client", "", clientFlagHelp)
 	flags.BoolVar(&t.noGuard, "no-guard", false, "let the resource accept every token: the trial must then fail")
@@ -119,7 +119,7 @@ func (t *faultTrial) run(command *cobra.Command) error {
 	checkReports(t.history)
 	err = t.trialFlags.inFolder(func(ctx context.Context, setup trials.Setup) error { return t.carryOut(ctx, s, setup) })
 	_, ofDriver := errors.AsType[*trials.DriverError](err)
-	if _, judged := errors.AsType[exit](err); err != nil && !judged && !ofDriver {
+	if _, concluded := errors.AsType[exit](err); err != nil && !concluded && !ofDriver {
 		return harnessError{err}
 	}
 	return err

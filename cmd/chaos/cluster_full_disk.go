@@ -21,7 +21,7 @@ func (t *trialFlags) fullDisk() *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			for _, name := range on {
 				if !slices.Contains(trials.FileSystems, name) {
-					return fmt.Errorf("--file-systems is some of %v, not %q", trials.FileSystems, name)
+					return fmt.Errorf("--file-systems takes any of %v, not %q", trials.FileSystems, name)
 				}
 			}
 			for _, name := range on {
@@ -50,7 +50,7 @@ func (t *trialFlags) fillDisks(fileSystem string, clients int) error {
 		}
 		fmt.Printf("%s: longest time without a grant: %v while a follower's disk was full, %v while the leader's was\n",
 			fileSystem, report.Follower.Round(time.Millisecond), report.Leader.Round(time.Millisecond))
-		fmt.Printf("a majority of disks was full: clients were served again %v after there was room\n", report.Majority.Round(time.Millisecond))
+		fmt.Printf("a majority of disks was full: clients were served again %v after space was freed\n", report.Majority.Round(time.Millisecond))
 		return conclude(nil, report.BrokenBounds())
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 func (t *trialFlags) kills() *cobra.Command {
 	var kills, clients int
-	const short = "Kill a node under load again and again, at least every other time the leader"
+	const short = "Kill members repeatedly under load; at least every second victim is the leader"
 	command := t.clusterTrial("kills", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Kills(ctx, c, kills, clients, progressWriter())
 		if err != nil {
@@ -24,8 +24,8 @@ func (t *trialFlags) kills() *cobra.Command {
 		printVerdict(report.Verdict)
 		return conclude(report.Verdict.Violations, report.BrokenBounds())
 	})
-	command.Flags().IntVar(&kills, "kills", 200, "how many")
-	command.Flags().IntVar(&clients, "clients", 20, "that grab and release locks all the time")
+	command.Flags().IntVar(&kills, "kills", 200, "number of kills")
+	command.Flags().IntVar(&clients, "clients", 20, "number of clients that acquire and release locks in a loop")
 	return command
 }
 
@@ -37,7 +37,7 @@ func printVerdict(v trials.Verdict) {
 
 func (t *trialFlags) failover() *cobra.Command {
 	var runs int
-	const short = "Measure the time without grants after the leader ends, is stopped, or its disk hangs"
+	const short = "Measure the time without grants after the leader is killed, shut down or suspended, or its disk hangs"
 	command := t.clusterTrial("failover", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Failover(ctx, c, runs, progressWriter())
 		if err != nil {
@@ -71,14 +71,14 @@ func (t *trialFlags) rolling() *cobra.Command {
 		printVerdict(report.Verdict)
 		return conclude(report.Verdict.Violations, report.BrokenBounds())
 	})
-	command.Flags().StringVar(&next, "next", "", "binary to upgrade to (default: --lockd, or built from this module)")
-	command.Flags().IntVar(&clients, "clients", 20, "that grab and release locks all the time")
+	command.Flags().StringVar(&next, "next", "", "`binary` to upgrade to (default: --lockd, or built from this module)")
+	command.Flags().IntVar(&clients, "clients", 20, "number of clients that acquire and release locks in a loop")
 	return command
 }
 
 func (t *trialFlags) replace() *cobra.Command {
 	var clients int
-	const short = "Kill a member for good under load, and put another machine in its place"
+	const short = "Kill a member permanently under load, and replace it with a new one"
 	command := t.clusterTrial("replace", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Replace(ctx, c, clients, progressWriter())
 		if err != nil {
@@ -91,14 +91,14 @@ func (t *trialFlags) replace() *cobra.Command {
 			v.Grants, v.Locks, len(v.Violations) == 0)
 		return conclude(v.Violations, report.BrokenBounds())
 	})
-	command.Flags().IntVar(&clients, "clients", 20, "that grab and release locks all the time")
+	command.Flags().IntVar(&clients, "clients", 20, "number of clients that acquire and release locks in a loop")
 	return command
 }
 
 func (t *trialFlags) join() *cobra.Command {
 	var megabytes, clients int
 	var delay time.Duration
-	const short = "Add a distant member to a cluster with much state under load, and measure how soon it votes"
+	const short = "Add a distant member to a cluster with a large state under load, and measure how soon it votes"
 	command := t.clusterTrial("join", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Join(ctx, c, megabytes<<20, delay, clients, progressWriter())
 		if err != nil {
@@ -112,7 +112,7 @@ func (t *trialFlags) join() *cobra.Command {
 	})
 	command.Flags().IntVar(&megabytes, "state", 40, "size of the cluster's state in MB")
 	command.Flags().DurationVar(&delay, "delay", 100*time.Millisecond, "one-way network delay of the new member")
-	command.Flags().IntVar(&clients, "clients", 64, "that grab and release locks all the time")
+	command.Flags().IntVar(&clients, "clients", 64, "number of clients that acquire and release locks in a loop")
 	return command
 }
 
@@ -134,8 +134,8 @@ func (t *trialFlags) catchUp() *cobra.Command {
 		fmt.Printf("median: %.1f %% of the throughput\n", 100*trials.MedianShare(reports))
 		return conclude(nil, trials.BrokenCatchUpBounds(reports))
 	})
-	command.Flags().IntVar(&runs, "runs", 5, "how many times")
-	command.Flags().Uint64Var(&entries, "entries", 1_000_000, "entries that the member lacks when it comes back")
-	command.Flags().IntVar(&clients, "clients", 64, "that grab and release locks of their own all the time")
+	command.Flags().IntVar(&runs, "runs", 5, "number of runs")
+	command.Flags().Uint64Var(&entries, "entries", 1_000_000, "number of entries that the member lacks when it restarts")
+	command.Flags().IntVar(&clients, "clients", 64, "number of clients that acquire and release their own locks in a loop")
 	return command
 }

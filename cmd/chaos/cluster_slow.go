@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
 
@@ -19,8 +20,8 @@ type slowTrial struct {
 
 func (s *slowTrial) flags(command *cobra.Command, name string, delays []time.Duration, usage string) {
 	command.Flags().DurationSliceVar(&s.delays, name, delays, usage)
-	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long clients work in each row; half of it one client works alone")
-	command.Flags().IntVar(&s.Runs, "runs", 5, "how often the leader then fails, in each way")
+	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long clients work for each row; for half of that time, a single client works alone")
+	command.Flags().IntVar(&s.Runs, "runs", 5, "number of leader failures of each kind after that")
 }
 
 func milliseconds(counts ...int) (durations []time.Duration) {
@@ -37,7 +38,8 @@ func (t *trialFlags) far() *cobra.Command {
 		s.Setup = setup
 		return s.measure(ctx, func(delay time.Duration) trials.Slowness { return trials.Slowness{Link: delay} })
 	})
-	s.flags(command, "links", milliseconds(1, 10, 40, 100, 200, 300), "one-way `delays` between any two members, one row each")
+	s.flags(command, "delay", milliseconds(1, 10, 40, 100, 200, 300), "one-way network `delays` between any two members, one for each row of the result")
+	commandline.AddAlias(command.Flags(), "delay", "links", "")
 	return command
 }
 
@@ -53,7 +55,7 @@ func (t *trialFlags) slow() *cobra.Command {
 		}
 		return errors.Join(handedOver, s.measure(ctx, func(delay time.Duration) trials.Slowness { return trials.Slowness{Flush: delay} }))
 	})
-	s.flags(command, "flushes", milliseconds(5, 20, 50, 100, 200), "`durations` of a disk flush, one row each")
+	s.flags(command, "flushes", milliseconds(5, 20, 50, 100, 200), "`durations` of an fsync, one for each row of the result")
 	return command
 }
 

@@ -69,19 +69,19 @@ func showBreaking(out io.Writer, e exhibits.Exhibit) error {
 	if outcome.Harm != e.Harm {
 		return fmt.Errorf("the design was to end in %q, not in %q", e.Harm, outcome.Harm)
 	}
-	return showMended(out, e)
+	return showFixed(out, e)
 }
 
-// showMended shows a design with what it lacked, if the exhibit has such a run.
-func showMended(out io.Writer, e exhibits.Exhibit) error {
+// showFixed shows the fixed design, if the exhibit has such a run.
+func showFixed(out io.Writer, e exhibits.Exhibit) error {
 	if !e.Mends {
 		return nil
 	}
-	fmt.Fprintf(out, "The same seed and the same fault, mended\n\n")
+	fmt.Fprintf(out, "The same seed and the same fault, with the design fixed\n\n")
 	outcome := e.Mended(timeline(out))
 	fmt.Fprintln(out)
 	if outcome.Harm != exhibits.None {
-		return fmt.Errorf("mended, it still ends in %q", outcome.Harm)
+		return fmt.Errorf("the fixed design still ends in %q", outcome.Harm)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func TestExhibitsArePrinted(t *testing.T) {
 		require.Contains(t, told, string(e.Harm)+": ")
 		require.Contains(t, told, "lockd: pass. ")
 		require.Contains(t, told, "The lesson: ")
-		require.Equal(t, e.Mends, strings.Contains(told, "mended"))
+		require.Equal(t, e.Mends, strings.Contains(told, "with the design fixed"))
 		for line := range strings.Lines(told) {
 			require.LessOrEqual(t, len(line), width+1, line)
 		}

@@ -4,19 +4,24 @@ import (
 	"fmt"
 
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/commandline"
 )
 
-const exitCodesHelp = `Exit codes:
-   0  pass
-   1  safety was violated
-   2  no progress after the faults had stopped, or a world does not end
-   3  one seed gave two different runs
-   4  nothing can be concluded, or the command was cancelled
-  64  a flag or an argument is wrong
-  70  the simulator itself failed, or a report can't be written
-If several apply, the first of 1, 3, 2, 70, 4 counts.`
+// exitCodes is the source of the tables in the help and in docs/reference.md.
+var exitCodes = []commandline.ExitCode{
+	{Code: exitcode.Pass, Meaning: "Everything passed."},
+	{Code: exitcode.Unsafe, Meaning: "Safety was violated, or a trial of real processes broke one of its bounds."},
+	{Code: exitcode.Stuck, Meaning: "A client was not served after the faults had stopped, or a run does not terminate."},
+	{Code: exitcode.Nondeterministic, Meaning: "One seed gave two different runs."},
+	{Code: exitcode.Unknown, Meaning: "The result is inconclusive, or the command was cancelled."},
+	{Code: exitcode.Usage, Meaning: "A flag, an argument or an input file is invalid."},
+	{Code: exitcode.Harness, Meaning: "The simulator or the self-test of its oracles failed, or a report can't be written."},
+}
 
-// exit is an error that ends the program with a code. The command has printed all there is to say.
+var exitCodesHelp = "Exit codes:\n" + commandline.ExitCodesHelp(exitCodes) +
+	"If several codes apply, the order of precedence is 1, 3, 2, 70, 4."
+
+// exit is an error that makes chaos exit with this code. The command has already printed its messages.
 type exit int
 
 func (e exit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
@@ -26,7 +31,7 @@ type harnessError struct{ error }
 
 func (h harnessError) Unwrap() error { return h.error }
 
-// exitWith ends the program with a code; there is no error if it is that of a pass.
+// exitWith returns the error that makes chaos exit with code, or nil if the code is that of a pass.
 func exitWith(code int) error {
 	if code == exitcode.Pass {
 		return nil
@@ -34,5 +39,5 @@ func exitWith(code int) error {
 	return exit(code)
 }
 
-// exitWithWorst ends the program with the code that matters most.
+// exitWithWorst is exitWith for the most severe of the codes.
 func exitWithWorst(codes ...int) error { return exitWith(exitcode.Worst(codes)) }

@@ -40,7 +40,7 @@ ran out.`,
 				return err
 			}
 			if x.limit <= 0 {
-				return fmt.Errorf("--time-limit is more than zero")
+				return fmt.Errorf("--time-limit must be positive")
 			}
 			return x.run(command.OutOrStdout())
 		},
@@ -51,18 +51,18 @@ ran out.`,
 
 func (x *exploration) flags(flags *pflag.FlagSet) {
 	b := &x.bounds
-	flags.IntVar(&b.Nodes, "nodes", 3, "members of the cluster, 1 to 5")
-	flags.IntVar(&b.Depth, "depth", 100, "how many actions may follow each other")
-	flags.Uint64Var((*uint64)(&b.Terms), "terms", 4, "the highest term; the cluster is formed in term 1")
-	flags.IntVar(&b.Late, "late", 0, "messages and unfinished records that may be in flight while time passes; the other messages are lost")
-	flags.IntVar(&b.Proposals, "proposals", 1, "commands of clients")
-	flags.IntVar(&b.Changes, "changes", 0, "changes of the membership: a leader is asked to remove voters")
-	flags.IntVar(&b.Removed, "removed", 1, "voters that one change removes at most")
-	flags.IntVar(&b.Duplicates, "duplicates", 0, "messages that arrive once more")
-	flags.IntVar(&b.Crashes, "crashes", 0, "power losses; with 0, records are durable at once")
-	flags.IntVar(&b.Timeouts, "timeouts", 4, "how often an election timeout, a heartbeat or a leader's quorum check may be due")
-	flags.DurationVar(&x.limit, "time-limit", 5*time.Minute, "end the search after this time")
-	flags.StringVar(&x.json, "json", "", "also write the result to this file")
+	flags.IntVar(&b.Nodes, "nodes", 3, "number of members, 1 to 5")
+	flags.IntVar(&b.Depth, "depth", 100, "maximum number of actions in a sequence")
+	flags.Uint64Var((*uint64)(&b.Terms), "terms", 4, "maximum term; the cluster is bootstrapped in term 1")
+	flags.IntVar(&b.Late, "late", 0, "maximum number of messages and unfinished disk writes that stay in flight while time passes; other messages are lost. Losses and reordering are not bounded")
+	flags.IntVar(&b.Proposals, "proposals", 1, "maximum number of client commands")
+	flags.IntVar(&b.Changes, "changes", 0, "maximum number of membership changes, in which a leader is asked to remove voters")
+	flags.IntVar(&b.Removed, "removed", 1, "maximum number of voters that one change removes")
+	flags.IntVar(&b.Duplicates, "duplicates", 0, "maximum number of messages that are delivered twice")
+	flags.IntVar(&b.Crashes, "crashes", 0, "maximum number of power losses, which discard what is not durable; with 0, records are durable immediately")
+	flags.IntVar(&b.Timeouts, "timeouts", 4, "maximum total number of election timeouts, heartbeats and quorum checks, over all members")
+	flags.DurationVar(&x.limit, "time-limit", 5*time.Minute, "stop the search after this much wall-clock time")
+	flags.StringVar(&x.json, "json", "", "also write the result to this `file`, as JSON")
 }
 
 // explored is the result as JSON.

@@ -18,8 +18,8 @@ import (
 type resultFiles struct{ json, junit string }
 
 func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&f.json, "json", "", "write the summary to this file as JSON; - is standard output")
-	flags.StringVar(&f.junit, "junit", "", "write the failures to this file as JUnit XML; - is standard output")
+	flags.StringVar(&f.json, "json", "", "write the summary to this `file`, as JSON; - is standard output")
+	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this `file`; - is standard output")
 }
 
 // messagesBeside is where people read messages while files of these names are written: standard error if one of the

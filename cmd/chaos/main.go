@@ -1,20 +1,20 @@
-// Chaos runs the lock service in simulated worlds, one for each seed, and judges every run.
+// Chaos runs the lock service in a deterministic simulator, one run for each seed, and checks every run with oracles.
 //
-//	chaos run --seeds 1000       runs worlds, and says which judge fired in which
-//	chaos replay --seed 17       the same run again, as a timeline
-//	chaos shrink --seed 17       the fewest faults that still make the same judge fire, as a file that replay takes
-//	chaos check FILE             judges a recorded history, of any lock service
-//	chaos exhibit                shows how designs break that do not work
-//	chaos explore                every state that a few nodes can reach within bounds
-//	chaos profiles               which sorts of worlds there are
-//	chaos mutants                puts known bugs into the service, and shows that they are found
+//	chaos run --seeds 1000       runs many seeds, and prints which oracle fired in which run
+//	chaos replay --seed 17       repeats a run, and can print its timeline
+//	chaos shrink --seed 17       finds the fewest faults that still make the same oracle fire
+//	chaos check FILE             checks a recorded history of any lock service
+//	chaos exhibit                shows how flawed lock designs break
+//	chaos explore                checks every state that a few Raft nodes can reach within bounds
+//	chaos profiles               lists the profiles of runs
+//	chaos mutants                builds the service with known bugs, and checks that each is found
 //	chaos cluster                injects faults into real processes
 //	chaos version                prints the version and the commit
 //
-// It exits with 0 when everything passed, 1 when safety was violated, 2 when there was no progress after the
-// faults had stopped, 3 when one seed gave two different runs, 4 when nothing can be concluded, 64 when it was called
-// wrongly, and 70 when it failed itself. docs/chaos-commands.md is its manual.
+// docs/reference.md lists its flags and exit codes.
 package main
+
+//go:generate go test -run ^TestReference -update
 
 import (
 	"errors"
@@ -25,8 +25,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/plaintext"
 )
 
@@ -41,18 +41,18 @@ func rootCommand() *cobra.Command {
 		Use:           "chaos",
 		Short:         "Simulate the lock service under faults, and check every run",
 		Long:          "Simulate the lock service under faults, and check every run.\n\n" + exitCodesHelp,
-		Version:       version(campaign.ThisBuild()),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.SetOut(plaintext.EscapingText(os.Stdout))
 	root.SetErr(stderr())
-	root.SetVersionTemplate("{{.Version}}\n")
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.AddCommand(
-		runCommand(), replayCommand(), shrinkCommand(), profilesCommand(), mutantsCommand(), checkCommand(),
-		exhibitCommand(), exploreCommand(), clusterCommand(), versionCommand(),
-	)
+	addVersion(root)
+	commandline.UsePlainSwitches(root)
+	commandline.AddGroup(root, "Commands for simulated runs",
+		runCommand(), replayCommand(), shrinkCommand(), profilesCommand(), exhibitCommand())
+	commandline.AddGroup(root, "Commands for real systems", clusterCommand(), checkCommand())
+	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand())
 	return root
 }
 
@@ -76,7 +76,7 @@ func execute(arguments []string) int {
 	return exitcode.Usage
 }
 
-// warn prints a message that does not end the command.
+// warn prints a message to standard error.
 func warn(format string, arguments ...any) {
 	fmt.Fprintf(stderr(), "chaos: "+format+"\n", arguments...)
 }

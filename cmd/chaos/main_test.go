@@ -8,12 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
-	"lockd/internal/product/release"
 	"lockd/schedule"
 )
 
@@ -22,27 +20,27 @@ func TestRunAndReplay(t *testing.T) {
 	file := filepath.Join(folder, "schedule.json")
 	small := []string{"--duration", "2s", "--nodes", "3"}
 	require.Equal(t, exitcode.Pass, execute(append([]string{"run", "--seeds", "3", "--twice", "--junit", filepath.Join(folder, "junit.xml")}, small...)))
-	require.Equal(t, exitcode.Pass, execute(append([]string{"replay", "--seed", "2", "--record", file}, small...)))
+	require.Equal(t, exitcode.Pass, execute(append([]string{"replay", "--seed", "2", "--save-schedule", file}, small...)))
 	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--trace", "--until", "500"}))
 	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--history", filepath.Join(folder, "history")}))
 	require.Equal(t, exitcode.Pass, execute([]string{"check", filepath.Join(folder, "history")}))
-	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--output", filepath.Join(folder, "smaller.json")}), "a world that passes")
+	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--save-schedule", filepath.Join(folder, "smaller.json")}), "a run that passes")
 	require.Equal(t, exitcode.Pass, execute([]string{"profiles"}))
 }
 
 func TestCommandsKnowTheProfileOfObjects(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "schedule.json")
-	require.Equal(t, exitcode.Pass, execute([]string{"run", "--profile", "objects", "--seeds", "3", "--twice", "--judge", "late-write"}))
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", "--profile", "objects", "--seed", "2", "--record", file}))
+	require.Equal(t, exitcode.Pass, execute([]string{"run", "--profile", "objects", "--seeds", "3", "--twice", "--oracle", "late-write"}))
+	require.Equal(t, exitcode.Pass, execute([]string{"replay", "--profile", "objects", "--seed", "2", "--save-schedule", file}))
 	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--trace", "--until", "50"}))
-	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--output", "-"}), "a world that passes")
+	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--save-schedule", "-"}), "a run that passes")
 	require.Equal(t, exitcode.Usage, execute([]string{"replay", file, "--history", "-"}))
 	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects", "--nodes", "3"}))
-	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects,default", "--judge", "late-write"}))
+	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects,default", "--oracle", "late-write"}))
 }
 
 // A pipeline needs both, the exit code and the summary's file. Leases break beyond the bound of clocks: in the profile
-// beyond-leases, one world in a hundred or so is unsafe.
+// beyond-leases, one run in a hundred or so is unsafe.
 func TestAFailingCampaignWritesItsExitCode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "summary.json")
 	code := execute([]string{"run", "--profile", "beyond-leases", "--duration", "3s", "--seeds", "2000", "--stop", "--json", file})
@@ -70,7 +68,7 @@ func TestWrongCallsAreUsageErrors(t *testing.T) {
 	}
 }
 
-// The manual has every command, flag and field of the JSON. The flags of cluster are in that command's help alone.
+// The manual has every command and every field of the JSON. TestReferenceHasTheFlags covers the flags.
 func TestManualIsComplete(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/chaos-commands.md")
 	require.NoError(t, err)
@@ -79,10 +77,6 @@ func TestManualIsComplete(t *testing.T) {
 	manual = append(manual, schedules...)
 	for _, command := range rootCommand().Commands() {
 		require.Contains(t, string(manual), "## chaos "+command.Name())
-		if command.Name() == "cluster" {
-			continue
-		}
-		command.LocalFlags().VisitAll(func(f *pflag.Flag) { require.Contains(t, string(manual), "--"+f.Name, command.Name()) })
 	}
 	for _, object := range []any{campaign.Summary{}, campaign.Failure{}, campaign.Shrunk{}, schedule.Schedule{}, schedule.Strike{}, explored{}} {
 		for i := range reflect.TypeOf(object).NumField() {
@@ -93,23 +87,9 @@ func TestManualIsComplete(t *testing.T) {
 	}
 }
 
-func TestTheCommandAndTheFlagPrintTheSameVersion(t *testing.T) {
-	printed := func(argument string) string {
-		var out strings.Builder
-		root := rootCommand()
-		root.SetOut(&out)
-		root.SetArgs([]string{argument})
-		require.NoError(t, root.Execute())
-		return out.String()
-	}
-	firstLine, _, _ := strings.Cut(printed("version"), "\n")
-	require.Equal(t, "chaos "+release.Version+", "+campaign.ThisBuild().String(), firstLine)
-	require.Equal(t, printed("version"), printed("--version"))
-}
-
-// A replay says whether the judge still fires that the schedule names.
-func TestReplayNamesTheJudge(t *testing.T) {
-	require.Equal(t, "belief fires again", judgeAgain("belief", "belief"))
-	require.Equal(t, "belief does not fire any more", judgeAgain("belief", ""))
-	require.Equal(t, "belief does not fire: durability does", judgeAgain("belief", "durability"))
+// A replay says whether the oracle that the schedule names still fires.
+func TestReplayNamesTheOracle(t *testing.T) {
+	require.Equal(t, "belief fires again", describeRefiring("belief", "belief"))
+	require.Equal(t, "belief does not fire any more", describeRefiring("belief", ""))
+	require.Equal(t, "belief does not fire: durability does", describeRefiring("belief", "durability"))
 }

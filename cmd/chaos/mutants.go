@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -31,8 +30,8 @@ func mutantsCommand() *cobra.Command {
 		Short: "Build the service with known bugs, one at a time, and check that each is found",
 		Long: `Build the service with known bugs, one at a time, and check that each is found.
 
-Each bug is a patch, which says why the bug is plausible and which oracles may find it. This program is built with the
-patches, without a change to the sources, and runs seeds with one bug switched on until a run fails.
+Each bug is a patch, which says why the bug is plausible and which oracles may find it. The command builds a chaos
+binary with the patches, without changing the sources, and runs seeds with one bug enabled until a run fails.
 
 A bug has escaped if half of the base seeds or more do not find it within --cpu, or if an oracle finds it that its
 patch does not name. The exit code is then 4.`,
@@ -45,24 +44,24 @@ patch does not name. The exit code is then 4.`,
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&x.folder, "dir", "mutants", "folder with the patches")
-	flags.StringVar(&x.only, "only", "", "only patches with these names, separated by commas; wal-* is a pattern")
-	flags.Uint64Var(&x.From, "from", 1, "the first base seed")
+	flags.StringVar(&x.folder, "dir", "mutants", "`directory` with the patches")
+	flags.StringVar(&x.only, "only", "", "use only the patches with these comma-separated `names` or patterns, such as wal-* (default: all)")
+	flags.Uint64Var(&x.From, "from", 1, "the first base seed; the others follow a billion apart")
 	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of base seeds for each mutant; the table has their median")
-	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "processor time for each mutant and base seed")
-	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "start no search after this time, and list the mutants that are left; 0: no limit")
-	flags.Uint64Var(&x.turn, "turn", 0, "number of the mutant to begin with, modulo their count, so that each run with --time-limit leaves out others")
-	flags.IntVar(&x.Jobs, "jobs", runtime.GOMAXPROCS(0), "mutants at a time")
-	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each")
-	flags.StringVar(&x.markdown, "markdown", "", "write the table to this file; with --only, other rows are kept")
-	flags.StringVar(&x.pace, "pace", "", "compare with this published table: fail if a mutant takes 200 times its seeds, or if more are late than chance explains")
+	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "maximum CPU time for each mutant and base seed")
+	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "start no more searches after this much wall-clock time, and list the remaining mutants; 0 means no limit")
+	flags.Uint64Var(&x.turn, "turn", 0, "index of the first mutant, modulo their count; vary it so that --time-limit does not always skip the same ones")
+	addJobsFlag(flags, &x.Jobs, "number of mutants to search for in parallel")
+	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each mutant")
+	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, other rows are kept")
+	flags.StringVar(&x.pace, "pace", "", "compare with the table in this `file`, and fail if a mutant takes 200 times as many seeds, or if more searches are slow than chance explains")
 	return command
 }
 
 func (x *mutantSearch) check() error {
 	switch {
 	case x.BaseSeeds < 1 || x.Jobs < 1 || x.CPULimit <= 0:
-		return fmt.Errorf("--bases and --jobs are at least 1, --cpu is more than zero")
+		return fmt.Errorf("--bases and --jobs must be at least 1, and --cpu must be positive")
 	case x.TimeLimit < 0:
 		return fmt.Errorf("--time-limit %v is negative", x.TimeLimit)
 	case x.TimeLimit > 0 && x.markdown != "":

@@ -25,7 +25,7 @@ func TestMutantsTakeTurns(t *testing.T) {
 	require.Empty(t, inTurn(nil, 7))
 }
 
-// A mutant that escapes is a hole in the world. One that can't be run is worse: nothing is known of it.
+// A mutant that escapes shows a gap in the simulator. One that can't be run is worse: nothing is known of it.
 func TestMutantsFailTheCommand(t *testing.T) {
 	sketch := mutation.Mutant{Name: "sketch", Files: []mutation.FileChange{{Path: "raft/disk.go"}}}
 	caught := mutation.Result{Mutant: sketch, Detections: []mutation.Detection{{Caught: true}}}

@@ -11,6 +11,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/commandline"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/sim"
@@ -33,8 +34,8 @@ func replayCommand() *cobra.Command {
 		Short: "Run one seed or schedule file again, and print what happens",
 		Long: `Run one seed or schedule file again, and print what happens.
 
-A schedule file (docs/schedules.md) has all faults of the run. If it names an oracle, the replay says whether that
-oracle still fires. The exit code is that of the run.
+A schedule file (docs/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
+run. If it names an oracle, the replay reports whether that oracle still fires. The exit code is that of the run.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),
@@ -44,7 +45,7 @@ oracle still fires. The exit code is that of the run.
 				return err
 			}
 			if p.StallLimit < 0 {
-				return errors.New("no limit is negative")
+				return errors.New("--stall-limit must not be negative")
 			}
 			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error { return p.replay(ctx, world, out) })
 		},
@@ -53,8 +54,9 @@ oracle still fires. The exit code is that of the run.
 	flags := command.Flags()
 	flags.BoolVar(&p.trace, "trace", false, "print a timeline: elections, grants with their tokens, and faults")
 	flags.Uint64Var(&p.until, "until", 0, "stop after this many events, and print the state of all members and clients")
-	flags.StringVar(&p.record, "record", "", "write the faults of the run to this schedule file, for replay")
-	flags.StringVar(&p.history, "history", "", "write the clients' history to this file, for check")
+	flags.StringVar(&p.record, saveScheduleFlag, "", "write the faults of the run to this schedule `file`, for chaos replay")
+	commandline.AddAlias(flags, saveScheduleFlag, "record", "")
+	flags.StringVar(&p.history, "history", "", "write the clients' history to this `file`, for chaos check")
 	addWatchdogFlag(flags, &p.Watchdog)
 	return command
 }
@@ -74,7 +76,7 @@ func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Write
 	printRun(out, report)
 	fmt.Fprintf(out, "    with %v\n%s", campaign.ThisBuild(), report.State)
 	if p.file.Oracle != "" && p.until == 0 && report.Oracle != sim.Cancelled {
-		fmt.Fprintln(out, judgeAgain(p.file.Oracle, string(report.Oracle)))
+		fmt.Fprintln(out, describeRefiring(p.file.Oracle, string(report.Oracle)))
 	}
 	if report.Verdict != sim.Pass {
 		fmt.Fprintf(out, "%s: %s\n", report.Oracle, report.Message)
@@ -109,8 +111,8 @@ func printRun(out io.Writer, r sim.Report) {
 	}
 }
 
-// judgeAgain says whether the judge fired that the schedule names.
-func judgeAgain(named, fired string) string {
+// describeRefiring says whether the oracle that the schedule names has fired again.
+func describeRefiring(named, fired string) string {
 	switch fired {
 	case named:
 		return named + " fires again"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -22,7 +21,7 @@ func runCommand() *cobra.Command {
 		Long: `Run many seeds, and check each run.
 
 First the oracles are tested on histories that are known to be right or wrong. Each failure is printed with the oracle
-that fired, the reason, and the command that shows the run again.
+that fired, the reason, and the command that replays the run.
 
 One seed in twenty is run twice, on another thread, and must give the same hash. If a profile has fifty runs or more, a
 fault that was injected twenty times and never made a difference is a failure too.
@@ -34,7 +33,7 @@ fault that was injected twenty times and never made a difference is a failure to
 				return err
 			}
 			if c.Jobs < 1 || c.CPULimit < 0 || c.TimeLimit < 0 || c.StallLimit < 0 {
-				return fmt.Errorf("--jobs is at least 1, and no limit is negative")
+				return fmt.Errorf("--jobs must be at least 1, and limits must not be negative")
 			}
 			c.Jobs = limitResources(c.Jobs)
 			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error {
@@ -44,27 +43,27 @@ fault that was injected twenty times and never made a difference is a failure to
 	}
 	flags := command.Flags()
 	addSeedPlanFlags(flags, &c.SeedPlan)
-	flags.IntVar(&c.Jobs, "jobs", runtime.GOMAXPROCS(0), "runs at a time, if there are processors and memory for them")
-	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice, instead of one in twenty")
-	flags.BoolVar(&c.StopAtFailure, "stop", false, "start no run after the first failure")
-	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no run after this much processor time; 0: no limit")
-	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no run after this time; 0: no limit")
+	addJobsFlag(flags, &c.Jobs, "maximum number of parallel runs; reduced if processors or memory are short")
+	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice and compare the hashes, instead of one seed in twenty")
+	flags.BoolVar(&c.StopAtFailure, "stop", false, "start no more runs after the first failure")
+	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no more runs after this much CPU time; 0 means no limit")
+	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no more runs after this much wall-clock time; 0 means no limit")
 	addWatchdogFlag(flags, &c.Watchdog)
 	files.addFlags(flags)
 	return command
 }
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
-	// These are no list flags: a flag that is given twice replaces the list, and does not add to it.
-	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs; several, separated by commas, take turns")
-	flags.StringVar(&p.NodeCounts, "nodes", "", "servers, 1 to 9; several numbers, separated by commas, take turns (default: the profile's)")
+	// These are not list flags: a flag that is given twice replaces the list, and does not add to it.
+	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs; the seeds rotate through a comma-separated list")
+	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; the seeds rotate through a comma-separated list (default: the profile's)")
 	addSizeFlags(flags, &p.WorldOptions)
-	flags.Uint64Var(&p.Seeds, "seeds", 100, "number of seeds in all shards together")
+	flags.Uint64Var(&p.Seeds, "seeds", 100, "total number of seeds, over all shards")
 	flags.Uint64Var(&p.From, "from", 1, "the first seed; 0x... is hexadecimal")
-	flags.StringVar(&p.Shard, "shard", "1/1", "run this part of the seeds, as in 2/4")
+	flags.StringVar(&p.Shard, "shard", "1/1", "run only part `I/N` of the seeds, as in 2/4; the N parts cover each seed once")
 }
 
-// runCampaign runs the worlds, shows its progress, and writes the results.
+// runCampaign runs the seeds, shows its progress, and writes the results.
 func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, out io.Writer) error {
 	checkReports(files.json, files.junit)
 	line, out := newProgress(c), messagesBeside(out, files.json, files.junit)

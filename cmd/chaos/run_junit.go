@@ -9,7 +9,7 @@ import (
 	"lockd/internal/harness/exitcode"
 )
 
-// The JUnit file has one suite: a case for the worlds of each profile that passed, and one for each failure. So a
+// The JUnit file has one suite: a case for the runs of each profile that passed, and one for each failure. So a
 // dashboard counts dozens of cases, and not millions.
 
 type suite struct {

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// worldMemory is what a world of the default profile takes with its garbage, in bytes.
+// worldMemory is the memory that a run of the default profile needs, including its garbage, in bytes.
 const worldMemory = 32 << 20
 
-// limitResources returns how many of the wanted jobs the process has room for, and sets the garbage collector for them.
+// limitResources returns how many of the wanted jobs the process has resources for, and sets the garbage collector for them.
 func limitResources(wanted int) int {
 	memory := min(debug.SetMemoryLimit(-1), containerMemory(os.DirFS("/sys/fs/cgroup"))/4*3)
 	jobs := jobsWithin(wanted, runtime.GOMAXPROCS(0), memory)
@@ -22,12 +22,12 @@ func limitResources(wanted int) int {
 	return jobs
 }
 
-// jobsWithin bounds the jobs. Worlds never wait, so more of them than processors only take memory.
+// jobsWithin bounds the jobs. Runs never wait, so more jobs than processors would only use more memory.
 func jobsWithin(wanted, processors int, memory int64) int {
 	return int(max(1, min(int64(wanted), int64(processors), memory/worldMemory)))
 }
 
-// gcPercent is high for few jobs: a world uses a few megabytes and makes many more of garbage, which Go's default would
+// gcPercent is high for few jobs: a run uses a few megabytes and makes many more of garbage, which Go's default would
 // collect a hundred times a run. More than eight jobs share the garbage that eight may leave.
 func gcPercent(jobs int) int { return max(50, 400*8/max(8, jobs)) }
 

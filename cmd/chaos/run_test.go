@@ -18,7 +18,7 @@ import (
 	"lockd/sim"
 )
 
-// fakeCampaign is a campaign of two profiles whose worlds end as a function says.
+// fakeCampaign is a campaign of two profiles whose runs end as a function says.
 func fakeCampaign(t *testing.T, seeds uint64, run func(sim.Config) sim.Report) *campaign.Campaign {
 	c := &campaign.Campaign{
 		SeedPlan: campaign.SeedPlan{Profiles: "default,calm", Seeds: seeds, Shard: "1/1"},
@@ -54,7 +54,7 @@ func TestSummary(t *testing.T) {
 	require.Regexp(t, `calm +1 +1 +4`, text)
 }
 
-// Dashboards see a case for each profile and one for each failure. A world of which nothing is known is an error, and
+// Dashboards see a case for each profile and one for each failure. A run of which nothing is known is an error, and
 // no failure.
 func TestJUnit(t *testing.T) {
 	result := runFake(t, 6, func(c sim.Config) sim.Report {

@@ -44,7 +44,7 @@ func stamped(s schedule.Schedule) func(io.Writer) error {
 // locate puts the file and the line before a mistake.
 func (f scheduleFile) locate(err error) error { return fmt.Errorf("%s: %w", f.name, f.Locate(err)) }
 
-// world is the simulated world of the file. It warns of what may make the run another one than was meant.
+// world returns the configuration of the file's run. It warns if the run may differ from the intended one.
 func (f scheduleFile) world() (sim.Config, error) {
 	if f.Profile == trials.Profile {
 		err := fmt.Errorf("it has faults for real processes: run chaos cluster --schedule %s, or set the profile to one of the simulator, such as %q",
@@ -67,12 +67,12 @@ func compareBuilds(written, this campaign.Build) string {
 	case written == campaign.Build{} || written == this && this.Exact():
 		return ""
 	case written == this:
-		return fmt.Sprintf("was written with %v: whether from the same sources as this program is not known", written)
+		return fmt.Sprintf("was written with %v: it is not known whether this binary has the same sources", written)
 	}
 	return fmt.Sprintf("was written with %v, and this is %v: the run may differ", written, this)
 }
 
-// isLateAttack reports whether a simulated world heals before a fault is due. Accidents and drift are not timed.
+// isLateAttack reports whether a simulated run heals before a fault is due. Accidents and drift are not timed.
 func (f scheduleFile) isLateAttack(s schedule.Strike) bool {
 	return s.Place == "" && s.Fault != schedule.Drift && s.At > f.Duration
 }

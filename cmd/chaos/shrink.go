@@ -12,6 +12,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/product/commandline"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -28,14 +29,14 @@ func shrinkCommand() *cobra.Command {
 	s := shrinking{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, Progress: printSmaller}}
 	command := &cobra.Command{
 		Use:   "shrink [FILE]",
-		Short: "Find the fewest faults with which a run still fails, and write them to a schedule file",
+		Short: "Find the fewest faults with which a run still fails",
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
 The run is that of a seed or of a schedule file. First its faults are recorded and replayed, and the same oracle has to
 fire. Then faults are removed for as long as that oracle fires. The result is replayed once more.
 
 Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes, or that the
-command was cancelled: it then writes the best schedule so far.
+command was cancelled: it then writes the smallest schedule that it has found.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),
@@ -45,22 +46,24 @@ command was cancelled: it then writes the best schedule so far.
 				return err
 			}
 			if s.output == "" {
-				return errors.New("--output names a file, or - for standard output")
+				return errors.New("--save-schedule needs a file, or - for standard output")
 			}
 			if s.MaxRuns < 1 || s.CPULimit < 0 || s.StallLimit < 0 {
-				return fmt.Errorf("--calls is at least 1, and no limit is negative")
+				return fmt.Errorf("--max-runs must be at least 1, and limits must not be negative")
 			}
 			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error { return s.shrink(ctx, world, out) })
 		},
 	}
 	s.addFlags(command)
 	flags := command.Flags()
-	flags.StringVarP(&s.output, "output", "o", "", "the file to write; - is standard output")
-	flags.StringVar(&s.json, "json", "", "write the numbers of faults and runs to this file, as JSON")
-	flags.IntVar(&s.MaxRuns, "calls", 2000, "the largest number of runs")
-	flags.DurationVar(&s.CPULimit, "cpu", 0, "end the search after this much processor time; 0: no limit")
+	flags.StringVar(&s.output, saveScheduleFlag, "", "write the shrunken schedule to this `file`, or with - to standard output; required")
+	commandline.AddAlias(flags, saveScheduleFlag, "output", "o")
+	flags.StringVar(&s.json, "json", "", "write the numbers of faults and runs to this `file`, as JSON")
+	flags.IntVar(&s.MaxRuns, "max-runs", 2000, "stop the search after this many runs")
+	commandline.AddAlias(flags, "max-runs", "calls", "")
+	flags.DurationVar(&s.CPULimit, "cpu", 0, "stop the search after this much CPU time; 0 means no limit")
 	addWatchdogFlag(flags, &s.Watchdog)
-	if err := command.MarkFlagRequired("output"); err != nil {
+	if err := command.MarkFlagRequired(saveScheduleFlag); err != nil {
 		panic(err)
 	}
 	return command
@@ -110,14 +113,14 @@ func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 		fmt.Fprintf(out, "seed %d: %s: %s\n", last.Seed, last.Oracle, last.Message)
 	}
 	if r.Oracle == string(campaign.Stalled) {
-		fmt.Fprintf(out, "a world that does not end is not shrunk: the schedule has its %s so far\n", counted(r.After, "fault"))
+		fmt.Fprintf(out, "a run that does not terminate can't be shrunk: the schedule has the %s injected until then\n", counted(r.After, "fault"))
 		return
 	}
 	fmt.Fprintf(out, "%s fires with %s instead of %d, found in %d runs\n", r.Oracle, counted(r.After, "fault"), r.Before, r.Runs)
 	if r.Minimal {
 		return
 	}
-	limit := fmt.Sprintf("--calls %d", s.MaxRuns)
+	limit := fmt.Sprintf("--max-runs %d", s.MaxRuns)
 	switch {
 	case stalled:
 		limit = "the watchdog"

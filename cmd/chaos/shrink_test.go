@@ -16,7 +16,7 @@ import (
 	"lockd/sim"
 )
 
-// brittle is a world that breaks when the seventh of its sixty faults comes about.
+// brittle is a run that breaks when the seventh of its sixty faults comes about.
 func brittle(c sim.Config) sim.Report {
 	var strikes []schedule.Strike
 	if c.Schedule != nil {
@@ -34,7 +34,7 @@ func brittle(c sim.Config) sim.Report {
 	return sim.Report{Verdict: sim.Pass, Strikes: strikes, Simulated: c.Duration}
 }
 
-// shrinkWorld shrinks a world into files of a folder, and returns what is printed.
+// shrinkWorld shrinks a run into files of a folder, and returns what is printed.
 func shrinkWorld(t *testing.T, folder string, shrinker campaign.Shrinker) (string, error) {
 	world, err := campaign.WorldOptions{Profile: "default"}.World(5)
 	require.NoError(t, err)
@@ -67,8 +67,8 @@ func TestShrinkWritesScheduleAndFigures(t *testing.T) {
 // When a limit ends the search, the limit to raise is named. The file is written all the same.
 func TestShrinkNamesTheLimitThatEndedIt(t *testing.T) {
 	for said, limited := range map[string]campaign.Shrinker{
-		"--calls 1 ended the search": {MaxRuns: 1, RunWorld: brittle},
-		"--cpu 1ns ended the search": {MaxRuns: 100, CPULimit: time.Nanosecond, RunWorld: brittle},
+		"--max-runs 1 ended the search": {MaxRuns: 1, RunWorld: brittle},
+		"--cpu 1ns ended the search":    {MaxRuns: 100, CPULimit: time.Nanosecond, RunWorld: brittle},
 	} {
 		folder := t.TempDir()
 		out, err := shrinkWorld(t, folder, limited)

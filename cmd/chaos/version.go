@@ -6,25 +6,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/product/release"
+	"lockd/internal/product/commandline"
 )
 
-func versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version, the commit and the version of Go",
-		Args:  cobra.NoArgs,
-		Run: func(command *cobra.Command, _ []string) {
-			fmt.Fprintln(command.OutOrStdout(), version(campaign.ThisBuild()))
-		},
+// addVersion adds the command version and the flag --version. Both warn if the commit does not identify the sources,
+// because a seed gives the same run only with the same sources.
+func addVersion(root *cobra.Command) {
+	warnIfInexact := func(command *cobra.Command, _ []string) {
+		if build := campaign.ThisBuild(); !build.Exact() {
+			fmt.Fprintf(command.ErrOrStderr(), "chaos: the commit is %s; for an exact one, "+
+				"build or run with -buildvcs=true in a clone without changes\n", build.Commit)
+		}
 	}
-}
-
-// version names the release and the build. If the build's sources are not known, it says how to get an exact commit.
-func version(build campaign.Build) string {
-	text := "chaos " + release.Version + ", " + build.String()
-	if build.Exact() {
-		return text
+	commandline.AddVersion(root, "v").PostRun = warnIfInexact
+	root.PostRun = func(_ *cobra.Command, arguments []string) {
+		if root.Flags().Changed(commandline.VersionFlag) {
+			warnIfInexact(root, arguments)
+		}
 	}
-	return text + "\nFor an exact commit, build or run with -buildvcs=true in a clone without changes."
 }

@@ -2,16 +2,18 @@ package main
 
 import (
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/product/commandline"
 	"lockd/sim"
 )
 
-// target is the one world that a command is about: a seed's, or that of a schedule file.
+// target is the run that a command works on, which a seed or a schedule file identifies.
 type target struct {
 	campaign.WorldOptions
 	seed uint64
@@ -22,22 +24,32 @@ func (t *target) addFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.Uint64Var(&t.seed, "seed", 0, "seed of the run; 0x... is hexadecimal")
 	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run; chaos profiles lists them")
-	flags.IntVar(&t.Nodes, "nodes", 0, "servers, 1 to 9 (default: the profile's)")
+	flags.IntVar(&t.Nodes, "nodes", 0, "number of members, 1 to 9 (default: the profile's)")
 	addSizeFlags(flags, &t.WorldOptions)
 }
 
 func addSizeFlags(flags *pflag.FlagSet, o *campaign.WorldOptions) {
-	flags.IntVar(&o.Clients, "clients", 0, "clients, 1 to 1000 (default: the profile's)")
-	flags.StringVar(&o.Judge, "judge", "", "use only this oracle and the product's own assertions (default: all)")
-	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to an hour (default: the profile's)")
+	flags.IntVar(&o.Clients, "clients", 0, "number of clients, 1 to 1000 (default: the profile's)")
+	flags.StringVar(&o.Judge, "oracle", "", "use only the oracle with this `name`, and the product's own assertions (default: all)")
+	commandline.AddAlias(flags, "oracle", "judge", "")
+	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to 1h; then a majority heals, and every client must be served (default: the profile's)")
 }
 
 func addWatchdogFlag(flags *pflag.FlagSet, d *campaign.Watchdog) {
-	flags.DurationVar(&d.StallLimit, "stall-limit", time.Minute, "give up a world after this much processor time without progress; 0: never")
+	flags.DurationVar(&d.StallLimit, "stall-limit", time.Minute, "abort a run after this much CPU time without progress; 0 means no limit")
 }
 
-// world is the world that the flags or the file name. A file says all there is to say, so none of the flags may be
-// given with it.
+// addJobsFlag adds --jobs. The help describes its default in words, so that the text is the same on every machine.
+func addJobsFlag(flags *pflag.FlagSet, jobs *int, usage string) {
+	flags.IntVar(jobs, "jobs", 0, usage+" (default: the number of available processors)")
+	*jobs = runtime.GOMAXPROCS(0)
+}
+
+// saveScheduleFlag names the file that a command writes a schedule to.
+const saveScheduleFlag = "save-schedule"
+
+// world returns the configuration of the run that the flags or the file describe. A file describes the whole run, so
+// none of these flags may be given with it.
 func (t *target) world(command *cobra.Command, files []string) (sim.Config, error) {
 	if len(files) == 0 {
 		if !command.Flags().Changed("seed") {
@@ -45,9 +57,9 @@ func (t *target) world(command *cobra.Command, files []string) (sim.Config, erro
 		}
 		return t.World(t.seed)
 	}
-	for _, name := range []string{"seed", "profile", "nodes", "clients", "duration", "judge"} {
+	for _, name := range []string{"seed", "profile", "nodes", "clients", "duration", "oracle"} {
 		if command.Flags().Changed(name) {
-			return sim.Config{}, fmt.Errorf("--%s goes with a seed; edit the file instead", name)
+			return sim.Config{}, fmt.Errorf("--%s can't be combined with a schedule file; edit the file instead", name)
 		}
 	}
 	var err error

@@ -15,7 +15,7 @@ import (
 	"lockd/internal/product/certificates"
 )
 
-// certificateReloaders are the certificates of a node, which are read again while it runs.
+// certificateReloaders are the certificates of a member, which are read again while it runs.
 type certificateReloaders []*certificates.Reloader
 
 func given(files certificates.Files) bool {
@@ -23,7 +23,7 @@ func given(files certificates.Files) bool {
 }
 
 // open reads the files. A file that can't be used is no usage error: a renewal may be under way, and the service
-// manager should start the node again.
+// manager should restart the member.
 func (r *certificateReloaders) open(files certificates.Files, base *tls.Config, logger *slog.Logger) (*certificates.Reloader, error) {
 	opened, err := certificates.Open(files, base, logger)
 	if errors.Is(err, certificates.ErrIncomplete) {
@@ -36,8 +36,8 @@ func (r *certificateReloaders) open(files certificates.Files, base *tls.Config, 
 	return opened, nil
 }
 
-// follow reads the files again when they change, and on SIGHUP. It listens for that signal in every node, for two
-// reasons: a renewal then works under nohup, too, and the end of a terminal does not end the node.
+// follow reads the files again when they change, and on SIGHUP. It listens for that signal in every member, for two
+// reasons: a renewal then works under nohup, too, and closing a terminal does not stop the member.
 func (r certificateReloaders) follow(logger *slog.Logger) {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -68,9 +68,9 @@ func (r certificateReloaders) uses() (all []certificates.Use) {
 
 var (
 	expiryDesc = prometheus.NewDesc("lockd_certificate_expiry_timestamp_seconds",
-		"When the certificate in use expires, or the last one of a bundle of authorities, in seconds since 1970.", []string{"setting"}, nil)
+		"When the certificate in use expires, as Unix time. For a bundle of CA certificates, the latest expiry.", []string{"setting"}, nil)
 	reloadDesc = prometheus.NewDesc("lockd_certificate_reload_failures_total",
-		"New files that could not be used, so that the old certificate stayed in use.", []string{"setting"}, nil)
+		"Reloads that failed because the new files were unusable. The old certificate stays in use.", []string{"setting"}, nil)
 )
 
 // Describe announces the metrics.

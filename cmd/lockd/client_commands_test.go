@@ -69,7 +69,7 @@ func TestSessionsAreClosed(t *testing.T) {
 	require.Equal(t, `{"closed":["`+second+`"]}`+"\n", got.out)
 	require.Contains(t, got.errors, `close "`+first+`": refused: unknown session`)
 	require.Contains(t, ask(t, "sessions", "close").errors, "SESSION is missing")
-	require.Contains(t, ask(t, "sessions", "close", first, "x").errors, `SESSION: "x" is no number`)
+	require.Contains(t, ask(t, "sessions", "close", first, "x").errors, `SESSION: "x" is not a number`)
 	require.Equal(t, exitUsage, ask(t, "sessions", "clsoe").code)
 }
 
@@ -88,15 +88,15 @@ func TestAcquireKeepsItsSessionAliveWhileItWaits(t *testing.T) {
 func TestBadArgumentsAreNamed(t *testing.T) {
 	t.Parallel()
 	for says, arguments := range map[string][]string{
-		`TOKEN: "x" is no number`:                                 {"release", "a", "x"},
-		`SESSION: "-1" is no number`:                              {"renew", "--", "-1"},
-		"lockd check: TOKEN is missing; the form is: lockd check": {"check", "a"},
-		"--ttl 100ms: a TTL is from 1s to 24h":                    {"acquire", "a", "--ttl", "0.1"},
-		`the name "" has 0 bytes: a name is 1 to 255 bytes`:       {"acquire", ""},
-		"--value has 5000 bytes: a value is at most 4096 bytes":   {"acquire", "a", "--value", string(make([]byte, 5000))},
-		"--wait 27h46m40s: a wait is at most 24h, or forever":     {"lock", "-w", "100000", "a", "--", "true"},
-		"--at-least 25h0m0s: a minimum time is from 0 to 24h":     {"lock", "--at-least", "25h", "a", "--", "true"},
-		"is not host:port":                                        {"show", "a", "--endpoints", "here"},
+		`TOKEN: "x" is not a number`:                            {"release", "a", "x"},
+		`SESSION: "-1" is not a number`:                         {"renew", "--", "-1"},
+		"lockd check: TOKEN is missing; usage: lockd check":     {"check", "a"},
+		"--ttl 100ms: a TTL is from 1s to 24h":                  {"acquire", "a", "--ttl", "0.1"},
+		`the name "" has 0 bytes: a name is 1 to 255 bytes`:     {"acquire", ""},
+		"--value has 5000 bytes: a value is at most 4096 bytes": {"acquire", "a", "--value", string(make([]byte, 5000))},
+		"--wait 27h46m40s: a wait is at most 24h, or forever":   {"lock", "-w", "100000", "a", "--", "true"},
+		"--at-least 25h0m0s: a minimum time is from 0 to 24h":   {"lock", "--at-least", "25h", "a", "--", "true"},
+		"is not host:port":                                      {"show", "a", "--endpoints", "here"},
 	} {
 		got := ask(t, arguments...)
 		require.Equal(t, exitUsage, got.code, got.errors)

@@ -22,9 +22,9 @@ func newAcquire() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "acquire NAME",
 		Short: "Acquire a lock that lasts for its TTL",
-		Long: `Acquire a lock in a new session, and exit. The lock is held until lockd release, or until its TTL has passed since
-this command ended. lockd renew SESSION starts the TTL again. While the command waits for the lock, it keeps the
-session alive.`,
+		Long: `Acquire a lock in a new session, print its token, and exit. The lock is held until lockd release, or until its TTL has
+passed since this command exited. lockd renew SESSION restarts the TTL. While this command waits for the lock, it renews
+the session itself.`,
 		Args: takes("NAME"),
 	}
 	printer, servers, request := newPrinter(command), newServerFlags(command), newLockRequest(command, 30*time.Second, "print only the token, and nothing if another client holds the lock")
@@ -49,8 +49,8 @@ func (a acquired) text(table io.Writer) {
 	row(table, "ttl", a.TTL)
 }
 
-// acquireOnce waits without end only in the lock's queue. If no server can be reached, or the servers refuse for now,
-// it ends after the timeout.
+// acquireOnce waits indefinitely only in the lock's queue. If no server can be reached, or the servers refuse for now,
+// it returns after the timeout.
 func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, name string) (client.Grant, error) {
 	if err := request.check(name); err != nil {
 		return client.Grant{}, err
@@ -68,7 +68,7 @@ func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, na
 	ctx, cancel := servers.within(context.Background())
 	defer cancel()
 	if err := session.Orphan(ctx); err != nil {
-		_ = closeSession(session, err) // if this fails, the session ends with its TTL
+		_ = closeSession(session, err) // if this fails, the session expires after its TTL
 		return client.Grant{}, explainWait(err)
 	}
 	return grant, nil
@@ -76,7 +76,7 @@ func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, na
 
 func newRelease() *cobra.Command {
 	command := &cobra.Command{
-		Use: "release NAME TOKEN", Short: "Release a lock by its token",
+		Use: "release NAME TOKEN", Short: "Release a lock by its token", SuggestFor: []string{"unlock"},
 		Long: "Release a lock by its token, no matter which session holds it. A stale token is refused, and nothing changes.",
 		Args: takes("NAME", "TOKEN"),
 	}

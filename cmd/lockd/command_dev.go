@@ -18,27 +18,27 @@ import (
 	"lockd/raft"
 )
 
-// A cluster of lockd dev: node i serves gRPC at the base port plus ten times i, members at the next port, HTTP at the
-// one after.
+// A cluster of lockd dev: member i serves gRPC at the base port plus ten times i, other members at the next port, and
+// HTTP at the port after that.
 const (
 	devNodes    = 3
 	devBasePort = 7400
 	devStride   = 10
 )
 
-// readyTimeout bounds how long a new cluster of three nodes in one process may take to find a leader.
+// readyTimeout bounds how long a new cluster of three members in one process may take to find a leader.
 const readyTimeout = 30 * time.Second
 
 func newDev() *cobra.Command {
 	command := &cobra.Command{
-		Use: "dev", Short: "Run three nodes in this process, to try lockd out", Args: takes(),
-		Long: `Run a cluster of three nodes in this process. Only this machine can reach it. The nodes serve gRPC on the base port,
-the base port + 10 and the base port + 20. The next port of each is for the other nodes, and the one after it for HTTP.
-Ctrl-C stops the cluster, and so does closing the terminal.`,
+		Use: "dev", Short: "Run a local cluster of three members, to try lockd", Args: takes(),
+		Long: `Run a cluster of three members in this process. Only this machine can reach it. The members serve gRPC on the base
+port, the base port + 10 and the base port + 20. Each member listens for the other members on its gRPC port + 1, and
+serves HTTP on its gRPC port + 2. Ctrl-C stops the cluster, and so does closing the terminal.`,
 	}
 	printer, logging := newPrinter(command), newLogging(command, "error")
-	data := command.Flags().String("data", "", "`directory` for data (default: a temporary one, removed at the end)")
-	base := command.Flags().Uint16("base-port", devBasePort, "the first port")
+	data := command.Flags().String("data", "", "data `directory` (default: a temporary directory, removed on exit)")
+	base := command.Flags().Uint16("base-port", devBasePort, "gRPC `port` of the first member")
 	above, hosts := addAboveFlag(command.Flags()), addHTTPHostsFlag(command)
 	memory := addMemoryFlag(command.Flags())
 	command.RunE = func(command *cobra.Command, _ []string) error {
@@ -72,7 +72,7 @@ func runDev(printer *printer, config daemon.Config, data string, base int) (err 
 		return err
 	}
 	about := describeDev(nodes, data)
-	// Standard output often shares a pipe with the log. The nodes serve, and stop on a signal, even if nobody reads it.
+	// Standard output often shares a pipe with the log. Members serve, and stop on a signal, even if nobody reads it.
 	go func() {
 		if err := printer.print(about, about.text); err != nil {
 			config.Logger.Error("the addresses could not be printed", "cause", err)
@@ -81,7 +81,7 @@ func runDev(printer *printer, config daemon.Config, data string, base int) (err 
 	return untilStopped(nodes, signals)
 }
 
-// startDev starts the nodes. The configuration has what is the same for all of them.
+// startDev starts the members. config has the settings that they share.
 func startDev(config daemon.Config, data string, base int) (nodes []*daemon.Daemon, err error) {
 	at := func(i, offset int) string {
 		return net.JoinHostPort("127.0.0.1", strconv.Itoa(base+devStride*i+offset))
@@ -103,7 +103,7 @@ func startDev(config daemon.Config, data string, base int) (nodes []*daemon.Daem
 	return nodes, nil
 }
 
-// awaitReady returns when every node accepts calls.
+// awaitReady returns when every member accepts calls.
 func awaitReady(nodes []*daemon.Daemon) error {
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
@@ -141,9 +141,9 @@ func describeDev(nodes []*daemon.Daemon, data string) devCluster {
 }
 
 func (d devCluster) text(out io.Writer) {
-	fmt.Fprintf(out, "lockd is ready: three nodes, data in %s\n\n", d.Data)
+	fmt.Fprintf(out, "lockd is ready: three members, data in %s\n\n", d.Data)
 	for i := range d.Endpoints {
-		fmt.Fprintf(out, "  node %d   gRPC %s   %s\n", i+1, d.Endpoints[i], d.HTTP[i])
+		fmt.Fprintf(out, "  member %d   gRPC %s   %s\n", i+1, d.Endpoints[i], d.HTTP[i])
 	}
 	endpoints := ""
 	if strings.Join(d.Endpoints, ",") != strings.Join(defaultEndpoints, ",") {

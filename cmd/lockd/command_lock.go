@@ -17,7 +17,7 @@ import (
 	"lockd/internal/product/supervise"
 )
 
-// releaseTimeout bounds how long lock waits for the servers to release the lock, when its command has ended.
+// releaseTimeout bounds how long lock waits for the servers to release the lock, after its command has exited.
 const releaseTimeout = 4 * time.Second
 
 // answerTimeout is how long servers may take to answer if the user's wait is shorter or over. A connection to a far
@@ -36,32 +36,32 @@ func newLock(environment []string) *cobra.Command {
 and the lock's name in LOCKD_NAME. Signals are forwarded to it.
 
 The lock is lost if no server can be reached for most of the TTL. The command and its child processes then get SIGTERM,
-and are killed before another client can be granted the lock. The exit code is 74. A process that runs as
-another user, as with sudo, can't be killed: lockd then warns, and waits for it. Put sudo before lockd instead.
+and are killed before another client can be granted the lock. The exit code is then 74. A process that runs as another
+user, as with sudo, can't be killed: lockd prints a warning, and waits for it to exit. Run sudo lockd lock instead.
 
-In a virtual machine that its host has paused, they are killed only soon after it resumes: no clock there counts the
-pause. Let the resource compare tokens.
+If the host pauses a virtual machine, the processes are killed only shortly after it resumes, because no clock in the
+virtual machine counts the pause. To be safe in that case, let the resource compare tokens.
 
-When the command ends, processes that it has left running are ended before the lock is released. Start those that are to
-stay with a service manager.
+When the command exits, any processes that it has left running are terminated before the lock is released. Use a service
+manager to start processes that must outlive the command.
 
-A job that is due on several machines at once must run on one of them only, however short it is. With --at-least the lock
-stays taken until so long after its grant, also if the command ends or its machine dies before. The time must be longer
-than the machines' clocks are apart, and shorter than the interval of the job:
+Use --at-least for a short job that is scheduled on several machines and must run on only one of them. The lock then
+stays taken for that duration after its grant, even if the command exits or its machine fails earlier. Choose a duration
+that is longer than the clock skew between the machines, and shorter than the interval of the job:
 
     0 3 * * *  lockd lock -n --quiet --at-least 30s jobs/report -- report`,
 		Args: func(command *cobra.Command, arguments []string) error {
 			// Without the dashes, lockd would take the command's options for its own.
 			if command.ArgsLenAtDash() != 1 || len(arguments) < 2 {
-				return usageError("%s: the form is: lockd lock NAME -- COMMAND, with the flags of lockd before --", command.CommandPath())
+				return usageError("%s: usage: lockd lock NAME -- COMMAND, with the flags of lockd before --", command.CommandPath())
 			}
 			return nil
 		},
 	}
 	flags := command.Flags()
 	servers, request := newServerFlags(command), newLockRequest(command, 15*time.Second, "print nothing if another client holds the lock")
-	flags.Var(&request.atLeast, "at-least", "keep the lock taken until so long after its grant, also if the command ends before")
-	conflict := flags.Uint8P("conflict-exit-code", "E", exitNo, "exit code if another client holds the lock")
+	flags.Var(&request.atLeast, "at-least", "keep the lock taken for at least this duration after its grant, even if the command exits earlier")
+	conflict := flags.Uint8P("conflict-exit-code", "E", exitNo, "exit `code` if another client holds the lock")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		err := runLocked(servers, request, command.ErrOrStderr(), environment, arguments[0], arguments[1:])
 		return request.refused(err, int(*conflict))
@@ -99,7 +99,7 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 		releaseUnused(request, reached, mutex)
 	}
 	if late := closeSession(session, nil); late != nil && exitCode(err) != exitLost {
-		fmt.Fprintf(notes, "lockd: the lock %q could not be released, and ends with its TTL: %s\n", name, oneLine(late))
+		fmt.Fprintf(notes, "lockd: the lock %q could not be released, and will expire after its TTL: %s\n", name, oneLine(late))
 	}
 	return err
 }
@@ -178,7 +178,7 @@ func takeLock(servers *serverFlags, request *lockRequest, reached *client.Client
 	}
 	if err != nil {
 		releaseUnused(request, reached, mutex)
-		_ = closeSession(session, err) // if this fails, the session ends with its TTL
+		_ = closeSession(session, err) // if this fails, the session expires after its TTL
 		return nil, nil, explainWait(err)
 	}
 	return session, mutex, nil
@@ -231,8 +231,8 @@ func openSession(ctx context.Context, servers *serverFlags, request *lockRequest
 	return reached.NewSession(ctx, time.Duration(*request.ttl))
 }
 
-// closeSession releases the lock. It does not wait for long: the command has ended, and its exit status matters more.
-// If the servers did not answer before, they are hardly waited for.
+// closeSession releases the lock. It does not wait for long: the command has exited, and its status matters more.
+// If the servers did not answer before, the timeout is much shorter.
 func closeSession(session *client.Session, before error) error {
 	timeout := releaseTimeout
 	if errors.Is(before, context.DeadlineExceeded) {

@@ -21,10 +21,10 @@ import (
 func newMember() *cobra.Command {
 	group := newGroup("member", "List and change the members of the cluster", newMemberList(), newMemberAdd(), newMemberReplace(),
 		newMemberPromote(), newMemberUpdate(), newMemberRemove())
-	group.Long = `List and change the members of the cluster. Changes are made one at a time: the next one waits. A warning
-precedes each change after which no further voter may fail.
+	group.Long = `List and change the members of the cluster. The cluster makes one change at a time, and further changes wait. The
+commands warn before a change after which one more failure would stop the cluster.
 
-To replace member 3, whose machine is lost for good, by member 4:
+To replace member 3, whose machine is permanently lost, with member 4:
 
   on the new machine:   lockd serve --id 4 --join ...          it logs its incarnation
   from anywhere:        lockd member replace 3 4=10.0.0.4:7401 --incarnation 8c1f03a2b6d94e57
@@ -34,8 +34,8 @@ To let member 3 rejoin after it has lost its data directory:
   on the machine:       lockd serve --id 3 --join ...          it logs its incarnation
   from anywhere:        lockd member replace 3 3=10.0.0.3:7401 --incarnation 5be20d7741a9c86f
 
-A member whose address has changed announces the new one, as its own entry in --peers has it. If the member does not
-run, or the others need a different address:
+A member whose address has changed announces the new address from its own entry in --peers. If that member is not
+running, or the other members must use a different address:
 
   from anywhere:        lockd member update 3=10.0.0.9:7401`
 	return group
@@ -50,7 +50,7 @@ type memberRow struct {
 	Heard       bool    `json:"heard"`
 	Lag         *number `json:"lag,omitempty"`         // nil: the row is the leader's own, or the lag is unknown
 	Unreachable string  `json:"unreachable,omitempty"` // why the leader can't send to it
-	Supports    int     `json:"supports,omitempty"`    // the latest version that its program can read; zero: this leader has not heard it
+	Supports    int     `json:"supports,omitempty"`    // the latest version that its binary supports, or 0 if unknown
 }
 
 type memberList struct {
@@ -61,9 +61,9 @@ type memberList struct {
 func newMemberList() *cobra.Command {
 	command := &cobra.Command{
 		Use: "list", Short: "List the members as the leader sees them", Args: takes(),
-		Long: `List the members as the leader sees them. A learner receives the log, and becomes a voter when it has caught up. One
-that is too slow stays a learner. A member that is leaving counts until the change is done. The exit code is 69 if no
-leader is found.`,
+		Long: `List the members as the leader sees them. A learner receives the log, and becomes a voter when it has caught up. A
+learner that is too slow is not promoted. A member that is leaving still counts as a voter until the change is complete.
+The exit code is 69 if no leader is found.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
@@ -162,9 +162,10 @@ func (l memberList) text(table io.Writer) {
 
 func newMemberAdd() *cobra.Command {
 	command := &cobra.Command{
-		Use: "add ID=HOST:PORT", Short: "Add a node as a learner, which becomes a voter when it has caught up", Args: takes("ID=HOST:PORT"),
-		Long: `Add a node that was started with --join. It receives the log as a learner, and the leader makes it a voter when it has
-caught up. HOST:PORT is where it listens for other members. To take the place of a member, use lockd member replace.`,
+		Use: "add ID=HOST:PORT", Short: "Add a member as a learner, which becomes a voter when it has caught up", Args: takes("ID=HOST:PORT"),
+		Long: `Add a member that was started with --join. It receives the log as a learner, and the leader promotes it to a voter when
+it has caught up. HOST:PORT is the address at which it listens for other members. To replace an existing member, use
+lockd member replace.`,
 	}
 	incarnation, change := addIncarnationFlag(command), newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -178,7 +179,7 @@ caught up. HOST:PORT is where it listens for other members. To take the place of
 }
 
 func addIncarnationFlag(command *cobra.Command) *string {
-	return command.Flags().String("incarnation", "", "hexadecimal `number` of the node's data directory, which the node logs")
+	return command.Flags().String("incarnation", "", "hexadecimal `number` that identifies the new member's data directory, from its log; required")
 }
 
 // parseNewMember reads ID=HOST:PORT and the value of --incarnation.
@@ -189,7 +190,7 @@ func parseNewMember(text, incarnation string) (raft.Member, error) {
 	}
 	parsed, err := strconv.ParseUint(incarnation, 16, 64)
 	if err != nil || parsed == 0 {
-		return raft.Member{}, usageError("--incarnation %q is no hexadecimal number: take it from the log of the new node", incarnation)
+		return raft.Member{}, usageError("--incarnation %q is not a hexadecimal number: take it from the log of the new member", incarnation)
 	}
 	return raft.Member{ID: id, Incarnation: parsed, Address: address}, nil
 }
@@ -197,9 +198,9 @@ func parseNewMember(text, incarnation string) (raft.Member, error) {
 func newMemberUpdate() *cobra.Command {
 	command := &cobra.Command{
 		Use: "update ID=HOST:PORT", Short: "Change a member's address", Args: takes("ID=HOST:PORT"),
-		Long: `Change the address at which the other members look for a member first. They also try the address in their own --peers,
-and the one that the member announces, which is its own entry in its --peers. Use this command only if the announced
-address does not work for the others, or if the member does not run.`,
+		Long: `Change the address that the other members try first when they connect to a member. They also try the address in their
+own --peers, and the address that the member announces, which is its own entry in its --peers. You need this command
+only if the announced address does not work for the others, or if the member is not running.`,
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -236,7 +237,7 @@ func latestMembership(inspections []inspection) (raft.Membership, error) {
 		}
 	}
 	if latest == nil {
-		return raft.Membership{}, fail(exitUnavailable, "no server at --endpoints has told the members of the cluster")
+		return raft.Membership{}, fail(exitUnavailable, "no server at --endpoints has reported the members of the cluster")
 	}
 	return latest.Membership, nil
 }
@@ -254,8 +255,8 @@ func parseMember(text string) (raft.ID, string, error) {
 
 func newMemberPromote() *cobra.Command {
 	command := &cobra.Command{
-		Use: "promote ID", Short: "Make a learner a voter at once", Args: takes("ID"),
-		Long: "Make a learner a voter at once, even if it is too slow. The cluster may then have to wait for it.",
+		Use: "promote ID", Short: "Promote a learner to a voter immediately", Args: takes("ID"),
+		Long: "Promote a learner to a voter immediately, even if it is too slow. The cluster may then have to wait for it.",
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -271,7 +272,7 @@ func newMemberPromote() *cobra.Command {
 func newMemberRemove() *cobra.Command {
 	command := &cobra.Command{
 		Use: "remove ID", Short: "Remove a voter or a learner", Args: takes("ID"),
-		Long: `Remove a voter or a learner, whether it runs or not. A leader hands leadership over first. Delete the member's data
+		Long: `Remove a voter or a learner, whether it is running or not. A leader transfers leadership first. Delete the member's data
 directory afterwards: it can't be used again.`,
 	}
 	change := newMemberChange(command)

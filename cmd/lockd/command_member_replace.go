@@ -22,15 +22,16 @@ const incomplete = "the replacement is not complete, and the same command contin
 
 func newMemberReplace() *cobra.Command {
 	command := &cobra.Command{
-		Use: "replace OLD NEW=HOST:PORT", Short: "Replace a member by a new node, in the safe order", Args: takes("OLD", "NEW=HOST:PORT"),
-		Long: `Replace the member OLD by a node that was started with --join, and wait until that node votes. HOST:PORT is where it
-listens for other members. NEW may be the same number as OLD, if that member has lost its data directory.
+		Use: "replace OLD NEW=HOST:PORT", Short: "Replace a member with a new one, in the safe order", Args: takes("OLD", "NEW=HOST:PORT"),
+		Long: `Replace the member OLD with the member NEW, which was started with --join, and wait until NEW is a voter. HOST:PORT is
+the address at which NEW listens for other members. NEW may be the same ID as OLD if that member has lost its data
+directory.
 
-If OLD is silent, it is removed first, so that a failure of the new node can't stop the cluster. If OLD is healthy, it is
-removed last, when the new node has caught up.
+If OLD does not respond, it is removed first, so that a failure of NEW can't stop the cluster. If OLD is healthy, it is
+removed last, when NEW has caught up.
 
-The command waits for as long as the new node catches up, and for --timeout if anything else holds it up. After an
-interruption or an error, run it again with the same arguments: it continues where it stopped.`,
+The command waits without a limit while NEW is catching up, and for --timeout if anything else blocks the replacement.
+After an interruption or an error, run it again with the same arguments: it continues where it stopped.`,
 	}
 	incarnation, change := addIncarnationFlag(command), newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -88,7 +89,7 @@ func (r replacement) next(v memberView) (replaceStep, error) {
 	case remains && v.health(r.old) == memberUncertain:
 		return waitStep("the leader can't tell yet whether member %d is healthy", r.old), nil
 	case remains && r.old == r.added.ID:
-		return replaceStep{}, usageError("member %d is healthy, so its number is taken: stop it first, or give the new node another number", r.old)
+		return replaceStep{}, usageError("member %d is healthy, so its number is taken: stop it first, or give the new member another number", r.old)
 	}
 	step := r.addition()
 	if voters := v.votersAfter(*step.change); !remains && len(v.down(voters)) > 0 && v.spare(voters) <= 0 {
@@ -99,7 +100,7 @@ func (r replacement) next(v memberView) (replaceStep, error) {
 	return step, nil
 }
 
-// afterJoin returns the next step when the new node is a member, and the old one is gone or not silent.
+// afterJoin returns the next step when the new member is a member, and the old one is gone or not silent.
 func (r replacement) afterJoin(v memberView, joined raft.Member, oldRemains bool) (replaceStep, error) {
 	votes, state := slices.Contains(v.voters(), joined.ID), v.health(joined.ID)
 	progress, _ := v.progress(joined.ID)

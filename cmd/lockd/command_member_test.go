@@ -83,14 +83,14 @@ func TestAMemberIsReplacedByCommands(t *testing.T) {
 func TestMemberCommandsRefuseNonsense(t *testing.T) {
 	t.Parallel()
 	for says, arguments := range map[string][]string{
-		`"4" is not of the form ID=HOST:PORT`:          {"add", "4"},
-		`"3" is not of the form ID=HOST:PORT`:          {"update", "3"},
-		`"0=a:1" is not of the form`:                   {"add", "0=a:1"},
-		`"here" is not of the form host:port`:          {"add", "4=here"},
-		`--incarnation "" is no hexadecimal number`:    {"add", "4=a:1"},
-		`--incarnation "0" is no hexadecimal number`:   {"add", "4=a:1", "--incarnation", "0"},
-		`ID: "four" is no number`:                      {"remove", "four"},
-		`there is no command "ad" (did you mean add?)`: {"ad"},
+		`"4" is not of the form ID=HOST:PORT`:           {"add", "4"},
+		`"3" is not of the form ID=HOST:PORT`:           {"update", "3"},
+		`"0=a:1" is not of the form`:                    {"add", "0=a:1"},
+		`"here" is not of the form host:port`:           {"add", "4=here"},
+		`--incarnation "" is not a hexadecimal number`:  {"add", "4=a:1"},
+		`--incarnation "0" is not a hexadecimal number`: {"add", "4=a:1", "--incarnation", "0"},
+		`ID: "four" is not a number`:                    {"remove", "four"},
+		`there is no command "ad" (did you mean add?)`:  {"ad"},
 	} {
 		got := lockd(nil, append([]string{"member"}, arguments...)...)
 		require.Equal(t, exitUsage, got.code, got.errors)

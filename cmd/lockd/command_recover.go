@@ -18,31 +18,30 @@ import (
 	"lockd/wal"
 )
 
-const newClusterHelp = `Sessions and locks are lost: clients have to acquire their locks again. The tokens of the new
-cluster are higher than all that the old one granted, even after %[1]s was written. Resources
-that compare tokens therefore refuse the old holders.
+const newClusterHelp = `All sessions and locks are lost, so clients have to acquire their locks again. The tokens of the new cluster are higher
+than all tokens that the old cluster granted, including those granted after %[1]s was written. Resources that compare
+tokens therefore refuse the old holders.
 
-First stop the other members of the old cluster for good. If they are a majority, they still serve
-clients. An old holder believes in its lease for up to a TTL after that. So give --grant-delay the
-longest TTL that clients use, or wait that long before you start the new cluster.
+First stop the other members of the old cluster permanently: if they are a majority, they still serve clients. An old
+holder may consider its lease valid for up to one TTL after that. Set --grant-delay to the longest TTL that clients use,
+or wait that long before you start the new cluster.
 
-Without --confirm, the command only prints what will be lost. With it, the command creates the
-directory --into, with a subdirectory for each member of --members. Move each to its member's
-machine, and start lockd serve there. Never start two copies of one.
+Without --confirm, the command only prints what will be lost. With --confirm, it creates the directory --into, with one
+subdirectory for each member in --members. Move each subdirectory to its member's machine, and start lockd serve on it.
+Never start two copies of the same subdirectory.
 
-Members find each other by --peers, and by the addresses that the new cluster stores: those given in
+Members find each other through --peers, and through the addresses that the new cluster stores: those given in
 --members, as in 1=10.0.0.1:7401, and those in %[1]s.
 
-If the old cluster was recovered before from other data than %[1]s, give --above the highest
-token that a resource has seen since, or the one that the earlier recovery printed. Otherwise the
-new tokens may be lower than those.`
+If the old cluster was already recovered once from data other than %[1]s, set --above to the highest token that a
+resource has seen since, or to the token that the earlier recovery printed. Otherwise the new tokens may be lower.`
 
 func newRecover() *cobra.Command {
 	const what = "DIRECTORY"
 	return newClusterCommand(&cobra.Command{
-		Use: "recover DIRECTORY", Short: "Start a new cluster after a majority is lost for good", Args: takes("DIRECTORY"),
-		Long: `Start a new cluster from the data DIRECTORY of one member, after most members are lost for good. No
-node may run on it. It is kept, and marked: lockd serve refuses it from then on.
+		Use: "recover DIRECTORY", Short: "Bootstrap a new cluster after a majority is permanently lost", Args: takes("DIRECTORY"),
+		Long: `Bootstrap a new cluster from the data DIRECTORY of one member, after a majority of the members is permanently lost. No
+member may be running on DIRECTORY. The command keeps the directory, but marks it so that lockd serve refuses it.
 
 ` + fmt.Sprintf(newClusterHelp, what),
 	}, daemon.ExamineDirectory)
@@ -51,8 +50,8 @@ node may run on it. It is kept, and marked: lockd serve refuses it from then on.
 func newSnapshotRestore() *cobra.Command {
 	const what = "FILE"
 	return newClusterCommand(&cobra.Command{
-		Use: "restore FILE", Short: "Start a new cluster from a saved snapshot", Args: takes("FILE"),
-		Long: "Start a new cluster from FILE, which lockd snapshot save has written, after the old cluster is lost for good.\n\n" +
+		Use: "restore FILE", Short: "Bootstrap a new cluster from a saved snapshot", Args: takes("FILE"),
+		Long: "Bootstrap a new cluster from FILE, which lockd snapshot save has written, after the old cluster is permanently lost.\n\n" +
 			fmt.Sprintf(newClusterHelp, what),
 	}, daemon.ExamineSnapshot)
 }
@@ -69,11 +68,11 @@ type newClusterFlags struct {
 func newClusterCommand(command *cobra.Command, examine func(path string) (*daemon.Salvage, error)) *cobra.Command {
 	var s newClusterFlags
 	flags := command.Flags()
-	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401")
-	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member")
-	flags.Uint64Var(&s.above, "above", 0, "the highest `token` of an earlier recovery of the old cluster, if there was one")
+	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
+	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member; required")
+	flags.Uint64Var(&s.above, "above", 0, "bootstrap the cluster with tokens above this `token`; needed only after an earlier recovery of the old cluster")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
-	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "let the new cluster grant no lock for this long; give the longest TTL that clients use")
+	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
 	printer := newPrinter(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) (err error) {
 		if len(s.members.ids) == 0 || s.into == "" {
@@ -117,7 +116,7 @@ func (s *newClusterFlags) carryOut(printer *printer, report recoveryReport, salv
 func explainSalvageError(err error) error {
 	switch {
 	case errors.Is(err, wal.ErrInUse):
-		return fail(exitSystem, "%w: a node runs on it; a cluster that still runs is not recovered", err)
+		return fail(exitSystem, "%w: a member is running on it, and a running cluster must not be recovered", err)
 	case errors.Is(err, wal.ErrUnformed):
 		return fail(exitSystem, "%w: there is nothing in it to recover", err)
 	case errors.Is(err, daemon.ErrNoSnapshot):

@@ -40,24 +40,25 @@ type serveFlags struct {
 
 func newServe() *cobra.Command {
 	command := &cobra.Command{
-		Use: "serve", Short: "Run one node of a cluster", Args: takes(),
-		Long: `Run one node of a cluster. All nodes have the same --peers, and each has its own --id and --data:
+		Use: "serve", Short: "Run one member of a cluster", Args: takes(),
+		Long: `Run one member of a cluster. All members have the same --peers, and each has its own --id and --data:
 
   lockd serve --id 1 --data /var/lib/lockd --peers 1=10.0.0.1:7401,2=10.0.0.2:7401,3=10.0.0.3:7401 \
     --listen 10.0.0.1:7400 --http-listen 10.0.0.1:7402 \
     --peer-cert peer.pem --peer-key peer.key --peer-ca ca.pem --client-cert server.pem --client-key server.key
 
-To add a node to a running cluster, start it with --join, an --id that no member has, an empty --data, and --peers with
-itself added. It logs the lockd member add command that adds it. To replace a member, see lockd help member.
+To add a member to a running cluster, start it with --join, an unused --id, an empty --data, and --peers with its own
+entry added. It logs the lockd member add command that adds it. To replace a member, see lockd help member.
 
-A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, give all nodes the same --above.
+A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, bootstrap all members with the
+same --above, so that the new tokens are higher than the old ones.
 
-Without TLS files, a node listens on loopback addresses only, unless --insecure is given.
+Without TLS files, a member listens only on loopback addresses, unless --insecure is given.
 
-Certificates, keys and authorities are read again when their files change, and at once on SIGHUP. No connection is
-dropped. All other settings are read at the start only.
+Certificates, keys and CA certificates are reloaded when their files change, and immediately on SIGHUP, without dropping
+connections. All other settings are read only at startup.
 
-SIGTERM and SIGINT hand leadership over and stop the node. A second signal ends it at once.`,
+On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}
 	s := newServeFlags(command)
 	command.RunE = func(command *cobra.Command, _ []string) error {
@@ -76,38 +77,38 @@ SIGTERM and SIGINT hand leadership over and stop the node. A second signal ends 
 func newServeFlags(command *cobra.Command) *serveFlags {
 	flags := command.Flags()
 	s := &serveFlags{logging: newLogging(command, "info")}
-	flags.Var(&s.id, "id", "this node's `number` in --peers")
-	flags.StringVar(&s.data, "data", "", "`directory` for data, created if it does not exist")
-	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `number=host:port,...`")
-	flags.BoolVar(&s.join, "join", false, "join a running cluster instead of forming a new one, if --data is empty")
+	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
+	flags.StringVar(&s.data, "data", "", "data `directory`, created if it does not exist; required")
+	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")
+	flags.BoolVar(&s.join, "join", false, "join a running cluster instead of bootstrapping a new one, if --data is empty")
 	s.above = addAboveFlag(flags)
-	flags.StringVar(&s.listen, "listen", "127.0.0.1:7400", "where to serve clients by gRPC")
-	flags.StringVar(&s.peerListen, "peer-listen", "", "where to listen for other members (default: as in --peers)")
-	flags.StringVar(&s.httpListen, "http-listen", "127.0.0.1:7402", "where to serve HTTP: JSON, metrics, health; or none")
-	flags.StringVar(&s.advertise, "advertise", "", "address to announce to clients (default: --listen)")
-	flags.StringVar(&s.advertiseHTTP, "advertise-http", "", "address to announce to HTTP clients (default: --http-listen)")
+	flags.StringVar(&s.listen, "listen", "127.0.0.1:7400", "`address` at which to serve clients over gRPC")
+	flags.StringVar(&s.peerListen, "peer-listen", "", "`address` at which to listen for other members (default: this member's entry in --peers)")
+	flags.StringVar(&s.httpListen, "http-listen", "127.0.0.1:7402", "`address` at which to serve the HTTP API, metrics and health checks, or none")
+	flags.StringVar(&s.advertise, "advertise", "", "`address` to announce to gRPC clients (default: --listen)")
+	flags.StringVar(&s.advertiseHTTP, "advertise-http", "", "`address` to announce to HTTP clients (default: --http-listen)")
 	s.httpHosts = addHTTPHostsFlag(command)
 	s.peerFiles.Prefix, s.clientFiles.Prefix = "--peer-", "--client-"
-	flags.StringVar(&s.peerFiles.Certificate, "peer-cert", "", "`file` with the certificate to show to other members")
-	flags.StringVar(&s.peerFiles.Key, "peer-key", "", "`file` with its key")
-	flags.StringVar(&s.peerFiles.Authorities, "peer-ca", "", "`file` with the authorities to trust for other members' certificates")
-	flags.StringVar(&s.clientFiles.Certificate, "client-cert", "", "`file` with the certificate to show to clients, by gRPC and HTTP")
-	flags.StringVar(&s.clientFiles.Key, "client-key", "", "`file` with its key")
-	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the authorities to trust for clients' certificates, which are then required except for health probes")
+	flags.StringVar(&s.peerFiles.Certificate, "peer-cert", "", "`file` with the certificate to present to other members")
+	flags.StringVar(&s.peerFiles.Key, "peer-key", "", "`file` with the private key of --peer-cert")
+	flags.StringVar(&s.peerFiles.Authorities, "peer-ca", "", "`file` with the CA certificates that verify other members")
+	flags.StringVar(&s.clientFiles.Certificate, "client-cert", "", "`file` with the server certificate to present to clients, over gRPC and HTTP")
+	flags.StringVar(&s.clientFiles.Key, "client-key", "", "`file` with the private key of --client-cert")
+	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate")
 	flags.BoolVar(&s.publicMetrics, "public-metrics", false, "with --client-ca: serve /metrics without a client certificate, too")
-	flags.BoolVar(&s.insecure, "insecure", false, "listen on any address without TLS: every machine that reaches it can acquire and release all locks")
+	flags.BoolVar(&s.insecure, "insecure", false, "allow non-loopback addresses without TLS; anyone who can connect can then acquire and release all locks")
 	s.electionTimeout = addDurationFlag(flags, "election-timeout", 300*time.Millisecond,
-		"how long a leader may be silent; the same at all members. The default adapts to slow links and disks, unless --heartbeat is given")
-	s.heartbeat = addDurationFlag(flags, "heartbeat", 50*time.Millisecond, "how often a leader sends heartbeats; the same at all members")
+		"how long a follower waits for the leader before it starts an election; must be the same on all members. The default adapts to slow links and disks, unless --heartbeat is given")
+	s.heartbeat = addDurationFlag(flags, "heartbeat", 50*time.Millisecond, "interval between the leader's heartbeats; must be the same on all members")
 	s.timed = func() bool { return flags.Changed("election-timeout") || flags.Changed("heartbeat") }
 	s.memory = addMemoryFlag(flags)
-	s.scrubInterval = addDurationFlag(flags, "scrub-interval", time.Hour, "how often all files at rest are read, to find damage")
+	s.scrubInterval = addDurationFlag(flags, "scrub-interval", time.Hour, "how often to read the log and snapshot files, to detect corruption at rest")
 	return s
 }
 
 func addHTTPHostsFlag(command *cobra.Command) *[]string {
 	return command.Flags().StringSlice("http-hosts", nil,
-		"host `names` with a dot under which HTTP is served on a loopback address without TLS; other such names are refused")
+		"host `names` to accept when HTTP is served on a loopback address without TLS; other names that contain a dot are refused")
 }
 
 func serve(config daemon.Config, renewals certificateReloaders) error {
@@ -128,7 +129,7 @@ func serve(config daemon.Config, renewals certificateReloaders) error {
 	return untilStopped([]*daemon.Daemon{node}, signals)
 }
 
-// startError is why a node does not start. It names the settings as flags.
+// startError is why a member does not start. It names the settings as flags.
 type startError struct{ cause error }
 
 func (e *startError) Error() string { return settingsHere.Replace(e.cause.Error()) }
@@ -186,7 +187,7 @@ func (s *serveFlags) members() (map[raft.ID]string, error) {
 		return nil, usageError("--peers: %w", err)
 	}
 	if _, listed := members[raft.ID(s.id)]; !listed {
-		return nil, usageError("--peers does not name this node, which is --id %d: %s", s.id, s.peers)
+		return nil, usageError("--peers does not name this member, which is --id %d: %s", s.id, s.peers)
 	}
 	return members, checkMembers(members)
 }
@@ -278,7 +279,7 @@ func (l listener) check(insecure bool) error {
 		return err
 	}
 	if l.advertising != "" && isWildcard(host) {
-		return usageError("%s %s names no address that clients could use: say it with %s", l.setting, l.address, l.advertising)
+		return usageError("%s %s names no address that clients could use: give one with %s", l.setting, l.address, l.advertising)
 	}
 	return nil
 }
@@ -289,7 +290,7 @@ func hostOf(setting, address string) (string, error) {
 		return "", usageError("%s: %q is not of the form host:port", setting, address)
 	}
 	if _, err := net.LookupPort("tcp", port); err != nil || port == "" {
-		return "", usageError("%s: %q has no port: %q is none", setting, address, port)
+		return "", usageError("%s: %q has no port: %q is not a port number", setting, address, port)
 	}
 	return host, nil
 }

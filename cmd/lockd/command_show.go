@@ -47,7 +47,8 @@ func newShow() *cobra.Command {
 	command := &cobra.Command{
 		Use: "show NAME", Short: "Show a lock's holder and its queue", Args: takes("NAME"),
 		Long: `Show a lock's holder, its token, the time left until its session expires, and the waiters in order. A lock that is kept
-for its minimum time (lockd lock --at-least) has no holder: then the last one is shown, and the rest of that time.`,
+for its minimum time (lockd lock --at-least) has no holder. The command then shows its last holder, and how much of the
+minimum time is left.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

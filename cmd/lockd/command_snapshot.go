@@ -19,17 +19,17 @@ type savedSnapshot struct {
 }
 
 func newSnapshot() *cobra.Command {
-	return newGroup("snapshot", "Save a snapshot, or start a new cluster from one", newSnapshotSave(), newSnapshotRestore())
+	return newGroup("snapshot", "Save a snapshot, or bootstrap a new cluster from one", newSnapshotSave(), newSnapshotRestore())
 }
 
 func newSnapshotSave() *cobra.Command {
 	command := &cobra.Command{
 		Use: "save FILE", Short: "Write a snapshot to a file", Args: takes("FILE"),
-		Long: `Write a consistent snapshot to FILE. If the cluster is lost for good, lockd snapshot restore starts a new one from it,
-with higher tokens. Sessions and locks are not restored: clients have to acquire their locks again.
+		Long: `Write a consistent snapshot to FILE. If the cluster is permanently lost, lockd snapshot restore bootstraps a new one
+from the snapshot, with higher tokens. Sessions and locks are not restored: clients have to acquire their locks again.
 
-FILE is written and synced as a whole, or not at all. An existing file is replaced. FILE may also be a device or a named
-pipe. With - the snapshot goes to standard output, and the summary to standard error.`,
+FILE is written atomically and fsynced, and replaces an existing file. It may also be a device or a named pipe. If FILE
+is -, the snapshot goes to standard output, and the summary to standard error.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

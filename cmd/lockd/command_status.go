@@ -16,7 +16,7 @@ import (
 )
 
 // Servers that are down must not delay the status of the others. Once one has answered, the others have three times as
-// long as that took, and statusTimeout at least. Without any answer the command ends after longestStatus.
+// long as that took, and statusTimeout at least. Without any answer the command exits after longestStatus.
 const (
 	statusTimeout = 2 * time.Second
 	longestStatus = 5 * time.Second
@@ -37,7 +37,7 @@ type nodeRow struct {
 	// MissingFirst to MissingLast are the entries that the member can't read any more; zero: none.
 	MissingFirst number `json:"missing_first,omitempty"`
 	MissingLast  number `json:"missing_last,omitempty"`
-	// Version is the one in force, as the member has applied it, and Supports the latest that its program can read.
+	// Version is the one in force, as the member has applied it, and Supports the latest that its binary supports.
 	Version  int `json:"version,omitempty"`
 	Supports int `json:"supports,omitempty"`
 	// InDoubt says that the member has lost its last record, and abstains.
@@ -85,8 +85,8 @@ func newStatus() *cobra.Command {
 		Long: `Show the leader, and the state of each server at --endpoints. Warnings name members that can't be reached, damaged logs,
 and slow disks and links.
 
-LAG is how many entries a member lacks, DISK the usual time to write a record, and LINKS the usual round trip to each
-other member. The exit code is 69 if no leader is known.`,
+LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
+the typical round-trip time to each other member. The exit code is 69 if no leader is known.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
@@ -233,8 +233,8 @@ type transferred struct {
 
 func newTransferLeader() *cobra.Command {
 	command := &cobra.Command{
-		Use: "transfer-leader [ID]", Short: "Hand leadership to another member", Args: takes("[ID]"),
-		Long: "Hand leadership to the member ID, or to the one with the most complete log, and print the new leader.",
+		Use: "transfer-leader [ID]", Short: "Transfer leadership to another member", Args: takes("[ID]"),
+		Long: "Transfer leadership to the member ID, or else to the member with the most complete log, and print the new leader.",
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

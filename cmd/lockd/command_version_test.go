@@ -8,13 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/release"
 )
 
 // Scripts read the version, the commit and the version of Go from the second to the fourth column.
 func TestTheVersionKeepsItsColumns(t *testing.T) {
-	built := builtVersion()
-	require.Equal(t, []string{"lockd", release.Version, dash(built.Revision), built.Go, built.Version}, strings.Fields(lockd(nil, "version").out))
+	built := commandline.BuiltVersion()
+	require.Equal(t, []string{"lockd", release.Version, dash(built.Revision), built.Go, built.Module}, strings.Fields(lockd(nil, "version").out))
 }
 
 func TestTheVersionInJSONHasTheReleaseAndTheModuleVersion(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"lockd/client"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/plaintext"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -28,24 +29,28 @@ const (
 	exitSignal      = 128
 )
 
-const exitCodesHelp = `The exit codes are the same for all commands:
+// exitCodes is the source of `lockd help exit-codes` and of the table in docs/reference.md.
+var exitCodes = []commandline.ExitCode{
+	{Code: 0, Meaning: "Success. For check: the token is the lock's current one."},
+	{Code: exitNo, Meaning: "Another client holds the lock (lock and acquire with -n or -w; " +
+		"lock --conflict-exit-code changes this code), or the token is not the lock's current one (check)."},
+	{Code: exitUsage, Meaning: "A flag, variable, configuration key or argument is invalid. " +
+		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
+	{Code: exitRefused, Meaning: "The servers refused the request: the token is stale, the session has expired " +
+		"or was closed, or a member's version is too old for --at-least."},
+	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost."},
+	{Code: exitSystem, Meaning: "An error on this machine, such as a port or a data directory that is in use, " +
+		"or a file that can't be read or written."},
+	{Code: exitLost, Meaning: "For lock: the lock was lost, and the command was terminated."},
+	{Code: exitLater, Meaning: "The servers refused the request for now, because a limit is reached " +
+		"or a disk is full. Try again later."},
+	{Code: exitNotRunnable, Meaning: "For lock: the command can't be executed."},
+	{Code: exitNotFound, Meaning: "For lock: the command was not found."},
+	{Code: exitSignal, PlusSignal: true, Meaning: "lockd was interrupted by signal n."},
+}
 
-    0  done; for check: the token is the lock's current one
-    1  no: another client holds the lock (lock and acquire with -n or -w; lock --conflict-exit-code
-       changes the code), or the token is not the lock's current one (check)
-   64  usage: a flag, variable, configuration key, argument or value is wrong; recover and snapshot
-       restore: --confirm is missing, and nothing was done
-   65  the servers refused: the token is stale, the session has ended, or a member is too old for --at-least
-   69  no server or no leader was found before --timeout was over, or the answer was lost
-   71  this machine refused: a port in use, a file that can't be read or written, a data directory in use
-   74  lock: the lock was lost, and the command was ended
-   75  the servers refused for now: a limit is reached, or a disk is full; try again later
-  126  lock: the command can't be run
-  127  lock: the command was not found
-  128+n  ended by signal n
-
-lock passes the exit status of its command on, and 128+n when signal n ended it.
-`
+var exitCodesHelp = "The exit codes are the same for all commands:\n\n" + commandline.ExitCodesHelp(exitCodes) +
+	"\nlockd lock exits with the exit status of its command, or with 128+n if signal n killed the command.\n"
 
 // failure is an error with the exit code that it leads to.
 type failure struct {
@@ -100,8 +105,8 @@ func exitCode(err error) int {
 	return exitSystem
 }
 
-// lastRefusal is why the servers refused a call until its time was over, if the reason may pass. The servers were
-// reached then, and that matters more to the caller than the time.
+// lastRefusal returns the temporary refusal that a call received until its deadline, or nil. It shows that the servers
+// were reached, which matters more to the caller than the timeout.
 func lastRefusal(err error) *client.RefusedError {
 	late, is := errors.AsType[*client.OutOfTimeError](err)
 	if !is || !errors.Is(err, context.DeadlineExceeded) {
@@ -155,17 +160,17 @@ func hint(err error) string {
 	}
 	switch {
 	case errors.Is(err, client.ErrUnknownOutcome):
-		return "the answer was lost; look with lockd show"
+		return "the answer was lost; check the result with lockd show"
 	case errors.Is(err, context.DeadlineExceeded) && isHTTP(err):
 		return "an address at --endpoints serves HTTP; give the one at which the server serves gRPC (--listen, port 7400 by default)"
 	case errors.Is(err, context.DeadlineExceeded) && tlsHint(err) != "":
 		return tlsHint(err)
 	case errors.Is(err, errWaitOver):
-		return "do the servers run at --endpoints, and do most of them reach each other?"
+		return "do the servers run at --endpoints, and can a majority of them reach each other?"
 	case errors.Is(err, context.DeadlineExceeded) && exitCode(err) == exitUnavailable:
-		return "do the servers run at --endpoints, and do most of them reach each other? (--timeout waits longer)"
+		return "do the servers run at --endpoints, and can a majority of them reach each other? (--timeout waits longer)"
 	case errors.Is(err, os.ErrPermission):
-		return "may this user do that?"
+		return "does this user have the permission?"
 	}
 	return ""
 }
@@ -177,10 +182,10 @@ func isHTTP(err error) bool {
 }
 
 var statusHints = map[lockfsm.Status]string{
-	lockfsm.Busy:           "lockd show tells who holds it, -w waits for it",
+	lockfsm.Busy:           "lockd show tells who holds it, and -w waits for it",
 	lockfsm.TimedOut:       "lockd show tells who holds it",
 	lockfsm.StaleToken:     "its holder has released or lost the lock; nothing was changed",
-	lockfsm.FutureToken:    "no grant had this token yet",
+	lockfsm.FutureToken:    "this token has not been granted yet",
 	lockfsm.ZeroToken:      "zero is never a token",
 	lockfsm.WrongName:      "the token is another lock's",
 	lockfsm.UnknownSession: "it has expired or was closed; acquire the lock again",

@@ -75,7 +75,7 @@ func TestAnErrorIsOneLineThatSaysWhatToDo(t *testing.T) {
 	require.Contains(t, sentence(&client.RefusedError{Operation: "lock", Status: lockfsm.InvalidName}), "1 to 255 bytes of text")
 	require.Contains(t, sentence(late(&client.RefusedError{Operation: "command", Reason: server.DiskFull})), "the servers refuse for now: disk full; try again later")
 	require.Contains(t, sentence(late(errors.New("connection error: error reading server preface: EOF"))), "--tls?")
-	require.Contains(t, sentence(os.ErrPermission), "may this user do that?")
+	require.Contains(t, sentence(os.ErrPermission), "does this user have the permission?")
 }
 
 func TestEachCommandHasHelp(t *testing.T) {

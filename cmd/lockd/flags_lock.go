@@ -28,11 +28,11 @@ func newLockRequest(command *cobra.Command, ttl time.Duration, quiet string) *lo
 	s := &lockRequest{
 		nonblock: flags.BoolP("nonblock", "n", false, "do not wait if another client holds the lock; overrides --wait"),
 		wait:     waitFlag(client.Forever),
-		ttl:      addDurationFlag(flags, "ttl", ttl, "how long the lock lasts without a renewal, from 1s to 24h"),
-		value:    flags.String("value", "", "text to show with the lock while it is held"),
+		ttl:      addDurationFlag(flags, "ttl", ttl, "TTL of the session: how long the lock lasts without a renewal, from 1s to 24h"),
+		value:    flags.String("value", "", "`text` to show with the lock while it is held"),
 		quiet:    flags.BoolP(quietSetting, "q", false, quiet),
 	}
-	flags.VarP(&s.wait, "wait", "w", "how long to wait for the lock, in seconds (decimals allowed) or with a unit")
+	flags.VarP(&s.wait, "wait", "w", "maximum `duration` to wait for the lock, as in 2.5 (seconds) or 1m")
 	return s
 }
 

@@ -9,27 +9,30 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/logqueue"
 	"lockd/internal/product/plaintext"
 	"lockd/internal/product/signals"
 )
 
-// logTimeout bounds how long a node waits for the reader of its log before it starts or exits.
+// logTimeout bounds how long a member waits for the reader of its log before it starts or exits.
 const logTimeout = time.Second
 
-// logging are the flags for a node's log, which goes to standard error.
+// logging are the flags for a member's log, which goes to standard error.
 type logging struct {
-	format, level *choice
+	format, level *commandline.Choice
 }
 
 func newLogging(command *cobra.Command, level string) *logging {
 	return &logging{
-		format: addChoiceFlag(command.Flags(), "log-format", "auto", "auto is text on a terminal and JSON elsewhere", "auto", "text", "json"),
-		level:  addChoiceFlag(command.Flags(), "log-level", level, "the least severe level to log", "debug", "info", "warn", "error"),
+		format: commandline.AddChoice(command.Flags(), "log-format", "auto",
+			"format of the log; auto is text on a terminal, and JSON otherwise", "auto", "text", "json"),
+		level: commandline.AddChoice(command.Flags(), "log-level", level,
+			"minimum level of the messages to log", "debug", "info", "warn", "error"),
 	}
 }
 
-// hasLog reports whether a command's standard error is the log of a node.
+// hasLog reports whether a command's standard error is the log of a member.
 func hasLog(command *cobra.Command) bool { return command.Flags().Lookup("log-format") != nil }
 
 // open returns a logger that never blocks, and a function to call before the process exits. Until then, a closed pipe
@@ -45,11 +48,11 @@ func (l *logging) open(out io.Writer) (logger *slog.Logger, finish func()) {
 
 func (l *logging) logger(out io.Writer) *slog.Logger {
 	var level slog.Level
-	if err := level.UnmarshalText([]byte(l.level.value)); err != nil {
+	if err := level.UnmarshalText([]byte(l.level.String())); err != nil {
 		panic("lockd: each possible --log-level is one: " + err.Error())
 	}
 	options := &slog.HandlerOptions{Level: level}
-	if l.format.value == "json" || l.format.value == "auto" && !isTerminal(out) {
+	if l.format.String() == "json" || l.format.String() == "auto" && !isTerminal(out) {
 		return slog.New(slog.NewJSONHandler(plaintext.Escaping(out), options))
 	}
 	return slog.New(slog.NewTextHandler(plaintext.Escaping(out), options))

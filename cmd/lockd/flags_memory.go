@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// minMemory is the memory that a process needs beside its state, for connections, calls and entries in flight.
+	// minMemory is the memory that a process needs in addition to its state, for connections, calls and entries in flight.
 	minMemory = 128 << 20
 	// stateShare is how many times as much memory as its state a member may need: for the state, the log since the last
 	// snapshot, that snapshot, the next one, a backup that is being sent, connections, and garbage.
@@ -27,7 +27,7 @@ type memoryFlag int64
 func addMemoryFlag(flags *pflag.FlagSet) *memoryFlag {
 	value := new(memoryFlag)
 	flags.Var(value, "memory", "memory that this process may use, as in 512MiB or 2GB; new sessions and locks are refused "+
-		"before it runs out (default: the least of RAM, the cgroup's limit, resource limits and GOMEMLIMIT)")
+		"before it runs out (default: the minimum of RAM, the cgroup's limit, resource limits and GOMEMLIMIT)")
 	return value
 }
 

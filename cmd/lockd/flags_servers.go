@@ -31,15 +31,15 @@ type serverFlags struct {
 func newServerFlags(command *cobra.Command) *serverFlags {
 	flags := command.Flags()
 	f := &serverFlags{
-		endpoints: flags.StringSlice("endpoints", defaultEndpoints, "gRPC addresses of servers, as host:port; one is enough while it runs"),
+		endpoints: flags.StringSlice("endpoints", defaultEndpoints, "gRPC `addresses` of the servers, as host:port,...; one reachable server is enough"),
 		timeout:   addDurationFlag(flags, "timeout", 10*time.Second, "how long to look for a server that answers"),
 		secure:    flags.Bool("tls", false, "use TLS; implied by the other TLS flags"),
 		files:     certificates.Files{Prefix: "--tls-"},
 		refusals:  make(refusalNotes, 1),
 	}
-	flags.StringVar(&f.files.Authorities, "tls-ca", "", "`file` with the authorities to trust for servers' certificates (default: the system's)")
-	flags.StringVar(&f.files.Certificate, "tls-cert", "", "`file` with the certificate to show to servers")
-	flags.StringVar(&f.files.Key, "tls-key", "", "`file` with its key")
+	flags.StringVar(&f.files.Authorities, "tls-ca", "", "`file` with the CA certificates that verify the servers (default: the system's CAs)")
+	flags.StringVar(&f.files.Certificate, "tls-cert", "", "`file` with the client certificate to present to the servers")
+	flags.StringVar(&f.files.Key, "tls-key", "", "`file` with the private key of --tls-cert")
 	return f
 }
 

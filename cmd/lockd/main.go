@@ -4,12 +4,14 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc/grpclog"
 
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/supervise"
 )
 
@@ -23,9 +25,6 @@ func main() {
 	}
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
-
-// versionFlag prints the version. It is no setting.
-const versionFlag = "version"
 
 // run is the whole program, except that it returns the exit code.
 func run(arguments, environment []string, out, errors io.Writer) int {
@@ -46,13 +45,13 @@ func newRoot(environment []string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockd",
 		Short: "A lock service whose grants carry fencing tokens",
-		Long: `A lock service whose grants carry fencing tokens: numbers that only rise, which the owner
-of a resource compares before it lets a holder touch the resource.
+		Long: `A lock service whose grants carry fencing tokens. Each token is higher than all earlier ones, so a resource that
+compares tokens can refuse a client that has lost its lock.
 
-To try it: lockd dev starts three nodes, and lockd lock demo -- COMMAND runs a command under a lock.
+To try it, start a local cluster with lockd dev, and run a command under a lock with lockd lock demo -- COMMAND.
 
-Each setting is a flag (--peer-listen), a variable (LOCKD_PEER_LISTEN) or a key (peer-listen) of the YAML
-file that --config names. A flag wins over a variable, a variable over the file.`,
+Each setting is a flag (--peer-listen), an environment variable (LOCKD_PEER_LISTEN), and a key (peer-listen) in the YAML
+file that --config names. A flag overrides a variable, and a variable overrides the file.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          refuseUnknownCommand,
@@ -60,24 +59,16 @@ file that --config names. A flag wins over a variable, a variable over the file.
 			return applySettings(command, environment)
 		},
 	}
-	version := root.Flags().BoolP(versionFlag, "V", false, "print the version")
-	root.RunE = func(command *cobra.Command, _ []string) error {
-		if *version {
-			table := newTable(command.OutOrStdout())
-			builtVersion().text(table)
-			return table.Flush()
-		}
-		return command.Help()
-	}
+	commandline.AddVersion(root, "V").Args = takes()
+	commandline.UsePlainSwitches(root)
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(explainFlag)
-	root.PersistentFlags().String(configSetting, "", "YAML `file` with settings")
-	root.AddCommand(
-		newDev(), newServe(), newLock(environment),
-		newAcquire(), newRelease(), newRenew(), newCheck(),
-		newShow(), newList(), newSessions(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover(),
-		newVersion(), newExitCodes(),
-	)
+	root.PersistentFlags().String(configSetting, "", "read settings from this YAML `file`")
+	commandline.AddGroup(root, "Commands for users", newDev(), newLock(environment),
+		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newSessions())
+	commandline.AddGroup(root, "Commands for operators",
+		newServe(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover())
+	root.AddCommand(newExitCodes())
 	return root
 }
 
@@ -85,20 +76,34 @@ func refuseUnknownCommand(command *cobra.Command, arguments []string) error {
 	if len(arguments) == 0 {
 		return nil
 	}
+	name := arguments[0]
 	var names []string
 	for _, child := range command.Commands() {
-		if child.IsAvailableCommand() {
-			names = append(names, child.Name())
+		if !child.IsAvailableCommand() {
+			continue
+		}
+		names = append(names, child.Name())
+		// A synonym takes precedence over a similar spelling: "unlock" is nearest to "lock", which does the opposite.
+		if slices.Contains(child.SuggestFor, name) {
+			name = child.Name()
 		}
 	}
-	return usageError("there is no command %q%s; lockd help lists them", arguments[0], suggestion("", arguments[0], names))
+	return usageError("there is no command %q%s; lockd help lists them", arguments[0], suggestion("", name, names))
 }
 
-// explainFlag words pflag's errors as lockd does its own.
+// explainFlag rewords an error of pflag in the style of lockd's own errors.
 func explainFlag(command *cobra.Command, err error) error {
+	// If the command is unknown, its flags are unknown too, and the command is the mistake to report.
+	if before := command.Flags().Args(); command.HasSubCommands() && len(before) > 0 {
+		return refuseUnknownCommand(command, before)
+	}
 	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && unknown.GetSpecifiedShortnames() == "" {
 		var names []string
-		command.Flags().VisitAll(func(flag *pflag.Flag) { names = append(names, flag.Name) })
+		command.Flags().VisitAll(func(flag *pflag.Flag) {
+			if !flag.Hidden {
+				names = append(names, flag.Name)
+			}
+		})
 		name := unknown.GetSpecifiedName()
 		return usageError("%s has no flag --%s%s", command.CommandPath(), name, suggestion("--", name, names))
 	}
@@ -113,7 +118,7 @@ func takes(names ...string) cobra.PositionalArgs {
 		}
 		for _, name := range names[len(arguments):] {
 			if !strings.HasPrefix(name, "[") {
-				return usageError("%s: %s is missing; the form is: %s", command.CommandPath(), name, command.UseLine())
+				return usageError("%s: %s is missing; usage: %s", command.CommandPath(), name, command.UseLine())
 			}
 		}
 		return nil

@@ -10,7 +10,7 @@ import (
 	"lockd/internal/product/signals"
 )
 
-// say writes a warning or an error to standard error. A command that runs a node waits for no longer than logTimeout:
+// say writes a warning or an error to standard error. A command that runs a member waits for at most logTimeout:
 // the reader of its log must keep it neither from starting nor from exiting with its code.
 func say(command *cobra.Command, text string) {
 	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+plaintext.Line(text)) }

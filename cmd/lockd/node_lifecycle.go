@@ -15,18 +15,18 @@ import (
 	"lockd/wal"
 )
 
-// stopTimeout bounds how long a node takes to hand over and stop.
+// stopTimeout bounds how long a member takes to transfer leadership and stop.
 const stopTimeout = 10 * time.Second
 
-// stops are the signals that stop a node.
+// stops are the signals that stop a member.
 var stops = []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 
-// explainStart adds to the error of a node that does not start what can be done about it.
+// explainStart adds advice to the error of a member that does not start.
 func explainStart(err error, ports string) error {
 	if _, damaged := errors.AsType[*wal.DamageError](err); damaged {
-		return fail(exitSystem, "%w: the node can't start, because it may have forgotten votes and entries. Never restore a backup. "+
+		return fail(exitSystem, "%w: the member can't start, because it may have forgotten votes and entries. Never restore a backup. "+
 			"Repair this disk, or replace the member: start it with an empty --data and --join, and run lockd member "+
-			"replace. If most members are lost for good, use lockd recover", err)
+			"replace. If a majority is permanently lost, use lockd recover", err)
 	}
 	switch {
 	case errors.Is(err, daemon.ErrNotAbove):
@@ -36,7 +36,7 @@ func explainStart(err error, ports string) error {
 	case errors.Is(err, wal.ErrInUse):
 		return fail(exitSystem, "%w: does another lockd run there? --data names the directory", err)
 	case errors.Is(err, wal.ErrDiskFull):
-		return fail(exitSystem, "%w: make room on the disk, or within the quota, and start the node again; nothing is lost", err)
+		return fail(exitSystem, "%w: free some space on the disk, or within the quota, and restart the member; nothing is lost", err)
 	case errors.Is(err, wal.ErrRetired):
 		return fail(exitSystem, "%w: serve from the directory that lockd recover made", err)
 	case errors.Is(err, wal.ErrWrongMember), errors.Is(err, wal.ErrWrongCluster):
@@ -47,8 +47,8 @@ func explainStart(err error, ports string) error {
 	return fail(exitSystem, "%w", err)
 }
 
-// untilStopped waits for a signal, or for the end of a node, and then stops all nodes at once. A second signal ends the
-// process at once, which is safe: what was acknowledged is on disk.
+// untilStopped waits for a signal, or until a member fails, and then stops all members. A second signal makes the
+// process exit immediately, which is safe because everything that was acknowledged is on disk.
 func untilStopped(nodes []*daemon.Daemon, signals <-chan os.Signal) error {
 	ended := make(chan error, len(nodes))
 	for _, node := range nodes {
@@ -61,7 +61,7 @@ func untilStopped(nodes []*daemon.Daemon, signals <-chan os.Signal) error {
 	select {
 	case <-signals:
 	case cause = <-ended:
-		cause = fmt.Errorf("a node ended: %w", cause)
+		cause = fmt.Errorf("a member stopped: %w", cause)
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- stopAll(nodes) }()

@@ -85,7 +85,7 @@ func TestDevSaysWhatToTryNext(t *testing.T) {
 		HTTP:      []string{"http://127.0.0.1:7502", "http://127.0.0.1:7512", "http://127.0.0.1:7522"}, Data: "/data",
 	}.text(&out)
 	for _, said := range []string{
-		"ready: three nodes, data in /data", "node 2   gRPC 127.0.0.1:7510   http://127.0.0.1:7512",
+		"ready: three members, data in /data", "member 2   gRPC 127.0.0.1:7510   http://127.0.0.1:7512",
 		"export LOCKD_ENDPOINTS=127.0.0.1:7500,127.0.0.1:7510,127.0.0.1:7520", "lockd lock demo --", "curl -L -X POST http://127.0.0.1:7502/v1", "lockd status",
 	} {
 		require.Contains(t, out.String(), said)
@@ -126,12 +126,12 @@ func TestServeRefusesWhatCannotWork(t *testing.T) {
 		"two with one id": {[]string{"--id=1", "--data=x", "--peers=1=a:1,1=b:1"}, "two members have the number 1"},
 		"one address":     {[]string{"--id=1", "--data=x", "--peers=1=a:1,2=a:1"}, "--peers: members 1 and 2 have the same address a:1"},
 		"no such port":    {[]string{"--id=1", "--data=x", "--peers=1=a:99999"}, `--peers, member 1: "a:99999" has no port: "99999" is none`},
-		"without oneself": {[]string{"--id=3", "--data=x", "--peers", peers}, "--peers does not name this node, which is --id 3"},
+		"without oneself": {[]string{"--id=3", "--data=x", "--peers", peers}, "--peers does not name this member, which is --id 3"},
 		"open to clients": {[]string{"--id=1", "--data=x", "--peers", peers, "--listen=0.0.0.0:1"}, "--listen 0.0.0.0:1 is reachable from other machines: give --client-cert and --client-key, or --insecure"},
 		"open to peers":   {[]string{"--id=1", "--data=x", "--peers=1=10.0.0.1:7401"}, "--peer-listen 10.0.0.1:7401 is reachable from other machines: give --peer-cert, --peer-key and --peer-ca"},
 		"open by HTTP":    {[]string{"--id=1", "--data=x", "--peers", peers, "--http-listen=:1"}, "--http-listen :1 is reachable from other machines"},
 		"a name":          {[]string{"--id=1", "--data=x", "--peers", peers, "--listen=localhost.example:1"}, "reachable from other machines"},
-		"no address":      {[]string{"--id=1", "--data=x", "--peers", peers, "--listen=:1", "--insecure"}, "--listen :1 names no address that clients could use: say it with --advertise"},
+		"no address":      {[]string{"--id=1", "--data=x", "--peers", peers, "--listen=:1", "--insecure"}, "--listen :1 names no address that clients could use: give one with --advertise"},
 		"no port":         {[]string{"--id=1", "--data=x", "--peers", peers, "--listen=here"}, `--listen: "here" is not of the form host:port`},
 		"no peer's port":  {[]string{"--id=1", "--data=x", "--peers=1=here"}, `--peers, member 1: "here" is not of the form host:port`},
 		"advertised":      {[]string{"--id=1", "--data=x", "--peers", peers, "--advertise=here"}, `--advertise: "here" is not of the form host:port`},
@@ -237,12 +237,12 @@ func TestAPortInUseIsNamedByItsFlag(t *testing.T) {
 func TestADamagedDirectoryIsToldWithWhatCanBeDone(t *testing.T) {
 	err := explainStart(fmt.Errorf("data directory: %w", &wal.DamageError{File: "identity", Reason: "the file is missing"}), "")
 	require.Equal(t, exitSystem, exitCode(err))
-	require.Contains(t, err.Error(), "identity is damaged at byte 0: the file is missing: the node can't start, because it may have forgotten votes and entries")
+	require.Contains(t, err.Error(), "identity is damaged at byte 0: the file is missing: the member can't start, because it may have forgotten votes and entries")
 	require.Contains(t, err.Error(), "--join, and run lockd member replace")
 }
 
 func TestAFullDiskIsToldWithWhatCanBeDone(t *testing.T) {
 	err := explainStart(fmt.Errorf("data directory: %w", wal.ErrDiskFull), "")
 	require.Equal(t, exitSystem, exitCode(err))
-	require.ErrorContains(t, err, "make room on the disk")
+	require.ErrorContains(t, err, "free some space on the disk")
 }

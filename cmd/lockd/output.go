@@ -11,19 +11,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/plaintext"
 )
 
 // printer prints the result of a command, for people or for programs.
 type printer struct {
 	command *cobra.Command
-	format  *choice
+	format  *commandline.Choice
 }
 
 func newPrinter(command *cobra.Command) *printer {
 	return &printer{
 		command: command,
-		format:  addChoiceFlag(command.Flags(), "output", "text", "how to print", "text", "json"),
+		format:  commandline.AddOutput(command.Flags()),
 	}
 }
 
@@ -31,7 +32,7 @@ func newPrinter(command *cobra.Command) *printer {
 // end.
 func (p *printer) print(value any, text func(table io.Writer)) error {
 	out := p.command.OutOrStdout()
-	if p.format.value == "json" {
+	if p.format.String() == "json" {
 		encoder := json.NewEncoder(plaintext.Escaping(out))
 		encoder.SetEscapeHTML(false)
 		return encoder.Encode(value)

@@ -15,7 +15,7 @@ import (
 	"lockd/server"
 )
 
-// overloadedServer returns the address of a server that has no room for another waiting call.
+// overloadedServer returns the address of a server that has no capacity for another waiting call.
 func overloadedServer(t *testing.T) string {
 	addresses := freeAddresses(t, 2)
 	node, err := daemon.Start(daemon.Config{

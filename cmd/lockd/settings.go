@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"lockd/internal/product/commandline"
 )
 
 const configSetting = "config"
@@ -55,12 +57,12 @@ func applySettings(command *cobra.Command, environment []string) error {
 	return errors.Join(errs...)
 }
 
-// settingNames are the flags of all commands, in order. Flags such as --help are no settings.
+// settingNames returns the sorted names of the settings of all commands.
 func settingNames(root *cobra.Command) []string {
 	names := map[string]bool{}
 	var visit func(*cobra.Command)
 	visit = func(command *cobra.Command) {
-		add := func(flag *pflag.Flag) { names[flag.Name] = flag.Name != "help" && flag.Name != versionFlag }
+		add := func(flag *pflag.Flag) { names[flag.Name] = !flag.Hidden && isSetting(flag.Name) }
 		command.LocalFlags().VisitAll(add)
 		for _, child := range command.Commands() {
 			visit(child)
@@ -71,7 +73,10 @@ func settingNames(root *cobra.Command) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// set gives one flag the value of its strongest source.
+// isSetting reports whether a flag can also be given by a variable.
+func isSetting(flag string) bool { return flag != "help" && flag != commandline.VersionFlag }
+
+// set gives a flag the value of its variable or, without one, of its key.
 func (s *source) set(flags *pflag.FlagSet, flag *pflag.Flag) error {
 	if value, given := s.variables[flag.Name]; given {
 		return setFlag(flags, flag.Name, value, variable(flag.Name))
@@ -95,7 +100,7 @@ func setFlag(flags *pflag.FlagSet, name, value, where string) error {
 	}
 	err := flags.Set(name, text)
 	if invalid, is := errors.AsType[*pflag.InvalidValueError](err); is {
-		return usageError("%s: %q is no good value: %w", where, value, invalid.Unwrap())
+		return usageError("%s: %q is not a valid value: %w", where, value, invalid.Unwrap())
 	}
 	if err != nil {
 		return usageError("%s: %w", where, err)
@@ -103,7 +108,7 @@ func setFlag(flags *pflag.FlagSet, name, value, where string) error {
 	return nil
 }
 
-// boolText is a yes or no in Go's words.
+// boolText translates the boolean words of YAML into those that pflag accepts.
 func boolText(text string) string {
 	switch strings.ToLower(text) {
 	case "yes", "on", "true":

@@ -8,7 +8,7 @@ import (
 
 const variablePrefix = "LOCKD_"
 
-// others are variables that are no settings, and give no warning: those that `lockd lock` sets for its command, which
+// others are variables that are not settings, and cause no warning: those that `lockd lock` sets for its command, which
 // may run lockd itself, those that other clients read, and those that are often set in container images.
 var others = []string{"LOCKD_TOKEN", "LOCKD_NAME", "LOCKD_HTTP", "LOCKD_URLS", "LOCKD_VERSION"}
 
@@ -42,7 +42,7 @@ func readVariables(environment, known []string) (values map[string]string, warni
 }
 
 // Kubernetes sets variables for each service in a pod's namespace, and Docker for each linked container. The service is
-// called lockd, or lockd-http: then its name goes on behind the prefix.
+// called lockd, or lockd-http: then its name continues after the prefix.
 var (
 	serviceVariable = regexp.MustCompile(`^([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?|ENV_.+)$`)
 	servicePort     = regexp.MustCompile(`^([A-Z0-9_]+_)?PORT$`)

@@ -44,7 +44,7 @@ func readFile(path string, known []string) (map[string]*yaml.Node, error) {
 			return nil, usageError("configuration %s, line %d: the key %q is not known to lockd%s", path, key.Line, key.Value, suggestion("", name, known))
 		}
 		if before, twice := keys[name]; twice {
-			return nil, usageError("configuration %s, line %d: %s already stands in line %d", path, key.Line, name, before.Line)
+			return nil, usageError("configuration %s, line %d: %s is already set in line %d", path, key.Line, name, before.Line)
 		}
 		keys[name] = value
 	}
@@ -72,7 +72,7 @@ func decodeText(content []byte) []string {
 // keyAndRest matches a line that begins with a key.
 var keyAndRest = regexp.MustCompile(`^( *)([A-Za-z][A-Za-z0-9_-]*)[\s\pZ]*:[\s\pZ]*(.*)$`)
 
-// tidyLine replaces all kinds of blanks before and around a key by plain ones, and puts one behind its colon.
+// tidyLine replaces all kinds of blanks before and around a key by plain ones, and puts one after its colon.
 func tidyLine(line string, known []string) string {
 	text := strings.TrimLeftFunc(line, unicode.IsSpace)
 	indentation := utf8.RuneCountInString(line) - utf8.RuneCountInString(text)
@@ -103,7 +103,7 @@ func parseSettings(text string) (*yaml.Node, error) {
 		case root.Kind != yaml.MappingNode:
 			return nil, errNoKeys
 		case len(settings.Content) > 0:
-			return nil, atLine(root.Line, "a second document begins here; all settings stand in one, without a line --- between them")
+			return nil, atLine(root.Line, "a second document begins here; put all settings into one, without a line --- between them")
 		default:
 			settings = root
 		}
@@ -125,10 +125,10 @@ func explainLine(lines []string, err error) error {
 			return atLine(i+1, "write %s: %s in place of %s", parts[1], parts[2], line)
 		}
 		if section.MatchString(line) {
-			return atLine(i+1, "%s begins a section, and settings stand in none; they are written as key: value", line)
+			return atLine(i+1, "%s begins a section, but the file has no sections; settings are written as key: value", line)
 		}
 		if strings.HasPrefix(line, "```") {
-			return atLine(i+1, "%s is a mark of the text that this was copied from", line)
+			return atLine(i+1, "%s is a Markdown code fence; remove it", line)
 		}
 	}
 	if !strings.Contains(err.Error(), "line ") { // the parser names no line if it means the first
@@ -152,7 +152,7 @@ func scalar(node *yaml.Node) (string, error) {
 		items := make([]string, len(node.Content))
 		for i, item := range node.Content {
 			if item.Kind != yaml.ScalarNode {
-				return "", fmt.Errorf("item %d is no plain value", i+1)
+				return "", fmt.Errorf("item %d is not a plain value", i+1)
 			}
 			text, err := plainText(item.Value)
 			if err != nil {
@@ -173,7 +173,7 @@ func plainText(value string) (string, error) {
 	case strings.ContainsRune(value, utf8.RuneError):
 		return "", fmt.Errorf("%q is not UTF-8: save the file in that encoding", value)
 	case strings.ContainsRune("“”„‟«»‘’‚‛", first):
-		return "", fmt.Errorf("%s stands in typographic quotes, which would be part of it: write \"…\", or no quotes", value)
+		return "", fmt.Errorf("%s is in typographic quotes, which would be part of the value: write \"…\", or no quotes", value)
 	}
 	return value, nil
 }

@@ -57,7 +57,7 @@ func TestConfigurationFilesOfAllEditorsAreRead(t *testing.T) {
 		require.Equal(t, "10.0.0.2:7401", members[2], name)
 		require.True(t, s.insecure, name)
 		require.Equal(t, 77*time.Millisecond, time.Duration(*s.heartbeat), name)
-		require.Equal(t, "warn", s.logging.level.value, name)
+		require.Equal(t, "warn", s.logging.level.String(), name)
 	}
 }
 
@@ -68,9 +68,9 @@ func TestAnInvalidSettingIsNamedWithItsLine(t *testing.T) {
 		"[serve]\nid = 1\n":                       "line 1: [serve] begins a section",
 		"id: 1\n---\ndata: x\n":                   "line 3: a second document begins here",
 		"id: 1\ndata: \xe4\n":                     "line 2, data: \"\ufffd\" is not UTF-8: save the file in that encoding",
-		"id: 1\ndata: “/var/lib/lockd”\n":         "line 2, data: “/var/lib/lockd” stands in typographic quotes",
-		"id: 1\nLOG_LEVEL: info\nlog-level: warn": "line 3: log-level already stands in line 2",
-		"```yaml\nid: 1\n```\n":                   "line 1: ```yaml is a mark of the text that this was copied from",
+		"id: 1\ndata: “/var/lib/lockd”\n":         "line 2, data: “/var/lib/lockd” is in typographic quotes",
+		"id: 1\nLOG_LEVEL: info\nlog-level: warn": "line 3: log-level is already set in line 2",
+		"```yaml\nid: 1\n```\n":                   "line 1: ```yaml is a Markdown code fence that this was copied from",
 		"@data: x\n":                              "line 1: yaml: found character that cannot start any token",
 		"a word\n":                                "settings are written as key: value, one a line",
 		"id: 1\nPeer_Listn: x\n":                  "line 2: the key \"Peer_Listn\" is not known to lockd (did you mean peer-listen?)",

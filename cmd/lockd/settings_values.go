@@ -30,7 +30,7 @@ func (s *durationFlag) Set(text string) error {
 		return errors.New("a duration is a number of seconds, or has a unit, as in 1m30s")
 	}
 	if parsed < 0 {
-		return errors.New("a duration is not negative")
+		return errors.New("a duration must not be negative")
 	}
 	*s = durationFlag(parsed)
 	return nil
@@ -62,7 +62,7 @@ func (w *waitFlag) Set(text string) error {
 	return (*durationFlag)(w).Set(text)
 }
 
-// memberNumber is a flag's number of a member.
+// memberNumber is a member ID given as a flag.
 type memberNumber uint64
 
 func (m *memberNumber) String() string { return strconv.FormatUint(uint64(*m), 10) }
@@ -71,13 +71,13 @@ func (*memberNumber) Type() string     { return "number" }
 func (m *memberNumber) Set(text string) error {
 	number, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || number == 0 {
-		return errors.New("a member's number is a whole one, from 1 on")
+		return errors.New("a member ID must be a positive integer")
 	}
 	*m = memberNumber(number)
 	return nil
 }
 
-// aboveFlag is the token above which a cluster is founded.
+// aboveFlag is the token that all tokens of a new cluster must exceed.
 type aboveFlag lockfsm.Token
 
 func (a *aboveFlag) String() string { return strconv.FormatUint(uint64(*a), 10) }
@@ -97,7 +97,8 @@ func (a *aboveFlag) Set(text string) error {
 
 func addAboveFlag(flags *pflag.FlagSet) *lockfsm.Token {
 	var token lockfsm.Token
-	flags.Var((*aboveFlag)(&token), "above", "found the cluster above this `token` of an earlier one, which resources have seen")
+	flags.Var((*aboveFlag)(&token), "above",
+		"bootstrap the cluster with tokens above this `token`, the highest that resources have seen from an earlier cluster")
 	return &token
 }
 
@@ -142,36 +143,11 @@ func (m *memberAddresses) Set(text string) error {
 	return nil
 }
 
-// choice is a flag with a few possible values.
-type choice struct {
-	value   string
-	choices []string
-}
-
-func (c *choice) String() string { return c.value }
-func (c *choice) Type() string   { return strings.Join(c.choices, "|") }
-
-func (c *choice) Set(text string) error {
-	for _, possible := range c.choices {
-		if strings.EqualFold(text, possible) {
-			c.value = possible
-			return nil
-		}
-	}
-	return fmt.Errorf("it is one of %s", strings.Join(c.choices, ", "))
-}
-
-func addChoiceFlag(flags *pflag.FlagSet, name, standard, usage string, choices ...string) *choice {
-	value := &choice{value: standard, choices: choices}
-	flags.Var(value, name, usage)
-	return value
-}
-
 // parseNumber reads an argument that is a token, a session or a member.
 func parseNumber(what, text string) (uint64, error) {
 	number, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, usageError("%s: %q is no number", what, text)
+		return 0, usageError("%s: %q is not a number", what, text)
 	}
 	return number, nil
 }

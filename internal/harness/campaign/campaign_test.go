@@ -194,9 +194,9 @@ func TestLineRunsTheSameCampaign(t *testing.T) {
 	require.Equal(t, "go run ./cmd/chaos run --seeds 7 --from 3 --profile default", c.Command())
 	c = fake(t, SeedPlan{Seeds: 7, From: 3, NodeCounts: "3,5", Shard: "2/4", WorldOptions: WorldOptions{Clients: 2, Duration: time.Minute, Judge: "belief"}}, passes)
 	c.CPULimit, c.TimeLimit, c.Twice, c.StopAtFailure = time.Second, time.Hour, true, true
-	require.Equal(t, "go run ./cmd/chaos run --seeds 7 --from 3 --profile default --nodes 3,5 --clients 2 --duration 1m0s --judge belief --shard 2/4 "+
+	require.Equal(t, "go run ./cmd/chaos run --seeds 7 --from 3 --profile default --nodes 3,5 --clients 2 --duration 1m0s --oracle belief --shard 2/4 "+
 		"--cpu 1s --time-limit 1h0m0s --twice --stop", c.Command())
 	differs := newTally()
 	differs.add(outcome{world: c.worldOf(3), report: passes(sim.Config{}), twice: true, differs: true})
-	require.Contains(t, differs.Failures[0].Command, "run --seeds 1 --from 3 --twice --jobs 1 --profile default --nodes 5 --clients 2 --duration 1m0s --judge belief")
+	require.Contains(t, differs.Failures[0].Command, "run --seeds 1 --from 3 --twice --jobs 1 --profile default --nodes 5 --clients 2 --duration 1m0s --oracle belief")
 }

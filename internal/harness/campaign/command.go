@@ -14,7 +14,7 @@ func seedFlags(c sim.Config) string {
 func optionFlags(c sim.Config) string {
 	line := fmt.Sprintf("--profile %s --nodes %d --clients %d --duration %v", c.Profile, c.Members, c.Clients, c.Duration)
 	if c.Judge != "" {
-		line += " --judge " + string(c.Judge)
+		line += " --oracle " + string(c.Judge)
 	}
 	return line
 }

@@ -189,8 +189,8 @@ const (
 func (s search) shrink(mutated program, found Detection) (*campaign.Shrunk, error) {
 	result := filepath.Join(s.scratch, "shrunk.json")
 	arguments := append([]string{"shrink"}, strings.Fields(found.world)...)
-	arguments = append(arguments, "--calls", fmt.Sprint(shrinkCalls), "--cpu", shrinkTime.String(), "--json", result,
-		"--output", filepath.Join(s.scratch, "schedule.json"))
+	arguments = append(arguments, "--max-runs", fmt.Sprint(shrinkCalls), "--cpu", shrinkTime.String(), "--json", result,
+		"--save-schedule", filepath.Join(s.scratch, "schedule.json"))
 	if err := s.runMutated(mutated, result, arguments); err != nil {
 		return nil, err
 	}

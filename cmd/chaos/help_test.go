@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/reference"
+	"lockd/internal/product/commandline"
+)
+
+// printed runs a command line that must succeed, and returns its standard output and standard error.
+func printed(t *testing.T, line string) (out, errors string) {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	root := rootCommand()
+	root.SetOut(&stdout)
+	root.SetErr(&stderr)
+	root.SetArgs(strings.Fields(line))
+	require.NoError(t, root.Execute())
+	return stdout.String(), stderr.String()
+}
+
+func TestTheHelpGroupsTheCommands(t *testing.T) {
+	help, _ := printed(t, "--help")
+	require.Equal(t, map[string][]string{
+		"Commands for simulated runs":      {"exhibit", "profiles", "replay", "run", "shrink"},
+		"Commands for real systems":        {"check", "cluster"},
+		"Commands for developers of lockd": {"explore", "mutants"},
+		"Additional Commands":              {"help", "version"},
+	}, reference.Groups(help))
+	help, _ = printed(t, "cluster --help")
+	require.Len(t, reference.Groups(help), 2, "each trial is in one of the two groups")
+}
+
+func TestSwitchesArePrintedWithoutAValue(t *testing.T) {
+	for _, command := range reference.Commands(rootCommand()) {
+		help, _ := printed(t, strings.TrimPrefix(command.CommandPath(), "chaos")+" --help")
+		require.Regexp(t, `\n  -h, --help +help for`, help)
+		require.NotContains(t, help, "[=", command.CommandPath())
+	}
+}
+
+func TestTheVersionHasTheColumnsAndFieldsOfLockd(t *testing.T) {
+	built := commandline.BuiltVersion()
+	for _, line := range []string{"version", "--version", "-V", "-v"} {
+		out, errors := printed(t, line)
+		want := []string{"chaos", built.Release, cmp.Or(built.Revision, "-"), built.Go, built.Module}
+		require.Equal(t, want, strings.Fields(out), line)
+		require.Equal(t, !campaign.ThisBuild().Exact(), strings.Contains(errors, "-buildvcs=true"), line)
+	}
+	out, _ := printed(t, "version --output json")
+	var decoded commandline.Version
+	require.NoError(t, json.Unmarshal([]byte(out), &decoded))
+	require.Equal(t, built, decoded)
+}
+
+func TestOldSpellingsWorkAndAreHidden(t *testing.T) {
+	for _, c := range []struct{ command, old, name, value, want string }{
+		{"run", "--judge", "oracle", "belief", "belief"},
+		{"replay", "--judge", "oracle", "belief", "belief"},
+		{"replay", "--record", "save-schedule", "a.json", "a.json"},
+		{"shrink", "--judge", "oracle", "belief", "belief"},
+		{"shrink", "--output", "save-schedule", "a.json", "a.json"},
+		{"shrink", "-o", "save-schedule", "a.json", "a.json"},
+		{"shrink", "--calls", "max-runs", "7", "7"},
+		{"cluster far", "--links", "delay", "1ms,2ms", "[1ms,2ms]"},
+	} {
+		command, _, err := rootCommand().Find(strings.Fields(c.command))
+		require.NoError(t, err)
+		require.NoError(t, command.ParseFlags([]string{c.old, c.value}))
+		require.Equal(t, c.want, command.Flag(c.name).Value.String(), c)
+		require.True(t, command.Flags().Changed(c.name), c)
+		help, _ := printed(t, c.command+" --help")
+		require.Contains(t, help, " --"+c.name+" ")
+		require.NotRegexp(t, " "+c.old+`\b`, help)
+	}
+}
+
+// A flag's type is a cheap proxy for its meaning: --output once was a file here, and a format in lockd.
+func TestAFlagHasTheSameTypeInEveryCommand(t *testing.T) {
+	lists := map[string]string{"chaos run --nodes": "int", "chaos cluster far --delay": "duration"} // of these types
+	types := map[string]string{"output": "text|json"}
+	for _, command := range reference.Commands(rootCommand()) {
+		command.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			if flag.Hidden {
+				return
+			}
+			path := command.CommandPath() + " --" + flag.Name
+			kind := cmp.Or(lists[path], flag.Value.Type())
+			types[flag.Name] = cmp.Or(types[flag.Name], kind)
+			require.Equal(t, types[flag.Name], kind, path)
+		})
+	}
+}

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/reference"
+)
+
+func TestTheHelpGroupsCommandsForUsersAndForOperators(t *testing.T) {
+	require.Equal(t, map[string][]string{
+		"Commands for users":     {"acquire", "check", "dev", "list", "lock", "release", "renew", "sessions", "show"},
+		"Commands for operators": {"member", "recover", "serve", "snapshot", "status", "transfer-leader"},
+		"Additional Commands":    {"help", "version"},
+	}, reference.Groups(lockd(nil, "--help").out))
+}
+
+func TestSwitchesArePrintedWithoutAValue(t *testing.T) {
+	for _, command := range reference.Commands(newRoot(nil)) {
+		help := lockd(nil, append(strings.Fields(command.CommandPath())[1:], "--help")...).out
+		require.Regexp(t, `\n  -h, --help +help for`, help)
+		require.NotContains(t, help, "[=", command.CommandPath())
+	}
+	s, err := served(t, []string{"LOCKD_JOIN=yes"}, "--join=false", "--insecure")
+	require.NoError(t, err)
+	require.False(t, s.join, "a switch still accepts a value")
+	require.True(t, s.insecure)
+}
+
+func TestUnlockSuggestsRelease(t *testing.T) {
+	want := outcome{
+		code: exitUsage, errors: "lockd: there is no command \"unlock\" (did you mean release?); lockd help lists them\n",
+	}
+	for _, line := range []string{"unlock", "unlock report 7", "unlock report 7 --endpoints 127.0.0.1:1", "unlock -q x"} {
+		require.Equal(t, want, lockd(nil, strings.Fields(line)...), line)
+	}
+}
+
+func TestEverySpellingOfVersionPrintsTheSame(t *testing.T) {
+	for _, flag := range []string{"--version", "-V", "-v"} {
+		require.Equal(t, lockd(nil, "version"), lockd(nil, flag), flag)
+	}
+	require.Contains(t, lockd([]string{"LOCKD_V=true"}, "version").errors, "LOCKD_V is not known", "-v is not a setting")
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"crypto/tls"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/reference"
+)
+
+func TestReferenceHasTheSettings(t *testing.T) {
+	reference.Check(t, "lockd settings", reference.Settings(newRoot(nil), func(flag string) (string, string) {
+		switch {
+		case !isSetting(flag):
+			return "", ""
+		case flag == configSetting:
+			return variable(flag), ""
+		}
+		return variable(flag), flag
+	}))
+}
+
+func TestReferenceHasTheExitCodes(t *testing.T) {
+	reference.Check(t, "lockd exit codes", reference.ExitCodes(t, exitCodes, ".", "exit"))
+}
+
+// Only a running member tells the type of a metric. Some metrics appear only in certain states, so the test also
+// requires each name that the sources declare. If a new one is reported as not served, bring its state about here.
+func TestReferenceHasTheMetrics(t *testing.T) {
+	sharedCluster(t)
+	ofCertificates := certificateMetrics(t)
+	declared, rows := declaredMetrics(t), map[string][]string{}
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		families, err := ofCertificates.Gather()
+		require.NoError(t, err)
+		for _, node := range shared.nodes {
+			response, err := http.Get("http://" + node.HTTPAddress() + "/metrics")
+			require.NoError(t, err)
+			defer response.Body.Close()
+			parser := expfmt.NewTextParser(model.UTF8Validation)
+			served, err := parser.TextToMetricFamilies(response.Body)
+			require.NoError(t, err)
+			families = slices.AppendSeq(families, maps.Values(served))
+		}
+		for _, family := range families {
+			if !strings.HasPrefix(family.GetName(), "lockd_") {
+				continue
+			}
+			var labels []string
+			for _, label := range family.GetMetric()[0].GetLabel() {
+				labels = append(labels, label.GetName())
+			}
+			name, kind := family.GetName(), strings.ToLower(family.GetType().String())
+			rows[name] = []string{reference.Code(name), kind, reference.Code(labels...), family.GetHelp()}
+		}
+		for _, name := range declared {
+			assert.NotNil(t, rows[name], "%s is declared, but not served", name)
+		}
+	}, deadline, 50*time.Millisecond)
+	var sorted [][]string
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		sorted = append(sorted, rows[name])
+	}
+	reference.Check(t, "metrics", reference.Table([]string{"name", "type", "labels", "meaning"}, sorted))
+}
+
+// certificateMetrics returns the metrics that lockd serve adds if it has TLS files.
+func certificateMetrics(t *testing.T) prometheus.Gatherer {
+	var reloaders certificateReloaders
+	files := issue(t, certtest.NewAuthority(t, "ca"), t.TempDir(), "member")
+	_, err := reloaders.open(files, &tls.Config{MinVersion: tls.VersionTLS13}, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	registry := prometheus.NewRegistry()
+	require.NoError(t, registry.Register(reloaders))
+	return registry
+}
+
+// declaredMetrics returns the names of the metrics that the sources of a member spell out.
+func declaredMetrics(t *testing.T) (names []string) {
+	metricName := regexp.MustCompile(`"(lockd_\w+)"`)
+	for _, directory := range []string{".", "../../daemon", "../../transport", "../../internal/product"} {
+		require.NoError(t, filepath.WalkDir(directory, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(path)
+			for _, match := range metricName.FindAllSubmatch(source, -1) {
+				names = append(names, string(match[1]))
+			}
+			return err
+		}))
+	}
+	require.NotEmpty(t, names)
+	return names
+}

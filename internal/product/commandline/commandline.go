@@ -1,0 +1,72 @@
+// Package commandline has what the command lines of lockd and chaos share, so that they look and behave alike: the
+// layout of the help, aliases of flags, the table of exit codes, and the version command.
+package commandline
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// AddGroup adds commands to parent, whose help lists them under the title.
+func AddGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	parent.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, command := range commands {
+		command.GroupID = title
+	}
+	parent.AddCommand(commands...)
+}
+
+// UsePlainSwitches makes the help of root and its subcommands print a boolean flag without the suffix [=true|false].
+// The flags still accept a value.
+func UsePlainSwitches(root *cobra.Command) {
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(command *cobra.Command) error {
+		for _, flags := range []*pflag.FlagSet{command.LocalFlags(), command.InheritedFlags()} {
+			flags.VisitAll(func(flag *pflag.Flag) {
+				if flag.Value.Type() == "bool" {
+					flag.Value = plainSwitch{flag.Value}
+				}
+			})
+		}
+		return printUsage(command)
+	})
+}
+
+// plainSwitch hides the method IsBoolFlag, by which pflag decides to print the suffix.
+type plainSwitch struct{ pflag.Value }
+
+// ExitCode is a row in a program's table of exit codes.
+type ExitCode struct {
+	Code       int
+	PlusSignal bool // the number of a signal is added to Code
+	Meaning    string
+}
+
+// Label returns the code as a table shows it.
+func (c ExitCode) Label() string {
+	if c.PlusSignal {
+		return fmt.Sprintf("%d+n", c.Code)
+	}
+	return fmt.Sprint(c.Code)
+}
+
+// ExitCodesHelp formats codes as a table for a help text.
+func ExitCodesHelp(codes []ExitCode) string {
+	const width = 100
+	var table strings.Builder
+	for _, c := range codes {
+		line := fmt.Sprintf("%5s ", c.Label())
+		for word := range strings.FieldsSeq(c.Meaning) {
+			if len(line)+1+len(word) > width {
+				table.WriteString(line + "\n")
+				line = "      "
+			}
+			line += " " + word
+		}
+		table.WriteString(line + "\n")
+	}
+	return table.String()
+}
