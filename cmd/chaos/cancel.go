@@ -15,8 +15,8 @@ import (
 // signalGrace is for how long further signals are ignored after the first: runners of jobs send several.
 const signalGrace = 10 * time.Second
 
-// cancellable runs a command that writes what it knows before it exits. Its context is cancelled by SIGINT, SIGTERM and SIGHUP,
-// and when it finds that nobody reads its output any more.
+// cancellable runs a command that writes what it knows before it exits. Its context is cancelled by SIGINT, SIGTERM and
+// SIGHUP, and when it finds that nobody reads its output any more.
 func cancellable(out io.Writer, command func(context.Context, io.Writer) error) error {
 	// With a handler, a write to a closed pipe fails instead of killing the process. The signal itself says nothing,
 	// since broken sockets raise it, too.

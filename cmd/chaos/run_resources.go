@@ -13,7 +13,8 @@ import (
 // worldMemory is the memory that a run of the default profile needs, including its garbage, in bytes.
 const worldMemory = 32 << 20
 
-// limitResources returns how many of the wanted jobs the process has resources for, and sets the garbage collector for them.
+// limitResources returns how many of the wanted jobs the process has resources for, and sets the garbage collector for
+// them.
 func limitResources(wanted int) int {
 	memory := min(debug.SetMemoryLimit(-1), containerMemory(os.DirFS("/sys/fs/cgroup"))/4*3)
 	jobs := jobsWithin(wanted, runtime.GOMAXPROCS(0), memory)

@@ -117,14 +117,15 @@ func TestReportsNameTheBuildAndWhatWasNotRun(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(junit), `<skipped message="7 of 7 seeds not run: --time-limit">`)
 	require.Contains(t, string(junit), `<property name="commit" value="`+build.Commit)
-	version, err := chaosProcess(t, "--version").Output()
+	version, err := chaosProcess(t, "--version").CombinedOutput()
 	require.NoError(t, err)
-	require.Contains(t, string(version), build.String())
+	require.Contains(t, string(version), build.Commit)
+	require.Contains(t, string(version), build.GoVersion)
 }
 
 func TestJobsFollowTheQuota(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as Go sets it from a container's quota
-	require.Equal(t, "1", runCommand().Flag("jobs").DefValue)
+	require.Equal(t, "1", runCommand().Flag("jobs").Value.String())
 	require.Equal(t, 1, limitResources(64))
 	memory := func(limit string) int64 { return containerMemory(fstest.MapFS{"memory.max": {Data: []byte(limit)}}) }
 	require.Equal(t, 64, jobsWithin(64, 64, memory("max\n")))

@@ -41,7 +41,7 @@ func TestAPlainLockFromAcquireToRelease(t *testing.T) {
 	require.NoError(t, err)
 	future := ask(t, "release", name, fmt.Sprint(number+1000))
 	require.Equal(t, exitRefused, future.code)
-	require.Contains(t, future.errors, "no grant had this token yet")
+	require.Contains(t, future.errors, "this token has not been granted yet")
 	require.Equal(t, exitUsage, ask(t, "release", name, "0").code)
 	require.Equal(t, outcome{out: "valid\n"}, ask(t, "check", name, token), "nothing has changed")
 

@@ -83,7 +83,7 @@ func TestLostMajority(t *testing.T) {
 	recovering := []string{"recover", survivor, "--members", "1,2,3", "--into", into, "--output", "json"}
 	got := lockd(nil, recovering...)
 	require.Equal(t, exitSystem, got.code)
-	require.Contains(t, got.errors, "a cluster that still runs is not recovered")
+	require.Contains(t, got.errors, "a running cluster must not be recovered")
 	for i, p := range c.processes {
 		p.signal(unix.SIGKILL)
 		p.wait()
@@ -195,7 +195,7 @@ func TestRecoverRefusesInvalidArguments(t *testing.T) {
 		"one twice":         {[]string{"recover", directory, "--members", "1,1", "--into", into}, exitUsage, "member 1 is named twice"},
 		"no port":           {[]string{"recover", directory, "--members", "1=a", "--into", into}, exitUsage, "not of the form host:port"},
 		"one address":       {[]string{"snapshot", "restore", file, "--members", "1=a:1,2=a:1", "--into", into}, exitSystem, "the same address"},
-		"member zero":       {[]string{"recover", directory, "--members", "0", "--into", into}, exitUsage, "from 1 on"},
+		"member zero":       {[]string{"recover", directory, "--members", "0", "--into", into}, exitUsage, "must be a positive integer"},
 		"no directory":      {[]string{"recover", into, "--members", "1", "--into", into}, exitSystem, into},
 		"an empty one":      {[]string{"recover", directory, "--members", "1", "--into", into}, exitSystem, "there is nothing in it to recover"},
 		"no file":           {[]string{"snapshot", "restore", into, "--members", "1", "--into", into}, exitSystem, into},

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// minMemory is the memory that a process needs in addition to its state, for connections, calls and entries in flight.
+	// minMemory is the memory that a process needs in addition to its state, for connections, calls and entries in
+	// flight.
 	minMemory = 128 << 20
 	// stateShare is how many times as much memory as its state a member may need: for the state, the log since the last
 	// snapshot, that snapshot, the next one, a backup that is being sent, connections, and garbage.

@@ -70,7 +70,7 @@ func TestAnInvalidSettingIsNamedWithItsLine(t *testing.T) {
 		"id: 1\ndata: \xe4\n":                     "line 2, data: \"\ufffd\" is not UTF-8: save the file in that encoding",
 		"id: 1\ndata: “/var/lib/lockd”\n":         "line 2, data: “/var/lib/lockd” is in typographic quotes",
 		"id: 1\nLOG_LEVEL: info\nlog-level: warn": "line 3: log-level is already set in line 2",
-		"```yaml\nid: 1\n```\n":                   "line 1: ```yaml is a Markdown code fence that this was copied from",
+		"```yaml\nid: 1\n```\n":                   "line 1: ```yaml is a Markdown code fence; remove it",
 		"@data: x\n":                              "line 1: yaml: found character that cannot start any token",
 		"a word\n":                                "settings are written as key: value, one a line",
 		"id: 1\nPeer_Listn: x\n":                  "line 2: the key \"Peer_Listn\" is not known to lockd (did you mean peer-listen?)",

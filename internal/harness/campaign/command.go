@@ -38,7 +38,7 @@ func (c *Campaign) Command() string {
 		value any
 	}{
 		{"nodes", c.NodeCounts != "", c.NodeCounts}, {"clients", c.Clients != 0, c.Clients}, {"duration", c.Duration != 0, c.Duration},
-		{"judge", c.Judge != "", c.Judge}, {"shard", c.stride > 1, c.Shard}, {"cpu", c.CPULimit != 0, c.CPULimit}, {"time-limit", c.TimeLimit != 0, c.TimeLimit},
+		{"oracle", c.Judge != "", c.Judge}, {"shard", c.stride > 1, c.Shard}, {"cpu", c.CPULimit != 0, c.CPULimit}, {"time-limit", c.TimeLimit != 0, c.TimeLimit},
 	} {
 		if flag.given {
 			line += fmt.Sprintf(" --%s %v", flag.name, flag.value)
