@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/freeport"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"

@@ -3,12 +3,8 @@ package client_test
 import (
 	"bytes"
 	"context"
-	"log/slog"
-	"maps"
 	"net"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -17,37 +13,11 @@ import (
 
 	"lockd/client"
 	"lockd/daemon"
+	"lockd/internal/harness/lockdtest"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 )
-
-// startNodes starts three nodes, as they run in production, and returns them by their endpoints.
-func startNodes(t *testing.T) map[string]*daemon.Daemon { return startAdvertising(t, "") }
-
-// startAdvertising starts nodes that advertise another address to clients, unless it is empty.
-func startAdvertising(t *testing.T, advertised string) map[string]*daemon.Daemon {
-	directory := t.TempDir()
-	members := make(map[raft.ID]string)
-	listeners := make(map[raft.ID]net.Listener)
-	for id := raft.ID(1); id <= 3; id++ {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		listeners[id], members[id] = listener, listener.Addr().String()
-	}
-	nodes := make(map[string]*daemon.Daemon)
-	for id, listener := range listeners {
-		node, err := daemon.Start(daemon.Config{
-			Member: id, Members: members, Directory: filepath.Join(directory, strconv.Itoa(int(id))),
-			PeerListener: listener, ClientAddress: "127.0.0.1:0", AdvertiseClient: advertised,
-			Limits: daemon.Limits{SegmentBytes: 256 << 10}, Logger: slog.New(slog.DiscardHandler),
-		})
-		require.NoError(t, err)
-		nodes[node.ClientAddress()] = node
-		t.Cleanup(func() { _ = node.Stop(within(t)) })
-	}
-	return nodes
-}
 
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -58,12 +28,8 @@ func within(t *testing.T) context.Context {
 // TestWithRealNodes passes locks between clients of real nodes while leaders change.
 func TestWithRealNodes(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t)
-	var endpoints []string
-	for address := range nodes {
-		endpoints = append(endpoints, address)
-	}
-	c, err := client.New(endpoints)
+	service := lockdtest.StartThree(t)
+	c, err := client.New(service.Endpoints())
 	require.NoError(t, err)
 	defer c.Close()
 	ctx := within(t)
@@ -86,7 +52,7 @@ func TestWithRealNodes(t *testing.T) {
 				}
 				highest = mutex.Token()
 				if counter == 50 {
-					stopLeader(t, c, nodes)
+					stopLeader(t, c, service.Nodes)
 				}
 				if err := mutex.Unlock(ctx); err != nil {
 					t.Error(err)
@@ -113,11 +79,9 @@ func TestOneMemberIsEnoughToReachRealNodes(t *testing.T) {
 	t.Parallel()
 	for name, advertised := range map[string]string{"direct": "", "relayed": "127.0.0.1:1"} { // where nobody listens
 		t.Run(name, func(t *testing.T) {
-			nodes := startAdvertising(t, advertised)
-			var all []string
+			all := lockdtest.New(t, 3, func(c *daemon.Config) { c.AdvertiseClient = advertised }).StartAll().Endpoints()
 			var held []*client.Mutex
-			for address := range nodes {
-				all = append(all, address)
+			for _, address := range all {
 				c, err := client.New([]string{address})
 				require.NoError(t, err)
 				defer c.Close()
@@ -142,9 +106,9 @@ func TestOneMemberIsEnoughToReachRealNodes(t *testing.T) {
 	}
 }
 
-func stopLeader(t *testing.T, c *client.Client, nodes map[string]*daemon.Daemon) {
-	for address, node := range nodes {
-		status, err := c.Status(within(t), address)
+func stopLeader(t *testing.T, c *client.Client, nodes map[raft.ID]*daemon.Daemon) {
+	for _, node := range nodes {
+		status, err := c.Status(within(t), node.ClientAddress())
 		if err == nil && status.Node.Role == raft.Leader {
 			if err := node.Stop(within(t)); err != nil {
 				t.Error(err)
@@ -167,7 +131,7 @@ func TestAClosedClientHasNoConnections(t *testing.T) {
 		}
 		return connection, err
 	}
-	c, err := client.New(slices.Collect(maps.Keys(startNodes(t))), client.WithDialer(dial))
+	c, err := client.New(lockdtest.StartThree(t).Endpoints(), client.WithDialer(dial))
 	require.NoError(t, err)
 	session, err := c.NewSession(within(t), 10*time.Second)
 	require.NoError(t, err)

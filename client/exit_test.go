@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
+	"lockd/internal/harness/lockdtest"
+	"lockd/internal/harness/testbed/process"
 )
 
 // workerAt is the environment variable that makes this program a worker, and tells it the endpoints.
@@ -41,10 +43,7 @@ func work(endpoints []string, name string) {
 // TestAProgramThatIsToldToStopLeavesNoLock stops a hundred programs by SIGTERM, ten at a time. The lock of each is free
 // when the program has exited.
 func TestAProgramThatIsToldToStopLeavesNoLock(t *testing.T) {
-	var endpoints []string
-	for address := range startNodes(t) {
-		endpoints = append(endpoints, address)
-	}
+	endpoints := lockdtest.StartThree(t).Endpoints()
 	rival, err := client.New(endpoints)
 	require.NoError(t, err)
 	defer rival.Close()
@@ -75,20 +74,16 @@ func stopWorker(ctx context.Context, endpoints []string, rival *client.Client, n
 	worker.Env = append(os.Environ(), workerAt+"="+strings.Join(endpoints, ","),
 		"GORACE=atexit_sleep_ms=0") // the race detector would have the program sleep for a second before it exits
 	worker.Stderr = os.Stderr
-	output, err := worker.StdoutPipe()
+	var p process.Process
+	output, err := p.StartReading(worker)
 	if err != nil {
 		return 0, err
 	}
-	if err := worker.Start(); err != nil {
-		return 0, err
-	}
+	defer output.Close()
 	bufio.NewScanner(output).Scan() // it holds the lock
 	signalled := time.Now()
-	if err := worker.Process.Signal(syscall.SIGTERM); err != nil {
-		return 0, err
-	}
-	if err := worker.Wait(); err != nil {
-		return 0, err
+	if p.Terminate(); !p.Wait().Success() {
+		return 0, fmt.Errorf("the worker: %v", p.Wait())
 	}
 	err = rival.TryDo(ctx, name, func(context.Context) error { return nil })
 	return time.Since(signalled), err

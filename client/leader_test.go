@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testbed/proxy"
 )
 
 // clientOf returns a client that knows only these endpoints.
@@ -101,54 +102,21 @@ func TestAnUnreachableLeaderIsReachedByRelay(t *testing.T) {
 	t.Cleanup(func() { require.Empty(t, other.commands, "a stranger was asked for locks") })
 }
 
-// balancer is a load balancer that passes each connection to the next server.
-type balancer struct {
-	address string
-	mutex   sync.Mutex
-	servers []string
-}
-
-func newBalancer(t *testing.T, servers ...string) *balancer {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// newBalancer returns the address of a load balancer that passes each connection to the next server.
+func newBalancer(t *testing.T, servers ...string) string {
+	p, err := proxy.Start(proxy.Config{To: servers})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	b := &balancer{address: listener.Addr().String(), servers: servers}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go b.pass(client)
-		}
-	}()
-	return b
-}
-
-func (b *balancer) pass(client net.Conn) {
-	defer client.Close()
-	b.mutex.Lock()
-	next := b.servers[0]
-	b.servers = append(b.servers[1:], next)
-	b.mutex.Unlock()
-	server, err := net.Dial("tcp", next)
-	if err != nil {
-		return
-	}
-	go func() {
-		_, _ = io.Copy(server, client)
-		_ = server.Close()
-	}()
-	_, _ = io.Copy(client, server)
+	t.Cleanup(p.Close)
+	return p.Address()
 }
 
 // The members advertise the address of their load balancer, and any of them can serve a client.
 func TestEachClientIsServedThroughABalancer(t *testing.T) {
 	c := newCluster(t, 3)
-	b := newBalancer(t, c.endpoints()...)
-	c.advertise(func(*member) string { return b.address })
+	balancer := newBalancer(t, c.endpoints()...)
+	c.advertise(func(*member) string { return balancer })
 	for range 3 {
-		s := open(t, clientOf(t, b.address))
+		s := open(t, clientOf(t, balancer))
 		m := s.Mutex("film")
 		require.NoError(t, m.Lock(within(t)))
 		require.NoError(t, m.Unlock(within(t)))
@@ -161,8 +129,8 @@ func TestAConnectionToAServerWithoutALeaderIsReplaced(t *testing.T) {
 	t.Parallel()
 	cutOff, c := newCluster(t, 1), newCluster(t, 1)
 	cutOff.lead(nobody)
-	b := newBalancer(t, cutOff.members[0].address, c.members[0].address)
-	s := open(t, clientOf(t, b.address))
+	balancer := newBalancer(t, cutOff.members[0].address, c.members[0].address)
+	s := open(t, clientOf(t, balancer))
 	require.NoError(t, s.Mutex("film").Lock(within(t)))
 }
 
@@ -173,8 +141,8 @@ func TestAConnectionToASilentServerIsReplaced(t *testing.T) {
 	require.NoError(t, err)
 	defer silent.Close()
 	c := newCluster(t, 1)
-	b := newBalancer(t, silent.Addr().String(), c.members[0].address)
-	s := open(t, clientOf(t, b.address))
+	balancer := newBalancer(t, silent.Addr().String(), c.members[0].address)
+	s := open(t, clientOf(t, balancer))
 	require.NoError(t, s.Mutex("film").Lock(within(t)))
 }
 
@@ -190,26 +158,11 @@ func TestADirectConnectionReplacesTheRelay(t *testing.T) {
 	require.NoError(t, held.Lock(within(t)))
 	require.Equal(t, 1, c.relaysBy(0))
 
-	listener, err := net.Listen("tcp", nowhere)
+	direct, err := proxy.Start(proxy.Config{Listen: nowhere, To: []string{c.members[1].address}})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	direct := make(chan struct{})
-	var once sync.Once
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			once.Do(func() { close(direct) })
-			go (&balancer{servers: []string{c.members[1].address}}).pass(client)
-		}
-	}()
-	select {
-	case <-direct:
-	case <-time.After(testTimeout):
-		t.Fatal("the direct way was not tried again")
-	}
+	t.Cleanup(direct.Close)
+	require.Eventually(t, func() bool { return len(proxy.Openings(direct)) > 0 }, testTimeout, time.Millisecond,
+		"the direct way was not tried again")
 	require.Eventually(t, func() bool {
 		s.client.links[1].mutex.Lock()
 		defer s.client.links[1].mutex.Unlock()

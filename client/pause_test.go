@@ -3,7 +3,6 @@
 package client_test
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
@@ -16,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
+	"lockd/internal/harness/lockdtest"
+	"lockd/internal/harness/testbed/processtest"
 	"lockd/internal/harness/testtune"
 )
 
@@ -65,37 +66,24 @@ func must(err error) {
 // client.
 func TestAStoppedProcessIsToldOnResuming(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t)
-	var endpoints []string
-	for address := range nodes {
-		endpoints = append(endpoints, address)
-	}
-	holder := exec.CommandContext(within(t), os.Args[0])
-	holder.Env = append(os.Environ(), pausedAt+"="+strings.Join(endpoints, ","))
-	holder.Stderr = os.Stderr
-	output, err := holder.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, holder.Start())
-	t.Cleanup(func() {
-		_ = holder.Process.Kill()
-		_ = holder.Wait()
-	})
-	lines := bufio.NewScanner(output)
-	require.True(t, lines.Scan())
-	require.Equal(t, "holding", lines.Text())
+	endpoints := lockdtest.StartThree(t).Endpoints()
+	command := exec.Command(os.Args[0])
+	command.Env = append(os.Environ(), pausedAt+"="+strings.Join(endpoints, ","))
+	holder := processtest.Start(t, command, time.Minute)
+	require.Equal(t, "holding", holder.Line())
 
-	require.NoError(t, holder.Process.Signal(syscall.SIGSTOP))
+	holder.Send(syscall.SIGSTOP)
 	c, err := client.New(endpoints)
 	require.NoError(t, err)
 	defer c.Close()
 	session, err := c.NewSession(within(t), 10*time.Second)
 	require.NoError(t, err)
 	require.NoError(t, session.Mutex("film").Lock(within(t)), "the servers pass it on")
-	require.NoError(t, holder.Process.Signal(syscall.SIGCONT))
+	holder.Send(syscall.SIGCONT)
 
-	require.True(t, lines.Scan())
-	after, told := strings.CutPrefix(lines.Text(), "resumed false true ")
-	require.True(t, told, lines.Text())
+	line := holder.Line()
+	after, told := strings.CutPrefix(line, "resumed false true ")
+	require.True(t, told, line)
 	delay, err := time.ParseDuration(after)
 	require.NoError(t, err)
 	// It takes well under a millisecond; the bound leaves room for a busy machine.

@@ -50,7 +50,7 @@ func TestLeadershipPassesOn(t *testing.T) {
 	require.NotSame(t, first, second)
 	second.Cut()
 	third := <-leaders
-	first.Mend()
+	first.Restore()
 	third.Cut()
 	require.Same(t, first, <-leaders)
 	server.Outage(time.Second)

@@ -12,9 +12,9 @@ import (
 )
 
 func (c *cluster) startAbove(id raft.ID, above lockfsm.Token) {
-	config := c.configs[id]
+	config := c.Configs[id]
 	config.Above = above
-	c.configs[id] = config
+	c.Configs[id] = config
 	c.start(id)
 }
 
@@ -22,7 +22,7 @@ func TestAClusterThatIsFoundedAboveATokenStaysAboveIt(t *testing.T) {
 	t.Parallel()
 	const above = 1<<63 - 1<<54 - 1 // leaves one epoch to bootstrap in, and one to recover
 	c := newCluster(t, 3)
-	for id := range c.members {
+	for id := range c.Members {
 		c.startAbove(id, above)
 	}
 	session := c.session(c.clients[c.leader()])
@@ -32,26 +32,26 @@ func TestAClusterThatIsFoundedAboveATokenStaysAboveIt(t *testing.T) {
 	c.newcomer(4)
 	c.startAbove(4, above)
 	c.change(&lockdv1.ChangeMembersRequest{Add: []*lockdv1.Member{c.entry(4)}})
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.awaitVoters(id, 1, 2, 3, 4)
 	}
 	for id, setting := range map[raft.ID]lockfsm.Token{1: above, 2: 0, 4: above} {
-		c.stop(id)
+		c.StopMember(id)
 		c.startAbove(id, setting)
 		c.awaitReady(id)
 	}
 	require.Equal(t, token+1, c.acquire("b", session, 2))
 
-	c.stop(1)
-	made := recovered(t, examine(t, c.configs[1].Directory), 0, 1)
+	c.StopMember(1)
+	made := recovered(t, examine(t, c.Configs[1].Directory), 0, 1)
 	require.Greater(t, uint64(made.Epoch), token+1)
 }
 
 func TestANodeDoesNotStartBelowItsToken(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	c.stop(1)
-	config := c.configs[1]
+	c.StopMember(1)
+	config := c.Configs[1]
 	for above, refusal := range map[lockfsm.Token]error{35: daemon.ErrNotAbove, 1<<63 - 1<<53: lockfsm.ErrNoMoreEpochs} {
 		config.Above = above
 		_, err := daemon.Start(config)

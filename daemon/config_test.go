@@ -60,7 +60,7 @@ func TestAPortInUseIsNamed(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = taken.Close() }()
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.ClientAddress = taken.Addr().String()
 	_, err = daemon.Start(config)
 	require.ErrorContains(t, err, "listen for clients at "+config.ClientAddress+" (client-address)")
@@ -70,12 +70,12 @@ func TestAPortInUseIsNamed(t *testing.T) {
 func TestAWrongDataDirectoryIsNamed(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.PeerAddress, config.ClientAddress, config.HTTPAddress = "127.0.0.1:0", "127.0.0.1:0", ""
 	_, err := daemon.Start(config)
 	require.ErrorIs(t, err, wal.ErrInUse)
 	require.ErrorContains(t, err, config.Directory)
-	c.stop(1)
+	c.StopMember(1)
 
 	config.Member, config.Members = 2, map[raft.ID]string{2: "127.0.0.1:7401"}
 	_, err = daemon.Start(config)
@@ -85,7 +85,7 @@ func TestAWrongDataDirectoryIsNamed(t *testing.T) {
 func TestStopCanBeCalledTwice(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	node := c.nodes[1]
+	node := c.Nodes[1]
 	require.NoError(t, node.Stop(context.Background()))
 	require.NoError(t, node.Stop(context.Background()))
 	<-node.Done()

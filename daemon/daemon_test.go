@@ -67,22 +67,22 @@ func TestAMemberServesWhileItKnowsALeader(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	last := c.leader()
-	for id := range c.members {
+	for id := range c.Members {
 		require.True(t, c.serving(id))
 		if id != last {
-			c.stop(id)
+			c.StopMember(id)
 		}
 	}
 	await(t, func() bool { return !c.serving(last) })
-	require.ErrorContains(t, c.nodes[last].Ready(within(t)), "no leader is known")
+	require.ErrorContains(t, c.Nodes[last].Ready(within(t)), "no leader is known")
 }
 
 func TestASnapshotReplacesTheOldLog(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.Limits = daemon.Limits{SnapshotBytes: 64 << 10, SegmentBytes: 32 << 10}
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 	session := c.session(c.clients[c.leader()])
@@ -95,13 +95,13 @@ func TestASnapshotReplacesTheOldLog(t *testing.T) {
 	c.awaitLog(1, "snapshot saved")
 	first := filepath.Join(config.Directory, fmt.Sprintf("%016x.segment", 1))
 	await(t, func() bool { _, err := os.Stat(first); return os.IsNotExist(err) })
-	c.stop(1)
+	c.StopMember(1)
 	c.start(1)
 	c.awaitReady(1)
 	checked, err := c.clients[1].Check(within(t), &lockdv1.CheckRequest{Name: "kept", Token: held})
 	require.NoError(t, err)
 	require.True(t, checked.GetValid())
-	require.NotContains(t, c.logs[1].String(), "damage")
+	require.NotContains(t, c.Logs[1].String(), "damage")
 }
 
 func TestAFollowerAnswersQueries(t *testing.T) {
@@ -113,7 +113,7 @@ func TestAFollowerAnswersQueries(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, checked.GetValid())
 	response, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).
-		Get("http://" + c.nodes[c.follower()].HTTPAddress() + "/v1/locks/kept")
+		Get("http://" + c.Nodes[c.follower()].HTTPAddress() + "/v1/locks/kept")
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 	require.Equal(t, http.StatusOK, response.StatusCode, "and sends nobody elsewhere")
@@ -132,7 +132,7 @@ func TestHTTPLeadsToTheLeader(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.leader()
-	base := "http://" + c.nodes[c.follower()].HTTPAddress()
+	base := "http://" + c.Nodes[c.follower()].HTTPAddress()
 	var opened struct{ Session string }
 	require.Equal(t, http.StatusOK, post(t, base+"/v1/sessions", `{"ttl":"60s"}`, &opened))
 	var granted struct{ Status, Token string }
@@ -156,7 +156,7 @@ func TestMetricsTellWhatAnOperatorAsks(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
 	c.acquire("a", c.session(c.clients[1]), 1)
-	response, err := http.Get("http://" + c.nodes[1].HTTPAddress() + "/metrics")
+	response, err := http.Get("http://" + c.Nodes[1].HTTPAddress() + "/metrics")
 	require.NoError(t, err)
 	text, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
@@ -190,7 +190,7 @@ func TestCountersStartAtZeroWithTheProcess(t *testing.T) {
 		c.acquire(string(rune('a'+n)), session, n+1)
 	}
 	require.Contains(t, c.metrics(1), "\nlockd_grants_total 3\n")
-	c.stop(1)
+	c.StopMember(1)
 	c.start(1)
 	c.awaitReady(1)
 	c.acquire("d", session, 4)
@@ -202,7 +202,7 @@ func TestCountersStartAtZeroWithTheProcess(t *testing.T) {
 func TestWaitingCallsAreAnsweredWhenTheNodeStops(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	client, node := c.clients[1], c.nodes[1]
+	client, node := c.clients[1], c.Nodes[1]
 	session := c.session(client)
 	c.acquire("a", session, 1)
 	ended := make(chan error, 1)
@@ -343,9 +343,9 @@ func TestAnotherMemberServesWhenTheLeaderIsStopped(t *testing.T) {
 	session := c.session(c.clients[leader])
 	before := c.acquire("a", session, 1)
 	began := time.Now()
-	c.stop(leader)
+	c.StopMember(leader)
 	// The old leader may learn of the election and hear the new leader in the same turn.
-	require.Regexp(t, "leader lost|became follower", c.logs[leader].String(), "it did not end before another had taken over")
+	require.Regexp(t, "leader lost|became follower", c.Logs[leader].String(), "it did not end before another had taken over")
 	require.Greater(t, c.acquire("b", session, 2), before)
 	t.Logf("the next grant came %v after the order to stop", time.Since(began))
 
@@ -359,10 +359,10 @@ func TestRestartsForgetNothing(t *testing.T) {
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
 	first := c.acquire("a", session, 1)
-	for id := range c.members {
-		c.stop(id)
+	for id := range c.Members {
+		c.StopMember(id)
 	}
-	for id := range c.members {
+	for id := range c.Members {
 		c.start(id)
 	}
 	checked, err := c.clients[c.leader()].Check(within(t), &lockdv1.CheckRequest{Name: "a", Token: first})
@@ -380,6 +380,6 @@ func TestOneMemberAloneServes(t *testing.T) {
 	c := startCluster(t, 1)
 	require.NotZero(t, c.acquire("a", c.session(c.clients[1]), 1))
 	began := time.Now()
-	c.stop(1)
+	c.StopMember(1)
 	require.Less(t, time.Since(began), waitTimeout/2, "it waits for nobody to take over")
 }

@@ -25,19 +25,19 @@ import (
 func TestAWipedMemberIsRefusedAndBothLogsSayWhy(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.stop(2)
+	c.StopMember(2)
 	c.wipe(2)
 	c.start(2)
 	c.awaitLog(2, "member 2 lost its data directory")
 	await(t, func() bool {
 		for _, id := range []raft.ID{1, 3} {
-			if !strings.Contains(c.logs[id].String(), "member 2 lost its data directory") {
+			if !strings.Contains(c.Logs[id].String(), "member 2 lost its data directory") {
 				return false
 			}
 		}
 		return true
 	})
-	require.ErrorContains(t, c.nodes[2].Ready(context.Background()), "member 2 lost its data directory")
+	require.ErrorContains(t, c.Nodes[2].Ready(context.Background()), "member 2 lost its data directory")
 	_, err := c.clients[2].Status(within(t), &lockdv1.StatusRequest{})
 	require.Equal(t, lockdv1.Refusal_NOT_LEADER, wire.RefusalIn(err).GetReason(), err)
 	require.NotZero(t, c.acquire("a", c.session(c.clients[c.leader()]), 1), "the others go on")
@@ -46,15 +46,15 @@ func TestAWipedMemberIsRefusedAndBothLogsSayWhy(t *testing.T) {
 func TestAMemberOfAForeignClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	ours, theirs := startCluster(t, 3), startCluster(t, 3)
-	ours.stop(2)
-	theirs.stop(2)
-	config := ours.configs[2]
-	config.Directory = theirs.configs[2].Directory
-	ours.configs[2] = config
+	ours.StopMember(2)
+	theirs.StopMember(2)
+	config := ours.Configs[2]
+	config.Directory = theirs.Configs[2].Directory
+	ours.Configs[2] = config
 	ours.start(2)
 	ours.awaitLog(1, "member 2 belongs to another cluster")
 	ours.awaitLog(2, "belongs to another cluster")
-	require.Error(t, ours.nodes[2].Ready(context.Background()))
+	require.Error(t, ours.Nodes[2].Ready(context.Background()))
 }
 
 // A member that does not serve says which members it can't reach, both before the cluster is formed and later.
@@ -63,19 +63,19 @@ func TestALoneMemberNamesUnreachableMembers(t *testing.T) {
 	c := newCluster(t, 2)
 	saysOf1 := func(text string) func() bool {
 		return func() bool {
-			err := c.nodes[1].Ready(t.Context())
-			return err != nil && strings.Contains(err.Error(), text) && strings.Contains(err.Error(), "member 2 can't be reached: "+c.members[2])
+			err := c.Nodes[1].Ready(t.Context())
+			return err != nil && strings.Contains(err.Error(), text) && strings.Contains(err.Error(), "member 2 can't be reached: "+c.Members[2])
 		}
 	}
-	other := c.configs[2]
+	other := c.Configs[2]
 	require.NoError(t, other.PeerListener.Close())
 	other.PeerListener = nil
-	c.configs[2] = other
+	c.Configs[2] = other
 	c.start(1)
 	await(t, saysOf1("nothing was heard of the members 2"))
 	c.start(2)
 	c.awaitReady(1)
-	c.stop(2)
+	c.StopMember(2)
 	await(t, saysOf1("no leader is known"))
 }
 
@@ -97,7 +97,7 @@ func sendBytes(t *testing.T, address string, bytes []byte, hangUp bool) {
 func TestGarbageEndsItsConnectionAndNothingElse(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	node := c.nodes[1]
+	node := c.Nodes[1]
 	hello := wire.AppendFrame(nil, wire.AppendHello(nil, wire.Hello{From: 2, To: 1}))
 	corrupt := append([]byte{}, hello...)
 	corrupt[len(corrupt)-1] ^= 1
@@ -121,7 +121,7 @@ func TestAStrangerWhoPosesAsAMemberIsRefused(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	hello := wire.Hello{Cluster: [16]byte{1}, From: 2, To: 1, Incarnation: 7}
-	sendBytes(t, c.nodes[1].PeerAddress(), wire.AppendFrame(nil, wire.AppendHello(nil, hello)), true)
+	sendBytes(t, c.Nodes[1].PeerAddress(), wire.AppendFrame(nil, wire.AppendHello(nil, hello)), true)
 	c.awaitLog(1, "peer refused")
 }
 
@@ -171,12 +171,12 @@ func (f smallFile) WriteAt(data []byte, offset int64) (int, error) {
 func startOnSmallDisks(t *testing.T, copies bool) (c *cluster, setRoom func(bytes int64)) {
 	c = newCluster(t, 3)
 	disks := map[raft.ID]*smallDisk{}
-	for id, config := range c.configs {
+	for id, config := range c.Configs {
 		require.NoError(t, os.MkdirAll(config.Directory, 0o700))
 		disks[id] = &smallDisk{FS: wal.OS(config.Directory), copies: copies}
 		disks[id].room.Store(1 << 40)
 		config.Files, config.Limits.SegmentBytes = disks[id], 32<<10
-		c.configs[id] = config
+		c.Configs[id] = config
 		c.start(id)
 	}
 	return c, func(bytes int64) {
@@ -208,15 +208,15 @@ func TestWhatACommitFoundNoRoomForIsDoneWhenThereIsSome(t *testing.T) {
 	require.True(t, checked.GetValid())
 	require.Empty(t, waiting, "what no disk has is not acknowledged")
 	await(t, func() bool {
-		err := c.nodes[leader].Ready(t.Context())
+		err := c.Nodes[leader].Ready(t.Context())
 		return err != nil && strings.Contains(err.Error(), "the disk is full")
 	})
 
 	setRoom(1 << 40)
 	require.Greater(t, (<-waiting).GetToken(), before)
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.awaitLog(id, "disk has free space again")
-		require.NoError(t, c.nodes[id].Err())
+		require.NoError(t, c.Nodes[id].Err())
 	}
 }
 
@@ -246,7 +246,7 @@ func TestAFullDiskRefusesAndLosesNothing(t *testing.T) {
 	require.Greater(t, len(granted), 3)
 	var full []raft.ID // members that refused a command for lack of free space, and perhaps others
 	await(t, func() bool {
-		for id, log := range c.logs {
+		for id, log := range c.Logs {
 			if strings.Contains(log.String(), "disk full") {
 				full = append(full, id)
 			}
@@ -293,16 +293,16 @@ func (f slowFile) Sync() error {
 func TestASlowDiskIsToldOfByStatusMetricsAndReadiness(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	require.NoError(t, os.MkdirAll(config.Directory, 0o700))
 	config.Files = slowDisk{wal.OS(config.Directory), 30 * time.Millisecond}
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 	c.acquire("a", c.session(c.clients[1]), 1)
 	require.GreaterOrEqual(t, c.status(1).GetSync().AsDuration(), 30*time.Millisecond)
 	require.Regexp(t, `\nlockd_disk_sync_seconds 0\.\d+\n`, c.metrics(1))
-	response, err := http.Get("http://" + c.nodes[1].HTTPAddress() + "/readyz")
+	response, err := http.Get("http://" + c.Nodes[1].HTTPAddress() + "/readyz")
 	require.NoError(t, err)
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(response.Body)
@@ -349,11 +349,11 @@ func TestAFailedSyncEndsTheNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	disks := map[raft.ID]*brokenDisk{}
-	for id, config := range c.configs {
+	for id, config := range c.Configs {
 		require.NoError(t, os.MkdirAll(config.Directory, 0o700))
 		disks[id] = &brokenDisk{FS: wal.OS(config.Directory)}
 		config.Files = disks[id]
-		c.configs[id] = config
+		c.Configs[id] = config
 		c.start(id)
 	}
 	leader := c.leader()
@@ -363,9 +363,9 @@ func TestAFailedSyncEndsTheNode(t *testing.T) {
 	if err != nil { // the others may have committed the entry before the fsync failed
 		require.Equal(t, lockdv1.Refusal_UNKNOWN, wire.RefusalIn(err).GetReason(), err)
 	}
-	<-c.nodes[leader].Done()
-	require.ErrorIs(t, c.nodes[leader].Err(), io.ErrUnexpectedEOF)
-	delete(c.nodes, leader)
+	<-c.Nodes[leader].Done()
+	require.ErrorIs(t, c.Nodes[leader].Err(), io.ErrUnexpectedEOF)
+	delete(c.Nodes, leader)
 	require.NotZero(t, c.acquire("a", session, 1), "the others go on")
 }
 
@@ -376,7 +376,7 @@ func TestAFormedMemberChecksItsConnectionsAgain(t *testing.T) {
 	c.start(2)
 	// The test plays member 3 for the other two.
 	pose := func(to raft.ID, membership raft.Membership) (net.Conn, wire.Hello) {
-		connection, err := net.Dial("tcp", c.members[to])
+		connection, err := net.Dial("tcp", c.Members[to])
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = connection.Close() })
 		hello := wire.Hello{From: 3, To: to, Incarnation: 33, Membership: membership}

@@ -70,7 +70,7 @@ func TestGrantsAreSentOrTakenBackWheneverClientsHangUp(t *testing.T) {
 	leader := h.leader()
 	h.random, h.service = rand.New(rand.NewPCG(seed, 0)), h.clients[leader]
 	term := h.term()
-	h.addresses = map[bool]string{false: h.nodes[leader].HTTPAddress(), true: h.nodes[h.follower()].HTTPAddress()}
+	h.addresses = map[bool]string{false: h.Nodes[leader].HTTPAddress(), true: h.Nodes[h.follower()].HTTPAddress()}
 	h.holder = h.session(h.service)
 	for round, began := 0, time.Now(); round < 2 || h.untold == 0 || round < 60 && time.Since(began) < time.Second; round++ {
 		require.Less(t, round, 200, "no client has hung up before its grant")

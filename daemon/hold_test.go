@@ -21,7 +21,7 @@ type holdAnswer struct {
 
 // post makes a call over HTTP, and follows no redirect.
 func (c *cluster) post(member raft.ID, path, format string, arguments ...any) (answer holdAnswer) {
-	request, err := http.NewRequestWithContext(within(c.t), http.MethodPost, "http://"+c.nodes[member].HTTPAddress()+path,
+	request, err := http.NewRequestWithContext(within(c.t), http.MethodPost, "http://"+c.Nodes[member].HTTPAddress()+path,
 		strings.NewReader(fmt.Sprintf(format, arguments...)))
 	require.NoError(c.t, err)
 	request.Close = true
@@ -50,15 +50,15 @@ func TestAnyMemberTakesAHold(t *testing.T) {
 		return answer
 	}
 	ticket := until("WAITING", c.follower(), "/v1/hold", hold, "0", "0").Ticket
-	for member := range c.members {
+	for member := range c.Members {
 		answer := until("HELD", member, "/v1/hold", hold, ticket, "0")
 		require.Equal(t, holdAnswer{State: "HELD", Ticket: ticket, Token: "1", LeaseMs: 3_592_806, Status: http.StatusOK}, answer)
 	}
 	require.Contains(t, c.post(1, "/v1/hold", `{"name": "a", "tiket": "1"}`).Message, `did you mean "ticket"`)
 	until("RELEASED", c.follower(), "/v1/unhold", `{"ticket": %q}`, ticket)
 
-	c.stop(2)
-	c.stop(3)
+	c.StopMember(2)
+	c.StopMember(3)
 	var answer holdAnswer
 	await(t, func() bool {
 		answer = c.post(1, "/v1/hold", hold, ticket, "1")

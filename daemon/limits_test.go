@@ -19,9 +19,9 @@ import (
 func TestAMemberWarnsOfItsMemoryLimit(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.Limits.StateBytes = 100_000
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 	session := c.session(c.clients[1])
@@ -36,12 +36,12 @@ func TestAMemberWarnsOfItsMemoryLimit(t *testing.T) {
 func TestARecoveredClusterSaysThatItDelaysGrants(t *testing.T) {
 	t.Parallel()
 	c, survivor, _, _ := stoppedCluster(t)
-	made, err := examine(t, c.configs[survivor].Directory).Recover(daemon.Recovery{
+	made, err := examine(t, c.Configs[survivor].Directory).Recover(daemon.Recovery{
 		Members: []raft.ID{1, 2, 3}, Directory: filepath.Join(t.TempDir(), "new"), GrantDelay: time.Hour,
 	})
 	require.NoError(t, err)
 	c.move(made.Directories)
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.start(id)
 	}
 	service := c.clients[c.leader()]

@@ -14,7 +14,7 @@ func TestAMemberServesAndStopsWhileItsLogIsNotRead(t *testing.T) {
 	defer unread.Close()
 	c := clusterLoggingTo(t, log)
 	require.NotZero(t, c.acquire("a", c.session(c.clients[1]), 1))
-	c.stop(1)
+	c.StopMember(1)
 }
 
 func TestDroppedLogLinesAreCountedInAMetric(t *testing.T) {
@@ -27,9 +27,9 @@ func TestDroppedLogLinesAreCountedInAMetric(t *testing.T) {
 // clusterLoggingTo starts a cluster of one member.
 func clusterLoggingTo(t *testing.T, log io.Writer) *cluster {
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.Logger = slog.New(slog.NewTextHandler(log, nil))
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 	return c

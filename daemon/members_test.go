@@ -2,10 +2,8 @@ package daemon_test
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,27 +11,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/daemon"
+	"lockd/internal/harness/testbed/layout"
 	"lockd/raft"
 	"lockd/wire/lockdv1"
 )
 
 // newcomer prepares a node with an empty directory that is to join. The other members are not told of it.
 func (c *cluster) newcomer(id raft.ID) {
-	listener, err := net.Listen("tcp", c.freeAddress())
+	m, err := layout.NewMember(c.t.TempDir(), int(id))
 	require.NoError(c.t, err)
-	config := c.configs[1]
-	config.Member, config.Join, config.Members = id, true, maps.Clone(c.members)
-	config.Members[id] = listener.Addr().String()
-	config.Directory = filepath.Join(c.t.TempDir(), "newcomer")
-	config.PeerListener, config.PeerAddress, config.ClientAddress, config.HTTPAddress = listener, "", c.freeAddress(), c.freeAddress()
-	c.logs[id] = &logBuffer{}
-	config.Logger = slog.New(slog.NewTextHandler(c.logs[id], nil))
-	c.configs[id] = config
+	config := c.Place(c.Configs[1], m)
+	config.Join, config.Members = true, maps.Clone(c.Members)
+	config.Members[id] = m.Peer
+	c.Configs[id] = config
 }
 
 // entry is the newcomer's entry in the membership.
 func (c *cluster) entry(id raft.ID) *lockdv1.Member {
-	return &lockdv1.Member{Id: uint64(id), Incarnation: c.nodes[id].Incarnation(), Address: c.configs[id].Members[id]}
+	return &lockdv1.Member{Id: uint64(id), Incarnation: c.Nodes[id].Incarnation(), Address: c.Configs[id].Members[id]}
 }
 
 // change asks the leader to change the membership, until the leader accepts.
@@ -72,12 +67,12 @@ func TestADeadMachineIsReplaced(t *testing.T) {
 	session := c.session(c.clients[c.leader()])
 	first := c.acquire("a", session, 1)
 	dead := c.follower()
-	c.stop(dead)
+	c.StopMember(dead)
 	c.wipe(dead)
 
 	c.newcomer(4)
 	c.start(4)
-	require.False(t, c.nodes[4].Formed())
+	require.False(t, c.Nodes[4].Formed())
 	c.change(&lockdv1.ChangeMembersRequest{Add: []*lockdv1.Member{c.entry(4)}})
 	var left []raft.ID
 	for id := raft.ID(1); id <= 3; id++ {
@@ -95,9 +90,9 @@ func TestADeadMachineIsReplaced(t *testing.T) {
 
 	// Now the newcomer is needed for a majority. It has all that the others have, also after a restart.
 	gone := left[0]
-	c.stop(gone)
+	c.StopMember(gone)
 	require.Greater(t, c.acquire("b", session, 2), first)
-	c.stop(4)
+	c.StopMember(4)
 	c.start(4)
 	require.Greater(t, c.acquire("c", session, 3), first)
 }
@@ -111,8 +106,8 @@ func TestARemovedMemberSaysSo(t *testing.T) {
 	told := func() {
 		t.Helper()
 		await(t, func() bool {
-			err := c.nodes[gone].Ready(context.Background())
-			return err != nil && strings.Contains(err.Error(), "removed from the cluster: ") && strings.Contains(err.Error(), "delete its directory "+c.configs[gone].Directory)
+			err := c.Nodes[gone].Ready(context.Background())
+			return err != nil && strings.Contains(err.Error(), "removed from the cluster: ") && strings.Contains(err.Error(), "delete its directory "+c.Configs[gone].Directory)
 		})
 		status, err := c.clients[gone].Status(within(t), &lockdv1.StatusRequest{})
 		require.NoError(t, err)
@@ -121,7 +116,7 @@ func TestARemovedMemberSaysSo(t *testing.T) {
 	}
 	c.change(&lockdv1.ChangeMembersRequest{Remove: []uint64{uint64(gone)}})
 	told()
-	c.stop(gone)
+	c.StopMember(gone)
 	c.start(gone)
 	told()
 }
@@ -137,7 +132,7 @@ func TestTheLeaderIsRemoved(t *testing.T) {
 		return err == nil
 	})
 	await(t, func() bool { return c.leader() != leader })
-	c.stop(leader)
+	c.StopMember(leader)
 	require.NotZero(t, c.acquire("a", c.session(c.clients[c.leader()]), 1))
 }
 
@@ -147,16 +142,16 @@ func TestAnEmptyDiskUnderAnOldNumber(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	old := c.follower()
-	c.stop(old)
+	c.StopMember(old)
 	c.wipe(old)
 	c.start(old)
 	c.awaitLog(old, "lost its data directory")
-	require.ErrorContains(t, c.nodes[old].Ready(context.Background()), "lost its data directory")
-	c.stop(old)
+	require.ErrorContains(t, c.Nodes[old].Ready(context.Background()), "lost its data directory")
+	c.StopMember(old)
 	c.wipe(old)
-	config := c.configs[old]
+	config := c.Configs[old]
 	config.Join = true
-	c.configs[old] = config
+	c.Configs[old] = config
 	c.start(old)
 	_, err := c.clients[c.leader()].ChangeMembers(within(t), &lockdv1.ChangeMembersRequest{Add: []*lockdv1.Member{c.entry(old)}})
 	require.ErrorContains(t, err, "a node of that number belongs to the cluster already")
@@ -171,10 +166,10 @@ func TestAnEmptyDiskUnderAnOldNumber(t *testing.T) {
 func TestANodeOfAClusterThatIsToldToJoinGoesOn(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	c.stop(1)
-	config := c.configs[1]
+	c.StopMember(1)
+	config := c.Configs[1]
 	config.Join = true
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 }
@@ -189,8 +184,8 @@ func replaced(t *testing.T) *cluster {
 	c.awaitVoters(1, 1, 2, 3, 4)
 	c.change(&lockdv1.ChangeMembersRequest{Remove: []uint64{3}})
 	c.awaitVoters(1, 1, 2, 4)
-	c.stop(3)
-	delete(c.configs, 3)
+	c.StopMember(3)
+	delete(c.Configs, 3)
 	return c
 }
 
@@ -200,22 +195,22 @@ func replaced(t *testing.T) *cluster {
 func TestARollingRestartAfterARestoreWithAddedMembers(t *testing.T) {
 	t.Parallel()
 	c := replaced(t)
-	for id := range c.configs {
-		c.stop(id)
+	for id := range c.Configs {
+		c.StopMember(id)
 	}
-	salvage, err := daemon.ExamineSnapshot(saved(t, c.configs[1].Directory))
+	salvage, err := daemon.ExamineSnapshot(saved(t, c.Configs[1].Directory))
 	require.NoError(t, err)
 	made := recovered(t, salvage, 0, 1, 2, 4)
 	c.move(made.Directories)
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.start(id)
 	}
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.awaitReady(id)
 	}
 	session := c.session(c.clients[c.leader()])
 	for i, id := range []raft.ID{4, 1, 2, 4} {
-		c.stop(id)
+		c.StopMember(id)
 		require.NotZero(t, c.acquire(string(rune('a'+i)), session, uint64(i+1)), "without member %d", id)
 		c.start(id)
 		c.awaitReady(id)
@@ -226,11 +221,11 @@ func TestARollingRestartAfterARestoreWithAddedMembers(t *testing.T) {
 func (c *cluster) relocate(id raft.ID) {
 	listener, err := net.Listen("tcp", c.freeAddress())
 	require.NoError(c.t, err)
-	config := c.configs[id]
+	config := c.Configs[id]
 	config.Members = maps.Clone(config.Members)
 	config.Members[id] = listener.Addr().String()
 	config.PeerListener, config.PeerAddress = listener, ""
-	c.configs[id] = config
+	c.Configs[id] = config
 }
 
 // Two of three machines come back with new addresses, which only their own configurations have. Both tell the third
@@ -241,18 +236,18 @@ func TestMembersThatMoveAreFound(t *testing.T) {
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
 	for _, id := range []raft.ID{2, 3} {
-		c.stop(id)
+		c.StopMember(id)
 		c.relocate(id)
 	}
 	c.start(2)
 	c.start(3)
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.awaitReady(id)
 	}
 	for _, id := range []raft.ID{2, 3} {
-		await(t, func() bool { return c.status(5 - id).GetMembers()[id-1].GetAddress() == c.nodes[id].PeerAddress() })
+		await(t, func() bool { return c.status(5 - id).GetMembers()[id-1].GetAddress() == c.Nodes[id].PeerAddress() })
 	}
-	c.stop(1)
+	c.StopMember(1)
 	require.NotZero(t, c.acquire("a", session, 1))
 	c.start(1)
 	c.awaitReady(1)
@@ -263,23 +258,23 @@ func TestMembersThatMoveAreFound(t *testing.T) {
 func TestAMemberThatCanNotBeReachedIsNamed(t *testing.T) {
 	t.Parallel()
 	c := replaced(t)
-	for id := range c.configs {
-		c.stop(id)
+	for id := range c.Configs {
+		c.StopMember(id)
 	}
-	made := recovered(t, examine(t, c.configs[1].Directory), 0, 1, 2, 4, 5)
+	made := recovered(t, examine(t, c.Configs[1].Directory), 0, 1, 2, 4, 5)
 	c.move(made.Directories)
 	for _, id := range []raft.ID{1, 2, 4} {
 		c.start(id)
 	}
 	leader := c.leader()
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.awaitReady(id)
 		c.awaitLog(id, "lockd member update 5=HOST:PORT")
 		status := c.status(id)
 		require.Equal(t, uint64(5), status.GetUnreached()[0].GetMember())
 		require.Contains(t, status.GetUnreached()[0].GetCause(), "no address of it is known")
-		require.Equal(t, c.nodes[leader].ClientAddress(), status.GetLeaderAddress(), "whoever is asked says who leads, and where")
-		require.Equal(t, c.nodes[leader].HTTPAddress(), status.GetLeaderHttp())
+		require.Equal(t, c.Nodes[leader].ClientAddress(), status.GetLeaderAddress(), "whoever is asked says who leads, and where")
+		require.Equal(t, c.Nodes[leader].HTTPAddress(), status.GetLeaderHttp())
 		require.Contains(t, c.metrics(id), `lockd_peer_connected{peer="5"} 0`)
 	}
 	for _, p := range c.status(leader).GetProgress() {
@@ -287,8 +282,8 @@ func TestAMemberThatCanNotBeReachedIsNamed(t *testing.T) {
 	}
 
 	dead := c.follower()
-	address := c.nodes[dead].PeerAddress()
-	c.stop(dead)
+	address := c.Nodes[dead].PeerAddress()
+	c.StopMember(dead)
 	await(t, func() bool {
 		unreached := c.status(leader).GetUnreached()
 		return len(unreached) == 2 && unreached[1].GetMember() == uint64(dead) && unreached[1].GetAddress() == address &&
@@ -305,7 +300,7 @@ func (c *cluster) status(id raft.ID) *lockdv1.StatusResponse {
 
 // misdirect gives a stopped member wrong addresses of some others, at which nothing listens.
 func (c *cluster) misdirect(id raft.ID, others ...raft.ID) {
-	config := c.configs[id]
+	config := c.Configs[id]
 	config.Members = maps.Clone(config.Members)
 	for _, other := range others {
 		listener, err := net.Listen("tcp", c.freeAddress())
@@ -313,7 +308,7 @@ func (c *cluster) misdirect(id raft.ID, others ...raft.ID) {
 		config.Members[other] = listener.Addr().String()
 		require.NoError(c.t, listener.Close())
 	}
-	c.configs[id] = config
+	c.Configs[id] = config
 }
 
 // The members' own entries name no interface, so that no member can tell its address. A member that hears the others
@@ -321,34 +316,34 @@ func (c *cluster) misdirect(id raft.ID, others ...raft.ID) {
 func TestReadyMeansHeardInBothDirections(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	for id, config := range c.configs {
+	for id, config := range c.Configs {
 		_, port, err := net.SplitHostPort(config.Members[id])
 		require.NoError(t, err)
 		config.Members = maps.Clone(config.Members)
 		config.Members[id] = "0.0.0.0:" + port
-		c.configs[id] = config
+		c.Configs[id] = config
 		c.start(id)
 	}
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.awaitReady(id)
 	}
 	says := func(text string) {
 		t.Helper()
 		await(t, func() bool {
-			why := c.nodes[3].Ready(context.Background())
+			why := c.Nodes[3].Ready(context.Background())
 			return why != nil && strings.Contains(why.Error(), text)
 		})
 	}
-	c.stop(3)
-	right := c.configs[3]
+	c.StopMember(3)
+	right := c.Configs[3]
 	c.misdirect(3, 1, 2)
 	c.start(3)
 	says("this node hears the leader, member ")
-	c.stop(3)
+	c.StopMember(3)
 	right.PeerListener = nil
-	c.configs[3] = right
+	c.Configs[3] = right
 	for _, id := range []raft.ID{1, 2} {
-		c.stop(id)
+		c.StopMember(id)
 		c.misdirect(id, 3)
 		c.start(id)
 	}

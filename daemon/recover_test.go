@@ -36,9 +36,9 @@ func recovered(t testing.TB, salvage *daemon.Salvage, above lockfsm.Token, membe
 
 // move gives the members other data directories.
 func (c *cluster) move(directories map[raft.ID]string) {
-	for id, config := range maps.Clone(c.configs) {
+	for id, config := range maps.Clone(c.Configs) {
 		config.Directory = directories[id]
-		c.configs[id] = config
+		c.Configs[id] = config
 	}
 }
 
@@ -51,8 +51,8 @@ func stoppedCluster(t *testing.T) (c *cluster, survivor raft.ID, token, session 
 	c.acquire("a", session, 1)
 	token = c.acquire("b", session, 2)
 	survivor = c.leader() // it has acknowledged the last grant
-	for id := range c.configs {
-		c.stop(id)
+	for id := range c.Configs {
+		c.StopMember(id)
 	}
 	return c, survivor, token, session
 }
@@ -60,17 +60,17 @@ func stoppedCluster(t *testing.T) (c *cluster, survivor raft.ID, token, session 
 func TestARecoveredClusterHasNoSessionsAndHigherTokens(t *testing.T) {
 	t.Parallel()
 	c, survivor, token, session := stoppedCluster(t)
-	old := c.configs[survivor].Directory
+	old := c.Configs[survivor].Directory
 	salvage := examine(t, old)
 	require.Equal(t, survivor, salvage.Member)
 	require.Equal(t, 2, salvage.Machine.Counts().Locks)
 	require.Equal(t, lockfsm.Token(token), salvage.Machine.Last())
 	made := recovered(t, salvage, 0, 1, 2, 3)
 
-	_, err := daemon.Start(c.configs[survivor])
+	_, err := daemon.Start(c.Configs[survivor])
 	require.ErrorIs(t, err, wal.ErrRetired, "it was succeeded")
 	c.move(made.Directories)
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.start(id)
 	}
 	leader := c.clients[c.leader()]
@@ -87,21 +87,21 @@ func TestARecoveredClusterHasNoSessionsAndHigherTokens(t *testing.T) {
 func TestAMemberOfTheOldClusterIsRefusedByTheNewOne(t *testing.T) {
 	t.Parallel()
 	c, survivor, _, _ := stoppedCluster(t)
-	made := recovered(t, examine(t, c.configs[survivor].Directory), 0, 1, 2, 3)
+	made := recovered(t, examine(t, c.Configs[survivor].Directory), 0, 1, 2, 3)
 	back := survivor%3 + 1
-	made.Directories[back] = c.configs[back].Directory
+	made.Directories[back] = c.Configs[back].Directory
 	c.move(made.Directories)
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.start(id)
 	}
-	for id := range c.configs {
+	for id := range c.Configs {
 		if id != back {
 			c.awaitReady(id)
 			c.awaitLog(id, "belongs to another cluster")
 		}
 	}
 	c.awaitLog(back, "belongs to another cluster")
-	require.Error(t, c.nodes[back].Ready(context.Background()))
+	require.Error(t, c.Nodes[back].Ready(context.Background()))
 	_, err := c.clients[back].Acquire(within(t), &lockdv1.AcquireRequest{Name: "a", Session: 1})
 	require.Equal(t, lockdv1.Refusal_NOT_LEADER, wire.RefusalIn(err).GetReason(), err)
 }
@@ -110,25 +110,25 @@ func TestAMemberOfTheOldClusterIsRefusedByTheNewOne(t *testing.T) {
 func TestAnEmptyDirectoryIsNoMemberOfARecoveredCluster(t *testing.T) {
 	t.Parallel()
 	c, survivor, _, _ := stoppedCluster(t)
-	made := recovered(t, examine(t, c.configs[survivor].Directory), 0, 1, 2, 3)
+	made := recovered(t, examine(t, c.Configs[survivor].Directory), 0, 1, 2, 3)
 	made.Directories[2] = filepath.Join(t.TempDir(), "empty")
 	c.move(made.Directories)
-	for id := range c.configs {
+	for id := range c.Configs {
 		c.start(id)
 	}
 	c.awaitLog(2, "member 2 lost its data directory")
 	c.awaitReady(1)
-	require.ErrorContains(t, c.nodes[2].Ready(context.Background()), "run lockd member replace")
+	require.ErrorContains(t, c.Nodes[2].Ready(context.Background()), "run lockd member replace")
 }
 
 func TestAClusterOfOneGoesOnAtOnce(t *testing.T) {
 	t.Parallel()
 	c, survivor, token, _ := stoppedCluster(t)
-	made := recovered(t, examine(t, c.configs[survivor].Directory), 0, survivor)
+	made := recovered(t, examine(t, c.Configs[survivor].Directory), 0, survivor)
 	require.Len(t, made.Directories, 1)
-	config := c.configs[survivor]
-	config.Members, config.Directory = map[raft.ID]string{survivor: c.members[survivor]}, made.Directories[survivor]
-	c.configs[survivor] = config
+	config := c.Configs[survivor]
+	config.Members, config.Directory = map[raft.ID]string{survivor: c.Members[survivor]}, made.Directories[survivor]
+	c.Configs[survivor] = config
 	c.start(survivor)
 	require.Greater(t, c.acquire("a", c.session(c.clients[c.leader()]), 1), token)
 }
@@ -140,16 +140,16 @@ func single(t *testing.T) (directory string, token uint64) {
 	for n := range uint64(3) {
 		token = c.acquire(string('a'+rune(n)), session, n+1)
 	}
-	c.stop(1)
-	return c.configs[1].Directory, token
+	c.StopMember(1)
+	return c.Configs[1].Directory, token
 }
 
 func TestARunningNodeIsNotRecovered(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	_, err := daemon.ExamineDirectory(c.configs[1].Directory)
+	_, err := daemon.ExamineDirectory(c.Configs[1].Directory)
 	require.ErrorIs(t, err, wal.ErrInUse)
-	require.ErrorContains(t, err, c.configs[1].Directory)
+	require.ErrorContains(t, err, c.Configs[1].Directory)
 }
 
 // A directory is recovered for a second time, when the first successor is gone, too. The tokens of the second must be
@@ -250,7 +250,7 @@ func TestARecoveryThatCanNotBeDoneChangesNothing(t *testing.T) {
 func TestADirectoryWithoutAStateCanNotBeRecovered(t *testing.T) {
 	t.Parallel()
 	c, survivor, _, _ := stoppedCluster(t)
-	first := recovered(t, examine(t, c.configs[survivor].Directory), 0, 1)
+	first := recovered(t, examine(t, c.Configs[survivor].Directory), 0, 1)
 	directory := first.Directories[1]
 
 	names, err := filepath.Glob(filepath.Join(directory, "snapshot-*"))
@@ -277,12 +277,12 @@ func TestADirectoryWithoutAStateCanNotBeRecovered(t *testing.T) {
 func TestARecoveryKeepsAddresses(t *testing.T) {
 	t.Parallel()
 	c := replaced(t)
-	for id := range c.configs {
-		c.stop(id)
+	for id := range c.Configs {
+		c.StopMember(id)
 	}
-	salvage := examine(t, c.configs[1].Directory)
-	require.Equal(t, map[raft.ID]string{4: c.configs[4].Members[4]}, salvage.Addresses)
-	for _, told := range []map[raft.ID]string{nil, {4: "d:1"}, {1: c.configs[4].Members[4]}} {
+	salvage := examine(t, c.Configs[1].Directory)
+	require.Equal(t, map[raft.ID]string{4: c.Configs[4].Members[4]}, salvage.Addresses)
+	for _, told := range []map[raft.ID]string{nil, {4: "d:1"}, {1: c.Configs[4].Members[4]}} {
 		recovery := daemon.Recovery{Members: []raft.ID{1, 2, 4}, Addresses: told, Directory: filepath.Join(t.TempDir(), "new")}
 		located := salvage.Locate(recovery)
 		made, err := salvage.Recover(recovery)
@@ -301,8 +301,8 @@ func TestARecoveredClusterTakesAHoldWhileAMemberIsMissing(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
 	await(t, func() bool { return c.status(1).GetVersion() >= uint32(lockfsm.HoldVersion) })
-	c.stop(1)
-	made := recovered(t, examine(t, c.configs[1].Directory), 0, 1, 2, 3)
+	c.StopMember(1)
+	made := recovered(t, examine(t, c.Configs[1].Directory), 0, 1, 2, 3)
 	c = newCluster(t, 3)
 	c.move(made.Directories)
 	c.start(1)
@@ -315,7 +315,7 @@ func TestAClusterThatIsInstalledAgainKnowsNoOldSession(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
 	old := c.session(c.clients[c.leader()])
-	c.stop(1)
+	c.StopMember(1)
 	c.wipe(1)
 	c.start(1)
 	leader := c.clients[c.leader()]

@@ -43,7 +43,7 @@ func TestAFollowerRelaysWhatOnlyTheLeaderTakes(t *testing.T) {
 	require.NoError(t, err)
 
 	response, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).
-		Post("http://"+c.nodes[follower].HTTPAddress()+"/v1/sessions", "application/json", strings.NewReader(`{"ttl": "60s"}`))
+		Post("http://"+c.Nodes[follower].HTTPAddress()+"/v1/sessions", "application/json", strings.NewReader(`{"ttl": "60s"}`))
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 	require.Equal(t, http.StatusOK, response.StatusCode, "curl needs no -L")
@@ -73,7 +73,7 @@ func TestAStreamIsRelayedWhereItAsksForIt(t *testing.T) {
 	first := s.ask(2, acquire).(lockfsm.Result)
 	require.Equal(t, lockfsm.OK, first.Status)
 
-	c.stop(leader)
+	c.StopMember(leader)
 	_, err := s.stream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err), err)
 	await(t, func() bool { // when it is opened again, the stream leads to the next leader
@@ -101,7 +101,7 @@ func TestOnlyTheLeaderPassesTheProbeOfBalancers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	leader := c.leader()
-	for id, node := range c.nodes {
+	for id, node := range c.Nodes {
 		response, err := http.Get("http://" + node.HTTPAddress() + "/leaderz")
 		require.NoError(t, err)
 		text, err := io.ReadAll(response.Body)
@@ -112,7 +112,7 @@ func TestOnlyTheLeaderPassesTheProbeOfBalancers(t *testing.T) {
 			continue
 		}
 		require.Equal(t, http.StatusServiceUnavailable, response.StatusCode)
-		require.Contains(t, string(text), "HTTP at "+c.nodes[leader].HTTPAddress())
+		require.Contains(t, string(text), "HTTP at "+c.Nodes[leader].HTTPAddress())
 	}
 }
 
@@ -178,7 +178,7 @@ func TestAWaitAtAMemberThatStopsSaysHowToGoOn(t *testing.T) {
 	follower := c.follower()
 	session, token := c.acquireThrough(c.clients[follower], "door")
 	bare, numbered := c.waiting(follower, "door", session, 0, 0), c.waiting(follower, "door", session, 2, 1)
-	c.stop(follower)
+	c.StopMember(follower)
 	require.Equal(t, lockdv1.Refusal_STOPPING, wire.RefusalIn((<-bare).err).GetReason(), "it was taken back")
 	refusal := wire.RefusalIn((<-numbered).err)
 	require.Equal(t, lockdv1.Refusal_UNKNOWN, refusal.GetReason())

@@ -23,7 +23,7 @@ const firstSegment = "0000000000000001.segment"
 
 // flipBit flips a bit in each file of a member whose name matches. A negative offset counts from the end of the file.
 func (c *cluster) flipBit(id raft.ID, pattern string, offset int64) {
-	paths, err := filepath.Glob(filepath.Join(c.configs[id].Directory, pattern))
+	paths, err := filepath.Glob(filepath.Join(c.Configs[id].Directory, pattern))
 	require.NoError(c.t, err)
 	require.NotEmpty(c.t, paths)
 	for _, path := range paths {
@@ -52,7 +52,7 @@ func TestADamagedLogIsRepaired(t *testing.T) {
 		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
 	}
 	id := c.leader()%3 + 1
-	c.stop(id)
+	c.StopMember(id)
 	c.flipBit(id, firstSegment, 6*512+100)
 	c.start(id)
 	c.awaitLog(id, "the log is damaged")
@@ -74,7 +74,7 @@ func TestADamagedSnapshotIsReplaced(t *testing.T) {
 		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
 	}
 	id := c.leader()%3 + 1
-	c.stop(id)
+	c.StopMember(id)
 	c.flipBit(id, "snapshot-*", -1)
 	c.start(id)
 	c.awaitLog(id, "the snapshot is not as it was written")
@@ -93,22 +93,22 @@ func TestAMemberWithoutItsLogAbstains(t *testing.T) {
 	session := c.session(c.clients[c.leader()])
 	require.NotZero(t, c.acquire("a", session, 1))
 	id := c.leader()%3 + 1
-	c.stop(id)
+	c.StopMember(id)
 	other := c.leader()%3 + 1
 	if other == id {
 		other = other%3 + 1
 	}
 	leader := 6 - id - other
-	c.stop(other)
-	segments, err := filepath.Glob(filepath.Join(c.configs[id].Directory, "*.segment"))
+	c.StopMember(other)
+	segments, err := filepath.Glob(filepath.Join(c.Configs[id].Directory, "*.segment"))
 	require.NoError(t, err)
 	for _, path := range segments {
 		require.NoError(t, os.Remove(path))
 	}
 	c.start(id)
 	c.awaitLog(id, "the last record of the log is lost")
-	require.ErrorContains(t, c.nodes[id].Ready(context.Background()), "abstains")
-	unready := func() bool { return c.nodes[leader].Ready(context.Background()) != nil }
+	require.ErrorContains(t, c.Nodes[id].Ready(context.Background()), "abstains")
+	unready := func() bool { return c.Nodes[leader].Ready(context.Background()) != nil }
 	require.Eventually(t, unready, 10*time.Second, 5*time.Millisecond, "it counts for nobody")
 	c.start(other)
 	c.awaitLog(id, "all voters have told their terms")
@@ -126,9 +126,9 @@ func TestAMemberComesBackWithItsIdentityAlone(t *testing.T) {
 	session := c.session(c.clients[c.leader()])
 	require.NotZero(t, c.acquire("a", session, 1))
 	id := c.leader()%3 + 1
-	c.stop(id)
+	c.StopMember(id)
 	for _, pattern := range []string{"*.segment", "snapshot-*"} {
-		paths, err := filepath.Glob(filepath.Join(c.configs[id].Directory, pattern))
+		paths, err := filepath.Glob(filepath.Join(c.Configs[id].Directory, pattern))
 		require.NoError(t, err)
 		for _, path := range paths {
 			require.NoError(t, os.Remove(path))
@@ -152,13 +152,13 @@ func TestTwoDamagedLogsRepairEachOther(t *testing.T) {
 		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
 	}
 	for id := raft.ID(1); id <= 3; id++ {
-		c.stop(id)
+		c.StopMember(id)
 	}
 	c.flipBit(1, firstSegment, 6*512+100)
 	c.flipBit(2, firstSegment, 11*512+100)
 	c.start(1)
 	c.awaitLog(1, "entries of the log can't be read")
-	require.ErrorContains(t, c.nodes[1].Ready(context.Background()), "can't be read")
+	require.ErrorContains(t, c.Nodes[1].Ready(context.Background()), "can't be read")
 	c.start(2)
 	for id := raft.ID(1); id <= 2; id++ {
 		c.awaitLog(id, "the log is repaired")
@@ -169,7 +169,7 @@ func TestTwoDamagedLogsRepairEachOther(t *testing.T) {
 
 // metrics is the text of a member's metrics.
 func (c *cluster) metrics(id raft.ID) string {
-	response, err := http.Get("http://" + c.nodes[id].HTTPAddress() + "/metrics")
+	response, err := http.Get("http://" + c.Nodes[id].HTTPAddress() + "/metrics")
 	require.NoError(c.t, err)
 	text, err := io.ReadAll(response.Body)
 	require.NoError(c.t, err)
@@ -182,9 +182,9 @@ func (c *cluster) metrics(id raft.ID) string {
 func TestRotInUseIsFoundAndReplaced(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	config := c.configs[1]
+	config := c.Configs[1]
 	config.Limits.SegmentBytes, config.ScrubInterval = 16<<10, 50*time.Millisecond
-	c.configs[1] = config
+	c.Configs[1] = config
 	c.start(1)
 	c.awaitReady(1)
 	session := c.session(c.clients[c.leader()])
@@ -203,10 +203,10 @@ func TestRotInUseIsFoundAndReplaced(t *testing.T) {
 	c.awaitLog(1, "file="+firstSegment)
 	require.NoFileExists(t, filepath.Join(config.Directory, firstSegment))
 	require.NotZero(t, c.acquire("later", session, 100))
-	c.stop(1)
+	c.StopMember(1)
 	c.start(1)
 	c.awaitReady(1)
-	require.NotContains(t, c.logs[1].String(), "the data directory is damaged")
-	require.NotContains(t, c.logs[1].String(), "the log is damaged")
+	require.NotContains(t, c.Logs[1].String(), "the data directory is damaged")
+	require.NotContains(t, c.Logs[1].String(), "the log is damaged")
 	require.NotZero(t, c.acquire("still later", session, 101))
 }

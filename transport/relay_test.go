@@ -15,11 +15,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/testbed/proxy"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
-	"lockd/trials"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
@@ -130,10 +130,10 @@ func awaitCall[Request any](t *testing.T, n *node) (call transport.Call) {
 func TestTheLastAnswerOfADistantLeaderArrives(t *testing.T) {
 	follower, leader := newRelayMembers(t, func(m *member, c *transport.PeersConfig) {
 		if m.id == 1 {
-			proxy, err := trials.NewDelayedProxy(c.Addresses[2], 150*time.Millisecond)
+			far, err := proxy.Delayed(c.Addresses[2], 150*time.Millisecond)
 			require.NoError(t, err)
-			t.Cleanup(proxy.Close)
-			c.Addresses = map[raft.ID]string{2: proxy.Address()}
+			t.Cleanup(far.Close)
+			c.Addresses = map[raft.ID]string{2: far.Address()}
 		}
 	})
 	ended := follower.acquire(within(t), &lockdv1.AcquireRequest{Name: "a"})

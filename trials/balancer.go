@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,11 +12,14 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed/process"
 )
 
 // balancer is a program in front of a cluster, through which alone clients reach it.
 type balancer struct {
-	managedProcess
+	process.Process
 	name      string // for people
 	program   string // haproxy or nginx
 	text      string // its configuration, with the addresses and files of the documentation
@@ -45,6 +47,7 @@ func balancers(manual, folder string) ([]*balancer, error) {
 	}
 	for i, b := range all {
 		b.folder = filepath.Join(folder, fmt.Sprintf("%s-%d", b.program, i))
+		b.Log = filepath.Join(b.folder, "log")
 	}
 	return all, nil
 }
@@ -82,7 +85,7 @@ func (b *balancer) start(ctx context.Context, files, client, http string) error 
 	command := exec.Command(b.program, "-db", "-f", file)
 	if b.program == "nginx" {
 		text = b.completeNginx(text)
-		command = exec.Command(b.program, "-p", b.folder, "-c", file, "-e", b.log(), "-g", "daemon off; master_process off;") // a worker would outlive its killed master
+		command = exec.Command(b.program, "-p", b.folder, "-c", file, "-e", b.Log, "-g", "daemon off; master_process off;") // a worker would outlive its killed master
 	}
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err
@@ -99,28 +102,17 @@ func (b *balancer) completeNginx(text string) string {
 	return whole + text + "}\n"
 }
 
-func (b *balancer) log() string { return filepath.Join(b.folder, "log") }
-
 // run starts the program, and waits until it listens.
 func (b *balancer) run(ctx context.Context, command *exec.Cmd, address string) error {
-	log, err := os.OpenFile(b.log(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
+	if err := b.Start(command); err != nil {
 		return err
 	}
-	defer log.Close() //nolint:errcheck // the process has its own
-	command.Stdout, command.Stderr = log, log
-	if err := b.launch(command, func() string { return logTail(b.log()) }); err != nil {
-		return err
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if err := b.AwaitListener(ctx, address); err != nil {
+		return fmt.Errorf("%s: %w", b.name, err)
 	}
-	for end := time.Now().Add(10 * time.Second); ; sleep(ctx, 10*time.Millisecond) {
-		connection, err := net.Dial("tcp", address)
-		if err == nil {
-			return connection.Close()
-		}
-		if !b.Running() || time.Now().After(end) || ctx.Err() != nil {
-			return fmt.Errorf("%s does not listen: %w; the end of its log: %s", b.name, err, logTail(b.log()))
-		}
-	}
+	return nil
 }
 
 // memberHosts begins the addresses of members that share their ports: on Linux all of 127.0.0.0/8 is this machine.
@@ -132,18 +124,16 @@ func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, tru
 	if trust, err = makeCertificates(ctx, folder); err != nil {
 		return nil, nil, err
 	}
-	addresses, err := FreeAddresses(3)
+	ports, err := layout.NewMember(folder, 0)
 	if err != nil {
 		return nil, nil, err
 	}
 	c = &Cluster{folder: folder}
 	for id := 1; id <= 3; id++ {
-		own := make([]string, len(addresses))
-		for i, address := range addresses {
-			_, port, _ := net.SplitHostPort(address)
-			own[i] = net.JoinHostPort(memberHosts+strconv.Itoa(id), port)
-		}
-		n := newNode(binary, folder, id, own)
+		own := strings.NewReplacer("127.0.0.1", memberHosts+strconv.Itoa(id)).Replace
+		n := newNode(binary, layout.Member{
+			ID: id, Client: own(ports.Client), Peer: own(ports.Peer), HTTP: own(ports.HTTP), Data: layout.Data(folder, id),
+		})
 		n.trust = trust
 		certificate, key, authority := filepath.Join(folder, "proxy.pem"), filepath.Join(folder, "proxy.key"), filepath.Join(folder, "ca.pem")
 		n.arguments = append(n.arguments, "--peer-cert", certificate, "--peer-key", key, "--peer-ca", authority, "--client-cert", certificate, "--client-key", key)

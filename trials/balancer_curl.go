@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // curl makes calls with the program of that name, which follows no redirects.
@@ -35,7 +37,7 @@ func (c curl) call(ctx context.Context, timeout time.Duration, path, body string
 	if timeout > 0 {
 		arguments = append(arguments, "--max-time", fmt.Sprint(timeout.Seconds()))
 	}
-	command := childCommand(ctx, "curl", arguments...)
+	command := process.Command(ctx, "curl", arguments...)
 	var output, trouble bytes.Buffer
 	command.Stdout, command.Stderr = &output, &trouble
 	if err := command.Run(); err != nil {

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // maxGroups is the largest number of processes that the clients of a trial are spread over.
@@ -40,11 +42,10 @@ type clientProcess interface {
 
 // clientGroup is a process that runs some of the clients. A fault that stops or kills it reaches all of them.
 type clientGroup struct {
-	managedProcess
+	process.Process
 	number   int
 	command  []string // a process that calls RunClients
 	config   groupConfig
-	log      string
 	recorder *recorder
 	framed   func() bool // the group has a framed connection
 
@@ -54,29 +55,19 @@ type clientGroup struct {
 }
 
 // start starts the process, for the first time or again. It must not be running.
-func (c *clientGroup) start() error {
-	log, err := os.OpenFile(c.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close() //nolint:errcheck // the process has its own
+func (c *clientGroup) start() (err error) {
 	if c.allRead != nil {
 		<-c.allRead
 	}
-	messages, output, err := os.Pipe()
-	if err != nil {
-		return err
-	}
-	defer output.Close() //nolint:errcheck // the process has its own
-	process := exec.Command(c.command[0], c.command[1:]...)
-	process.Env = append(os.Environ(), groupMark+"=1")
-	process.Stdout, process.Stderr = output, log
-	if c.input, err = process.StdinPipe(); err != nil {
+	command := exec.Command(c.command[0], c.command[1:]...)
+	command.Env = append(os.Environ(), groupMark+"=1")
+	if c.input, err = command.StdinPipe(); err != nil {
 		return err
 	}
 	number, config := c.nextProcess(), c.config
 	config.Seed += uint64(number)
-	if err := c.launch(process, c.logTail); err != nil {
+	messages, err := c.StartReading(command)
+	if err != nil {
 		return fmt.Errorf("starting client group %d: %w", c.number, err)
 	}
 	c.allRead = make(chan struct{})
@@ -85,7 +76,7 @@ func (c *clientGroup) start() error {
 }
 
 // listen records the messages of a process to the last one. A process that was killed may leave half a line.
-func (c *clientGroup) listen(process int, messages io.ReadCloser, allRead chan struct{}) {
+func (c *clientGroup) listen(number int, messages io.ReadCloser, allRead chan struct{}) {
 	defer close(allRead)
 	defer messages.Close() //nolint:errcheck // it was only read
 	lines := bufio.NewReader(messages)
@@ -99,14 +90,14 @@ func (c *clientGroup) listen(process int, messages io.ReadCloser, allRead chan s
 			if m.Operation != nil && m.Operation.isGrant() {
 				m.Operation.framed = c.framed()
 			}
-			c.recorder.record(process, m)
+			c.recorder.record(number, m)
 		}
 	}
 }
 
 // announceHealed tells the clients that all faults are over: each shows that it is served, and then ends.
 func (c *clientGroup) announceHealed() error {
-	c.expect()
+	c.Expect()
 	_, err := io.WriteString(c.input, "healed\n")
 	return err
 }
@@ -118,5 +109,3 @@ func (c *clientGroup) stop() {
 		<-c.allRead
 	}
 }
-
-func (c *clientGroup) logTail() string { return logTail(c.log) }

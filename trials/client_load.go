@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/load"
 )
 
 // sessionTTL is that of the trials' clients: the shortest for which no session may be lost while a leader is replaced.
@@ -17,77 +17,71 @@ const sessionTTL = 10 * time.Second
 // contended is how many locks the clients of a load share. Each client has one of its own as well.
 const contended = 3
 
-// load is a number of clients that take and release locks until they are told to stop.
-type load struct {
-	history *History
-	clients []*client.Client
-	done    sync.WaitGroup
-	stop    context.CancelFunc
-	failed  chan error // the first error that no client may see
+// recordedLoad is a number of clients that take and release locks, and record their grants in a history.
+type recordedLoad struct {
+	*load.Load
+	history  *History
+	clients  []*client.Client
+	sessions []*client.Session
 }
 
 // startLoad starts the clients, each with its own connections and session.
-func startLoad(ctx context.Context, endpoints []string, clients int) (*load, error) {
-	ctx, stop := context.WithCancel(ctx)
-	l := &load{history: NewHistory(), stop: stop, failed: make(chan error, 1)}
+func startLoad(ctx context.Context, endpoints []string, clients int) (*recordedLoad, error) {
+	l := &recordedLoad{Load: load.New(ctx), history: NewHistory()}
 	for number := range clients {
-		c, err := client.New(endpoints, client.WithOwner(fmt.Sprintf("client %d", number)))
-		if err != nil {
+		if err := l.add(ctx, endpoints, number); err != nil {
 			l.end()
 			return nil, err
 		}
-		l.clients = append(l.clients, c)
-		session, err := c.NewSession(ctx, sessionTTL)
-		if err != nil {
-			l.end()
-			return nil, err
-		}
-		l.done.Add(1)
-		go func() {
-			defer l.done.Done()
-			l.work(ctx, number, session)
-		}()
 	}
 	return l, nil
 }
 
-// end stops the clients and waits for them.
-func (l *load) end() {
-	l.stop()
-	l.done.Wait()
-	for _, c := range l.clients {
-		_ = c.Close() // what it held was released
+func (l *recordedLoad) add(ctx context.Context, endpoints []string, number int) error {
+	c, err := client.New(endpoints, client.WithOwner(fmt.Sprintf("client %d", number)))
+	if err != nil {
+		return err
 	}
+	l.clients = append(l.clients, c)
+	session, err := c.NewSession(ctx, sessionTTL)
+	if err != nil {
+		return err
+	}
+	l.sessions = append(l.sessions, session)
+	random := rand.New(rand.NewPCG(uint64(number), 1))
+	l.Go(func(ctx context.Context) error { return l.work(ctx, number, session, random) })
+	return nil
 }
 
-// work is the life of one client.
-func (l *load) work(ctx context.Context, number int, session *client.Session) {
-	random := rand.New(rand.NewPCG(uint64(number), 1))
-	for ctx.Err() == nil {
-		name := fmt.Sprintf("shared/%d", random.IntN(contended))
-		if random.IntN(4) == 0 {
-			name = fmt.Sprintf("own/%d", number)
-		}
-		if err := l.hold(ctx, number, session.Mutex(name), time.Duration(random.IntN(2000))*time.Microsecond); err != nil {
-			if errors.Is(err, client.ErrLost) {
-				l.history.Lost(number, err)
-			}
-			l.fail(fmt.Errorf("client %d: %w", number, err))
-			return
-		}
-	}
-	// ctx is over, and a client that ends closes its session all the same.
+// end stops the clients and waits for them.
+func (l *recordedLoad) end() {
+	l.Stop()
+	_ = l.Wait() // Err returns it
 	closing, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	_ = session.Close(closing)
+	_ = runParallel(len(l.sessions), func(i int) error { return l.sessions[i].Close(closing) })
+	closeAll(l.clients)
 }
 
-// hold takes a lock, keeps it for the given time, and releases it.
-func (l *load) hold(ctx context.Context, number int, mutex *client.Mutex, moment time.Duration) error {
+// work is one operation of a client.
+func (l *recordedLoad) work(ctx context.Context, number int, session *client.Session, random *rand.Rand) error {
+	name := fmt.Sprintf("shared/%d", random.IntN(contended))
+	if random.IntN(4) == 0 {
+		name = fmt.Sprintf("own/%d", number)
+	}
+	err := l.hold(ctx, number, session.Mutex(name), time.Duration(random.IntN(2000))*time.Microsecond)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if errors.Is(err, client.ErrLost) {
+		l.history.Lost(number, err)
+	}
+	return fmt.Errorf("client %d: %w", number, err)
+}
+
+// hold takes a lock, keeps it for a moment, and releases it.
+func (l *recordedLoad) hold(ctx context.Context, number int, mutex *client.Mutex, moment time.Duration) error {
 	if err := mutex.Lock(ctx); err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
 		return err
 	}
 	hold := Hold{Lock: mutex.Name(), Client: number, Token: mutex.Token(), Place: mutex.Place(), Granted: l.history.Now()}
@@ -97,28 +91,4 @@ func (l *load) hold(ctx context.Context, number int, mutex *client.Mutex, moment
 	hold.Trouble = mutex.Unlock(context.WithoutCancel(ctx))
 	l.history.Add(hold)
 	return nil
-}
-
-// trouble is the first error that no client may see; nil: there was none.
-func (l *load) trouble() error {
-	select {
-	case err := <-l.failed:
-		return err
-	default:
-		return nil
-	}
-}
-
-func (l *load) fail(err error) {
-	select {
-	case l.failed <- err:
-	default:
-	}
-}
-
-func sleep(ctx context.Context, moment time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(moment):
-	}
 }

@@ -2,10 +2,7 @@ package trials
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockd/client"
@@ -38,66 +35,18 @@ func closeAll(clients []*client.Client) {
 	}
 }
 
-// openTimeout is how long it may take until all clients have a session.
-const openTimeout = 30 * time.Second
-
 // measureThroughput lets clients work for a while.
-func (c *Cluster) measureThroughput(ctx context.Context, workers int, span time.Duration) (p Throughput, err error) {
-	clients, err := connect(c, min(workers, 8))
-	if err != nil {
-		return p, err
-	}
-	defer closeAll(clients)
-	mutexes := make([]*client.Mutex, workers)
-	err = runParallel(workers, func(i int) error {
-		ctx, cancel := context.WithTimeout(ctx, openTimeout)
-		defer cancel()
-		session, err := clients[i%len(clients)].NewSession(ctx, sessionTTL)
-		if err == nil {
-			mutexes[i] = session.Mutex(fmt.Sprintf("pace/%d/%d", workers, i))
-		}
-		return err
-	})
-	if err != nil {
-		return p, err
-	}
-	ctx, stop := context.WithTimeout(ctx, span)
-	defer stop()
-	began := time.Now()
+func (c *Cluster) measureThroughput(ctx context.Context, workers int, span time.Duration) (Throughput, error) {
 	grants := make([][]time.Duration, workers)
-	err = runParallel(workers, func(i int) (err error) {
-		grants[i], err = lockRepeatedly(ctx, began, mutexes[i])
-		return err
-	})
-	return throughputOf(grants, time.Since(began)), err
-}
-
-// runParallel calls a function the given number of times concurrently, and returns when all calls have.
-func runParallel(times int, what func(i int) error) error {
-	failures := make([]error, times)
-	var doing sync.WaitGroup
-	for i := range times {
-		doing.Go(func() { failures[i] = what(i) })
+	load, err := startThroughputLoad(ctx, c, workers, func(i int, at time.Duration) { grants[i] = append(grants[i], at) })
+	if err != nil {
+		return Throughput{}, err
 	}
-	doing.Wait()
-	return errors.Join(failures...)
-}
-
-// lockRepeatedly takes and releases a lock until the context ends, and returns when each grant came.
-func lockRepeatedly(ctx context.Context, began time.Time, mutex *client.Mutex) (grants []time.Duration, err error) {
-	for {
-		err := mutex.Lock(ctx)
-		if err == nil {
-			grants = append(grants, time.Since(began))
-			err = mutex.Unlock(ctx)
-		}
-		if ctx.Err() != nil {
-			return grants, nil
-		}
-		if err != nil {
-			return grants, err
-		}
-	}
+	defer closeAll(load.clients)
+	sleep(ctx, span)
+	load.Stop()
+	err = load.Wait()
+	return throughputOf(grants, time.Since(load.began)), err
 }
 
 // throughputOf computes it from the times of all grants of each client, within a span.

@@ -5,65 +5,60 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/load"
 )
 
 // throughputLoad is a number of clients that take and release locks of their own as fast as they can.
 type throughputLoad struct {
-	pairs   atomic.Int64
-	stop    context.CancelFunc
+	*load.Load
 	clients []*client.Client
-	ended   chan error
-	workers int
+	began   time.Time
 }
 
-func startThroughputLoad(ctx context.Context, c *Cluster, workers int, options ...client.MutexOption) (*throughputLoad, error) {
-	clients, err := connect(c, 8)
+// openTimeout is how long it may take until all workers have a session.
+const openTimeout = 30 * time.Second
+
+// startThroughputLoad opens a session for each worker, and then starts them. granted, unless it is nil, is called by a
+// worker for each of its grants, with the time since the start.
+func startThroughputLoad(ctx context.Context, c *Cluster, workers int, granted func(worker int, at time.Duration), options ...client.MutexOption) (*throughputLoad, error) {
+	clients, err := connect(c, min(workers, 8))
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(ctx)
-	m := &throughputLoad{stop: stop, clients: clients, ended: make(chan error, workers), workers: workers}
-	for number := range workers {
-		go func() { m.ended <- m.run(ctx, clients[number%len(clients)], fmt.Sprintf("load/%d", number), options) }()
+	opening, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	sessions := make([]*client.Session, workers)
+	if err := runParallel(workers, func(i int) (err error) {
+		sessions[i], err = clients[i%len(clients)].NewSession(opening, sessionTTL)
+		return err
+	}); err != nil {
+		closeAll(clients)
+		return nil, err
+	}
+	m := &throughputLoad{load.New(ctx), clients, time.Now()}
+	for i, session := range sessions {
+		mutex := session.Mutex(fmt.Sprintf("load/%d/%d", workers, i), options...)
+		m.Go(func(ctx context.Context) error {
+			if err := mutex.Lock(ctx); err != nil {
+				return fmt.Errorf("%s: %w", mutex.Name(), err)
+			}
+			if granted != nil {
+				granted(i, time.Since(m.began))
+			}
+			return mutex.Unlock(ctx)
+		})
 	}
 	return m, nil
-}
-
-func (m *throughputLoad) run(ctx context.Context, c *client.Client, name string, options []client.MutexOption) error {
-	session, err := c.NewSession(ctx, sessionTTL)
-	if err != nil {
-		return err
-	}
-	for mutex := session.Mutex(name, options...); ctx.Err() == nil; m.pairs.Add(1) {
-		if err := acquireAndRelease(ctx, mutex); err != nil && ctx.Err() == nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return nil
-}
-
-// longestGap is the longest time without a pair until the context ends.
-func (m *throughputLoad) longestGap(ctx context.Context) (longest time.Duration) {
-	last, done := time.Now(), m.pairs.Load()
-	for ctx.Err() == nil {
-		sleep(ctx, time.Millisecond)
-		longest = max(longest, time.Since(last))
-		if now := m.pairs.Load(); now != done {
-			last, done = time.Now(), now
-		}
-	}
-	return longest
 }
 
 // watchGaps observes the load until the function that it returns is called. That returns the longest gap.
 func (m *throughputLoad) watchGaps(ctx context.Context) func() time.Duration {
 	watching, stop := context.WithCancel(ctx)
 	gap := make(chan time.Duration, 1)
-	go func() { gap <- m.longestGap(watching) }()
+	go func() { gap <- m.LongestGap(watching) }()
 	return sync.OnceValue(func() time.Duration {
 		stop()
 		return <-gap
@@ -82,10 +77,10 @@ func (m *throughputLoad) measure(ctx context.Context, leader *Node, period func(
 	if err != nil {
 		return loadSample{}, err
 	}
-	start, done := time.Now(), m.pairs.Load()
+	start, done := time.Now(), m.Done()
 	err = period()
 	cpuAfter, cpuErr := leader.cpuTime(ctx)
-	pairs := m.pairs.Load() - done
+	pairs := m.Done() - done
 	return loadSample{
 		rate:       float64(pairs) / time.Since(start).Seconds(),
 		cpuPerPair: (cpuAfter - cpuBefore) / time.Duration(max(1, pairs)),
@@ -93,11 +88,8 @@ func (m *throughputLoad) measure(ctx context.Context, leader *Node, period func(
 }
 
 // end stops the clients, and returns their errors.
-func (m *throughputLoad) end() (trouble error) {
-	m.stop()
-	for range m.workers {
-		trouble = errors.Join(trouble, <-m.ended)
-	}
-	closeAll(m.clients)
-	return trouble
+func (m *throughputLoad) end() error {
+	m.Stop()
+	defer closeAll(m.clients)
+	return m.Wait()
 }

@@ -2,38 +2,19 @@ package trials
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"time"
 
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed/layout"
 )
 
 // Cluster is a set of lockd processes, each with a data directory and a log file of its own.
 type Cluster struct {
 	Nodes  []*Node
 	folder string
-}
-
-// Node is one member.
-type Node struct {
-	managedProcess
-	ID           int
-	Client, HTTP string // addresses
-	peer         string // its address for the other members
-	binary       string
-	data         string
-	arguments    []string
-	log          string
-	trust        *tls.Config // what its certificate is checked against; nil: it has none
 }
 
 // Build compiles cmd/lockd into a folder, and returns the binary's path. It must be called inside of the module. The
@@ -71,37 +52,15 @@ func Start(ctx context.Context, binary, folder string, size int) (*Cluster, erro
 // newCluster finds addresses for a cluster that is not started yet. Its members do not know of each other before
 // setPeers.
 func newCluster(binary, folder string, size int) (*Cluster, error) {
-	addresses, err := FreeAddresses(3 * size)
+	members, err := layout.Cluster(folder, size)
 	if err != nil {
 		return nil, err
 	}
 	c := &Cluster{folder: folder}
-	for i := range size {
-		c.Nodes = append(c.Nodes, newNode(binary, folder, i+1, addresses[3*i:3*i+3]))
+	for _, m := range members {
+		c.Nodes = append(c.Nodes, newNode(binary, m))
 	}
 	return c, nil
-}
-
-// newNode is a member that is not started yet, with its data and its log below folder, and three addresses.
-func newNode(binary, folder string, id int, addresses []string) *Node {
-	n := &Node{
-		ID: id, Client: addresses[0], peer: addresses[1], HTTP: addresses[2], binary: binary,
-		log: filepath.Join(folder, fmt.Sprintf("node-%d.log", id)), data: filepath.Join(folder, fmt.Sprintf("node-%d", id)),
-	}
-	n.arguments = []string{
-		"serve", "--id", strconv.Itoa(n.ID), "--data", n.data,
-		"--listen", n.Client, "--peer-listen", n.peer, "--http-listen", n.HTTP,
-	}
-	return n
-}
-
-// setPeers tells the member who belongs to the cluster, and at which address it finds each of them.
-func (n *Node) setPeers(address func(*Node) string, all []*Node) {
-	peers := make([]string, len(all))
-	for i, other := range all {
-		peers[i] = fmt.Sprintf("%d=%s", other.ID, address(other))
-	}
-	n.arguments = append(n.arguments, "--peers", strings.Join(peers, ","))
 }
 
 // wildcardAddress is an address of no particular interface. A member that has it in its own list does not tell others
@@ -179,64 +138,3 @@ func (c *Cluster) Node(id int) *Node { return c.Nodes[id-1] }
 
 // FreeAddresses finds loopback ports on which no process listens at the moment.
 func FreeAddresses(count int) ([]string, error) { return freeport.Addresses(count) }
-
-// PeerAddress is where the member listens for the other members.
-func (n *Node) PeerAddress() string { return n.peer }
-
-// Start starts the process. It appends to the member's log file.
-func (n *Node) Start() error {
-	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close() //nolint:errcheck // the process has its own
-	process := exec.Command(n.binary, n.arguments...)
-	process.Stdout, process.Stderr = log, log
-	if err := n.launch(process, n.logTail); err != nil {
-		return fmt.Errorf("starting member %d: %w", n.ID, err)
-	}
-	return nil
-}
-
-// AwaitReady waits until the member says that it is part of a cluster which has a leader.
-func (n *Node) AwaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	for {
-		why := n.notReady(ctx)
-		if why == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("member %d is not ready: %w; the end of its log: %s", n.ID, why, n.logTail())
-		case <-n.Ended():
-			return fmt.Errorf("member %d exited: %s", n.ID, n.logTail())
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-}
-
-func (n *Node) notReady(ctx context.Context) error {
-	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true, TLSClientConfig: n.trust}
-	if n.trust != nil {
-		scheme = "https://"
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+n.HTTP+"/readyz", nil)
-	if err != nil {
-		return err
-	}
-	response, err := (&http.Client{Transport: transport}).Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close() //nolint:errcheck // it was only read
-	body, _ := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(body)))
-	}
-	return nil
-}
-
-// logTail is the end of the member's log.
-func (n *Node) logTail() string { return logTail(n.log) }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"lockd/internal/harness/testbed/layout"
 )
 
 // ErrNoPrivilege says that this process may not mount file systems, or that this system does not have such a one.
@@ -48,7 +50,7 @@ func MountFileSystems(ctx context.Context, name, folder string, members int) (un
 		return err
 	}
 	for id := 1; id <= members; id++ {
-		path := filepath.Join(folder, fmt.Sprintf("node-%d", id))
+		path := layout.Data(folder, id)
 		if err := os.Mkdir(path, 0o700); err != nil {
 			return nil, errors.Join(err, unmount())
 		}

@@ -5,13 +5,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"strings"
 	"time"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // driverTimeout is how long a driver may take for an answer. Time in which it is stopped does not count.
@@ -75,34 +76,23 @@ func (a driverAnswer) fits(r driverRequest) bool {
 
 // driver is a process that runs a client in any language, and speaks docs/protocol.md.
 type driver struct {
-	managedProcess
-	command, log string
-	input        io.Writer
-	lines        chan []byte // closed at the end of its output
+	process.Process
+	command string
+	input   io.Writer
+	lines   chan []byte // closed at the end of its output
 }
 
 // startDriver runs a shell command, which finds the members at these addresses.
-func startDriver(command, logFile string, addresses []string) (*driver, error) {
-	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
+func startDriver(command, logFile string, addresses []string) (d *driver, err error) {
+	d = &driver{Process: process.Process{Log: logFile, Group: true}, command: command, lines: make(chan []byte, 1)}
+	shell := exec.Command("sh", "-c", command)
+	shell.Env = append(os.Environ(), "LOCKD_URLS=http://"+strings.Join(addresses, ",http://"))
+	if d.input, err = shell.StdinPipe(); err != nil {
 		return nil, err
 	}
-	defer log.Close() //nolint:errcheck // the process has its own
-	answers, output, err := os.Pipe()
+	answers, err := d.StartReading(shell)
 	if err != nil {
-		return nil, err
-	}
-	defer output.Close() //nolint:errcheck // the process has its own
-	d := &driver{command: command, log: logFile, lines: make(chan []byte, 1)}
-	d.wholeGroup = true
-	process := exec.Command("sh", "-c", command)
-	process.Env = append(os.Environ(), "LOCKD_URLS=http://"+strings.Join(addresses, ",http://"))
-	process.Stdout, process.Stderr = output, log
-	if d.input, err = process.StdinPipe(); err == nil {
-		err = d.launch(process, func() string { return logTail(logFile) })
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("starting the driver %q: %w", command, err), answers.Close())
+		return nil, fmt.Errorf("starting the driver %q: %w", command, err)
 	}
 	go d.listen(answers)
 	return d, nil
@@ -143,8 +133,7 @@ func (d *driver) receive(ctx context.Context, r driverRequest, timeout time.Dura
 			if !open {
 				sleepUnless(d.Ended(), step) // a program may close its output before it says why
 				d.Kill()
-				<-d.Ended()
-				return a, d.failure("ended its output before it answered %q (%v)", r.Op, d.process.ProcessState)
+				return a, d.failure("ended its output before it answered %q (%v)", r.Op, d.Wait())
 			}
 			if json.Unmarshal(line, &a) != nil || !a.fits(r) {
 				return driverAnswer{}, d.failure("answered %q with %#.300q, which docs/protocol.md does not allow", r.Op, line)
@@ -153,7 +142,7 @@ func (d *driver) receive(ctx context.Context, r driverRequest, timeout time.Dura
 		case <-ctx.Done():
 			return a, context.Cause(ctx)
 		case <-time.After(step):
-			if !isStopped(d.pid()) {
+			if !d.Suspended() {
 				left -= step
 			}
 		}
@@ -162,5 +151,5 @@ func (d *driver) receive(ctx context.Context, r driverRequest, timeout time.Dura
 }
 
 func (d *driver) failure(problem string, args ...any) error {
-	return &DriverError{d.command, fmt.Sprintf(problem, args...), strings.TrimSpace(logTail(d.log))}
+	return &DriverError{d.command, fmt.Sprintf(problem, args...), strings.TrimSpace(d.LogTail())}
 }

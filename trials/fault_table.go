@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/testbed/proxy"
 	"lockd/schedule"
 )
 
@@ -105,7 +106,7 @@ func (n *nemesis) flap(ctx context.Context, s schedule.Strike) {
 func (n *nemesis) lose(ctx context.Context, s schedule.Strike) {
 	affected := n.linksFrom(s.Place)
 	if s.Lasts == 0 {
-		s.Lasts = schedule.Duration(retransmission)
+		s.Lasts = schedule.Duration(proxy.Retransmission)
 		n.impair(ctx, s, affected, &Impairment{Dead: true})
 		return
 	}

@@ -1,9 +1,13 @@
 package trials
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"lockd/internal/harness/testbed/proxy"
 )
 
 // host is a process of a trial: a member, or a group of clients. Numbers begin at 1.
@@ -61,7 +65,9 @@ func newNetwork(peers []string, groups [][]string) (*Network, error) {
 }
 
 func (n *Network) connect(dialled direction, to string) (err error) {
-	n.proxies[dialled], err = newProxy(to, n.link(dialled), n.link(direction{dialled.to, dialled.from}))
+	n.proxies[dialled], err = proxy.Start(proxy.Config{
+		To: []string{to}, Out: n.link(dialled), Back: n.link(direction{dialled.to, dialled.from}),
+	})
 	if err != nil {
 		delete(n.proxies, dialled)
 	}
@@ -71,7 +77,7 @@ func (n *Network) connect(dialled direction, to string) (err error) {
 // link is the link of a direction, which is made when it is first needed.
 func (n *Network) link(d direction) *Link {
 	if n.links[d] == nil {
-		n.links[d] = newLink()
+		n.links[d] = proxy.NewLink()
 	}
 	return n.links[d]
 }
@@ -90,8 +96,9 @@ func (n *Network) address(from, to host) string {
 
 // framed tells whether a client group has a framed connection to any member.
 func (n *Network) framed(group host) bool {
-	for dialled, proxy := range n.proxies {
-		if dialled.from == group && proxy.framed() {
+	notHTTP2 := func(opening []byte) bool { return !bytes.HasPrefix(opening, []byte("PRI ")) }
+	for dialled, p := range n.proxies {
+		if dialled.from == group && slices.ContainsFunc(proxy.Openings(p), notHTTP2) {
 			return true
 		}
 	}
@@ -101,9 +108,9 @@ func (n *Network) framed(group host) bool {
 // reset closes the connections that a host has dialled, and those on which it was dialled. It returns their number.
 func (n *Network) reset(at host) int {
 	closed := 0
-	for dialled, proxy := range n.proxies {
+	for dialled, p := range n.proxies {
 		if dialled.from == at || dialled.to == at && at.isClient == dialled.from.isClient {
-			closed += proxy.Reset()
+			closed += p.Reset()
 		}
 	}
 	return closed

@@ -43,7 +43,7 @@ const (
 // throughput and the leader's CPU time while it catches up with those before and after. It does so several times,
 // because a catch-up takes seconds, and a shared machine is faster and slower within seconds.
 func CatchUp(ctx context.Context, c *Cluster, runs int, entries uint64, clients int, progress io.Writer) (reports []CatchUpReport, err error) {
-	load, err := startThroughputLoad(ctx, c, clients)
+	load, err := startThroughputLoad(ctx, c, clients, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -3,15 +3,17 @@ package trials
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // What Cron runs. Each job is due on all machines, in each tick, and takes a millisecond.
@@ -80,21 +82,19 @@ func (m cronMachine) keepRunning(ctx context.Context, command []string, log stri
 	if err != nil {
 		return 0, err
 	}
-	output, err := os.Create(log)
-	if err != nil {
-		return 0, err
-	}
-	defer output.Close() //nolint:errcheck // the processes have their own
-	for {
-		process := childCommand(ctx, command[0], append(command[1:len(command):len(command)], string(config))...)
-		process.Stdout, process.Stderr = output, output
-		process.SysProcAttr.Setpgid = true
-		err := process.Run()
-		ended, is := errors.AsType[*exec.ExitError](err)
-		if !is || ctx.Err() != nil || ended.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+	machine := process.Process{Log: log}
+	for ; ; killed++ {
+		arguments := append(slices.Clone(command[1:]), string(config))
+		if err := machine.Start(exec.CommandContext(ctx, command[0], arguments...)); err != nil {
 			return killed, err
 		}
-		killed++
+		state := machine.Wait()
+		if state.Success() {
+			return killed, nil
+		}
+		if ctx.Err() != nil || state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+			return killed, &exec.ExitError{ProcessState: state}
+		}
 	}
 }
 

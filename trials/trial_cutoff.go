@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/process"
 )
 
 // cutoffTTLs are the TTLs that the runs of Cutoff take in turn.
@@ -44,7 +46,8 @@ type cutoffRun struct {
 	ttl          time.Duration
 	ignoresTERM  bool // its command ignores SIGTERM
 	proxies      []*Proxy
-	command      *exec.Cmd
+	lockd        process.Process
+	output       *os.File // of the command
 	group        int
 	commandEnded time.Time
 	nextGrant    time.Time // when the next holder was granted the lock
@@ -117,7 +120,7 @@ func (r *cutoffRun) run(ctx context.Context, c *Cluster, contender *client.Clien
 	if err := r.disconnect(); err != nil {
 		return err
 	}
-	for groupRuns(r.group) {
+	for process.GroupRuns(r.group) {
 		select {
 		case err := <-granted: // a violation, unless the last process has exited just now
 			r.commandEnded = time.Now()
@@ -133,7 +136,7 @@ func (r *cutoffRun) run(ctx context.Context, c *Cluster, contender *client.Clien
 
 func (r *cutoffRun) disconnect() error {
 	if signal := disconnections[r.number%len(disconnections)].signal; signal != 0 {
-		return r.command.Process.Signal(signal)
+		return r.lockd.Signal(signal)
 	}
 	for _, p := range r.proxies {
 		p.Silence()
@@ -158,17 +161,13 @@ func (r *cutoffRun) begin(ctx context.Context, c *Cluster) error {
 	if r.ignoresTERM {
 		script = "trap '' TERM; " + script
 	}
-	r.command = childCommand(ctx, c.Nodes[0].binary, "lock", "--endpoints", strings.Join(endpoints, ","),
+	command := exec.CommandContext(ctx, c.Nodes[0].binary, "lock", "--endpoints", strings.Join(endpoints, ","),
 		"--ttl", r.ttl.String(), r.name(), "--", "sh", "-c", script)
-	r.command.Stderr = io.Discard
-	output, err := r.command.StdoutPipe()
-	if err != nil {
+	var err error
+	if r.output, err = r.lockd.StartReading(command); err != nil {
 		return err
 	}
-	if err := r.command.Start(); err != nil {
-		return err
-	}
-	line, err := bufio.NewReader(output).ReadString('\n')
+	line, err := bufio.NewReader(r.output).ReadString('\n')
 	if err != nil {
 		return fmt.Errorf("the command never ran: %w", err)
 	}
@@ -181,8 +180,8 @@ func (r *cutoffRun) begin(ctx context.Context, c *Cluster) error {
 }
 
 func (r *cutoffRun) end() {
-	_ = r.command.Process.Kill()
-	_ = r.command.Wait()
+	r.lockd.Kill()
+	_ = r.output.Close() // it was only read
 	for _, p := range r.proxies {
 		p.Close()
 	}

@@ -27,7 +27,7 @@ func (d Disturbance) BrokenBounds() []string {
 
 // disturb lets clients work while a function changes their cluster. The function is given the leader at the beginning.
 // No client may see an error.
-func (c *Cluster) disturb(ctx context.Context, clients int, what func(l *load, leader *Node) error) (Disturbance, error) {
+func (c *Cluster) disturb(ctx context.Context, clients int, what func(l *recordedLoad, leader *Node) error) (Disturbance, error) {
 	var d Disturbance
 	l, err := startLoad(ctx, c.Endpoints(), clients)
 	if err != nil {
@@ -50,7 +50,7 @@ func (c *Cluster) disturb(ctx context.Context, clients int, what func(l *load, l
 	}
 	d.Took = l.history.Now() - start
 	sleep(ctx, time.Second)
-	if err := l.trouble(); err != nil {
+	if err := l.Err(); err != nil {
 		return d, err
 	}
 	l.end()

@@ -54,7 +54,7 @@ func (s Setup) FullDisk(ctx context.Context, fileSystem string, clients int, pro
 // FullDisk fills the disk of a follower, of the leader, and of two members of three, while clients work. Each member's
 // data must lie on a disk of its own: see MountFileSystems.
 func FullDisk(ctx context.Context, c *Cluster, clients int, progress io.Writer) (report FullDiskReport, err error) {
-	load, err := startThroughputLoad(ctx, c, clients, client.WithValue(strings.Repeat("v", 4000)))
+	load, err := startThroughputLoad(ctx, c, clients, nil, client.WithValue(strings.Repeat("v", 4000)))
 	if err != nil {
 		return report, err
 	}
@@ -104,7 +104,7 @@ func (t *fullDisks) fillOne(ctx context.Context, n *Node) (time.Duration, error)
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	longest := make(chan time.Duration, 1)
-	go func() { longest <- t.load.longestGap(watching) }()
+	go func() { longest <- t.load.LongestGap(watching) }()
 	if err := n.backUp(ctx); err != nil {
 		return 0, err
 	}
@@ -150,13 +150,13 @@ func (t *fullDisks) fillMost(ctx context.Context) (time.Duration, error) {
 		}
 	}
 	sleep(ctx, 2*time.Second)
-	start, done := time.Now(), t.load.pairs.Load()
+	start, done := time.Now(), t.load.Done()
 	for _, makeRoom := range fillers {
 		if err := makeRoom(); err != nil {
 			return 0, err
 		}
 	}
-	for t.load.pairs.Load() == done {
+	for t.load.Done() == done {
 		if time.Since(start) > 30*time.Second || ctx.Err() != nil {
 			return 0, errors.New("no client is served half a minute after there is free space again")
 		}
@@ -206,17 +206,17 @@ func fillUp(ctx context.Context, file io.Writer) error {
 func (n *Node) awaitFull(ctx context.Context, full bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	line := map[bool]string{true: "\nlockd_disk_full 1\n", false: "\nlockd_disk_full 0\n"}[full]
+	const metric = "lockd_disk_full"
 	for {
 		metrics, err := n.metrics(ctx)
-		if err == nil && strings.Contains(metrics, line) {
+		if value, reported := metrics[metric]; err == nil && reported && (value == 1) == full {
 			return nil
 		}
 		if !n.Running() {
 			return fmt.Errorf("member %d exited: %s", n.ID, n.logTail())
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("member %d does not say%sin its metrics: %w; the end of its log: %s", n.ID, strings.ReplaceAll(line, "\n", " "), ctx.Err(), n.logTail())
+			return fmt.Errorf("member %d does not report that %s is %t: %w; the end of its log: %s", n.ID, metric, full, ctx.Err(), n.logTail())
 		}
 		sleep(ctx, 5*time.Millisecond)
 	}

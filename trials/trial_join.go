@@ -50,7 +50,7 @@ func Join(ctx context.Context, c *Cluster, state int, delay time.Duration, clien
 		return report, err
 	}
 	defer newcomer.Kill()
-	disturbance, err := c.disturb(ctx, clients, func(l *load, leader *Node) error {
+	disturbance, err := c.disturb(ctx, clients, func(l *recordedLoad, leader *Node) error {
 		return report.follow(ctx, c, l.history, leader, newcomer, address)
 	})
 	report.Disturbance = disturbance

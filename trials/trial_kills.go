@@ -62,7 +62,7 @@ func Kills(ctx context.Context, c *Cluster, kills, clients int, progress io.Writ
 }
 
 // killOne kills a member, the leader every other time, and starts it again.
-func (r *KillsReport) killOne(ctx context.Context, c *Cluster, leader *Node, l *load, random *rand.Rand) error {
+func (r *KillsReport) killOne(ctx context.Context, c *Cluster, leader *Node, l *recordedLoad, random *rand.Rand) error {
 	victim := leader
 	if r.Kills%2 == 1 {
 		victim = c.Nodes[random.IntN(len(c.Nodes))]
@@ -81,11 +81,11 @@ func (r *KillsReport) killOne(ctx context.Context, c *Cluster, leader *Node, l *
 }
 
 // restart starts a killed member, and waits until it is part of the cluster again, so that two are never down at once.
-func (n *Node) restart(ctx context.Context, l *load) error {
+func (n *Node) restart(ctx context.Context, l *recordedLoad) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	if err := l.trouble(); err != nil {
+	if err := l.Err(); err != nil {
 		return fmt.Errorf("after member %d was killed: %w", n.ID, err)
 	}
 	return n.AwaitReady(ctx)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // Languages lets the examples in other languages take, check and release a lock. The error names a program that is not
@@ -47,7 +49,7 @@ func runNode(ctx context.Context, example string, environment []string, output i
 }
 
 func run(ctx context.Context, output io.Writer, folder string, environment []string, name string, arguments ...string) error {
-	command := childCommand(ctx, name, arguments...)
+	command := process.Command(ctx, name, arguments...)
 	command.Dir, command.Env = folder, environment
 	command.Stdout, command.Stderr = output, output
 	return command.Run()

@@ -9,7 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +20,7 @@ import (
 
 	"lockd/client"
 	"lockd/fence"
+	"lockd/internal/harness/testbed/process"
 )
 
 // pauseTTL is that of the holder that is stopped.
@@ -95,21 +96,18 @@ func Pause(ctx context.Context, c *Cluster, runs int, holder []string, progress 
 
 // pauseOnce returns how long after it was continued the holder's context ended, and what the holder got wrong.
 func pauseOnce(ctx context.Context, next *client.Client, arguments []string, name, resource string) (told time.Duration, violation string, err error) {
-	holder := childCommand(ctx, arguments[0], arguments[1:]...)
-	output, err := holder.StdoutPipe()
-	if err == nil {
-		err = holder.Start()
-	}
+	var holder process.Process
+	output, err := holder.StartReading(exec.CommandContext(ctx, arguments[0], arguments[1:]...))
 	if err != nil {
 		return 0, "", err
 	}
-	defer holder.Wait()         //nolint:errcheck // what it found, it printed
-	defer holder.Process.Kill() //nolint:errcheck // it may have exited
+	defer output.Close() //nolint:errcheck // it was only read
+	defer holder.Kill()
 	lines := bufio.NewReader(output)
 	if line, err := lines.ReadString('\n'); err != nil {
 		return 0, "", fmt.Errorf("the holder never held: %q, %w", line, err)
 	}
-	continued, err := pauseWhile(holder.Process, func() error { return takeOver(ctx, next, name, resource) })
+	continued, err := pauseWhile(&holder, func() error { return takeOver(ctx, next, name, resource) })
 	if err != nil {
 		return 0, "", err
 	}
@@ -121,15 +119,15 @@ func pauseOnce(ctx context.Context, next *client.Client, arguments []string, nam
 }
 
 // pauseWhile stops a process while do runs, and returns when it continued the process.
-func pauseWhile(process *os.Process, do func() error) (continued time.Duration, err error) {
-	if err := process.Signal(syscall.SIGSTOP); err != nil {
+func pauseWhile(p *process.Process, do func() error) (continued time.Duration, err error) {
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return 0, err
 	}
 	if err := do(); err != nil {
 		return 0, err
 	}
 	continued = monotonic()
-	return continued, process.Signal(syscall.SIGCONT)
+	return continued, p.Signal(syscall.SIGCONT)
 }
 
 // takeOver waits for the lock of a stopped holder, and writes to the resource under its own token.

@@ -65,13 +65,13 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 	awaitGrants(100)
 	for _, message := range []string{d.found, d.repaired} {
 		require.Eventually(t, func() bool {
-			log, err := os.ReadFile(victim.log)
+			log, err := os.ReadFile(victim.process.Log)
 			return err == nil && strings.Contains(string(log), message)
 		}, 30*time.Second, 20*time.Millisecond, message)
 	}
 	awaitGrants(100)
 	l.end()
-	require.NoError(t, l.trouble())
+	require.NoError(t, l.Err())
 	require.Empty(t, l.history.Judge().Violations)
 }
 

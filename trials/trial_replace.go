@@ -11,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed/process"
 )
 
 // Replace kills the leader for good and puts another machine in its place, by the commands that docs/operations.md
@@ -23,7 +26,7 @@ func Replace(ctx context.Context, c *Cluster, clients int, progress io.Writer) (
 			newcomer.Kill()
 		}
 	}()
-	return c.disturb(ctx, clients, func(_ *load, leader *Node) (err error) {
+	return c.disturb(ctx, clients, func(_ *recordedLoad, leader *Node) (err error) {
 		leader.Kill()
 		fmt.Fprintf(progress, "member %d is dead\n", leader.ID)
 		if newcomer, err = c.join(func(other *Node) string { return other.peer }); err != nil {
@@ -45,11 +48,11 @@ func Replace(ctx context.Context, c *Cluster, clients int, progress io.Writer) (
 // join starts a node of the next number, with an empty directory, which finds the others at these addresses. The others
 // do not know it yet.
 func (c *Cluster) join(address func(*Node) string) (*Node, error) {
-	addresses, err := FreeAddresses(3)
+	m, err := layout.NewMember(c.folder, len(c.Nodes)+1)
 	if err != nil {
 		return nil, err
 	}
-	n := newNode(c.Nodes[0].binary, c.folder, len(c.Nodes)+1, addresses)
+	n := newNode(c.Nodes[0].binary, m)
 	n.arguments = append(n.arguments, "--join")
 	n.setPeers(address, append(c.Nodes[:len(c.Nodes):len(c.Nodes)], n))
 	return n, n.Start()
@@ -107,7 +110,7 @@ func (c *Cluster) awaitVoter(ctx context.Context, n *Node) error {
 
 // lockd runs a command of lockd's command line.
 func (c *Cluster) lockd(ctx context.Context, arguments ...string) ([]byte, error) {
-	command := childCommand(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
+	command := process.Command(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
 	output, err := command.Output()
 	if failed, is := errors.AsType[*exec.ExitError](err); is {
 		return nil, fmt.Errorf("lockd %s: %w: %s", strings.Join(arguments, " "), err, failed.Stderr)

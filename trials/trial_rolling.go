@@ -59,7 +59,7 @@ func Rolling(ctx context.Context, c *Cluster, binary string, clients int, progre
 	}
 	defer watcher.Close() //nolint:errcheck // it holds nothing
 	r.watcher = watcher
-	r.Disturbance, err = c.disturb(ctx, clients, func(l *load, leader *Node) error { return r.restartAll(ctx, l, leader) })
+	r.Disturbance, err = c.disturb(ctx, clients, func(l *recordedLoad, leader *Node) error { return r.restartAll(ctx, l, leader) })
 	return r.RollingReport, err
 }
 
@@ -72,7 +72,7 @@ type rollingRestart struct {
 	progress  io.Writer
 }
 
-func (r *rollingRestart) restartAll(ctx context.Context, l *load, leader *Node) (err error) {
+func (r *rollingRestart) restartAll(ctx context.Context, l *recordedLoad, leader *Node) (err error) {
 	if r.Before, _, err = r.versions(ctx, leader); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (r *rollingRestart) restartAll(ctx context.Context, l *load, leader *Node) 
 		if err := r.restart(ctx, n, r.next); err != nil {
 			return err
 		}
-		if err := l.trouble(); err != nil {
+		if err := l.Err(); err != nil {
 			return fmt.Errorf("after member %d was restarted: %w", n.ID, err)
 		}
 		sleep(ctx, 500*time.Millisecond)
@@ -149,7 +149,7 @@ func (r *rollingRestart) tryOldBinary(ctx context.Context, n *Node) error {
 	if err := startAgain(ctx, n); err != nil {
 		return err
 	}
-	n.expect() // to end by itself
+	n.process.Expect() // to end by itself
 	select {
 	case <-n.Ended():
 	case <-time.After(10 * time.Second):

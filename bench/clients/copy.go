@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"lockd/bench/clients/programs"
+	"lockd/internal/harness/testbed/process"
 )
 
 // copyCommand is the first argument of this program when it runs as a copy of one of the programs.
@@ -36,17 +36,12 @@ func runCopy(ctx context.Context, arguments []string) error {
 
 // startCopy starts a copy of the program.
 func (t *trial) startCopy(name string) error {
-	log, err := os.OpenFile(filepath.Join(t.folder, "copy-"+name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close() //nolint:errcheck // the copy has its own
 	arguments := append([]string{copyCommand, t.contender.name, name, t.lease.String(), t.long}, t.servers.addresses...)
-	running := exec.Command(t.binary, arguments...)
-	running.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+t.servers.addresses[len(t.copies)%len(t.servers.addresses)])
-	running.Stdout, running.Stderr = t.pipe, log
-	running.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := running.Start(); err != nil {
+	command := exec.Command(t.binary, arguments...)
+	command.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+t.servers.addresses[len(t.copies)%len(t.servers.addresses)])
+	command.Stdout = t.pipe
+	running := &process.Process{Log: filepath.Join(t.folder, "copy-"+name+".log")}
+	if err := running.Start(command); err != nil {
 		return err
 	}
 	t.copies[name] = running

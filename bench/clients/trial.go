@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
 
 	"lockd/bench/clients/programs"
+	"lockd/internal/harness/testbed/process"
 )
 
 // patience is how long something may take before it counts as never. Consul takes the longest: it may need twice the
@@ -25,7 +25,7 @@ type trial struct {
 	long      string // while this file exists, a job goes on
 	servers   *servers
 	pipe      *os.File // where the copies write
-	copies    map[string]*exec.Cmd
+	copies    map[string]*process.Process
 	record    *record
 }
 
@@ -45,7 +45,7 @@ func (o *options) try(ctx context.Context, f *finding, folder string) ([]event, 
 		return nil, err
 	}
 	t := &trial{options: o, contender: f.contender, binary: binary, folder: folder, long: filepath.Join(folder, "long"), servers: running,
-		pipe: writer, copies: make(map[string]*exec.Cmd), record: newRecord()}
+		pipe: writer, copies: make(map[string]*process.Process), record: newRecord()}
 	read := make(chan struct{})
 	go func() { defer close(read); readEvents(reader, t.record) }()
 	err = t.run(ctx)
@@ -93,12 +93,12 @@ func (t *trial) tell(ctx context.Context, holder string) error {
 // pause stops the copy until another one has its lock.
 func (t *trial) pause(ctx context.Context, holder string) error {
 	from := t.mark(stopped, holder)
-	if err := t.copies[holder].Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := t.copies[holder].Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
 	t.awaitOther(ctx, from, holder)
 	from = t.mark(continued, holder)
-	if err := t.copies[holder].Process.Signal(syscall.SIGCONT); err != nil {
+	if err := t.copies[holder].Signal(syscall.SIGCONT); err != nil {
 		return err
 	}
 	t.await(ctx, from, func(e event) bool { return e.copy == holder && e.kind == programs.Ended })
@@ -171,8 +171,8 @@ func (t *trial) mark(kind, name string) int {
 func (t *trial) end(name string, signal syscall.Signal) {
 	running := t.copies[name]
 	delete(t.copies, name)
-	_ = running.Process.Signal(signal) // it fails if the copy has exited already
-	overdue := time.AfterFunc(patience, func() { _ = running.Process.Kill() })
+	_ = running.Signal(signal) // it fails if the copy has exited already
+	overdue := time.AfterFunc(patience, running.Kill)
 	defer overdue.Stop()
-	_ = running.Wait() // its log tells why it ended
+	running.Wait() // its log tells why it ended
 }

@@ -15,6 +15,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // Relay measures the machine alone. A command goes from a client to a leader, from there to two followers, and into the
@@ -107,16 +109,12 @@ func serve(ctx context.Context, folder string, member int, ends []*os.File) erro
 	if err != nil {
 		return err
 	}
-	process := exec.CommandContext(ctx, itself, Command, strconv.Itoa(len(ends)))
-	process.ExtraFiles = append([]*os.File{log}, ends...)
-	process.Stderr = os.Stderr
-	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err = process.Start()
-	for _, inherited := range process.ExtraFiles {
+	command := exec.CommandContext(ctx, itself, Command, strconv.Itoa(len(ends)))
+	command.ExtraFiles = append([]*os.File{log}, ends...)
+	command.Stderr = os.Stderr
+	err = new(process.Process).Start(command) // it is killed when ctx is done, or says itself why it exits
+	for _, inherited := range command.ExtraFiles {
 		err = errors.Join(err, inherited.Close())
-	}
-	if err == nil {
-		go process.Wait() //nolint:errcheck // it is killed, or says on its own why it exited
 	}
 	return err
 }

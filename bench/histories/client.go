@@ -7,8 +7,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"syscall"
 	"time"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // clientVariable is the environment variable that makes this program a client. Its value is a job in JSON.
@@ -60,10 +61,10 @@ func runClient(ctx context.Context) error {
 
 // clientProcess is a process that executes runClient. It is killed when its context ends.
 type clientProcess struct {
-	number  uint64
-	command *exec.Cmd
-	input   io.Writer
-	output  io.Reader
+	process.Process
+	number uint64
+	input  io.Writer
+	output *os.File
 }
 
 func startClient(ctx context.Context, j job) (*clientProcess, error) {
@@ -75,17 +76,14 @@ func startClient(ctx context.Context, j job) (*clientProcess, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &clientProcess{number: j.Client, command: exec.CommandContext(ctx, program)}
-	c.command.Env = append(os.Environ(), clientVariable+"="+string(encoded))
-	c.command.Stderr = os.Stderr
-	c.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if c.input, err = c.command.StdinPipe(); err != nil {
+	c, command := &clientProcess{number: j.Client}, exec.CommandContext(ctx, program)
+	command.Env = append(os.Environ(), clientVariable+"="+string(encoded))
+	command.Stderr = os.Stderr
+	if c.input, err = command.StdinPipe(); err != nil {
 		return nil, err
 	}
-	if c.output, err = c.command.StdoutPipe(); err != nil {
-		return nil, err
-	}
-	return c, c.command.Start()
+	c.output, err = c.StartReading(command)
+	return c, err
 }
 
 // lock lets the client ask for its lock. The channel receives nil when that is granted.
@@ -105,16 +103,13 @@ func (c *clientProcess) lock() <-chan error {
 // unlock returns when the client has tried to release its lock, and has ended.
 func (c *clientProcess) unlock() error {
 	fmt.Fprintln(c.input) // if the process has exited, Wait says why
-	if err := c.command.Wait(); err != nil {
-		return fmt.Errorf("client %d: %w", c.number, err)
+	if state := c.Wait(); !state.Success() {
+		return fmt.Errorf("client %d: %v", c.number, state)
 	}
 	return nil
 }
 
-func (c *clientProcess) signal(s syscall.Signal) error { return c.command.Process.Signal(s) }
-
 func (c *clientProcess) kill() {
-	if c.signal(syscall.SIGKILL) == nil {
-		_ = c.command.Wait() // it reports the signal
-	}
+	c.Kill()
+	_ = c.output.Close() // it was only read
 }

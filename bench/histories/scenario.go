@@ -39,7 +39,7 @@ type scenario struct {
 func scenarios(t target) []scenario {
 	calm := func(context.Context, *servers, *clientProcess) error { return nil }
 	stop := func(_ context.Context, _ *servers, holder *clientProcess) error {
-		return holder.signal(syscall.SIGSTOP)
+		return holder.Signal(syscall.SIGSTOP)
 	}
 	kill := func(ctx context.Context, running *servers, _ *clientProcess) error { return running.crash(ctx) }
 	return []scenario{
@@ -88,14 +88,14 @@ func (s scenario) play(ctx context.Context, running *servers, holder, waiter, ot
 	}
 	select {
 	case <-release:
-		return errors.Join(holder.signal(syscall.SIGCONT), holder.unlock(), <-granted, waiter.unlock())
+		return errors.Join(holder.Signal(syscall.SIGCONT), holder.unlock(), <-granted, waiter.unlock())
 	case err := <-granted:
 		if err != nil {
 			return err
 		}
 		// Without the pause, a small error of the clocks would let the holder's release explain the grant.
 		return errors.Join(s.checkTakeover(earliestExpiry), pause(ctx, renewalPeriod),
-			holder.signal(syscall.SIGCONT), holder.unlock(), waiter.unlock())
+			holder.Signal(syscall.SIGCONT), holder.unlock(), waiter.unlock())
 	}
 }
 

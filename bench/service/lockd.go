@@ -2,15 +2,15 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/layout"
 	"lockd/raft"
-	"lockd/trials"
 )
 
 // Lockd builds this project's own service.
@@ -52,34 +52,29 @@ func (s *System) WithServers(servers int) *System {
 }
 
 func launchLockd(c *Cluster, binary string, timing Timing) error {
-	size := c.System.Servers
-	addresses, err := trials.FreeAddresses(3 * size)
+	members, err := layout.Cluster(c.folder, c.System.Servers)
 	if err != nil {
 		return err
 	}
-	listen, peer, web := addresses[:size], addresses[size:2*size], addresses[2*size:]
-	peers := make([]string, len(peer))
-	for i := range peer {
-		reached, err := c.link(peer[i])
-		if err != nil {
+	peers := map[int]string{}
+	for _, m := range members {
+		if peers[m.ID], err = c.link(m.Peer); err != nil {
 			return err
 		}
-		peers[i] = fmt.Sprintf("%d=%s", i+1, reached)
+		c.endpoints, c.web = append(c.endpoints, m.Client), append(c.web, m.HTTP)
 	}
-	c.endpoints, c.web = listen, web
-	for i := range listen {
-		id := strconv.Itoa(i + 1)
-		err := c.run("lockd-"+id, func(data string) ([]string, error) {
-			command := []string{binary, "serve", "--id", id, "--data", data, "--peers", strings.Join(peers, ","),
-				"--listen", listen[i], "--peer-listen", peer[i], "--http-listen", web[i]}
-			if c.trust != nil {
-				command = append(command, "--client-cert", c.pair, "--client-key", c.pair,
-					"--peer-cert", c.pair, "--peer-key", c.pair, "--peer-ca", c.authority)
-			}
-			if timing != (Timing{}) {
-				command = append(command, "--heartbeat", timing.Heartbeat.String(), "--election-timeout", timing.Election.String())
-			}
-			return command, nil
+	settings := layout.Peers(peers)
+	if c.trust != nil {
+		settings = append(settings, "--client-cert", c.pair, "--client-key", c.pair,
+			"--peer-cert", c.pair, "--peer-key", c.pair, "--peer-ca", c.authority)
+	}
+	if timing != (Timing{}) {
+		settings = append(settings, "--heartbeat", timing.Heartbeat.String(), "--election-timeout", timing.Election.String())
+	}
+	for _, m := range members {
+		err := c.run("lockd-"+strconv.Itoa(m.ID), func(data string) ([]string, error) {
+			m.Data = data // which may be on a slow disk
+			return slices.Concat([]string{binary}, m.Serve(), settings), nil
 		})
 		if err != nil {
 			return err

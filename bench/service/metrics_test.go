@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testbed/metrics"
 )
 
 const told = `# HELP lockd_loop_seconds How long a turn took.
@@ -23,8 +25,9 @@ go_info{version="go1 with a space"} 1
 `
 
 func TestMetricsAreParsed(t *testing.T) {
-	m, err := readMetrics(strings.NewReader(told))
+	values, err := metrics.Parse([]byte(told))
 	require.NoError(t, err)
+	m := Metrics(values)
 	require.Equal(t, 0.15, m["lockd_loop_seconds_sum"])
 	require.Equal(t, 1.0, m[`go_info{version="go1 with a space"}`])
 	require.Equal(t, 1.0, m.Above("lockd_loop_seconds", "0.01"))
@@ -35,17 +38,11 @@ func TestMetricsAreParsed(t *testing.T) {
 
 func TestMetricsRise(t *testing.T) {
 	before := Metrics{"lockd_loop_seconds_count": 60, `lockd_loop_seconds_bucket{le="0.01"}`: 60}
-	m, err := readMetrics(strings.NewReader(told))
+	values, err := metrics.Parse([]byte(told))
 	require.NoError(t, err)
+	m := Metrics(values)
 	require.Equal(t, 40.0, m.Since(before)["lockd_loop_seconds_count"])
 	require.Equal(t, 1.0, m.Since(before).Above("lockd_loop_seconds", "0.01"))
-}
-
-func TestInvalidMetricsAreRefused(t *testing.T) {
-	for _, text := range []string{"alone", "name much"} {
-		_, err := readMetrics(strings.NewReader(text))
-		require.ErrorContains(t, err, text)
-	}
 }
 
 func TestMetricsAreReadFromTheGivenServer(t *testing.T) {

@@ -1,11 +1,11 @@
 package service
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"sync"
+
+	"lockd/internal/harness/testbed/load"
 )
 
 // parallelism is how many connections or sessions are opened or closed at the same time.
@@ -42,20 +42,7 @@ func openAll(count int, open func(i int) (Session, error)) ([]Session, error) {
 
 // Failure summarizes the errors of many clients, which mostly have the same cause: the first error, and how many there
 // are.
-func Failure(errs []error) error {
-	var first error
-	failed := 0
-	for _, err := range errs {
-		if err != nil {
-			failed++
-			first = cmp.Or(first, err)
-		}
-	}
-	if failed < 2 {
-		return first
-	}
-	return fmt.Errorf("%d of %d clients failed, the first with: %w", failed, len(errs), first)
-}
+func Failure(errs []error) error { return load.Summarize(errs) }
 
 // closeAll closes the sessions that were opened. One that can't be closed ends by its TTL.
 func closeAll(ctx context.Context, sessions []Session) {

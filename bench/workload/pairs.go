@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"lockd/bench/report"
 	"lockd/bench/service"
+	"lockd/internal/harness/testbed/load"
 )
 
 // Figures are a point's values, by the names of metrics.
@@ -70,82 +70,69 @@ func pair(ctx context.Context, mutex service.Mutex) (time.Duration, error) {
 	return time.Since(begin), err
 }
 
-// load is a number of workers that repeat one operation, and their latencies.
-type load struct {
-	cluster  *service.Cluster
-	duration time.Duration
-	clients  int
-	done     atomic.Int64 // operations, whether they count or not
-	workers  sync.WaitGroup
-	measured chan struct{} // closed when measuring begins
-	over     chan struct{} // closed when it ends
-
-	mutex     sync.Mutex // guards what follows
-	latencies []time.Duration
-	errs      []error // of each client, nil for those that went on until the end
+// timedLoad is a load whose latencies are measured.
+type timedLoad struct {
+	*load.Load
+	cluster   *service.Cluster
+	duration  time.Duration
+	measuring atomic.Bool
+	latencies []*[]time.Duration // of each client
 }
 
-func newLoad(c *service.Cluster, duration time.Duration) *load {
-	return &load{cluster: c, duration: duration, measured: make(chan struct{}), over: make(chan struct{})}
+func newLoad(c *service.Cluster, duration time.Duration) *timedLoad {
+	return &timedLoad{Load: load.New(context.Background()), cluster: c, duration: duration}
 }
 
 // worker repeats an operation until the load is over. The operation returns its latency. A negative one is not counted.
-func (l *load) worker(operation func() (time.Duration, error)) {
-	l.clients++
-	l.workers.Go(func() {
-		var latencies []time.Duration
-		err := error(nil)
-		for err == nil && !closed(l.over) {
-			var latency time.Duration
-			latency, err = operation()
-			l.done.Add(1)
-			if err == nil && latency >= 0 && closed(l.measured) && !closed(l.over) {
-				latencies = append(latencies, latency)
-			}
+func (l *timedLoad) worker(operation func() (time.Duration, error)) {
+	var latencies []time.Duration
+	l.latencies = append(l.latencies, &latencies)
+	l.Go(func(context.Context) error {
+		latency, err := operation()
+		if err == nil && latency >= 0 && l.measuring.Load() {
+			latencies = append(latencies, latency)
 		}
-		l.mutex.Lock()
-		defer l.mutex.Unlock()
-		l.latencies = append(l.latencies, latencies...)
-		if closed(l.over) { // at the end, waiting is cut short
-			err = nil
-		}
-		l.errs = append(l.errs, err)
+		return err
 	})
 }
 
-func (l *load) warmUp() {
-	time.Sleep(warmUp + time.Duration(l.clients)*warmUpEach)
+func (l *timedLoad) warmUp() {
+	time.Sleep(warmUp + time.Duration(len(l.latencies))*warmUpEach)
 	const look = 10 * time.Millisecond
-	before := l.done.Load()
-	for waited := time.Duration(0); waited < warmUpMost && l.done.Load() == before; waited += look {
+	before := l.Done()
+	for waited := time.Duration(0); waited < warmUpMost && l.Done() == before; waited += look {
 		time.Sleep(look)
 	}
 }
 
 // figures measures for as long as it was told to.
-func (l *load) figures(rate string) (Figures, error) {
+func (l *timedLoad) figures(rate string) (Figures, error) {
 	l.warmUp()
 	before, errBefore := l.cluster.CPU()
 	clientsBefore := ownCPU()
 	began := time.Now()
-	close(l.measured)
+	l.measuring.Store(true)
 	time.Sleep(l.duration)
 	took := time.Since(began)
-	close(l.over)
+	l.measuring.Store(false)
+	l.Stop()
 	after, errAfter := l.cluster.CPU()
 	clientsAfter := ownCPU()
-	l.workers.Wait()
-	if err := errors.Join(service.Failure(l.errs), errBefore, errAfter); err != nil {
+	if err := errors.Join(l.Wait(), errBefore, errAfter); err != nil {
 		return nil, fmt.Errorf("%s: %w", l.cluster.System.Name, err)
 	}
-	done := float64(len(l.latencies))
+	var latencies []time.Duration
+	for _, own := range l.latencies {
+		latencies = append(latencies, *own...)
+	}
+	done := float64(len(latencies))
 	if done == 0 {
 		return nil, fmt.Errorf("%s did nothing in %v", l.cluster.System.Name, took)
 	}
 	return Figures{
 		rate: done / took.Seconds(),
 		CPU:  float64((after - before).Microseconds()) / done, ClientCPU: float64((clientsAfter - clientsBefore).Microseconds()) / done,
-		P50: milliseconds(report.Quantile(l.latencies, 0.50)), P99: milliseconds(report.Quantile(l.latencies, 0.99)),
+		P50: milliseconds(report.Quantile(latencies, 0.50)), P99: milliseconds(report.Quantile(latencies, 0.99)),
 	}, nil
 }
 
@@ -154,15 +141,6 @@ func ownCPU() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails for bad arguments only
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

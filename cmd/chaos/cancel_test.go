@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -13,11 +12,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed/processtest"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -43,23 +45,18 @@ func chaosProcess(t *testing.T, line string) *exec.Cmd {
 
 // interrupt signals chaos once it has printed a text, and returns its folder. For SIGPIPE it closes the output.
 func interrupt(t *testing.T, line, awaited string, signal syscall.Signal) string {
-	process := chaosProcess(t, line)
-	output, err := process.StdoutPipe()
-	require.NoError(t, err)
-	process.Stderr = process.Stdout
-	require.NoError(t, process.Start())
-	for lines := bufio.NewScanner(output); !strings.Contains(lines.Text(), awaited); {
-		require.True(t, lines.Scan(), "%q was never printed", awaited)
-	}
+	command := chaosProcess(t, line)
+	command.Stderr = process.Stdout
+	chaos := processtest.Start(t, command, 5*time.Minute)
+	chaos.After(awaited)
 	if signal == syscall.SIGPIPE {
-		require.NoError(t, output.Close())
+		require.NoError(t, chaos.Output.Close())
 	} else {
-		require.NoError(t, process.Process.Signal(signal))
-		_, _ = io.Copy(io.Discard, output)
+		chaos.Send(signal)
+		chaos.Finish()
 	}
-	require.Error(t, process.Wait(), "a cancelled command does not pass")
-	require.True(t, process.ProcessState.Exited(), "%v", process.ProcessState)
-	return process.Dir
+	require.Positive(t, chaos.ExitCode(), "a cancelled command does not pass, and is not killed")
+	return command.Dir
 }
 
 func readSummary(t *testing.T, name string) (summary campaign.Summary) {

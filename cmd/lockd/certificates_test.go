@@ -27,7 +27,7 @@ func issue(t *testing.T, authority *certtest.Authority, directory, name string) 
 }
 
 // startSingleNode is a cluster of one node, with TLS for members and clients.
-func startSingleNode(t *testing.T, files certificates.Files) (node *process, clients, web string) {
+func startSingleNode(t *testing.T, files certificates.Files) (node *child, clients, web string) {
 	t.Helper()
 	free := freeAddresses(t, 3)
 	return prepare(t, "serve", "--id", "1", "--data", t.TempDir(), "--peers", "1="+free[0], "--listen", free[1], "--http-listen", free[2],
@@ -56,7 +56,7 @@ func TestSIGHUPRenewsCertificatesAndDropsNoConnection(t *testing.T) {
 	})
 
 	renewed := issue(t, after, directory, "second")
-	node.signal(syscall.SIGHUP)
+	node.Send(syscall.SIGHUP)
 	fresh := func() *http.Client {
 		return &http.Client{Transport: &http.Transport{TLSClientConfig: after.Config(t, "client", after), DisableKeepAlives: true}}
 	}
@@ -70,14 +70,14 @@ func TestSIGHUPRenewsCertificatesAndDropsNoConnection(t *testing.T) {
 	require.Zero(t, got.code, got.errors)
 
 	require.NoError(t, os.WriteFile(renewed.Certificate, []byte("bad"), 0o600))
-	node.signal(syscall.SIGHUP)
+	node.Send(syscall.SIGHUP)
 	await(t, func() bool {
 		_, metrics = get(old, "/metrics")
 		return strings.Contains(metrics, `lockd_certificate_reload_failures_total{setting="client-cert"} 1`)
 	})
 	shown, _ = get(fresh(), "/healthz")
 	require.Equal(t, "second", shown)
-	node.signal(syscall.SIGTERM)
+	node.Send(syscall.SIGTERM)
 	got = node.wait()
 	require.Zero(t, got.code, got.errors)
 	require.Contains(t, got.errors, "certificate renewed")
@@ -89,9 +89,9 @@ func TestSIGHUPEndsNoNodeWithoutCertificates(t *testing.T) {
 	free := freeAddresses(t, 2)
 	node := prepare(t, "serve", "--id", "1", "--data", t.TempDir(), "--peers", "1="+free[0], "--listen", free[1], "--http-listen", "none").run()
 	await(t, func() bool { return lockd(nil, "acquire", "x", "--endpoints", free[1]).code == 0 })
-	node.signal(syscall.SIGHUP)
+	node.Send(syscall.SIGHUP)
 	require.Zero(t, lockd(nil, "acquire", "y", "--endpoints", free[1]).code)
-	node.signal(syscall.SIGTERM)
+	node.Send(syscall.SIGTERM)
 	got := node.wait()
 	require.Zero(t, got.code, got.errors)
 	require.Contains(t, got.errors, "SIGHUP")

@@ -195,11 +195,10 @@ func TestASnapshotIsWrittenToWhatFileIs(t *testing.T) {
 
 func TestADashIsStandardOutput(t *testing.T) {
 	t.Parallel()
-	saving := prepare(t, "snapshot", "save", "-", "--endpoints", strings.Join(sharedCluster(t), ","))
-	content, err := saving.command.Output()
-	require.NoError(t, err, saving.errors)
-	require.Regexp(t, `^-: \d+ bytes, as of entry \d+\n$`, saving.errors)
-	require.Contains(t, saving.errors.String(), fmt.Sprintf("-: %d bytes", len(content)))
+	saved := start(t, "snapshot", "save", "-").wait()
+	require.Zero(t, saved.code, saved.errors)
+	require.Regexp(t, `^-: \d+ bytes, as of entry \d+\n$`, saved.errors)
+	require.Contains(t, saved.errors, fmt.Sprintf("-: %d bytes", len(saved.out)))
 }
 
 func TestTheStatusOfServersOutOfReachNamesThem(t *testing.T) {

@@ -30,7 +30,7 @@ func init() {
 }
 
 // watchdogOf is the watchdog process of a lockd that runs a command.
-func watchdogOf(t *testing.T, p *process) int {
+func watchdogOf(t *testing.T, p *child) int {
 	t.Helper()
 	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", p.command.Process.Pid))
 	require.NoError(t, err)
@@ -69,14 +69,14 @@ func TestWhenTheWatchdogIsKilledLockdEndsTheCommand(t *testing.T) {
 func TestALockIsNotKeptIfTheWatchdogWasKilledBeforeTheCommand(t *testing.T) {
 	t.Parallel()
 	holder := start(t, "lock", "kept/watchdog", "--", "sh", "-c", "echo held; exec tail -f /dev/null")
-	require.Equal(t, "held", holder.line())
+	require.Equal(t, "held", holder.Line())
 	waiter := start(t, "lock", "--at-least", "1m", "kept/watchdog", "--", "echo", "never")
 	await(t, func() bool {
 		shown, err := connect(t).Show(within(t), server.Show{Name: "kept/watchdog", Limit: 10})
 		return err == nil && shown.Lock.Waiters == 1
 	})
 	require.NoError(t, unix.Kill(watchdogOf(t, waiter), unix.SIGKILL))
-	holder.signal(unix.SIGTERM)
+	holder.Send(unix.SIGTERM)
 	holder.wait()
 	got := waiter.wait()
 	require.Equal(t, exitSystem, got.code)
@@ -89,7 +89,7 @@ func TestTheWatchdogCanNotBeStoppedAlone(t *testing.T) {
 	p := prepare(t, "lock", "watchdog/stopped", "--endpoints", strings.Join(sharedCluster(t), ","), "--", "sh", "-c", "echo ready; read -r line; exit 7")
 	input, err := p.command.StdinPipe()
 	require.NoError(t, err)
-	require.Equal(t, "ready", p.run().line())
+	require.Equal(t, "ready", p.run().Line())
 	watchdog := watchdogOf(t, p)
 	for _, number := range []syscall.Signal{unix.SIGSTOP, unix.SIGTERM, unix.SIGINT, unix.SIGTSTP, unix.SIGTTOU, unix.SIGALRM} {
 		require.NoError(t, unix.Kill(watchdog, number))
@@ -127,7 +127,7 @@ func openTerminalPair(t *testing.T) (keyboard, screen *os.File) {
 }
 
 // interactive runs a script under a lock at a terminal.
-func interactive(t *testing.T, name, script string) (*process, *os.File) {
+func interactive(t *testing.T, name, script string) (*child, *os.File) {
 	t.Helper()
 	keyboard, screen := openTerminalPair(t)
 	p := prepare(t, "lock", name, "--endpoints", sharedCluster(t)[0]+","+sharedCluster(t)[1]+","+sharedCluster(t)[2], "--", "sh", "-c", script)
@@ -139,10 +139,10 @@ func interactive(t *testing.T, name, script string) (*process, *os.File) {
 func TestAnInteractiveCommandReadsFromTheTerminal(t *testing.T) {
 	t.Parallel()
 	p, keyboard := interactive(t, "terminal/read", `echo ready; read -r first; read -r second; echo got $first $second`)
-	require.Equal(t, "ready", p.line())
+	require.Equal(t, "ready", p.Line())
 	_, err := keyboard.WriteString("one\ntwo\n")
 	require.NoError(t, err)
-	require.Equal(t, "got one two", p.line())
+	require.Equal(t, "got one two", p.Line())
 	require.Zero(t, p.wait().code)
 }
 
@@ -154,10 +154,10 @@ func TestCtrlCReachesTheCommandBeforeAndAfterItUsedTheTerminal(t *testing.T) {
 			_, err := keyboard.WriteString("line\n")
 			require.NoError(t, err)
 		}
-		require.Equal(t, "ready", p.line())
+		require.Equal(t, "ready", p.Line())
 		_, err := keyboard.WriteString("\x03")
 		require.NoError(t, err)
-		require.Equal(t, "interrupted", p.line())
+		require.Equal(t, "interrupted", p.Line())
 		require.Equal(t, 4, p.wait().code)
 	}
 }
@@ -182,12 +182,12 @@ func TestCtrlZStopsTheCommandAndThenLockdAndBothRunOn(t *testing.T) {
 		require.NoError(t, err)
 	}
 	write("first\n")
-	require.Equal(t, "ready", p.line())
+	require.Equal(t, "ready", p.Line())
 	write("\x1a")
-	require.Equal(t, "stopped "+strconv.Itoa(128+int(unix.SIGSTOP)), p.line())
+	require.Equal(t, "stopped "+strconv.Itoa(128+int(unix.SIGSTOP)), p.Line())
 	write("second\n")
-	require.Equal(t, "got second", p.line())
-	require.Equal(t, "ended 6", p.line())
+	require.Equal(t, "got second", p.Line())
+	require.Equal(t, "ended 6", p.Line())
 	require.Zero(t, p.wait().code)
 }
 
@@ -200,15 +200,15 @@ func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
 	}
 	const termDenied = "SIGTERM did not reach the command: operation not permitted"
 	for name, c := range map[string]struct {
-		strike func(p *process, token string)
+		strike func(p *child, token string)
 		says   string
 	}{
-		"lost":     {func(_ *process, token string) { require.Zero(t, ask(t, "release", "denied/lost", token).code) }, "it ran on"},
-		"watchdog": {func(p *process, _ string) { require.NoError(t, unix.Kill(watchdogOf(t, p), unix.SIGKILL)) }, "it ran on"},
-		"lockd":    {func(p *process, _ string) { p.signal(unix.SIGKILL) }, ""},
-		"term": {func(p *process, token string) {
-			p.signal(unix.SIGTERM)
-			require.Contains(t, p.line(), termDenied)
+		"lost":     {func(_ *child, token string) { require.Zero(t, ask(t, "release", "denied/lost", token).code) }, "it ran on"},
+		"watchdog": {func(p *child, _ string) { require.NoError(t, unix.Kill(watchdogOf(t, p), unix.SIGKILL)) }, "it ran on"},
+		"lockd":    {func(p *child, _ string) { p.Send(unix.SIGKILL) }, ""},
+		"term": {func(p *child, token string) {
+			p.Send(unix.SIGTERM)
+			require.Contains(t, p.Line(), termDenied)
 			require.Zero(t, ask(t, "release", "denied/term", token).code) // the loss causes a second TERM
 		}, "it ran on"},
 	} {
@@ -220,10 +220,10 @@ func TestACommandThatMayNotBeKilledIsReported(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(func() { _, _ = reading.Close(), writing.Close() })
 		p.command.Stdin = reading
-		c.strike(p.runWithErrorsAsOutput(), p.line())
-		warning := p.line()
+		c.strike(p.runWithErrorsAsOutput(), p.Line())
+		warning := p.Line()
 		if name == "lost" && strings.Contains(warning, termDenied) { // unless KILL followed at once
-			warning = p.line()
+			warning = p.Line()
 		}
 		require.Contains(t, warning, "the command is STILL RUNNING", name)
 		require.NoError(t, writing.Close())

@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -11,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/proxy"
 	"lockd/server"
 )
 
@@ -34,8 +32,8 @@ func TestTheCommandsStatusIsPassedOn(t *testing.T) {
 func TestTheCommandLearnsTokenAndName(t *testing.T) {
 	t.Parallel()
 	p := start(t, "lock", "environment", "--value", "nightly", "--", "sh", "-c", "echo $LOCKD_TOKEN; echo $LOCKD_NAME")
-	token := p.line()
-	require.Equal(t, "environment", p.line())
+	token := p.Line()
+	require.Equal(t, "environment", p.Line())
 	require.Zero(t, p.wait().code)
 	checked := ask(t, "check", "environment", token)
 	require.Equal(t, outcome{code: exitNo, out: "not valid: the lock is free\n"}, checked)
@@ -51,7 +49,7 @@ func TestStandardInputIsHandedThrough(t *testing.T) {
 func TestALockThatIsHeldIsAConflict(t *testing.T) {
 	t.Parallel()
 	p := start(t, "lock", "conflict", "--", "sh", "-c", "echo held; exec tail -f /dev/null")
-	require.Equal(t, "held", p.line())
+	require.Equal(t, "held", p.Line())
 
 	busy := start(t, "lock", "-n", "conflict", "--", "echo", "never").wait()
 	require.Equal(t, exitNo, busy.code)
@@ -67,7 +65,7 @@ func TestALockThatIsHeldIsAConflict(t *testing.T) {
 	require.Contains(t, timedOut.errors, "timed out")
 	require.Equal(t, exitNo, start(t, "acquire", "conflict", "-w", "0.1").wait().code)
 
-	p.signal(syscall.SIGTERM)
+	p.Send(syscall.SIGTERM)
 	require.Equal(t, 128+15, p.wait().code)
 	require.Equal(t, outcome{out: "now\n"}, start(t, "lock", "-n", "conflict", "--", "echo", "now").wait())
 }
@@ -76,7 +74,7 @@ func TestALockThatIsHeldIsAConflict(t *testing.T) {
 func TestALockIsKeptAfterAShortCommand(t *testing.T) {
 	t.Parallel()
 	first := start(t, "lock", "-n", "--quiet", "--at-least", "1m", "kept/report", "--", "sh", "-c", "echo $LOCKD_TOKEN")
-	token := first.line()
+	token := first.Line()
 	require.Equal(t, outcome{}, first.wait())
 	require.Equal(t, outcome{code: exitNo}, start(t, "lock", "-n", "--quiet", "--at-least", "1m", "kept/report", "--", "echo", "never").wait())
 
@@ -125,7 +123,7 @@ func TestALockIsNotKeptForACommandThatCanNotRun(t *testing.T) {
 func TestAnInterruptedCommandLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	holder := start(t, "lock", "queue", "--", "sh", "-c", "echo held; exec tail -f /dev/null")
-	require.Equal(t, "held", holder.line())
+	require.Equal(t, "held", holder.Line())
 	waiters := func() int {
 		shown, err := connect(t).Show(within(t), server.Show{Name: "queue", Limit: 10})
 		require.NoError(t, err)
@@ -134,7 +132,7 @@ func TestAnInterruptedCommandLeavesTheQueue(t *testing.T) {
 	for _, number := range []syscall.Signal{unix.SIGINT, unix.SIGALRM} { // perl -e 'alarm 5; exec @ARGV' lockd lock …
 		waiter := start(t, "lock", "queue", "--", "echo", "never")
 		await(t, func() bool { return waiters() == 1 })
-		waiter.signal(number)
+		waiter.Send(number)
 		require.Equal(t, exitSignal+int(number), waiter.wait().code)
 		require.Zero(t, waiters())
 	}
@@ -151,8 +149,8 @@ func TestSignalsReachTheWholeGroup(t *testing.T) {
 			continue
 		}
 		p := start(t, "lock", "signals/"+name, "--", "sh", "-c", fmt.Sprintf(script, name))
-		require.Equal(t, "ready", p.line())
-		p.signal(number)
+		require.Equal(t, "ready", p.Line())
+		p.Send(number)
 		got := p.wait()
 		require.Zero(t, got.code, got.errors)
 		require.Contains(t, got.out, "first")
@@ -233,78 +231,6 @@ func TestAWaitBoundsTheSearchForServersToo(t *testing.T) {
 	require.NotContains(t, got.errors, "--timeout waits longer")
 }
 
-// silentProxy passes connections on to servers until it is made silent. Then it drops all data and resets nothing.
-type silentProxy struct {
-	t         *testing.T
-	endpoints []string
-	silent    atomic.Bool
-	mutex     sync.Mutex
-	open      []io.Closer
-}
-
-func newSilentProxy(t *testing.T, servers []string) *silentProxy {
-	v := &silentProxy{t: t}
-	for _, server := range servers {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		v.keep(listener)
-		v.endpoints = append(v.endpoints, listener.Addr().String())
-		go v.accept(listener, server)
-	}
-	t.Cleanup(func() {
-		v.mutex.Lock()
-		defer v.mutex.Unlock()
-		for _, closer := range v.open {
-			_ = closer.Close()
-		}
-	})
-	return v
-}
-
-func (v *silentProxy) keep(closer io.Closer) {
-	v.mutex.Lock()
-	defer v.mutex.Unlock()
-	v.open = append(v.open, closer)
-}
-
-func (v *silentProxy) accept(listener net.Listener, server string) {
-	for {
-		near, err := listener.Accept()
-		if err != nil {
-			return
-		}
-		v.keep(near)
-		if v.silent.Load() {
-			continue
-		}
-		far, err := net.Dial("tcp", server)
-		if err != nil {
-			_ = near.Close()
-			continue
-		}
-		v.keep(far)
-		go v.carry(near, far)
-		go v.carry(far, near)
-	}
-}
-
-func (v *silentProxy) carry(to, from net.Conn) {
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(buffer)
-		silent := v.silent.Load()
-		if err == nil && !silent {
-			_, err = to.Write(buffer[:n])
-		}
-		if err != nil && !silent {
-			_ = to.Close()
-		}
-		if err != nil {
-			return // if silent, not even the end of a connection is passed on
-		}
-	}
-}
-
 // abandonedCommand is a command whose lockd is cut off from all servers, stopped or killed. The signal reaches none of
 // the command's own processes.
 type abandonedCommand struct {
@@ -333,8 +259,15 @@ const abandonedTTL = 4 * time.Second
 // are dead when the next holder is granted the lock.
 func (f abandonedCommand) run(t *testing.T, servers []string) {
 	t.Helper()
-	way := newSilentProxy(t, servers)
-	p := startAt(t, way.endpoints, "lock", "--ttl", abandonedTTL.String(), f.name, "--", "sh", "-c", f.script)
+	network := proxy.NewLink()
+	var endpoints []string
+	for _, server := range servers {
+		way, err := proxy.Start(proxy.Config{To: []string{server}, Out: network, Back: network})
+		require.NoError(t, err)
+		t.Cleanup(way.Close)
+		endpoints = append(endpoints, way.Address())
+	}
+	p := startAt(t, endpoints, "lock", "--ttl", abandonedTTL.String(), f.name, "--", "sh", "-c", f.script)
 	var processes []int
 	for range f.numbers {
 		processes = append(processes, p.number())
@@ -348,9 +281,9 @@ func (f abandonedCommand) run(t *testing.T, servers []string) {
 	require.ErrorIs(t, mutex.TryLock(within(t)), client.ErrBusy)
 
 	if f.strike == 0 {
-		way.silent.Store(true)
+		network.Impair(&proxy.Impairment{Dead: true})
 	} else {
-		p.signal(f.strike)
+		p.Send(f.strike)
 	}
 	require.NoError(t, mutex.Lock(within(t)))
 	for _, process := range processes {
@@ -361,7 +294,7 @@ func (f abandonedCommand) run(t *testing.T, servers []string) {
 		return
 	}
 	if f.strike == unix.SIGSTOP {
-		p.signal(unix.SIGCONT)
+		p.Send(unix.SIGCONT)
 	}
 	got := p.wait()
 	require.Equal(t, exitLost, got.code, got.errors)
@@ -383,7 +316,7 @@ func TestTheCommandIsEndedWhenAnotherClientTakesTheLock(t *testing.T) {
 		"closed":   {func(_, session string) outcome { return ask(t, "sessions", "close", session) }, "another client has closed the session, or the cluster was reinstalled or restored"},
 	} {
 		p := start(t, "lock", "taken/"+name, "--ttl", "3s", "--", "sh", "-c", "echo $LOCKD_TOKEN; "+stubborn)
-		token, command := p.line(), p.number()
+		token, command := p.Line(), p.number()
 		shown, err := connect(t).Show(within(t), server.Show{Name: "taken/" + name, Limit: 1})
 		require.NoError(t, err)
 		require.Zero(t, c.take(token, fmt.Sprint(shown.Lock.Session)).code)
@@ -395,7 +328,7 @@ func TestTheCommandIsEndedWhenAnotherClientTakesTheLock(t *testing.T) {
 }
 
 // All commands run at once, because each takes as long as its TTL. The servers advertise no address by which a client
-// could get around its silentProxy.
+// could get around its proxies.
 func TestAllOfAnAbandonedCommandIsDeadBeforeTheNextGrant(t *testing.T) {
 	t.Parallel()
 	nodes, err := startAdvertising(t.TempDir(), "127.0.0.1:1")

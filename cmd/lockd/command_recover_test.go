@@ -22,11 +22,11 @@ type trio struct {
 	t         *testing.T
 	endpoints []string
 	peers     []string
-	processes []*process
+	processes []*child
 }
 
 func newTrio(t *testing.T) *trio {
-	c := &trio{t: t, processes: make([]*process, 3), endpoints: freeAddresses(t, 3), peers: freeAddresses(t, 3)}
+	c := &trio{t: t, processes: make([]*child, 3), endpoints: freeAddresses(t, 3), peers: freeAddresses(t, 3)}
 	for i := range c.peers {
 		c.peers[i] = strconv.Itoa(i+1) + "=" + c.peers[i]
 	}
@@ -40,7 +40,7 @@ func (c *trio) serve(data string) {
 	}
 }
 
-func (c *trio) prepare(i int, data string) *process {
+func (c *trio) prepare(i int, data string) *child {
 	return prepare(c.t, "serve", "--id", strconv.Itoa(i+1), "--data", data, "--peers", strings.Join(c.peers, ","),
 		"--listen", c.endpoints[i], "--http-listen", "none", "--log-level", "error")
 }
@@ -85,7 +85,7 @@ func TestLostMajority(t *testing.T) {
 	require.Equal(t, exitSystem, got.code)
 	require.Contains(t, got.errors, "a running cluster must not be recovered")
 	for i, p := range c.processes {
-		p.signal(unix.SIGKILL)
+		p.Send(unix.SIGKILL)
 		p.wait()
 		if i < 2 {
 			require.NoError(t, os.RemoveAll(filepath.Join(data, strconv.Itoa(i+1))))

@@ -21,7 +21,7 @@ func TestANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	p.run()
 	got := lockd(nil, "acquire", "x", "--endpoints", addresses[1])
 	require.Zero(t, got.code, got.errors)
-	p.signal(syscall.SIGTERM)
+	p.Send(syscall.SIGTERM)
 	require.Zero(t, p.wait().code)
 }
 

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -22,6 +20,8 @@ import (
 
 	"lockd/client"
 	"lockd/daemon"
+	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed/processtest"
 	"lockd/internal/harness/testtune"
 	"lockd/internal/product/supervise"
 )
@@ -134,81 +134,49 @@ func ask(t *testing.T, arguments ...string) outcome {
 	return lockd([]string{"LOCKD_ENDPOINTS=" + strings.Join(sharedCluster(t), ",")}, arguments...)
 }
 
-// process is a lockd of its own.
-type process struct {
-	t       *testing.T
-	command *exec.Cmd
-	lines   *bufio.Reader
-	errors  *bytes.Buffer
-	ended   chan struct{}
+// child is a lockd in a process of its own.
+type child struct {
+	*processtest.Child // nil until it runs
+	t                  *testing.T
+	command            *exec.Cmd
 }
 
-func prepare(t *testing.T, arguments ...string) *process {
-	t.Helper()
-	p := &process{t: t, command: exec.Command(os.Args[0], arguments...), errors: &bytes.Buffer{}, ended: make(chan struct{})}
-	p.command.Env = append(os.Environ(), asLockd)
-	p.command.Stderr = p.errors
-	p.command.WaitDelay = time.Second // a process that survives by mistake may hold its files
-	return p
+func prepare(t *testing.T, arguments ...string) *child {
+	command := exec.Command(os.Args[0], arguments...)
+	command.Env = append(os.Environ(), asLockd)
+	return &child{t: t, command: command}
 }
 
 // start runs a client command against the shared cluster, in a process of its own.
-func start(t *testing.T, arguments ...string) *process {
+func start(t *testing.T, arguments ...string) *child {
 	t.Helper()
 	return startAt(t, sharedCluster(t), arguments...)
 }
 
-func startAt(t *testing.T, endpoints []string, arguments ...string) *process {
+func startAt(t *testing.T, endpoints []string, arguments ...string) *child {
 	t.Helper()
 	p := prepare(t, arguments...)
 	p.command.Env = append(p.command.Env, "LOCKD_ENDPOINTS="+strings.Join(endpoints, ","))
 	return p.run()
 }
 
-func (p *process) run() *process {
+func (p *child) run() *child {
 	p.t.Helper()
-	// A pipe of ours: the one of exec would be closed before all of it is read.
-	reading, writing, err := os.Pipe()
-	require.NoError(p.t, err)
-	p.command.Stdout = writing
-	if p.command.Stderr == nil {
-		p.command.Stderr = writing
-	}
-	p.lines = bufio.NewReader(reading)
-	require.NoError(p.t, p.command.Start())
-	require.NoError(p.t, writing.Close())
-	go func() {
-		_ = p.command.Wait()
-		close(p.ended)
-	}()
-	p.t.Cleanup(func() {
-		_ = p.command.Process.Kill()
-		<-p.ended
-		_ = reading.Close()
-	})
-	require.NoError(p.t, reading.SetReadDeadline(time.Now().Add(deadline)))
+	p.Child = processtest.Start(p.t, p.command, deadline)
 	return p
 }
 
 // runWithErrorsAsOutput is run for a test that reads standard error while the process runs.
-func (p *process) runWithErrorsAsOutput() *process {
+func (p *child) runWithErrorsAsOutput() *child {
 	p.t.Helper()
-	p.command.Stderr = nil
+	p.command.Stderr = process.Stdout
 	return p.run()
 }
 
-// line is the next line of output.
-func (p *process) line() string {
-	p.t.Helper()
-	text, err := p.lines.ReadString('\n')
-	require.NoError(p.t, err, "standard error: %s", p.errors)
-	return strings.TrimSuffix(text, "\n")
-}
-
 // number is the next line, which is the number of a process. The process is killed after the test.
-func (p *process) number() int {
+func (p *child) number() int {
 	p.t.Helper()
-	number, err := strconv.Atoi(strings.TrimSpace(p.line()))
+	number, err := strconv.Atoi(strings.TrimSpace(p.Line()))
 	require.NoError(p.t, err)
 	p.t.Cleanup(func() {
 		if !dead(number) {
@@ -218,26 +186,11 @@ func (p *process) number() int {
 	return number
 }
 
-func (p *process) signal(s syscall.Signal) {
-	p.t.Helper()
-	require.NoError(p.t, p.command.Process.Signal(s), "standard error: %s", p.errors)
-}
-
 // wait returns what is left of the output, and how it ended.
-func (p *process) wait() outcome {
+func (p *child) wait() outcome {
 	p.t.Helper()
-	rest, err := io.ReadAll(p.lines)
-	require.NoError(p.t, err, "standard error: %s", p.errors)
-	select {
-	case <-p.ended:
-	case <-time.After(deadline):
-		p.t.Fatal("it does not end")
-	}
-	code := p.command.ProcessState.ExitCode()
-	if status := p.command.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
-		code = -int(status.Signal())
-	}
-	return outcome{code, string(rest), p.errors.String()}
+	code, rest := p.Finish()
+	return outcome{code, rest, p.Errors.String()}
 }
 
 // dead says that no process of that number runs. A process that waits to be reaped is dead, too.

@@ -27,12 +27,12 @@ func TestDevServesAndCleansUp(t *testing.T) {
 	t.Parallel()
 	temporary := t.TempDir()
 	var about devCluster
-	var p *process
+	var p *child
 	for about.Endpoints == nil { // again if its ports are taken
 		p = prepare(t, "dev", "--output", "json", "--base-port", strconv.Itoa(randomBase()))
 		p.command.Env = append(p.command.Env, "TMPDIR="+temporary)
 		p.run()
-		if line, err := p.lines.ReadString('\n'); err == nil {
+		if line, err := p.Lines.ReadString('\n'); err == nil {
 			require.NoError(t, json.Unmarshal([]byte(line), &about))
 		}
 	}
@@ -52,7 +52,7 @@ func TestDevServesAndCleansUp(t *testing.T) {
 	if signal.Ignored(closed) {
 		closed = unix.SIGINT
 	}
-	p.signal(closed)
+	p.Send(closed)
 	got := p.wait()
 	require.Zero(t, got.code, got.errors)
 	require.NoDirExists(t, about.Data)
@@ -184,8 +184,8 @@ func TestTLSFromEndToEnd(t *testing.T) {
 			"--client-cert", node.Certificate, "--client-key", node.Key, "--client-ca", node.Authorities)
 		p.run()
 		defer func() {
-			p.signal(syscall.SIGTERM)
-			require.Zero(t, p.wait().code, p.errors)
+			p.Send(syscall.SIGTERM)
+			require.Zero(t, p.wait().code, &p.Errors)
 		}()
 	}
 	servers := []string{"--endpoints", strings.Join(clients, ","), "--tls-ca", node.Authorities}

@@ -263,7 +263,7 @@ func TestObtainingOutlastsAnOutage(t *testing.T) {
 	storage, obtained := lockdcertmagic.New(&certmagic.FileStorage{Path: t.TempDir()}, c.Locks()), make(chan error)
 	go func() { obtained <- newAuthority(atOnce).obtain(storage, "a.example") }()
 	server.Outage(12 * time.Second) // longer than a lock waits for the servers
-	network.Mend()
+	network.Restore()
 	require.NoError(t, <-obtained)
 }
 

@@ -131,7 +131,7 @@ func TestEachRunTakesPlaceOnce(t *testing.T) {
 				}
 				r.next(alone)
 				for _, network := range networks {
-					network.Mend()
+					network.Restore()
 				}
 			}
 		})

@@ -108,7 +108,7 @@ func TestALateMigrationIsRolledBack(t *testing.T) {
 	})
 	require.ErrorIs(t, err, lockdgoose.ErrStale)
 	require.Equal(t, 2, s.apples())
-	network.Mend()
+	network.Restore()
 	require.NoError(t, s.migrate(late, 2, func() {}))
 	require.Equal(t, 4, s.apples())
 }

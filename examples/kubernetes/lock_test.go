@@ -122,7 +122,7 @@ func TestALockIsNotReleasedAfterAFailedRenewal(t *testing.T) {
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	require.Error(t, lock.Update(expired, record))
-	network.Mend()
+	network.Restore()
 	_, _, err = lock.Get(t.Context())
 	require.Error(t, err)
 

@@ -24,6 +24,7 @@ import (
 	"lockd/fence/s3fence/s3test"
 	"lockd/internal/harness/lockdtest"
 	"lockd/internal/harness/sqltest"
+	"lockd/internal/harness/testbed/process"
 )
 
 func TestFencing(t *testing.T) {
@@ -61,12 +62,11 @@ func TestSQL(t *testing.T) {
 func TestJobs(t *testing.T) {
 	js := natstest.Start(t)
 	p := setUp(t, "jobs.md", "nats://127.0.0.1:4222", js.Conn().ConnectedUrl())
-	worker := p.command(p.last)
-	worker.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	require.NoError(t, worker.Start())
+	worker := process.Process{Group: true}
+	require.NoError(t, worker.Start(p.command(p.last)))
 	defer func() {
-		assert.NoError(t, syscall.Kill(-worker.Process.Pid, syscall.SIGINT), "as Ctrl-C does")
-		_ = worker.Wait() // go run reports the interrupt as a failure
+		assert.NoError(t, worker.Signal(syscall.SIGINT), "as Ctrl-C does")
+		worker.Wait() // go run reports the interrupt as a failure
 	}()
 	results := objectfence.NewDirectory(filepath.Join(p.directory, "results"))
 	require.Eventually(t, func() bool {

@@ -2,12 +2,13 @@ package main
 
 import (
 	"bytes"
-	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence/sqlfence"
+	"lockd/internal/harness/testbed/proxy"
 )
 
 // TestALostAnswerToACommit loses the connection at the COMMIT, before and after the server has received it. The holder
@@ -33,57 +34,17 @@ func TestALostAnswerToACommit(t *testing.T) {
 // cutAtCommit returns the address of a proxy that closes a connection when the client commits. If the COMMIT arrives,
 // the server has carried it out by then.
 func cutAtCommit(t *testing.T, server string, arrives bool) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	p, err := proxy.Start(proxy.Config{To: []string{server}, NewFilter: func() proxy.Filter {
+		var committing atomic.Bool // both protocols have one request and one answer at a time here
+		return func(toServer bool, data []byte) bool {
+			if toServer && bytes.Contains(bytes.ToLower(data), []byte("commit")) {
+				committing.Store(true)
+				return arrives
+			}
+			return toServer || !committing.Load()
+		}
+	}})
 	require.NoError(t, err)
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go forward(client, server, arrives)
-		}
-	}()
-	return listener.Addr().String()
-}
-
-// forward passes on one request and one answer at a time, as both protocols have them here.
-func forward(client net.Conn, address string, arrives bool) {
-	defer client.Close()
-	server, err := net.Dial("tcp", address)
-	if err != nil {
-		return
-	}
-	defer server.Close()
-	committing := make(chan struct{})
-	go func() {
-		defer client.Close()
-		for buffer := make([]byte, 1<<16); ; {
-			n, err := server.Read(buffer)
-			select {
-			case <-committing:
-				return // the answer to the COMMIT
-			default:
-			}
-			if _, writeErr := client.Write(buffer[:n]); err != nil || writeErr != nil {
-				return
-			}
-		}
-	}()
-	for buffer := make([]byte, 1<<16); ; {
-		n, err := client.Read(buffer)
-		if err != nil {
-			return
-		}
-		if bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit")) {
-			close(committing)
-			if !arrives {
-				return
-			}
-		}
-		if _, err := server.Write(buffer[:n]); err != nil {
-			return
-		}
-	}
+	t.Cleanup(p.Close)
+	return p.Address()
 }

@@ -1,18 +1,16 @@
 package s3test
 
 import (
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"go/build"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed/process"
 )
 
 // Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux the server also exits if the
@@ -21,25 +19,15 @@ func Versity(t testing.TB) Server {
 	t.Helper()
 	program, address := findVersity(t), freeAddress(t)
 	server := Server{URL: "http://" + address, Key: "key", Secret: rand.Text()}
-	process := exec.Command(program, "--port", address, "--quiet", "--keep-alive", "posix", t.TempDir())
-	process.Env = []string{"ROOT_ACCESS_KEY=" + server.Key, "ROOT_SECRET_KEY=" + server.Secret}
-	var output bytes.Buffer
-	process.Stdout, process.Stderr = &output, &output
-	endWithParent(process)
-	if err := process.Start(); err != nil {
+	command := exec.Command(program, "--port", address, "--quiet", "--keep-alive", "posix", t.TempDir())
+	command.Env = []string{"ROOT_ACCESS_KEY=" + server.Key, "ROOT_SECRET_KEY=" + server.Secret}
+	gateway := &process.Process{Log: filepath.Join(t.TempDir(), "log")}
+	if err := gateway.Start(command); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	go func() {
-		_ = process.Wait()
-		close(ended)
-	}()
-	t.Cleanup(func() {
-		_ = process.Process.Kill()
-		<-ended
-	})
-	if !awaitListener(address, ended) {
-		t.Fatalf("versitygw has ended (%v):\n%s", process.ProcessState, &output)
+	t.Cleanup(gateway.Kill)
+	if err := gateway.AwaitListener(t.Context(), address); err != nil {
+		t.Fatalf("versitygw: %v", err)
 	}
 	return server
 }
@@ -68,19 +56,4 @@ func freeAddress(t testing.TB) string {
 		t.Fatal(err)
 	}
 	return addresses[0]
-}
-
-// awaitListener reports whether the address accepts a connection before the server has exited.
-func awaitListener(address string, ended <-chan struct{}) bool {
-	for {
-		if connection, err := net.Dial("tcp", address); err == nil {
-			connection.Close()
-			return true
-		}
-		select {
-		case <-ended:
-			return false
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
 }

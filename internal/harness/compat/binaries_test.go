@@ -3,16 +3,13 @@
 package compat
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed/processtest"
 	"lockd/trials"
 )
 
@@ -78,7 +77,7 @@ func (c mixedCluster) start(nodes ...*trials.Node) {
 func (c mixedCluster) reinstall() {
 	c.Stop()
 	for _, n := range c.Nodes {
-		require.NoError(c.t, os.RemoveAll(filepath.Join(c.folder, fmt.Sprint("node-", n.ID))))
+		require.NoError(c.t, os.RemoveAll(layout.Data(c.folder, n.ID)))
 	}
 	c.start(c.Nodes...)
 }
@@ -96,46 +95,28 @@ func ask[T any](t *testing.T, c *cluster, name string, arguments ...string) (ans
 
 // holder is a running `lockd lock`, whose command prints its token and exits when its input is closed.
 type holder struct {
-	t       *testing.T
-	process *exec.Cmd
-	input   io.Closer
-	output  *bufio.Reader
+	*processtest.Child
+	t     *testing.T
+	input io.Closer
 }
 
 const exitLost = 74
 
 func startHolder(t *testing.T, c *cluster, name string) *holder {
-	process := c.client("lock", "--ttl", "20s", name, "--", "sh", "-c", "echo $LOCKD_TOKEN; exec cat")
-	process.Stderr = t.Output()
-	input, err := process.StdinPipe()
+	command := c.client("lock", "--ttl", "20s", name, "--", "sh", "-c", "echo $LOCKD_TOKEN; exec cat")
+	command.Stderr = t.Output()
+	input, err := command.StdinPipe()
 	require.NoError(t, err)
-	output, err := process.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, process.Start())
-	// A holder that hangs is killed, and then fails the test by its exit code.
-	timeout := time.AfterFunc(time.Minute, func() { _ = process.Process.Kill() })
-	t.Cleanup(func() { _, _, _ = timeout.Stop(), process.Process.Kill(), process.Wait() })
-	return &holder{t, process, input, bufio.NewReader(output)}
+	return &holder{processtest.Start(t, command, time.Minute), t, input}
 }
 
 // token waits for the grant.
-func (h *holder) token() string {
-	line, err := h.output.ReadString('\n')
-	require.NoError(h.t, err)
-	return strings.TrimSpace(line)
-}
-
-func (h *holder) signal(s syscall.Signal) { require.NoError(h.t, h.process.Process.Signal(s)) }
+func (h *holder) token() string { return h.Line() }
 
 // finish lets the command exit.
 func (h *holder) finish() *holder {
 	require.NoError(h.t, h.input.Close())
 	return h
-}
-
-func (h *holder) exitCode() int {
-	_ = h.process.Wait() // The state has the code.
-	return h.process.ProcessState.ExitCode()
 }
 
 func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
@@ -162,9 +143,9 @@ func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 		succeed(t, c.client("snapshot save", filepath.Join(t.TempDir(), "snapshot")))
 		succeed(t, c.client("check", "job", "1"))
 
-		require.Zero(t, first.finish().exitCode())
+		require.Zero(t, first.finish().ExitCode())
 		require.Equal(t, "2", second.token())
-		require.Zero(t, second.finish().exitCode())
+		require.Zero(t, second.finish().ExitCode())
 		third, err := c.acquire("job", "")
 		require.NoError(t, err)
 		succeed(t, c.client("release", "job", third.token()))
@@ -182,16 +163,16 @@ func TestReleasedBinaryLeavesAReinstalledClusterAlone(t *testing.T) {
 		require.Equal(t, "1", renewing.token())
 		releasing := startHolder(t, c, "released")
 		require.Equal(t, "2", releasing.token())
-		renewing.signal(syscall.SIGSTOP)
-		releasing.signal(syscall.SIGSTOP)
+		renewing.Send(syscall.SIGSTOP)
+		releasing.Send(syscall.SIGSTOP)
 
 		members.reinstall()
 		require.Equal(t, "1", startHolder(t, c, "renewed").token())
 		require.Equal(t, "2", startHolder(t, c, "released").token())
-		releasing.finish().signal(syscall.SIGCONT)
-		renewing.signal(syscall.SIGCONT)
-		require.Equal(t, exitLost, renewing.exitCode())
-		require.Contains(t, []int{0, exitLost}, releasing.exitCode())
+		releasing.finish().Send(syscall.SIGCONT)
+		renewing.Send(syscall.SIGCONT)
+		require.Equal(t, exitLost, renewing.ExitCode())
+		require.Contains(t, []int{0, exitLost}, releasing.ExitCode())
 		succeed(t, c.client("check", "renewed", "1"))
 		succeed(t, c.client("check", "released", "2"))
 	})
@@ -238,7 +219,7 @@ func bootstrapAndUpgrade(t *testing.T, released build, old int) {
 		succeed(t, c.client("check", "job", token))
 		require.Empty(t, n.Deaths())
 	}
-	require.Zero(t, h.finish().exitCode())
+	require.Zero(t, h.finish().ExitCode())
 }
 
 func leaderOf(t *testing.T, c *cluster) int {

@@ -8,19 +8,19 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed/process"
 )
 
 // cluster is a running `lockd dev`, which has three members.
 type cluster struct {
 	build
-	process   *exec.Cmd
+	process   process.Process
 	announced json.RawMessage // what the process printed when it was ready
 	endpoints []string
 	urls      []string
@@ -45,16 +45,14 @@ func (b build) startOnFreePort(data string) (*cluster, error) {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(addresses[0])
-	c := &cluster{build: b, process: b.command("lockd", "dev", "--data", data, "--base-port", port, "--output", "json")}
+	c, command := &cluster{build: b}, b.command("lockd", "dev", "--data", data, "--base-port", port, "--output", "json")
 	var stderr strings.Builder
-	c.process.Stderr = &stderr
-	stdout, err := c.process.StdoutPipe()
+	command.Stderr = &stderr
+	stdout, err := c.process.StartReading(command)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.process.Start(); err != nil {
-		return nil, err
-	}
+	defer stdout.Close() //nolint:errcheck // nothing follows the announcement
 	if err := c.readAnnouncement(stdout); err != nil {
 		c.kill()
 		return nil, fmt.Errorf("lockd dev: %w\n%s", err, &stderr)
@@ -76,10 +74,7 @@ func (c *cluster) readAnnouncement(stdout io.Reader) error {
 }
 
 // kill stops the cluster with SIGKILL, so that it can't tidy its files.
-func (c *cluster) kill() {
-	_ = c.process.Process.Signal(os.Kill) // This fails only if the process has exited already.
-	_ = c.process.Wait()                  // This reports the signal.
-}
+func (c *cluster) kill() { c.process.Kill() }
 
 // client prepares a command of lockd that talks to the cluster. The name of the command may have several words.
 func (c *cluster) client(name string, arguments ...string) *exec.Cmd {

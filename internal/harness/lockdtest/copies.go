@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed/process"
 )
 
 // The environment of a copy: the endpoints of the service, and where it asks for its work.
@@ -75,7 +76,7 @@ type copies struct {
 	t         testing.TB
 	do        func(Work) error
 	asked     chan Work
-	processes map[int]*os.Process // those that were not killed, by the number of the copy
+	processes map[int]*process.Process // those that were not killed, by the number of the copy
 }
 
 // Outlast runs three copies of the program with these arguments. A copy is stopped in its work until another one has
@@ -84,7 +85,7 @@ type copies struct {
 //
 // do carries out each piece of work, one at a time, or refuses it by an error. When Outlast returns, no copy runs.
 func (s *Server) Outlast(do func(Work) error, arguments ...string) {
-	c := &copies{t: s.t, do: do, asked: make(chan Work), processes: map[int]*os.Process{}}
+	c := &copies{t: s.t, do: do, asked: make(chan Work), processes: map[int]*process.Process{}}
 	listener := httptest.NewServer(http.HandlerFunc(c.receive))
 	defer listener.Close()
 	for number := range 3 {
@@ -101,7 +102,7 @@ func (s *Server) Outlast(do func(Work) error, arguments ...string) {
 	killed := c.next()
 	c.signal(killed, syscall.SIGKILL)
 	delete(c.processes, killed.Copy)
-	s.members[0].kill()
+	s.kill(1)
 	c.work()
 
 	working := c.next()
@@ -116,20 +117,17 @@ func (c *copies) start(number int, arguments []string, environment ...string) (e
 	command := exec.Command(os.Args[0], arguments...)
 	command.Env = append(os.Environ(), environment...)
 	command.Stdout, command.Stderr = os.Stderr, os.Stderr
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	_, err := command.StdinPipe()
 	require.NoError(c.t, err)
-	require.NoError(c.t, command.Start())
-	c.processes[number] = command.Process
-	return func() {
-		_ = syscall.Kill(-command.Process.Pid, syscall.SIGKILL)
-		_ = command.Wait()
-	}
+	p := &process.Process{Group: true}
+	require.NoError(c.t, p.Start(command))
+	c.processes[number] = p
+	return p.Kill
 }
 
 func (c *copies) signal(work Work, signal syscall.Signal) {
 	c.t.Logf("copy %d in its work %q: %v", work.Copy, work.Name, signal)
-	require.NoError(c.t, syscall.Kill(-c.processes[work.Copy].Pid, signal))
+	require.NoError(c.t, c.processes[work.Copy].Signal(signal))
 }
 
 // receive answers a copy that calls Do.

@@ -31,7 +31,7 @@ func (n *Network) dial(ctx context.Context, address string) (net.Conn, error) {
 	return connection, nil
 }
 
-// Cut breaks all connections of the client, and refuses others until Mend.
+// Cut breaks all connections of the client, and refuses others until Restore.
 func (n *Network) Cut() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -42,8 +42,8 @@ func (n *Network) Cut() {
 	n.connections = nil
 }
 
-// Mend lets the client connect again.
-func (n *Network) Mend() {
+// Restore lets the client connect again.
+func (n *Network) Restore() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	n.cut = false

@@ -5,6 +5,9 @@ package lockdtest
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,78 +17,118 @@ import (
 
 	"lockd/client"
 	"lockd/daemon"
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed/processtest"
 	"lockd/raft"
 )
 
+// stopTimeout is far longer than a member takes to stop, so that no test fails on a busy machine.
+const stopTimeout = 20 * time.Second
+
 // Server is a cluster on 127.0.0.1, whose members run in the process of the test.
 type Server struct {
-	t       testing.TB
-	members []*member
-}
+	Members map[raft.ID]string              // the addresses of the initial members for each other
+	Configs map[raft.ID]daemon.Config       // a change takes effect when the member starts next
+	Nodes   map[raft.ID]*daemon.Daemon      // the members that run
+	Logs    map[raft.ID]*processtest.Buffer // which are printed if the test fails
 
-type member struct {
-	config daemon.Config
-	node   *daemon.Daemon // nil: it is stopped
+	t testing.TB
 }
 
 // Start starts a cluster of one member, which stops at the end of the test.
-func Start(t testing.TB) *Server { return start(t, 1) }
+func Start(t testing.TB) *Server { return New(t, 1).StartAll() }
 
 // StartThree starts a cluster of three members.
-func StartThree(t testing.TB) *Server { return start(t, 3) }
+func StartThree(t testing.TB) *Server { return New(t, 3).StartAll() }
 
-func start(t testing.TB, size int) *Server {
-	addresses, err := freeport.Addresses(2 * size)
+// New prepares the members 1 to size, and starts none of them. Each of configure is applied to every member.
+func New(t testing.TB, size int, configure ...func(*daemon.Config)) *Server {
+	s := &Server{
+		t: t, Members: map[raft.ID]string{}, Configs: map[raft.ID]daemon.Config{},
+		Nodes: map[raft.ID]*daemon.Daemon{}, Logs: map[raft.ID]*processtest.Buffer{},
+	}
+	members, err := layout.Cluster(t.TempDir(), size)
 	require.NoError(t, err)
-	s, peers := &Server{t: t}, map[raft.ID]string{}
-	for i, address := range addresses[:size] {
-		peers[raft.ID(i+1)] = address
+	for _, m := range members {
+		config := s.Place(daemon.Config{Members: s.Members, Limits: daemon.Limits{SegmentBytes: 256 << 10}}, m)
+		for _, change := range configure {
+			change(&config)
+		}
+		s.Members[config.Member], s.Configs[config.Member] = m.Peer, config
 	}
-	for i, address := range addresses[size:] {
-		s.members = append(s.members, &member{config: daemon.Config{
-			Member: raft.ID(i + 1), Members: peers, ClientAddress: address, Directory: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-		}})
-	}
-	s.start()
-	t.Cleanup(s.stop)
+	t.Cleanup(func() {
+		s.stopAll()
+		if t.Failed() {
+			for id, log := range s.Logs {
+				t.Logf("member %d:\n%s", id, log)
+			}
+		}
+	})
 	return s
 }
 
-// start starts the members that are stopped.
-func (s *Server) start() {
-	for _, m := range s.members {
-		if m.node == nil {
-			node, err := daemon.Start(m.config)
-			require.NoError(s.t, err)
-			m.node = node
+// Place returns config for the member m, with its addresses, its directory and a log of its own. The port for other
+// members is open from now on.
+func (s *Server) Place(config daemon.Config, m layout.Member) daemon.Config {
+	listener, err := net.Listen("tcp", m.Peer)
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { _ = listener.Close() }) // a member that was started has closed it
+	config.Member, config.Directory = raft.ID(m.ID), m.Data
+	config.PeerListener, config.PeerAddress, config.ClientAddress, config.HTTPAddress = listener, "", m.Client, m.HTTP
+	s.Logs[config.Member] = &processtest.Buffer{}
+	config.Logger = slog.New(slog.NewTextHandler(s.Logs[config.Member], nil))
+	return config
+}
+
+// StartAll starts the members that do not run. It does not wait for a leader.
+func (s *Server) StartAll() *Server {
+	for id := range s.Configs {
+		if s.Nodes[id] == nil {
+			s.StartMember(id)
 		}
 	}
+	return s
 }
 
-func (s *Server) stop() {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
+// StartMember starts a member, for the first time or again.
+func (s *Server) StartMember(id raft.ID) *daemon.Daemon {
+	config := s.Configs[id]
+	node, err := daemon.Start(config)
+	require.NoError(s.t, err)
+	config.PeerListener, config.ClientAddress, config.HTTPAddress = nil, node.ClientAddress(), node.HTTPAddress()
+	s.Nodes[id], s.Configs[id] = node, config // the next start listens on the same ports
+	return node
+}
+
+// StopMember stops a member gracefully, if it runs.
+func (s *Server) StopMember(id raft.ID) {
+	if node := s.Nodes[id]; node != nil {
+		require.NoError(s.t, stop(node))
+		delete(s.Nodes, id)
+	}
+}
+
+func (s *Server) stopAll() {
 	var stopping sync.WaitGroup
-	for _, m := range s.members {
-		stopping.Go(func() { assert.NoError(s.t, m.stop(ctx)) })
+	for _, node := range s.Nodes {
+		stopping.Go(func() { assert.NoError(s.t, stop(node)) })
 	}
 	stopping.Wait()
+	clear(s.Nodes)
 }
 
-func (m *member) stop(ctx context.Context) error {
-	if m.node == nil {
-		return nil
-	}
-	defer func() { m.node = nil }()
-	return m.node.Stop(ctx)
+func stop(node *daemon.Daemon) error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	return node.Stop(ctx)
 }
 
 // kill stops a member without time to hand its leadership over.
-func (m *member) kill() {
+func (s *Server) kill(id raft.ID) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = m.stop(ctx) // it says that it had no time
+	_ = s.Nodes[id].Stop(ctx) // it says that it had no time
+	delete(s.Nodes, id)
 }
 
 // Outage stops the service until every lock with that lease is lost, and starts it again with its data.
@@ -93,18 +136,18 @@ func (s *Server) Outage(lease time.Duration) {
 	c, _ := s.Client()
 	witness, err := c.Locks(client.TTL(lease+lease/4)).Lock(context.Background(), "outage")
 	require.NoError(s.t, err)
-	s.stop()
+	s.stopAll()
 	s.t.Log("the service is away")
 	<-witness.Context().Done()
-	s.start()
+	s.StartAll()
 	s.t.Log("the service is back")
 	_ = witness.Unlock(context.Background())
 }
 
 // Endpoints are the addresses for clients.
 func (s *Server) Endpoints() (addresses []string) {
-	for _, m := range s.members {
-		addresses = append(addresses, m.config.ClientAddress)
+	for _, id := range slices.Sorted(maps.Keys(s.Configs)) {
+		addresses = append(addresses, s.Configs[id].ClientAddress)
 	}
 	return addresses
 }

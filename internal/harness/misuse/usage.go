@@ -1,13 +1,12 @@
 package misuse
 
 import (
-	"bufio"
 	"context"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
+	"lockd/internal/harness/testbed/metrics"
 	"lockd/trials"
 )
 
@@ -24,7 +23,7 @@ const sampleInterval = 200 * time.Millisecond
 
 // watchUsage samples the metrics until the function that it returns is called.
 func watchUsage(ctx context.Context, cluster *trials.Cluster, bystanders []*bystander) func() Usage {
-	first, last := make([]metrics, len(cluster.Nodes)), make([]metrics, len(cluster.Nodes))
+	first, last := make([]map[string]float64, len(cluster.Nodes)), make([]map[string]float64, len(cluster.Nodes))
 	usage := Usage{LeaseLeft: bystanderTTL}
 	sample := func() {
 		for _, b := range bystanders {
@@ -33,8 +32,8 @@ func watchUsage(ctx context.Context, cluster *trials.Cluster, bystanders []*byst
 			}
 		}
 		for i, n := range cluster.Nodes {
-			if m := scrape(ctx, n); m["lockd_term"] > 0 {
-				last[i], usage.Resident = m, max(usage.Resident, m["process_resident_memory_bytes"])
+			if m, _ := metrics.Scrape(ctx, oneOff, n.HTTP); m["lockd_term"] > 0 { // a member under load may not answer
+				last[i], usage.Resident = m, max(usage.Resident, int(m["process_resident_memory_bytes"]))
 			}
 		}
 	}
@@ -53,7 +52,7 @@ func watchUsage(ctx context.Context, cluster *trials.Cluster, bystanders []*byst
 		<-stopped
 		sample()
 		for i := range last {
-			rise := func(name string) int { return last[i][name] - first[i][name] }
+			rise := func(name string) int { return int(last[i][name] - first[i][name]) }
 			if first[i] != nil {
 				usage.Evicted += rise("lockd_connections_evicted_total")
 				usage.Snapshots += rise("lockd_snapshot_seconds_count")
@@ -62,25 +61,6 @@ func watchUsage(ctx context.Context, cluster *trials.Cluster, bystanders []*byst
 		}
 		return usage
 	}
-}
-
-// metrics are the values of a member's metrics, by name. They are empty if the member did not answer.
-type metrics map[string]int
-
-func scrape(ctx context.Context, n *trials.Node) metrics {
-	values := metrics{}
-	response, err := send(ctx, http.MethodGet, "http://"+n.HTTP+"/metrics", "")
-	if err != nil {
-		return values
-	}
-	defer response.Body.Close() //nolint:errcheck // it was only read
-	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
-		name, text, _ := strings.Cut(lines.Text(), " ")
-		if value, err := strconv.ParseFloat(text, 64); err == nil {
-			values[name] = int(value)
-		}
-	}
-	return values
 }
 
 // oneOff makes a new connection for each request, as curl does.

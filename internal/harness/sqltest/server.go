@@ -2,20 +2,22 @@
 package sqltest
 
 import (
+	"context"
 	"database/sql"
 	_ "embed"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/freeport"
+	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed/process"
 )
 
 //go:embed serve.sh
@@ -84,53 +86,36 @@ func (s *Server) run() error {
 	}
 	s.address = addresses[0]
 	_, port, _ := net.SplitHostPort(s.address)
-	log, err := os.Create(directory + ".log")
-	if err != nil {
-		return err
-	}
 	command := exec.Command("sh", "-c", serve, "serve.sh", s.name, directory, port)
-	command.Stdout, command.Stderr = log, log
+	command.SysProcAttr = &syscall.SysProcAttr{} // the script must outlive a killed test, to stop the server
 	input, err := command.StdinPipe()
 	if err != nil {
 		return err
 	}
-	if err := command.Start(); err != nil {
+	script := &process.Process{Log: directory + ".log"}
+	if err := script.Start(command); err != nil {
 		return err
 	}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = command.Wait()
-	}()
 	s.end = func() {
 		input.Close()
-		<-ended
+		script.Wait()
 		os.RemoveAll(directory)
-		os.Remove(log.Name())
+		os.Remove(script.Log)
 	}
-	return s.answers(ended, log)
+	return s.await(script)
 }
 
-// answers waits until the server answers.
-func (s *Server) answers(ended <-chan struct{}, log io.ReaderAt) error {
+// await waits until the server answers.
+func (s *Server) await(script *process.Process) error {
 	db, err := sql.Open(s.Driver, s.Source(s.address))
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	for attempts := 0; ; attempts++ {
-		err := db.Ping()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-			if attempts < 600 {
-				continue
-			}
-		case <-ended:
-		}
-		said, _ := io.ReadAll(io.NewSectionReader(log, 0, 1<<20))
-		return fmt.Errorf("%s does not answer: %w\n%s", s.name, err, said)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := script.Await(ctx, db.PingContext); err != nil {
+		return fmt.Errorf("%s: %w", s.name, err)
 	}
+	return nil
 }

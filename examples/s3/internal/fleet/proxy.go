@@ -5,12 +5,13 @@ import (
 	"context"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"strings"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testbed/proxy"
 )
 
 // s3Transport uses each connection once, so that no request meets one that the server is closing.
@@ -61,34 +62,13 @@ func (f *fleet) recordWrite(key string, body []byte, status int, late bool) {
 
 // proxy returns an address that leads to a server through the worker's network.
 func (w *worker) proxy(server string) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	p, err := proxy.Start(proxy.Config{To: []string{server}, NewFilter: func() proxy.Filter {
+		return func(bool, []byte) bool {
+			w.awaitNetwork() // which also holds back the requests to S3
+			return true
+		}
+	}})
 	require.NoError(w.fleet.t, err)
-	w.fleet.t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			near, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			if far, err := net.Dial("tcp", server); err != nil {
-				near.Close()
-			} else {
-				go w.relay(near, far)
-				go w.relay(far, near)
-			}
-		}
-	}()
-	return listener.Addr().String()
-}
-
-func (w *worker) relay(from, to net.Conn) {
-	defer to.Close()
-	buffer := make([]byte, 4096)
-	for {
-		n, readErr := from.Read(buffer)
-		w.awaitNetwork()
-		if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
-			return
-		}
-	}
+	w.fleet.t.Cleanup(p.Close)
+	return p.Address()
 }

@@ -10,16 +10,17 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"lockd/internal/harness/testbed/process"
 )
 
 // worker is a machine that runs one copy.
 type worker struct {
 	fleet   *fleet
-	process atomic.Pointer[os.Process]
+	process process.Process
 	up      atomic.Bool  // the copy has reached S3
 	network sync.RWMutex // locked while nothing passes the proxies
 	stop    func()
@@ -51,12 +52,11 @@ func (w *worker) run(ctx context.Context, arguments []string) {
 	command := exec.Command(os.Args[0], arguments...)
 	command.Env = []string{copyVariable + "=1", "AWS_ACCESS_KEY_ID=" + f.S3.Key, "AWS_SECRET_ACCESS_KEY=" + f.S3.Secret}
 	command.Stdout, command.Stderr = &output, &log
-	if _, err := command.StdinPipe(); !assert.NoError(f.t, err) || !assert.NoError(f.t, command.Start()) {
+	if _, err := command.StdinPipe(); !assert.NoError(f.t, err) || !assert.NoError(f.t, w.process.Start(command)) {
 		return
 	}
-	w.process.Store(command.Process)
-	defer context.AfterFunc(ctx, func() { _ = command.Process.Kill() })()
-	assert.EqualError(f.t, command.Wait(), "signal: killed", "a copy has exited by itself:\n%s", &log)
+	defer context.AfterFunc(ctx, w.process.Kill)()
+	assert.Equal(f.t, "signal: killed", w.process.Wait().String(), "a copy has exited by itself:\n%s", &log)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.report.Lines = append(f.report.Lines, strings.Fields(output.String())...)
@@ -74,14 +74,14 @@ func (w *worker) pass(now moment) bool {
 	return strikes
 }
 
-// suffer returns when the fault is over. A signal fails only if the run has just killed the process.
+// suffer returns when the fault is over.
 func (w *worker) suffer(kind faultKind) {
-	switch process := w.process.Load(); kind {
+	switch kind {
 	case pause:
-		_ = process.Signal(syscall.SIGSTOP)
-		defer process.Signal(syscall.SIGCONT)
+		w.process.Suspend()
+		defer w.process.Resume()
 	case kill:
-		_ = process.Kill()
+		w.process.Kill()
 	case cutOff:
 		w.network.Lock()
 		defer w.network.Unlock()

@@ -1,4 +1,4 @@
-package trials
+package proxy
 
 import (
 	"bufio"
@@ -39,13 +39,13 @@ func echo(t *testing.T) (address string, heard <-chan string) {
 	return listener.Addr().String(), lines
 }
 
-// through is a network of two members, with a connection that the first has dialled, and what the second hears.
-func through(t *testing.T) (n *Network, connection net.Conn, heard <-chan string, answers <-chan string) {
+// through returns a proxy, a connection through it, and the lines that its two ends read.
+func through(t *testing.T) (p *Proxy, connection net.Conn, heard <-chan string, answers <-chan string) {
 	address, heard := echo(t)
-	n, err := newNetwork([]string{"127.0.0.1:1", address}, [][]string{{"127.0.0.1:1", address}})
+	p, err := Start(Config{To: []string{address}})
 	require.NoError(t, err)
-	t.Cleanup(n.Close)
-	connection, err = net.Dial("tcp", n.address(member(1), member(2)))
+	t.Cleanup(p.Close)
+	connection, err = net.Dial("tcp", p.Address())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = connection.Close() })
 	lines := make(chan string, 100)
@@ -59,7 +59,7 @@ func through(t *testing.T) (n *Network, connection net.Conn, heard <-chan string
 			lines <- line
 		}
 	}()
-	return n, connection, heard, lines
+	return p, connection, heard, lines
 }
 
 func say(t *testing.T, connection net.Conn, line string) {
@@ -74,20 +74,20 @@ func held(t *testing.T, h *Impairment, nothing <-chan string) {
 }
 
 func TestEachDirectionIsCutByItself(t *testing.T) {
-	n, connection, heard, answers := through(t)
+	p, connection, heard, answers := through(t)
 	say(t, connection, "one\n")
 	require.Equal(t, "one\n", <-heard)
 	require.Equal(t, "one\n", <-answers)
 
 	deaf := &Impairment{Dead: true}
-	back := n.link(direction{member(2), member(1)})
+	back := p.config.Back
 	back.Impair(deaf)
 	say(t, connection, "two\n")
 	require.Equal(t, "two\n", <-heard, "the link there is open")
 	held(t, deaf, answers)
 
 	mute := &Impairment{Dead: true}
-	out := n.link(direction{member(1), member(2)})
+	out := p.config.Out
 	out.Impair(mute)
 	back.Restore(deaf)
 	require.Equal(t, "two\n", <-answers, "what was held back comes late, and is not lost")
@@ -100,11 +100,11 @@ func TestEachDirectionIsCutByItself(t *testing.T) {
 
 // The end of a connection does not pass a cut, as data does not.
 func TestACutHidesTheEndOfAConnection(t *testing.T) {
-	n, connection, heard, _ := through(t)
+	p, connection, heard, _ := through(t)
 	say(t, connection, "one\n")
 	require.Equal(t, "one\n", <-heard)
 	cut := &Impairment{Dead: true}
-	out := n.link(direction{member(1), member(2)})
+	out := p.config.Out
 	out.Impair(cut)
 	require.NoError(t, connection.Close())
 	held(t, cut, heard)
@@ -113,10 +113,10 @@ func TestACutHidesTheEndOfAConnection(t *testing.T) {
 }
 
 func TestANewConnectionDoesNotPassACut(t *testing.T) {
-	n, _, heard, _ := through(t)
+	p, _, heard, _ := through(t)
 	cut := &Impairment{Dead: true}
-	n.link(direction{member(1), member(2)}).Impair(cut)
-	second, err := net.Dial("tcp", n.address(member(1), member(2)))
+	p.config.Out.Impair(cut)
+	second, err := net.Dial("tcp", p.Address())
 	require.NoError(t, err)
 	defer second.Close() //nolint:errcheck // a test's
 	say(t, second, "hello\n")
@@ -125,8 +125,8 @@ func TestANewConnectionDoesNotPassACut(t *testing.T) {
 
 func TestALinkIsSlowInItsDirectionAlone(t *testing.T) {
 	const delay = 50 * time.Millisecond
-	n, connection, heard, answers := through(t)
-	n.link(direction{member(2), member(1)}).Impair(&Impairment{Delay: delay})
+	p, connection, heard, answers := through(t)
+	p.config.Back.Impair(&Impairment{Delay: delay})
 	for range 3 {
 		began := time.Now()
 		say(t, connection, "line\n")
@@ -137,26 +137,27 @@ func TestALinkIsSlowInItsDirectionAlone(t *testing.T) {
 }
 
 func TestALostPacketComesLate(t *testing.T) {
-	n, connection, heard, _ := through(t)
+	p, connection, heard, _ := through(t)
 	loss := &Impairment{Loss: 999_999}
-	n.link(direction{member(1), member(2)}).Impair(loss)
+	p.config.Out.Impair(loss)
 	began := time.Now()
 	say(t, connection, "line\n")
 	require.Equal(t, "line\n", <-heard)
-	require.GreaterOrEqual(t, time.Since(began), retransmission)
+	require.GreaterOrEqual(t, time.Since(began), Retransmission)
 	require.NotZero(t, loss.Effects())
 }
 
 func TestAResetEndsBothSides(t *testing.T) {
-	n, connection, heard, answers := through(t)
+	p, connection, heard, answers := through(t)
 	say(t, connection, "one\n")
 	require.Equal(t, "one\n", <-heard)
 	require.Equal(t, "one\n", <-answers)
-	require.Equal(t, 1, n.reset(member(2)), "it is reset from either end")
+	require.Equal(t, [][]byte{[]byte("one\n")}, Openings(p))
+	require.Equal(t, 1, p.Reset())
 	require.Equal(t, "end", <-heard)
 	_, open := <-answers
 	require.False(t, open)
-	require.Zero(t, n.reset(host{true, 1}), "the group has no connection")
+	require.Empty(t, Openings(p))
 }
 
 // far is a connection through a proxy to the other end of a long cable.
@@ -164,7 +165,7 @@ func far(t *testing.T, delay time.Duration) (near, other net.Conn, proxy *Proxy)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
-	proxy, err = NewDelayedProxy(listener.Addr().String(), delay)
+	proxy, err = Delayed(listener.Addr().String(), delay)
 	require.NoError(t, err)
 	t.Cleanup(proxy.Close)
 	near, err = net.Dial("tcp", proxy.Address())
@@ -190,7 +191,7 @@ func TestConnectingTakesARoundTrip(t *testing.T) {
 func TestLaterDataDoesNotWaitForEarlierDataToArrive(t *testing.T) {
 	near, _, proxy := far(t, 0)
 	distance := &Impairment{Delay: time.Hour}
-	proxy.out.Impair(distance)
+	proxy.config.Out.Impair(distance)
 	for sent := uint64(1); sent <= 3; sent++ {
 		say(t, near, "x")
 		require.Eventually(t, func() bool { return distance.Effects() == sent }, 5*time.Second, time.Millisecond, "chunk %d has left", sent)

@@ -1,4 +1,4 @@
-package trials
+package proxy
 
 import (
 	"math/rand/v2"
@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// retransmission is the shortest time after which TCP sends a lost packet again, on Linux. What was sent after it waits
+// Retransmission is the shortest time after which TCP sends a lost packet again, on Linux. What was sent after it waits
 // as well.
-const retransmission = 200 * time.Millisecond
+const Retransmission = 200 * time.Millisecond
 
 // Link is one direction of the traffic between two hosts, on all of their connections.
 type Link struct {
@@ -34,7 +34,10 @@ type Impairment struct {
 // Effects is how often bytes were held back.
 func (h *Impairment) Effects() uint64 { return h.effects.Load() }
 
-func newLink() *Link { return &Link{changed: make(chan struct{})} }
+// NewLink returns a link on which these impairments are in force.
+func NewLink(impairments ...*Impairment) *Link {
+	return &Link{impairments: impairments, changed: make(chan struct{})}
+}
 
 // Impair puts an impairment in force.
 func (w *Link) Impair(h *Impairment) {
@@ -74,7 +77,7 @@ func totalDelay(impairments []*Impairment) time.Duration {
 	var total time.Duration
 	for _, h := range impairments {
 		more := h.Delay
-		for wait := retransmission; wait < 8*retransmission && rand.Int64N(1_000_000) < h.Loss; wait *= 2 {
+		for wait := Retransmission; wait < 8*Retransmission && rand.Int64N(1_000_000) < h.Loss; wait *= 2 {
 			more += wait
 		}
 		if more > 0 {

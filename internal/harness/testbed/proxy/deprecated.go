@@ -1,4 +1,4 @@
-package trials
+package proxy
 
 // These methods belong to the types that package cluster was released with.
 

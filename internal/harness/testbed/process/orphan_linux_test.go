@@ -1,9 +1,11 @@
-package trials
+package process
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -31,12 +33,36 @@ func TestNoChildOutlivesAKilledTrial(t *testing.T) {
 
 func startChildrenAndDie(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGCONT, syscall.SIGSTOP} {
-		server, client := exec.Command("sleep", "120"), childCommand(t.Context(), "sleep", "120")
+		server, client := exec.Command("sleep", "120"), Command(t.Context(), "sleep", "120")
 		server.Stdout, client.Stdout = os.Stdout, os.Stdout
-		require.NoError(t, new(managedProcess).launch(server, func() string { return "" }))
+		require.NoError(t, new(Process).Start(server))
 		require.NoError(t, client.Start())
 		require.NoError(t, server.Process.Signal(signal))
 		require.NoError(t, client.Process.Signal(signal))
 	}
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGKILL))
+}
+
+func TestAChildOutlivesTheThreadThatAskedForIt(t *testing.T) {
+	var p Process
+	command := exec.Command("cat")
+	input, err := command.StdinPipe()
+	require.NoError(t, err)
+	thread := make(chan int)
+	var ask func()
+	ask = func() {
+		runtime.LockOSThread() // so that the thread exits with this goroutine
+		if syscall.Gettid() == os.Getpid() {
+			go ask() // the main thread never exits
+			return
+		}
+		err = p.Start(command)
+		thread <- syscall.Gettid()
+	}
+	go ask()
+	task := fmt.Sprintf("/proc/self/task/%d", <-thread)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { _, err := os.Stat(task); return err != nil }, time.Minute, time.Millisecond)
+	require.NoError(t, input.Close())
+	require.True(t, p.Wait().Success(), "%v", p.Wait())
 }

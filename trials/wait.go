@@ -1,0 +1,43 @@
+package trials
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+func sleep(ctx context.Context, duration time.Duration) { sleepUnless(ctx.Done(), duration) }
+
+// sleepUnless waits for duration. It returns false if the channel is closed before that.
+func sleepUnless(closed <-chan struct{}, duration time.Duration) bool {
+	if duration <= 0 {
+		return true
+	}
+	select {
+	case <-time.After(duration):
+		return true
+	case <-closed:
+		return false
+	}
+}
+
+func isClosed(channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
+	}
+}
+
+// runParallel makes a number of concurrent calls, and returns when all have returned.
+func runParallel(calls int, call func(i int) error) error {
+	failures := make([]error, calls)
+	var running sync.WaitGroup
+	for i := range calls {
+		running.Go(func() { failures[i] = call(i) })
+	}
+	running.Wait()
+	return errors.Join(failures...)
+}
