@@ -61,7 +61,7 @@ func TestAMemberThatIsTooOldIsToldOnBothSides(t *testing.T) {
 	old := b.hello(1)
 	old.Supports = lockfsm.Oldest
 	require.ErrorContains(t, a.admit(old),
-		fmt.Sprintf("member 2 is too old for the cluster: version %d is needed, and the program supports no more than version 1: install", lockfsm.Newest))
+		fmt.Sprintf("member 2 is too old for the cluster: version %d is needed, and the binary supports no more than version 1: install", lockfsm.Newest))
 
 	later := a.hello(2)
 	later.Version = supported + 1

@@ -48,7 +48,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("version %d is needed, and the program supports no more than version %d: install a lockd that supports version %d", e.Needed, e.Supported, e.Needed)
+	return fmt.Sprintf("version %d is needed, and the binary supports no more than version %d: install a lockd that supports version %d", e.Needed, e.Supported, e.Needed)
 }
 
 // Is lets errors.Is(err, ErrVersion) hold.

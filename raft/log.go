@@ -190,7 +190,7 @@ func (l *log) check() {
 		}
 		term = e.Term
 	}
-	assert(l.base() <= l.snapshot.Index, "entries begin at %d, behind the snapshot at %d", l.base()+1, l.snapshot.Index)
+	assert(l.base() <= l.snapshot.Index, "entries begin at %d, past the snapshot at %d", l.base()+1, l.snapshot.Index)
 	assert(l.last() >= l.snapshot.Index, "the log ends at %d, before the snapshot at %d", l.last(), l.snapshot.Index)
 }
 

@@ -305,7 +305,7 @@ func (n *Node) receiveCurrent(from ID, message Message) {
 // commitTo raises the commit index. It never falls.
 func (n *Node) commitTo(index Index) {
 	if index > n.log.last() {
-		fail("commit of %d behind the end of the log at %d", index, n.log.last())
+		fail("commit of %d past the end of the log at %d", index, n.log.last())
 	}
 	for i := range n.memberships {
 		if at := n.memberships[i].index; at > n.commit && at <= index {
@@ -327,7 +327,7 @@ func (n *Node) checkStep() {
 		fail("entry %d was handed out, but the commit index is %d", n.applied, n.commit)
 	}
 	if n.commit > n.log.last() {
-		fail("commit index %d is behind the end of the log at %d", n.commit, n.log.last())
+		fail("commit index %d is past the end of the log at %d", n.commit, n.log.last())
 	}
 	if n.term < n.log.lastTerm() {
 		fail("the log ends in term %d, which is after the current term %d", n.log.lastTerm(), n.term)
@@ -339,7 +339,7 @@ func (n *Node) checkStep() {
 		fail("a leader takes %d for the leader", n.leader)
 	}
 	if n.disk.stable > n.log.last() {
-		fail("durable up to %d, behind the end of the log at %d", n.disk.stable, n.log.last())
+		fail("durable up to %d, past the end of the log at %d", n.disk.stable, n.log.last())
 	}
 	n.checkDamage()
 }

@@ -34,7 +34,7 @@ func (n *Node) misuse() string {
 	case n.damage != nil:
 		return "" // it waits for others to repair its log
 	case len(all) == 0:
-		return "this node belongs to no cluster: give a founder what Bootstrap returns, or let a leader add the node"
+		return "this node belongs to no cluster: give an initial member what Bootstrap returns, or let a leader add the node"
 	case known == nil:
 		return fmt.Sprintf("node %d is not a member: the cluster has %s", n.id, describeMembership(*n.members()))
 	case known.Incarnation != n.config.Incarnation:
@@ -43,7 +43,7 @@ func (n *Node) misuse() string {
 	case n.anonymousSender != 0 && !n.members().has(n.anonymousSender, 0):
 		return fmt.Sprintf("messages from member %d lack Envelope.Incarnation: the network has to carry it (see wire.DecodeEnvelope)", n.anonymousSender)
 	case n.stalled():
-		return fmt.Sprintf("record %d is not durable after %v: write Output.Record, and step Persisted when it is synced",
+		return fmt.Sprintf("record %d is not durable after %v: write Output.Record, and step Persisted after its fsync",
 			n.disk.pending[0].sequence, n.now-n.disk.recordStarted)
 	case n.now >= n.Deadline()+n.config.ElectionTimeout:
 		return fmt.Sprintf("a Timeout is overdue by %v: step one when Deadline has come", n.now-n.Deadline())

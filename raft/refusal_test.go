@@ -20,14 +20,14 @@ func TestRefusalsNameTheMistakeBehindThem(t *testing.T) {
 		drive    func(*Node)
 	}{
 		{"raft: not the leader", foundation(3), DefaultConfig(1, 1, 1), late},
-		{"raft: not the leader: this node belongs to no cluster: give a founder what Bootstrap returns, or let a leader add the node",
+		{"raft: not the leader: this node belongs to no cluster: give an initial member what Bootstrap returns, or let a leader add the node",
 			Stored{}, DefaultConfig(1, 1, 1), late},
 		{"raft: not the leader: node 4 is not a member: the cluster has 1 2 3", foundation(3), DefaultConfig(4, 4, 1), late},
 		{"raft: not the leader: member 1 has the incarnation 1 in the cluster, but Config.Incarnation is 7",
 			foundation(3), DefaultConfig(1, 7, 1), late},
 		{"raft: not the leader: member 1 has the incarnation 1 in the cluster, but Config.Incarnation is 0",
 			foundation(3), DefaultConfig(1, 0, 1), late},
-		{"raft: not the leader: record 1 is not durable after 1s: write Output.Record, and step Persisted when it is synced",
+		{"raft: not the leader: record 1 is not durable after 1s: write Output.Record, and step Persisted after its fsync",
 			foundation(1), DefaultConfig(1, 1, 1), func(n *Node) {
 				late(n)
 				n.Drain(&Output{})

@@ -112,7 +112,7 @@ func (n *Node) invalidLease(length time.Duration) string {
 func invalidPong(m *Pong) string {
 	nonsense := func(r RoundTrip) bool { return r.Time < 0 || r.Time > maxTime }
 	if nonsense(RoundTrip{Time: m.Sync}) || len(m.RoundTrips) > MaxMembers || slices.ContainsFunc(m.RoundTrips, nonsense) {
-		return fmt.Sprintf("nobody measures a sync of %v and round trips of %v", m.Sync, m.RoundTrips)
+		return fmt.Sprintf("an fsync time of %v with round trips of %v is not plausible", m.Sync, m.RoundTrips)
 	}
 	return ""
 }
@@ -231,7 +231,7 @@ func invalidEntries(entries []Entry, before Index, term, last Term) string {
 	for i := range entries {
 		e := &entries[i]
 		if e.Index != before+Index(i)+1 || e.Term < term || e.Term > last || e.Time < at || e.Time > maxTime {
-			return fmt.Sprintf("entry %d of term %d can't stand %d places behind entry %d, of term %d", e.Index, e.Term, i+1, before, term)
+			return fmt.Sprintf("entry %d of term %d can't come %d places after entry %d, of term %d", e.Index, e.Term, i+1, before, term)
 		}
 		if e.Kind != KindCommand {
 			if why := invalidEntry(e); why != "" {

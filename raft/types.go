@@ -80,8 +80,8 @@ type Stored struct {
 // lost its disk must be removed, and added again with a new incarnation.
 func Bootstrap(members ...Member) Stored {
 	membership, err := Membership{Members: members}.Sorted()
-	assert(err == nil, "nobody can found a cluster: %v", err)
-	assert(len(members) > 0, "nobody can found a cluster of no members")
+	assert(err == nil, "the cluster can't be bootstrapped: %v", err)
+	assert(len(members) > 0, "a cluster can't be bootstrapped without members")
 	return Stored{Term: firstTerm, Snapshot: Snapshot{Index: 1, Term: firstTerm, Membership: membership}}
 }
 

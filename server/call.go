@@ -130,7 +130,7 @@ type Inspected struct {
 	Time    time.Duration // cluster time as this node has applied it
 	Counts  lockfsm.Counts
 	Version lockfsm.Version // in force, as this node has applied it
-	// Supports is the latest version that this node's program can read.
+	// Supports is the latest version that this node's binary can read.
 	Supports lockfsm.Version
 	Members  []Progress // from a leader: how far each member is
 
@@ -154,7 +154,7 @@ type Progress struct {
 	Active bool       // heard from within an election timeout
 	// A Learner does not vote yet. Slow: it did not catch up in the number of rounds that a learner gets.
 	Learner, Slow bool
-	// Supports is the latest version that the member's program can read. Zero: the member has not told this leader yet.
+	// Supports is the latest version that the member's binary can read. Zero: the member has not told this leader yet.
 	Supports lockfsm.Version
 }
 
@@ -166,7 +166,7 @@ const (
 	NotLeader  Reason = iota + 1 // Refusal.Leader is the leader, or zero when none is known
 	Overloaded                   // a bound of this node is reached: try again later
 	Invalid                      // the request can never succeed as it is
-	DiskFull                     // this node's disk has no room for the request
+	DiskFull                     // this node's disk has no free space for the request
 	Stopping                     // this node is handing over and shutting down
 	Unknown                      // the command may or may not take effect: repeat it with the same number
 )

@@ -76,7 +76,7 @@ var defaultDetails = [...]string{
 	NotLeader:  "this member does not lead",
 	Overloaded: "too many calls are in flight at this member",
 	Invalid:    "the request can never succeed as it is",
-	DiskFull:   "the disk of this member has no room for the command",
+	DiskFull:   "the disk of this member has no free space for the command",
 	Stopping:   "this member is handing over and shutting down",
 	Unknown:    "whether the command was carried out is not known",
 }

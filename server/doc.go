@@ -11,6 +11,8 @@
 //
 // # The path of a call
 //
+// The table in operations.go has one row for each type of request, with its traits and the function that executes it.
+//
 // A command is validated, encoded and proposed. The call then waits in the table under the index of its log entry.
 // When that entry is applied, the call gets the lock machine's result. An Acquire that has to queue waits on, under its
 // place in the queue, until a later entry settles it. Renewals that arrive close together share one entry, unless one
@@ -43,11 +45,11 @@
 // # Versions
 //
 // The leader writes commands in the version in force. It raises that version by an Upgrade entry when every member has
-// answered, in a round of messages, that its program supports a later one (version.go). An Upgrade is as safe as any
+// answered, in a round of messages, that its binary supports a later one (version.go). An Upgrade is as safe as any
 // other entry. If the leader fails before the Upgrade is committed, the next leader has it in its log, or has neither
-// it nor any entry behind it.
+// it nor any entry after it.
 //
-// A node accepts nothing that its program can't read, neither from other members nor from its own disk. It reports that
+// A node accepts nothing that its binary can't read, neither from other members nor from its own disk. It reports that
 // it is Outdated, and does nothing more.
 //
 // # Bounds

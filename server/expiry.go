@@ -57,7 +57,7 @@ func (s *Server) expire() {
 	}
 }
 
-// noteRoom records whether the disk has room. A leader whose disk is full hands over at once.
+// noteRoom records whether the disk has free space. A leader whose disk is full hands over at once.
 func (s *Server) noteRoom(r raft.Room) {
 	s.diskFull = r.Full
 	if r.Full && s.leads() {
@@ -66,9 +66,9 @@ func (s *Server) noteRoom(r raft.Room) {
 	}
 }
 
-// transferFromFullDisk hands leadership to a member whose disk has room. Under a leader with a full disk no session can
-// renew, and all of them would end. The leader tries at most once in each ClockInterval. If no member has room, it
-// stays leader.
+// transferFromFullDisk hands leadership to a member whose disk has free space. Under a leader with a full disk no
+// session can renew, and all of them would end. The leader tries at most once in each ClockInterval. If no member has
+// any, it stays leader.
 func (s *Server) transferFromFullDisk() {
 	s.expiry.notBefore = s.now + s.config.Raft.Heartbeat
 	if s.now >= s.expiry.clockDue && s.roomElsewhere() {

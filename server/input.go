@@ -45,7 +45,7 @@ type Output struct {
 	Membership bool
 	// Snapshot, when not nil, is to be encoded and made durable, and then to be reported by raft.Snapshotted.
 	Snapshot *Snapshotting
-	// Outdated, when not nil, is an *Outdated: another member has sent data that this node's program can't read. The
+	// Outdated, when not nil, is an *Outdated: another member has sent data that this node's binary can't read. The
 	// shell has to end the node, and nothing else is to be done.
 	Outdated error
 }

@@ -16,7 +16,7 @@ func acquireFor(session lockfsm.SessionID, sequence lockfsm.Sequence, minimum ti
 	return command
 }
 
-// An older program would carry out the call without the minimum time. So the call is refused until the version is in
+// An older binary would carry out the call without the minimum time. So the call is refused until the version is in
 // force, and the same call succeeds then.
 func TestAMinimumTimeNeedsAllMembers(t *testing.T) {
 	c := newCluster(t, 3, withOldProgram(1, 2, 3))

@@ -14,7 +14,7 @@ const (
 	leaseDivisor = 32
 )
 
-// renewals holds the renewals that are not proposed yet. Each entry costs a sync on every disk and a message to every
+// renewals holds the renewals that are not proposed yet. Each entry costs an fsync on every disk and a message to every
 // member, and thousands of idle clients send nothing but renewals, each at a time of its own. So the first renewal is
 // proposed at once. Those that follow within Config.RenewalDelay wait, and share one entry, or the record and the
 // messages of any other command.

@@ -6,9 +6,9 @@ import (
 	"lockd/lockfsm"
 )
 
-// resumeElections is how long a new leader keeps the places of waiters without a sequence number: so many times as long
-// as an election may take. In that time their callers can resume the wait. If a caller does not come back, a lock that
-// it is granted stands idle for no longer than that.
+// resumeElections is how long a new leader keeps the places of waiters without a sequence number: this many times as
+// long as an election may take. In that time their callers can resume the wait. If a caller does not come back, a lock
+// that it is granted stands idle for no longer than that.
 const resumeElections = 3
 
 // orphans are the waiting Acquires without a sequence number that a new leader has found. They were made at an earlier

@@ -11,7 +11,7 @@ import (
 // Config configures a server.
 type Config struct {
 	Raft raft.Config
-	// Version is the latest format version that this node's program reads and writes, at most lockfsm.Newest. New
+	// Version is the latest format version that this node's binary reads and writes, at most lockfsm.Newest. New
 	// copies it to Raft.Version, by which the other members learn of it.
 	Version lockfsm.Version
 	// SnapshotBytes is about how much log may accumulate before the next snapshot. If the last snapshot was larger than
@@ -94,7 +94,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 		panic(fmt.Sprintf("server: a bound is missing in %+v", config))
 	}
 	if config.Version < lockfsm.Oldest || config.Version > lockfsm.Newest {
-		panic(fmt.Sprintf("server: version %d is not among those that this program knows", config.Version))
+		panic(fmt.Sprintf("server: version %d is not among those that this binary knows", config.Version))
 	}
 	config.Raft.Version = uint8(config.Version)
 	s := &Server{config: config, now: now, calls: newTable(), holds: map[CallID]*holdCall{}}
@@ -110,7 +110,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 	return s, nil
 }
 
-// restore decodes a snapshot. The snapshot that founded the cluster has no data, and stands for an empty machine.
+// restore decodes a snapshot. The snapshot that bootstrapped the cluster has no data, and stands for an empty machine.
 func restore(snapshot raft.Snapshot) (*lockfsm.Machine, error) {
 	if len(snapshot.Data) == 0 {
 		return lockfsm.New(), nil

@@ -31,10 +31,10 @@ func (a *versionUpgrade) applied(index raft.Index) {
 
 // proposeUpgrade proposes the highest version that all members support, if that is above the one in force. All members
 // are the voters of both halves of a joint membership, and the learners. After the Upgrade entry, the log may hold what
-// no older program can read.
+// no older binary can read.
 //
 // A member's version counts if the member told it in answer to a round of this leader, within the last election
-// timeout. An older answer may be that of a program that was replaced since: a member may be downgraded as long as the
+// timeout. An older answer may be that of a binary that was replaced since: a member may be downgraded as long as the
 // new version is not in force. A member that is downgraded between its answer and the Upgrade does no harm. It is sent
 // the Upgrade, and stops, because it can't read what follows (unreadable).
 func (s *Server) proposeUpgrade() {
@@ -68,7 +68,7 @@ func (s *Server) handleUnsupported(id CallID, command Request) {
 }
 
 // awaitsVersion tells whether this leader may soon know of a later version in force. There is none after the latest
-// that its own program supports.
+// that its own binary supports.
 func (s *Server) awaitsVersion() bool {
 	u := &s.versionUpgrade
 	return s.machine.Version() < s.config.Version && !s.handover.stopping &&
@@ -122,8 +122,8 @@ func (s *Server) tooOld(learners []raft.ID) string {
 	return ""
 }
 
-// Outdated says that this node can't go on: its disk holds, or another member has sent, what only a later program can
-// read. The node must not guess what such data means. Once a later program is installed, the node goes on from its
+// Outdated says that this node can't go on: its disk holds, or another member has sent, what only a later binary can
+// read. The node must not guess what such data means. Once a later binary is installed, the node goes on from its
 // disk.
 type Outdated struct {
 	What string // for example "entry 7 on this disk"
@@ -134,7 +134,7 @@ func (e *Outdated) Error() string { return fmt.Sprintf("server: %s: %v", e.What,
 
 func (e *Outdated) Unwrap() error { return e.VersionError }
 
-// outdated is the error for data that needs a version. Nil: this node's program supports it.
+// outdated is the error for data that needs a version. Nil: this node's binary supports it.
 func (s *Server) outdated(needed lockfsm.Version, what string, index raft.Index) error {
 	if needed <= s.config.Version {
 		return nil
@@ -142,7 +142,7 @@ func (s *Server) outdated(needed lockfsm.Version, what string, index raft.Index)
 	return &Outdated{fmt.Sprintf(what, index), &lockfsm.VersionError{Needed: needed, Supported: s.config.Version}}
 }
 
-// unreadable says why this node must not accept a message: it contains what the node's program can't read. If the node
+// unreadable says why this node must not accept a message: it contains what the node's binary can't read. If the node
 // stored and acknowledged such an entry, the entry would count as held by a member that can never apply it.
 func (s *Server) unreadable(message raft.Message) error {
 	switch m := message.(type) {
@@ -173,7 +173,7 @@ func (s *Server) unreadableEntries(entries []raft.Entry, what string) error {
 	return nil
 }
 
-// unreadableDisk says why this node can't go on from its own disk. After a downgrade, a program may find there what it
+// unreadableDisk says why this node can't go on from its own disk. After a downgrade, a binary may find there what it
 // would have refused to receive.
 func (s *Server) unreadableDisk(stored *raft.Stored) error {
 	if err := s.outdated(lockfsm.SnapshotNeeds(stored.Snapshot.Data), "the snapshot at entry %d on this disk", stored.Snapshot.Index); err != nil {

@@ -10,7 +10,7 @@ import (
 	"lockd/raft"
 )
 
-// withOldProgram gives some members an old program.
+// withOldProgram gives some members an old binary.
 func withOldProgram(old ...raft.ID) func(*Config) {
 	return func(c *Config) {
 		for _, id := range old {
@@ -27,7 +27,7 @@ func (m *member) disk() raft.Stored {
 	return raft.Stored{Term: status.Term, Vote: status.Vote, Snapshot: latest, Entries: m.server.node.Entries(latest.Index + 1)}
 }
 
-// install restarts a member with another version of the program.
+// install restarts a member with another version of the binary.
 func (c *cluster) install(m *member, version lockfsm.Version) error {
 	config := m.server.config
 	config.Version = version
@@ -49,7 +49,7 @@ func (c *cluster) written() lockfsm.Version {
 	return 0
 }
 
-// As long as one member has an old program, the cluster writes the old version. When the last program is replaced, an
+// As long as one member has an old binary, the cluster writes the old version. When the last binary is replaced, an
 // entry raises the version.
 func TestTheVersionRisesWithTheLastMember(t *testing.T) {
 	c := newCluster(t, 3, withOldProgram(1, 2, 3))
@@ -81,7 +81,7 @@ func TestCommandsAreWrittenInTheVersionInForce(t *testing.T) {
 	require.Equal(t, lockfsm.Oldest, c.written())
 }
 
-// A member that is down may come back with an old program.
+// A member that is down may come back with an old binary.
 func TestAMemberThatIsDownHoldsTheVersionDown(t *testing.T) {
 	c := newCluster(t, 3, withOldProgram(1, 2, 3))
 	gone := c.followers()[0]
@@ -115,7 +115,7 @@ func TestALearnerHoldsTheVersionDown(t *testing.T) {
 	require.Equal(t, lockfsm.Oldest, c.leader().server.machine.Version())
 }
 
-// A member has told that its program is new. Before that counts, it gets the old program again.
+// A member has told that its binary is new. Before that counts, it gets the old binary again.
 func TestAWordOfAProgramThatWasReplacedDoesNotCount(t *testing.T) {
 	c := newCluster(t, 3, withOldProgram(3))
 	leader := c.leader()
@@ -138,8 +138,8 @@ func TestAWordOfAProgramThatWasReplacedDoesNotCount(t *testing.T) {
 	require.True(t, c.inForce(lockfsm.Oldest))
 }
 
-// An old program neither stores nor acknowledges what it can't read. It stops, and says what to install. With a new
-// program the member goes on from where it was.
+// An old binary neither stores nor acknowledges what it can't read. It stops, and says what to install. With a new
+// binary the member goes on from where it was.
 func TestAnOldProgramThatIsSentWhatItCantReadStops(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.followers()[0]
@@ -167,7 +167,7 @@ func TestAnOldProgramThatIsSentWhatItCantReadStops(t *testing.T) {
 	c.requireSameState()
 }
 
-// The first byte of a snapshot tells the version that it needs. An old program refuses it before it collects any part.
+// The first byte of a snapshot tells the version that it needs. An old binary refuses it before it collects any part.
 func TestAnOldProgramThatIsSentASnapshotStops(t *testing.T) {
 	data := []byte{byte(lockfsm.Newest), 0}
 	for _, message := range []raft.Message{
@@ -187,7 +187,7 @@ func TestAnOldProgramThatIsSentASnapshotStops(t *testing.T) {
 	}
 }
 
-// After the Upgrade, a downgraded program finds what it can't read on its own disk, in any part of it.
+// After the Upgrade, a downgraded binary finds what it can't read on its own disk, in any part of it.
 func TestADowngradeBehindTheUpgradeIsRefused(t *testing.T) {
 	c := newCluster(t, 3)
 	var outdated *Outdated
@@ -218,7 +218,7 @@ func TestADowngradeBeforeTheUpgradeIsAllowed(t *testing.T) {
 	c.requireSameState()
 }
 
-// A learner whose program is too old would have to vote for entries that it can't read.
+// A learner whose binary is too old would have to vote for entries that it can't read.
 func TestALearnerThatIsTooOldIsNotPromoted(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
@@ -229,7 +229,7 @@ func TestALearnerThatIsTooOldIsNotPromoted(t *testing.T) {
 		Message: &raft.Appended{Term: s.node.Term(), Match: 1, Version: uint8(lockfsm.Oldest)}}})
 	refusal := c.ask(leader, ChangeMembers{raft.Change{Promote: []raft.ID{4}}}).(Refusal)
 	require.Equal(t, Invalid, refusal.Reason)
-	require.Contains(t, refusal.Detail, "member 4: version 6 is needed, and the program supports no more than version 1")
+	require.Contains(t, refusal.Detail, "member 4: version 6 is needed, and the binary supports no more than version 1")
 }
 
 func TestAProgramKnowsWhatItSupports(t *testing.T) {

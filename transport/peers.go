@@ -34,7 +34,7 @@ type PeersConfig struct {
 	TLS *tls.Config
 	// DialTLS, if not nil, replaces TLS for connections to other members. It is called for each.
 	DialTLS func() *tls.Config
-	// Supports is the latest version that this program can read. A message that needs a later one ends its connection,
+	// Supports is the latest version that this binary can read. A message that needs a later one ends its connection,
 	// and the next handshake tells the reason.
 	Supports lockfsm.Version
 	// Hello returns how this member introduces itself to another one.
@@ -145,7 +145,7 @@ func (p *Peers) Send(envelopes []raft.Envelope) {
 
 // Speak says that every member supports a version, also one whose hello does not say so.
 //
-// Deprecated: a member is spoken to in the latest version that its hello and this program support.
+// Deprecated: a member is spoken to in the latest version that its hello and this binary support.
 func (p *Peers) Speak(v lockfsm.Version) { p.spoken.Store(uint32(v)) }
 
 // versionFor returns the version in which to encode messages for a member that supports the given one.

@@ -259,7 +259,7 @@ func dialAs(t *testing.T, as, to *member) net.Conn {
 	return connection
 }
 
-// acceptAs accepts a connection and completes its handshake as a member whose program supports a version.
+// acceptAs accepts a connection and completes its handshake as a member whose binary supports a version.
 func acceptAs(t *testing.T, listener net.Listener, supports lockfsm.Version) (net.Conn, *wire.FrameReader) {
 	connection, err := listener.Accept()
 	require.NoError(t, err)
@@ -278,7 +278,7 @@ func acceptAs(t *testing.T, listener net.Listener, supports lockfsm.Version) (ne
 }
 
 // Two members use the latest version that both can read, even before the cluster has adopted it. A member may return
-// with another program.
+// with another binary.
 func TestAConnectionHasTheLatestVersionThatBothItsEndsSupport(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -23,7 +23,7 @@ const (
 	// gets additional time, as much as it took to connect to it, but at most maxExtraDrain.
 	drainTimeout  = 100 * time.Millisecond
 	maxExtraDrain = time.Second
-	// refusalTimeout is how long a leader that refuses relayed calls is not asked again. It may run an older program.
+	// refusalTimeout is how long a leader that refuses relayed calls is not asked again. It may run an older binary.
 	refusalTimeout = 5 * time.Second
 
 	// relayPing is how long the leader may be silent, while calls wait for it, before it is pinged.

@@ -33,7 +33,7 @@ func (l *Log) Promise(membership raft.Membership) error {
 func mustSort(membership raft.Membership) raft.Membership {
 	sorted, err := membership.Sorted()
 	if err != nil {
-		panic(fmt.Sprintf("wal: no cluster can be founded with this membership: %v", err))
+		panic(fmt.Sprintf("wal: no cluster can be bootstrapped with this membership: %v", err))
 	}
 	return sorted
 }
@@ -41,7 +41,7 @@ func mustSort(membership raft.Membership) raft.Membership {
 // mustHavePromised panics if the directory has promised another membership.
 func (l *Log) mustHavePromised(membership raft.Membership) {
 	if promised := l.Identity().Promised.Members; len(promised) > 0 && !slices.Equal(promised, membership.Members) {
-		panic(fmt.Sprintf("wal: the directory has promised to found a cluster with %v, and not with %v", promised, membership.Members))
+		panic(fmt.Sprintf("wal: the directory has promised to bootstrap a cluster with %v, and not with %v", promised, membership.Members))
 	}
 }
 

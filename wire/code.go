@@ -65,7 +65,7 @@ var advice = map[lockfsm.Status]string{
 	lockfsm.TooManyRequests: fmt.Sprintf(" The session has not acknowledged the answers to %d requests, which is the limit. "+
 		"Send the highest sequence up to which you have all answers as acknowledged.", lockfsm.MaxRequests),
 	lockfsm.InvalidAtLeast: fmt.Sprintf(" A minimum time is from 0 to %v.", lockfsm.MaxTTL),
-	lockfsm.Unsupported:    " A member runs an older program, or has been down since before the upgrade: upgrade it, start it, or remove it.",
+	lockfsm.Unsupported:    " A member runs an older binary, or has been down since before the upgrade: upgrade it, start it, or remove it.",
 }
 
 var reasonCodes = map[server.Reason]codes.Code{

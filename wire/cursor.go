@@ -36,7 +36,7 @@ func (c *cursor) fail(format string, arguments ...any) {
 // end ends reading. Bytes after the last field are an error.
 func (c *cursor) end() error {
 	if c.failure == nil && len(c.rest) > 0 {
-		c.fail("%d bytes behind the end", len(c.rest))
+		c.fail("%d bytes after the end", len(c.rest))
 	}
 	if c.failure != nil {
 		return c.failure

@@ -3,7 +3,7 @@
 //
 // # Between members
 //
-// Members exchange many small messages, and run the same program, or two versions of it during an upgrade. So they have
+// Members exchange many small messages, and run the same binary, or two versions of it during an upgrade. So they have
 // a binary format of their own: a Hello each way, then Envelopes, each inside a Frame.
 //
 // Versions are those of the log (package lockfsm). The Hello says which version its sender supports, and a connection

@@ -13,8 +13,8 @@ import (
 //	kind 1 | from 8 | to 8 | the message's fields
 //
 // The kind says which message it is, and in which version it is written (kind.go). In version 1 all fields are of fixed
-// width, in bytes: numbers and times 8, a bool 1 (0 or 1). Data are a length of 4 and so many bytes; entries and
-// members are a count of 4 and so many of
+// width, in bytes: numbers and times 8, a bool 1 (0 or 1). Data are a length of 4 and that many bytes; entries and
+// members are a count of 4 and that many of
 //
 //	entry:  index 8 | term 8 | kind 1 | time 8 | data
 //	member: id 8 | incarnation 8
@@ -40,7 +40,7 @@ func AppendEnvelope(dst []byte, v lockfsm.Version, e raft.Envelope) []byte {
 // must not change afterwards. Empty slices become nil.
 //
 // An error is a *Malformed, or a *lockfsm.VersionError if the envelope is of a later version than the receiver's
-// program supports.
+// binary supports.
 func DecodeEnvelope(b []byte, supports lockfsm.Version) (raft.Envelope, error) {
 	var k kind
 	if len(b) > 0 {

@@ -183,7 +183,7 @@ func TestTheBytesOfEachMessageNeverChange(t *testing.T) {
 	}
 }
 
-// An older program reports that it is too old, and not that the bytes are damaged.
+// An older binary reports that it is too old, and not that the bytes are damaged.
 func TestAnOlderProgramKnowsThatItIsOld(t *testing.T) {
 	for _, c := range envelopes {
 		if c.version > lockfsm.Oldest {
@@ -237,7 +237,7 @@ func TestAnEnvelopeCutAnywhereIsRefused(t *testing.T) {
 			require.IsType(t, &Malformed{}, err, "%T cut to %d bytes", c.message, cut)
 		}
 		_, err := DecodeEnvelope(append(whole, 0), lockfsm.Newest)
-		require.ErrorContains(t, err, "1 bytes behind the end", "%T", c.message)
+		require.ErrorContains(t, err, "1 bytes after the end", "%T", c.message)
 	}
 }
 

@@ -5,7 +5,7 @@ import "lockd/raft"
 // message lists the fields of each message in their order on the wire, for writing and reading, in every version. Each
 // kind of field knows how versions write it.
 //
-// A new field of a message that is in use comes last, behind a condition on the version that brings it, as Lease.Length
+// A new field of a message that is in use comes last, under a condition on the version that brings it, as Lease.Length
 // does. In that version the message gets another kind (laterKinds), because members that support no such version can't
 // read the field.
 func (c *cursor) message(message raft.Message) {

@@ -11,8 +11,8 @@ import (
 //
 //	"lockd" 5 | protocol 1 | cluster 16 | from 8 | to 8 | incarnation 8 | since 8 | supports 1 | version 1 | membership | client | http
 //
-// The membership is as in an envelope; an address is a length of 4 and so many bytes. On a connection for relayed calls
-// the first word is "relay".
+// The membership is as in an envelope; an address is a length of 4 and that many bytes. On a connection for relayed
+// calls the first word is "relay".
 
 const (
 	helloMagic = "lockd"
@@ -31,13 +31,13 @@ const (
 // membership says.
 type Hello struct {
 	// Relay says that the connection carries no Envelopes. After the hellos, From speaks gRPC on it, and relays calls
-	// of its clients. A program without this feature refuses such a hello as malformed, and closes the connection.
+	// of its clients. A binary without this feature refuses such a hello as malformed, and closes the connection.
 	Relay       bool
 	Cluster     [16]byte // zero: not formed yet
 	From, To    raft.ID
 	Incarnation uint64          // of From's data directory
 	Since       raft.Index      // the entry that put Membership in force at From; not formed yet: the token to begin above
-	Supports    lockfsm.Version // the latest that From's program can read
+	Supports    lockfsm.Version // the latest that From's binary can read
 	Version     lockfsm.Version // in force at From; not formed yet: nonzero if its log can begin at a random index
 	Membership  raft.Membership // as From knows it; empty: not formed yet
 	Client      string          // where From serves clients by gRPC, as host:port; may be empty

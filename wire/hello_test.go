@@ -38,7 +38,7 @@ func TestAHelloCutAnywhereIsRefused(t *testing.T) {
 		require.IsType(t, &Malformed{}, err, "cut to %d bytes", cut)
 	}
 	_, err := DecodeHello(append(whole, 0))
-	require.ErrorContains(t, err, "1 bytes behind the end")
+	require.ErrorContains(t, err, "1 bytes after the end")
 }
 
 func TestAnotherVersionIsToldFromNonsense(t *testing.T) {

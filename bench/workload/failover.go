@@ -125,3 +125,12 @@ func grab(ctx context.Context, mutex service.Mutex) (granted time.Time, err erro
 	defer cancel()
 	return granted, mutex.Unlock(releasing)
 }
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

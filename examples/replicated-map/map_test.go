@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,9 +13,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"lockd/internal/harness/testbed/freeport"
-	"lockd/internal/harness/testbed/process"
 )
 
 // TestMain runs the program itself if a test has started this process.
@@ -31,7 +29,7 @@ type cluster struct {
 	t         *testing.T
 	data      string
 	addresses []string
-	members   map[int]*process.Process
+	members   map[int]*exec.Cmd
 }
 
 func (c *cluster) command(arguments ...string) *exec.Cmd {
@@ -43,8 +41,8 @@ func (c *cluster) command(arguments ...string) *exec.Cmd {
 
 func (c *cluster) start(ids ...int) {
 	for _, id := range ids {
-		c.members[id] = &process.Process{}
-		if err := c.members[id].Start(c.command(append([]string{c.data, fmt.Sprint(id)}, c.addresses...)...)); err != nil {
+		c.members[id] = c.command(append([]string{c.data, fmt.Sprint(id)}, c.addresses...)...)
+		if err := c.members[id].Start(); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -53,7 +51,8 @@ func (c *cluster) start(ids ...int) {
 // kill stops members like a loss of power, except that the system still writes what they have written.
 func (c *cluster) kill(ids ...int) {
 	for _, id := range ids {
-		c.members[id].Kill()
+		_ = c.members[id].Process.Kill()
+		_ = c.members[id].Wait()
 		delete(c.members, id)
 	}
 }
@@ -86,7 +85,7 @@ func (c *cluster) ask(method, key, value string) string {
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, data: t.TempDir(), members: map[int]*process.Process{}}
+	c := &cluster{t: t, data: t.TempDir(), members: map[int]*exec.Cmd{}}
 	t.Cleanup(func() {
 		for id := range c.members {
 			c.kill(id)
@@ -96,10 +95,12 @@ func newCluster(t *testing.T) *cluster {
 		if err := os.Mkdir(filepath.Join(c.data, fmt.Sprint(id)), 0o700); err != nil {
 			t.Fatal(err)
 		}
-	}
-	var err error
-	if c.addresses, err = freeport.Addresses(3); err != nil {
-		t.Fatal(err)
+		free, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer free.Close()
+		c.addresses = append(c.addresses, free.Addr().String())
 	}
 	if err := c.command(c.data).Run(); err != nil {
 		t.Fatal(err)

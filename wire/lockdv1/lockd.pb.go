@@ -168,7 +168,7 @@ const (
 	// Of one session, without an acknowledged answer: to try later doesn't help, `acknowledged` does.
 	Result_TOO_MANY_REQUESTS Result_Status = 28
 	Result_INVALID_AT_LEAST  Result_Status = 29
-	// A member of the cluster runs an older program, which does not know what the command asks for, or has
+	// A member of the cluster runs an older binary, which does not know what the command asks for, or has
 	// been down since before the upgrade. The command was not executed.
 	Result_UNSUPPORTED Result_Status = 30
 )
@@ -529,9 +529,9 @@ type HoldResponse struct {
 	Ticket uint64                 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	// With HELD and NOT_RENEWED: the fencing token. Present it to the resource.
 	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	// With HELD: for so many milliseconds no other client is granted the lock. The drift of clocks is taken off.
+	// With HELD: for this many milliseconds no other client is granted the lock. The drift of clocks is taken off.
 	LeaseMs uint32 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// After so many milliseconds the next call is due.
+	// After this many milliseconds the next call is due.
 	NextMs        uint32 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2076,9 +2076,9 @@ func (x *CheckResponse) GetRevision() uint64 {
 type ShowRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Waiters behind this place; zero begins with the first.
+	// Waiters after this place; zero begins with the first.
 	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
-	// At most so many waiters. Zero: as many as the service gives at once.
+	// The maximum number of waiters. Zero: as many as the service gives at once.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// As in CheckRequest.
 	Lease         bool `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -2217,9 +2217,9 @@ func (x *ShowResponse) GetRevision() uint64 {
 type ListRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Locks behind this name; empty begins with the first.
+	// Locks after this name; empty begins with the first.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// At most so many. Zero: as many as the service gives at once.
+	// The maximum number. Zero: as many as the service gives at once.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// As in CheckRequest.
 	Lease         bool `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -2288,7 +2288,7 @@ func (x *ListRequest) GetLease() bool {
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Locks []*Lock                `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`
-	// There are others behind the last of these.
+	// There are others after the last of these.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The highest token ever granted for any lock.
 	LastToken     uint64 `protobuf:"varint,3,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`
@@ -2357,9 +2357,9 @@ func (x *ListResponse) GetRevision() uint64 {
 
 type ListSessionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sessions behind this one; zero begins with the first.
+	// Sessions after this one; zero begins with the first.
 	After uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
-	// At most so many. Zero: as many as the service gives at once.
+	// The maximum number. Zero: as many as the service gives at once.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// As in CheckRequest.
 	Lease         bool `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -2421,7 +2421,7 @@ func (x *ListSessionsRequest) GetLease() bool {
 type ListSessionsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Sessions []*Session             `protobuf:"bytes,1,rep,name=sessions,proto3" json:"sessions,omitempty"`
-	// There are others behind the last of these.
+	// There are others after the last of these.
 	More          bool   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	Revision      uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2836,7 +2836,7 @@ type StatusResponse struct {
 	// member: the first, and the last or a later one if that is not certain. Zero: it can read everything.
 	MissingFirst uint64 `protobuf:"varint,20,opt,name=missing_first,json=missingFirst,proto3" json:"missing_first,omitempty"`
 	MissingLast  uint64 `protobuf:"varint,21,opt,name=missing_last,json=missingLast,proto3" json:"missing_last,omitempty"`
-	// The version in which the cluster writes what it keeps, as applied here, and the latest one that this member's program can read.
+	// The version in which the cluster writes what it keeps, as applied here, and the latest one that this member's binary can read.
 	// The former rises when all members support more.
 	Version  uint32 `protobuf:"varint,22,opt,name=version,proto3" json:"version,omitempty"`
 	Supports uint32 `protobuf:"varint,23,opt,name=supports,proto3" json:"supports,omitempty"`
@@ -3436,7 +3436,7 @@ type Progress struct {
 	Learner bool `protobuf:"varint,5,opt,name=learner,proto3" json:"learner,omitempty"`
 	// It could not catch up in ten rounds, and stays a learner until it is promoted.
 	Slow bool `protobuf:"varint,6,opt,name=slow,proto3" json:"slow,omitempty"`
-	// The latest version that its program can read, as it said last. Zero: it has not said it yet.
+	// The latest version that its binary can read, as it said last. Zero: it has not said it yet.
 	Supports      uint32 `protobuf:"varint,7,opt,name=supports,proto3" json:"supports,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -104,7 +104,7 @@ type LockdClient interface {
 	// TransferLeader hands leadership to another member.
 	TransferLeader(ctx context.Context, in *TransferLeaderRequest, opts ...grpc.CallOption) (*TransferLeaderResponse, error)
 	// ChangeMembers adds, promotes and removes members, all in one step. It is answered when the change is done: committed, and
-	// for a change of voters, in force alone. One that is refused as OVERLOADED may be repeated: another change is under way.
+	// for a change of voters, in force alone. One that is refused as OVERLOADED is safe to retry: another change is under way.
 	ChangeMembers(ctx context.Context, in *ChangeMembersRequest, opts ...grpc.CallOption) (*ChangeMembersResponse, error)
 	// SaveSnapshot sends what a new cluster is begun from when this one is lost for good, in chunks, in order: the state as of one
 	// confirmed moment. Of that a restore keeps how far the tokens have come, so that the new ones are higher; sessions and locks are
@@ -320,7 +320,7 @@ type LockdServer interface {
 	// TransferLeader hands leadership to another member.
 	TransferLeader(context.Context, *TransferLeaderRequest) (*TransferLeaderResponse, error)
 	// ChangeMembers adds, promotes and removes members, all in one step. It is answered when the change is done: committed, and
-	// for a change of voters, in force alone. One that is refused as OVERLOADED may be repeated: another change is under way.
+	// for a change of voters, in force alone. One that is refused as OVERLOADED is safe to retry: another change is under way.
 	ChangeMembers(context.Context, *ChangeMembersRequest) (*ChangeMembersResponse, error)
 	// SaveSnapshot sends what a new cluster is begun from when this one is lost for good, in chunks, in order: the state as of one
 	// confirmed moment. Of that a restore keeps how far the tokens have come, so that the new ones are higher; sessions and locks are
@@ -747,7 +747,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Holds is all that a client needs to take a lock: docs/clients.md has its few rules. Any member takes these calls, and
-// each may be repeated at any time. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
+// each is idempotent. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
 // INVALID_ARGUMENT that the request is wrong. After any other error, ask the next member.
 type HoldsClient interface {
 	// Hold gets a ticket in its first call. With the ticket it asks for the lock, keeps the place in the queue, renews the
@@ -790,7 +790,7 @@ func (c *holdsClient) Unhold(ctx context.Context, in *UnholdRequest, opts ...grp
 // for forward compatibility.
 //
 // Holds is all that a client needs to take a lock: docs/clients.md has its few rules. Any member takes these calls, and
-// each may be repeated at any time. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
+// each is idempotent. UNIMPLEMENTED means that a member of the cluster needs an upgrade, and
 // INVALID_ARGUMENT that the request is wrong. After any other error, ask the next member.
 type HoldsServer interface {
 	// Hold gets a ticket in its first call. With the ticket it asks for the lock, keeps the place in the queue, renews the
