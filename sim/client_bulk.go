@@ -188,14 +188,14 @@ func (b *bulkHolder) told(event session.Event) bool {
 // checkOnlyGateLeft judges that the log has all the Releases and Cancels whose outcomes the client was told.
 func (b *bulkHolder) checkOnlyGateLeft() {
 	c, j := b.client, b.client.world.judge
-	for _, h := range j.model.holders {
-		if h.session == c.session.ID() && h.name != bulkName(b.gate) && j.model.sessions[h.session] != nil {
-			j.fail(Reply, "client %d has given lock %s back, and its session still holds it as token %d", c.place+1, h.name, h.token)
+	for _, h := range j.model.Holders {
+		if h.Session == c.session.ID() && h.Name != bulkName(b.gate) && j.model.Sessions[h.Session] != nil {
+			j.fail(Reply, "client %d has given lock %s back, and its session still holds it as token %d", c.place+1, h.Name, h.Token)
 		}
 	}
 	waits := 0
-	for _, w := range j.model.queue {
-		if w.session == c.session.ID() && j.model.sessions[w.session] != nil {
+	for _, w := range j.model.Queue {
+		if w.Session == c.session.ID() && j.model.Sessions[w.Session] != nil {
 			waits++
 		}
 	}

@@ -63,7 +63,7 @@ func (w *world) fillState() {
 }
 
 func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
-	session, open := w.judge.model.nonces[h.nonce]
+	session, open := w.judge.model.OpenedWith(h.nonce)
 	switch {
 	case !open && w.healed:
 		return nil

@@ -121,7 +121,7 @@ func (t *ticketClient) send() {
 		kind = linearizability.Open
 	}
 	t.actAfter(timeout)
-	t.sent = sentHold{true, moment{w.now, c.now()}, clockTotals{w.judge.clusterAhead, c.clock.behind(w.now)}, w.judge.model.index, w.recordCall(t.asOperation(kind))}
+	t.sent = sentHold{true, moment{w.now, c.now()}, clockTotals{w.judge.clusterAhead, c.clock.behind(w.now)}, w.judge.model.Revision, w.recordCall(t.asOperation(kind))}
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: ticketCall | t.turn, Request: request}})
 	w.network.call(c.place, t.member, frame)
 }
@@ -196,7 +196,7 @@ func (t *ticketClient) held(answer server.Holding) {
 	if t.stage == waiting {
 		t.granted(answer.Token)
 	}
-	if h := w.judge.model.holder(t.request.Name); h == nil || h.token != answer.Token {
+	if h := w.judge.model.Holder(t.request.Name); h == nil || h.Token != answer.Token {
 		w.judge.checkTicketGrantEnded(answer.Token)
 	}
 }

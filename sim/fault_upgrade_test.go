@@ -35,8 +35,8 @@ func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
 func upgradedCluster(t *testing.T) (*world, *member) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
 	w.begin()
-	w.runUntil(10*second, func() bool { return w.judge.model.version == lockfsm.Newest })
-	require.Equal(t, lockfsm.Newest, w.judge.model.version)
+	w.runUntil(10*second, func() bool { return w.judge.model.Version == lockfsm.Newest })
+	require.Equal(t, lockfsm.Newest, w.judge.model.Version)
 	return w, w.leader()
 }
 
@@ -83,7 +83,7 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 		m.core = true
 	}
 	require.True(t, w.upgraded())
-	w.judge.model.version = lockfsm.Oldest
+	w.judge.model.Version = lockfsm.Oldest
 	require.False(t, w.upgraded())
 	w.config.Duration = -2 * w.livenessTimeout() // it had its time
 	require.Equal(t, Liveness, judgeThatFires(w.awaitUpgrade))

@@ -34,7 +34,7 @@ type judge struct {
 	releasedElsewhere map[lockfsm.Token]uint64 // grants that somebody else released, and the entry that did
 	tickets           tickets
 	clusterAhead      time.Duration // cluster time that leaders counted too much (judge_clock_bounds.go)
-	model             *lockModel
+	model             *lockJudge
 	highestTold       lockfsm.Token // the highest token that any client was told
 	goal              raft.Index    // the entry that every member must apply after the healing
 	drains            uint64
@@ -95,10 +95,10 @@ type proposalID struct {
 }
 
 func newJudge(w *world) *judge {
-	model := newLockModel(w)
+	model := newLockJudge(w)
 	return &judge{
 		world: w, views: make([]memberView, w.config.Members), leaders: map[raft.Term]raft.Member{}, base: w.firstSnapshot().Index - 1,
-		committed: []committedEntry{{}, {term: 1, state: model.replica.Digest(), version: model.version}},
+		committed: []committedEntry{{}, {term: 1, state: model.replica.Digest(), version: model.Version}},
 		proposals: map[proposalID]proposalTime{}, releasedElsewhere: map[lockfsm.Token]uint64{},
 		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}},
 		wallClockGrants: map[string]time.Duration{}, model: model,
@@ -256,7 +256,7 @@ func (j *judge) checkEntry(m *member, e *raft.Entry) {
 	j.noteMembership(m, e)
 	state := j.model.apply(e, j.proposals[proposalID{e.Index, e.Term}])
 	delete(j.proposals, proposalID{e.Index, e.Term})
-	j.committed = append(j.committed, committedEntry{term: e.Term, content: content, state: state, version: j.model.version})
+	j.committed = append(j.committed, committedEntry{term: e.Term, content: content, state: state, version: j.model.Version})
 }
 
 // checkMachine compares a member's state with that of the model's machine, which applies every entry.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/linearizability"
@@ -48,7 +49,7 @@ func judgeThatFires(do func()) (fired Oracle) {
 
 // modelWithWaiters returns a lock model with three sessions. The first one holds lock a, and the two others wait for
 // it.
-func modelWithWaiters() *lockModel {
+func modelWithWaiters() *lockJudge {
 	b := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 3, Duration: second}).judge.model
 	for i, command := range []lockfsm.Command{
 		lockfsm.Open{Nonce: 1, TTL: 5 * second}, lockfsm.Open{Nonce: 2, TTL: 5 * second}, lockfsm.Open{Nonce: 3, TTL: 5 * second},
@@ -76,16 +77,17 @@ func settled(place lockfsm.Place, session lockfsm.SessionID, token lockfsm.Token
 	return lockfsm.Settled{Place: place, Result: lockfsm.Result{Status: lockfsm.OK, Session: session, Token: token}}
 }
 
-// comparison returns a case in which the model compares itself with a machine whose result was altered, for a release
-// that was answered.
-func comparison(alter func(b *lockModel)) func() {
+// comparison returns a case in which the machine does what the model says for a command, except for what alter changes.
+// The command comes when the sessions of modelWithWaiters may expire.
+func comparison(command lockfsm.Command, alter func(b *lockJudge)) func() {
 	return func() {
 		b := modelWithWaiters()
-		before := append([]*holder(nil), b.holders...)
-		b.settled, b.ended = b.settled[:0], b.ended[:0]
-		b.applied = lockfsm.Applied{Result: lockfsm.Result{Status: lockfsm.OK, Last: 1}}
+		b.world.now, b.holdersBefore = 5*second, slices.Clone(b.Holders)
+		expected := b.Apply(8, 5*second, command)
+		b.applied = expected
+		b.applied.Settled = slices.Clone(expected.Settled)
 		alter(b)
-		b.compare(before, answer{status: lockfsm.OK}, lockfsm.Release{Name: "a", Token: 1})
+		b.compare(expected, command)
 	}
 }
 
@@ -116,12 +118,12 @@ func passesKept(at time.Duration) func() {
 	}
 }
 
-// worksInOneEntry returns a case in which an entry ends so many waits, grants and answers, with steps of one.
+// worksInOneEntry returns a case in which an entry ends `work` waits, grants and answers, with steps of one.
 func worksInOneEntry(work int) func() {
 	return func() {
 		b := modelWithWaiters()
-		b.step, b.applied = 1, lockfsm.Applied{Work: work}
-		b.checkLimits()
+		b.applied = lockfsm.Applied{Work: work}
+		b.checkLimits(1)
 	}
 }
 
@@ -137,28 +139,25 @@ func fillsMemory(budget int64) func() {
 }
 
 func calibrationCases() []calibrationCase {
+	idle, release := lockfsm.Clock{}, lockfsm.Release{Request: lockfsm.Request{Session: 2}, Name: "a", Token: 1}
+	expiry := lockfsm.Expire{Sessions: []lockfsm.Expiry{{Session: 2, Deadline: 5 * second}, {Session: 4, Deadline: 5 * second}}}
 	return []calibrationCase{
-		{"nothing is wrong", "", comparison(func(*lockModel) {})},
-		{"the next is granted before the holder has let go", Exclusion, comparison(func(b *lockModel) {
+		{"nothing is wrong", "", comparison(idle, func(*lockJudge) {})},
+		{"the next is granted before the holder has let go", Exclusion, comparison(idle, func(b *lockJudge) {
 			b.applied.Settled = append(b.applied.Settled, settled(6, 3, 2))
 		})},
-		{"the third is granted before the second", FirstCome, comparison(func(b *lockModel) {
-			b.handOver(b.holders[0])
-			b.applied.Settled = append(b.applied.Settled, settled(7, 4, 2))
+		{"the third is granted before the second", FirstCome, comparison(release, func(b *lockJudge) {
+			b.applied.Settled[0] = settled(7, 4, 2)
 		})},
-		{"one that has ended is granted", DeadSession, comparison(func(b *lockModel) {
-			b.endSessions(3)
-			b.applied.Settled = append(b.applied.Settled, settled(6, 3, 2))
+		{"one that has ended is granted", DeadSession, comparison(lockfsm.Close{Session: 3}, func(b *lockJudge) {
+			b.applied.Settled[0] = settled(6, 3, 2)
 		})},
-		{"the right waiters, in another order", ExactlyOnce, comparison(func(b *lockModel) {
-			b.handOver(b.holders[0])
-			b.endSessions(4)
-			b.applied.Settled = append(b.applied.Settled, b.settled[1], b.settled[0])
-			b.applied.Result.Last, b.applied.Ended = b.last, b.ended
+		{"the right waiters, in another order", ExactlyOnce, comparison(expiry, func(b *lockJudge) {
+			slices.Reverse(b.applied.Settled)
 		})},
-		{"a token is skipped", Tokens, comparison(func(b *lockModel) { b.applied.Result.Last = 7 })},
-		{"another answer", ExactlyOnce, comparison(func(b *lockModel) { b.applied.Result.Status = lockfsm.StaleToken })},
-		{"another session has ended", ExactlyOnce, comparison(func(b *lockModel) { b.applied.Ended = append(b.applied.Ended, 3) })},
+		{"a token is skipped", Tokens, comparison(idle, func(b *lockJudge) { b.applied.Result.Last = 7 })},
+		{"another answer", ExactlyOnce, comparison(idle, func(b *lockJudge) { b.applied.Result.Status = lockfsm.StaleToken })},
+		{"another session has ended", ExactlyOnce, comparison(idle, func(b *lockJudge) { b.applied.Ended = append(b.applied.Ended, 3) })},
 		{"a command is written in the version in force", "", writesInVersion(lockfsm.Newest, lockfsm.Upgrade{To: lockfsm.Newest}, lockfsm.Clock{})},
 		{"a command is written in a later version", InForce, writesInVersion(lockfsm.Newest, lockfsm.Clock{})},
 		{"a command is written in a version that an upgrade did not lead to", InForce, writesInVersion(lockfsm.Newest, lockfsm.Upgrade{To: lockfsm.Oldest}, lockfsm.Clock{})},
@@ -166,8 +165,8 @@ func calibrationCases() []calibrationCase {
 		{"a session expires before", EarlyExpiry, expires(4*second - millisecond)},
 		{"a kept lock is passed on when its minimum time is over on the fastest clock", "", passesKept(4 * second)},
 		{"a kept lock is passed on before", MinimumTime, passesKept(4*second - millisecond)},
-		{"a kept lock is granted to who waits", MinimumTime, comparison(func(b *lockModel) {
-			b.holders[0].session = 0
+		{"a kept lock is granted to who waits", MinimumTime, comparison(idle, func(b *lockJudge) {
+			b.Holders[0].Session = 0
 			b.applied.Settled = append(b.applied.Settled, settled(6, 3, 2))
 		})},
 		{"an entry takes every step that it may", "", worksInOneEntry(lockfsm.MaxRequests + 6)},

@@ -183,7 +183,7 @@ func (j *judge) missingQuorum(membership *raft.Membership, e *raft.Entry) string
 // checkRenewed judges an answer that extends a client's lease: an entry in the log must say so, which was proposed
 // after the client asked.
 func (j *judge) checkRenewed(c *client, sent time.Duration) {
-	if g := j.model.sessions[c.session.ID()]; g != nil && g.renewalProposedBy < sent {
-		j.fail(Reply, "client %d is told that its session %d is renewed, and no entry of the log says so", c.place+1, g.id)
+	if id := c.session.ID(); j.model.notRenewedSince(id, sent) {
+		j.fail(Reply, "client %d is told that its session %d is renewed, and no entry of the log says so", c.place+1, id)
 	}
 }

@@ -3,20 +3,21 @@ package sim
 import (
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 )
 
 // compare compares what the machine did with what the model says. The worst difference is reported first: a lock
 // granted wrongly comes before a wrong answer.
-func (l *lockModel) compare(before []*holder, expected answer, command lockfsm.Command) {
-	result := l.applied.Result
+func (l *lockJudge) compare(expected lockfsm.Applied, command lockfsm.Command) {
+	result, want := l.applied.Result, expected.Result
 	acquire, acquires := command.(lockfsm.Acquire)
-	if acquires && result.Status == lockfsm.OK && result.Token != expected.token {
-		l.wrongGrant(before, acquire.Name, acquire.Session, result.Token)
+	if acquires && result.Status == lockfsm.OK && result.Token != want.Token {
+		l.wrongGrant(acquire.Name, acquire.Session, result.Token)
 	}
 	for _, s := range l.applied.Settled {
-		if s.Result.Status == lockfsm.OK && l.sessions[s.Result.Session] == nil {
-			l.wrongSettlement(before, s) // its consequences are not the fault
+		if s.Result.Status == lockfsm.OK && l.Sessions[s.Result.Session] == nil {
+			l.wrongSettlement(s) // its consequences are not the fault
 		}
 	}
 	same := func(a, s lockfsm.Settled) bool {
@@ -24,88 +25,87 @@ func (l *lockModel) compare(before []*holder, expected answer, command lockfsm.C
 	}
 	for _, s := range l.applied.Settled {
 		// A waiter that was granted the right token out of turn is reported below.
-		rightly := slices.ContainsFunc(l.settled, func(other lockfsm.Settled) bool { return same(other, s) })
+		rightly := slices.ContainsFunc(expected.Settled, func(other lockfsm.Settled) bool { return same(other, s) })
 		if s.Result.Status == lockfsm.OK && !rightly {
-			l.wrongSettlement(before, s)
+			l.wrongSettlement(s)
 		}
 	}
-	if result.Last != l.last {
-		l.world.judge.fail(Tokens, "entry %d: the highest token is %d, and should be %d", l.index, result.Last, l.last)
+	if result.Last != l.Last {
+		l.world.judge.fail(Tokens, "entry %d: the highest token is %d, and should be %d", l.Revision, result.Last, l.Last)
 	}
-	if !slices.EqualFunc(l.applied.Settled, l.settled, same) {
-		l.world.judge.fail(ExactlyOnce, "entry %d settles %d waiters, in another way or order than the %d it should", l.index, len(l.applied.Settled), len(l.settled))
+	if !slices.EqualFunc(l.applied.Settled, expected.Settled, same) {
+		l.world.judge.fail(ExactlyOnce, "entry %d settles %d waiters, in another way or order than the %d it should", l.Revision, len(l.applied.Settled), len(expected.Settled))
 	}
-	if !slices.Equal(l.applied.Ended, l.ended) {
-		l.world.judge.fail(ExactlyOnce, "entry %d ends sessions %v, and should end %v", l.index, l.applied.Ended, l.ended)
+	if !slices.Equal(l.applied.Ended, expected.Ended) {
+		l.world.judge.fail(ExactlyOnce, "entry %d ends sessions %v, and should end %v", l.Revision, l.applied.Ended, expected.Ended)
 	}
 	if renew, renews := command.(lockfsm.Renew); renews {
 		l.compareRenewals(renew)
 	}
-	if result.Status != expected.status || result.Session != expected.session || result.Token != expected.token || result.Place != expected.place {
-		l.world.judge.fail(ExactlyOnce, "entry %d, %T, is answered with status %d, session %d, token %d, place %d, and should be with %d, %d, %d, %d", l.index, command,
-			result.Status, result.Session, result.Token, result.Place, expected.status, expected.session, expected.token, expected.place)
+	if result.Status != want.Status || result.Session != want.Session || result.Token != want.Token || result.Place != want.Place {
+		l.world.judge.fail(ExactlyOnce, "entry %d, %T, is answered with status %d, session %d, token %d, place %d, and should be with %d, %d, %d, %d", l.Revision, command,
+			result.Status, result.Session, result.Token, result.Place, want.Status, want.Session, want.Token, want.Place)
 	}
-	if acquires {
-		l.compareCurrent(acquire, result)
-	}
-}
-
-// compareCurrent compares the token under which a lock is held according to the answer to an Acquire. If the Acquire is
-// repeated, the answer must show whether its session still holds the lock: a kept lock has no holder any more.
-func (l *lockModel) compareCurrent(c lockfsm.Acquire, result lockfsm.Result) {
-	current := lockfsm.Token(0)
-	if h := l.holder(c.Name); h != nil {
-		held, kept := l.sessions[h.session] != nil, h.session == 0 || h.minimumEnd > l.now
-		if held || kept && h.token != result.Token && result.Status != lockfsm.SequenceForgotten {
-			current = h.token
-		}
-	}
-	if result.Current != current {
+	if acquires && result.Current != want.Current {
 		l.world.judge.fail(Reply, "entry %d tells session %d that token %d holds lock %s, and should name token %d",
-			l.index, c.Session, result.Current, c.Name, current)
+			l.Revision, acquire.Session, result.Current, acquire.Name, want.Current)
 	}
 }
 
 // wrongSettlement reports what is wrong with the grant of a waiter.
-func (l *lockModel) wrongSettlement(before []*holder, s lockfsm.Settled) {
-	for _, t := range l.queue {
-		if t.place == s.Place {
-			l.wrongGrant(before, t.name, t.session, s.Result.Token)
+func (l *lockJudge) wrongSettlement(s lockfsm.Settled) {
+	for _, t := range l.Queue {
+		if t.Place == s.Place {
+			l.wrongGrant(t.Name, t.Session, s.Result.Token)
 		}
 	}
-	l.wrongGrant(before, "", s.Result.Session, s.Result.Token)
+	l.wrongGrant("", s.Result.Session, s.Result.Token)
 }
 
 // wrongGrant reports what is wrong with a grant that the model does not have.
-func (l *lockModel) wrongGrant(before []*holder, name string, session lockfsm.SessionID, token lockfsm.Token) {
-	if l.sessions[session] == nil {
-		l.world.judge.fail(DeadSession, "entry %d grants token %d to session %d, which has ended", l.index, token, session)
+func (l *lockJudge) wrongGrant(name string, session lockfsm.SessionID, token lockfsm.Token) {
+	if l.Sessions[session] == nil {
+		l.world.judge.fail(DeadSession, "entry %d grants token %d to session %d, which has ended", l.Revision, token, session)
 	}
-	held := func(h *holder) bool { return h.name == name }
-	if at := slices.IndexFunc(before, held); at >= 0 && slices.Contains(l.holders, before[at]) {
-		if before[at].session == 0 {
+	before, held := l.holdersBefore, func(h *lockmodel.Holder) bool { return h.Name == name }
+	if at := slices.IndexFunc(before, held); at >= 0 && slices.Contains(l.Holders, before[at]) {
+		if before[at].Session == 0 {
 			l.world.judge.fail(MinimumTime, "entry %d grants lock %s to session %d as token %d, while it is kept under token %d until %v, and it is %v",
-				l.index, name, session, token, before[at].token, before[at].minimumEnd, l.now)
+				l.Revision, name, session, token, before[at].Token, before[at].MinimumEnd(), l.Time)
 		}
 		l.world.judge.fail(Exclusion, "entry %d grants lock %s to session %d as token %d, while session %d holds it as token %d",
-			l.index, name, session, token, before[at].session, before[at].token)
+			l.Revision, name, session, token, before[at].Session, before[at].Token)
 	}
-	if slices.ContainsFunc(l.queue, func(t *waiter) bool { return t.name == name }) {
-		l.world.judge.fail(FirstCome, "entry %d grants lock %s to session %d as token %d, and somebody else was first", l.index, name, session, token)
+	if slices.ContainsFunc(l.Queue, func(t *lockmodel.Waiter) bool { return t.Name == name }) {
+		l.world.judge.fail(FirstCome, "entry %d grants lock %s to session %d as token %d, and somebody else was first", l.Revision, name, session, token)
 	}
-	l.world.judge.fail(ExactlyOnce, "entry %d grants session %d token %d, and should not", l.index, session, token)
+	l.world.judge.fail(ExactlyOnce, "entry %d grants session %d token %d, and should not", l.Revision, session, token)
 }
 
 // compareRenewals compares which sessions the machine has renewed.
-func (l *lockModel) compareRenewals(c lockfsm.Renew) {
+func (l *lockJudge) compareRenewals(c lockfsm.Renew) {
 	if len(l.applied.Renewals) != len(c.Sessions) {
-		l.world.judge.fail(ExactlyOnce, "entry %d renews %d sessions, and answers %d", l.index, len(c.Sessions), len(l.applied.Renewals))
+		l.world.judge.fail(ExactlyOnce, "entry %d renews %d sessions, and answers %d", l.Revision, len(c.Sessions), len(l.applied.Renewals))
 		return
 	}
 	for i, id := range c.Sessions {
-		told, lives := l.applied.Renewals[i], l.sessions[id] != nil
+		told, lives := l.applied.Renewals[i], l.Sessions[id] != nil
 		if told.Session != id || (told.Status == lockfsm.OK) != lives {
-			l.world.judge.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and it lives: %v", l.index, id, told.Status, lives)
+			l.world.judge.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and it lives: %v", l.Revision, id, told.Status, lives)
 		}
+	}
+}
+
+// checkLimits judges the machine after an entry: the entry has done a bounded amount of work, and the state fits into
+// the memory of the members.
+func (l *lockJudge) checkLimits(step int) {
+	// An entry takes a step of waits, two of minimum times, and one each of an ended session's locks and answers.
+	// Beside that it drops the dead waiters of the locks that it hands over, and its command may end two grants.
+	steps := 4*int64(step) + int64(max(step, lockfsm.MaxRequests))
+	if most := steps + int64(len(l.applied.Settled)) + 2; int64(l.applied.Work) > most {
+		l.world.judge.fail(Bounded, "entry %d ends %d waits, grants and answers, and may end %d", l.Revision, l.applied.Work, most)
+	}
+	if budget := l.world.knobs.budget; budget > 0 && l.replica.Bytes() > maxStateBytes(budget) {
+		l.world.judge.fail(Bounded, "after entry %d the state takes %d bytes, and the members have room for %d", l.Revision, l.replica.Bytes(), budget)
 	}
 }

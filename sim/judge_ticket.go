@@ -3,6 +3,7 @@ package sim
 import (
 	"strings"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -21,19 +22,19 @@ func (j *judge) checkHolding(t *ticketClient, answer server.Holding) {
 	if wrong := j.contradiction(t, answer); wrong != "" {
 		j.fail(Reply, "client %d, with ticket %d for lock %s, is told %s", t.client.place+1, answer.Ticket, t.request.Name, wrong)
 	}
-	if s := j.model.sessions[answer.Ticket]; answer.State == server.HoldHeld && s != nil && s.renewalProposedBy < t.sent.at.world {
-		j.fail(Belief, "client %d is given a lease for ticket %d, which no entry of the log has renewed since it asked", t.client.place+1, s.id)
+	if answer.State == server.HoldHeld && j.model.notRenewedSince(answer.Ticket, t.sent.at.world) {
+		j.fail(Belief, "client %d is given a lease for ticket %d, which no entry of the log has renewed since it asked", t.client.place+1, answer.Ticket)
 	}
 	j.tickets.told[answer.Ticket] = true
 }
 
 func (j *judge) contradiction(t *ticketClient, answer server.Holding) string {
-	lives, token := j.model.sessions[answer.Ticket] != nil, j.tickets.grants[answer.Ticket]
+	lives, token := j.model.Sessions[answer.Ticket] != nil, j.tickets.grants[answer.Ticket]
 	releasedBy := j.releasedElsewhere[token]
 	switch state := answer.State; {
 	case t.request.Ticket == 0 && j.tickets.told[answer.Ticket]:
 		return "a ticket that a client has had before"
-	case j.model.version < lockfsm.HoldVersion:
+	case j.model.Version < lockfsm.HoldVersion:
 		return "its ticket while a member may not know the call"
 	case state == server.HoldHeld && (token == 0 || answer.Token != token):
 		return "of a grant that the log has not made"
@@ -60,14 +61,14 @@ func (j *judge) checkHoldRefused(t *ticketClient, answer server.Answer) {
 }
 
 // checkTicketGrant judges a grant in the log: a ticket brings one at most.
-func (j *judge) checkTicketGrant(w *waiter, token lockfsm.Token) {
-	if !strings.HasPrefix(w.client, ticketOwner) {
+func (j *judge) checkTicketGrant(h *lockmodel.Holder) {
+	if !strings.HasPrefix(h.Owner, ticketOwner) {
 		return
 	}
-	if first := j.tickets.grants[w.session]; first != 0 {
-		j.fail(ExactlyOnce, "ticket %d is granted token %d after token %d", w.session, token, first)
+	if first := j.tickets.grants[h.Session]; first != 0 {
+		j.fail(ExactlyOnce, "ticket %d is granted token %d after token %d", h.Session, h.Token, first)
 	}
-	j.tickets.grants[w.session] = token
+	j.tickets.grants[h.Session] = h.Token
 }
 
 // checkTicketGrantEnded judges that no client believes in a grant that the log has ended, unless somebody else has
@@ -90,5 +91,5 @@ func (j *judge) checkTicketGrantEnded(token lockfsm.Token) {
 // awaitsTicketProbe reports whether a client has yet to get the probe lock by a ticket. While a member is old or down
 // for good, the cluster may refuse all tickets.
 func (c *client) awaitsTicketProbe() bool {
-	return c.tickets != nil && !c.tickets.probed && c.world.judge.model.version >= lockfsm.HoldVersion
+	return c.tickets != nil && !c.tickets.probed && c.world.judge.model.Version >= lockfsm.HoldVersion
 }

@@ -58,7 +58,7 @@ func (j *judge) checkAllSupport(leader *member, to lockfsm.Version, by raft.Memb
 func (w *world) awaitUpgrade() {
 	w.runUntil(w.config.Duration+w.livenessTimeout(), w.upgraded)
 	if !w.upgraded() {
-		fail(Liveness, "%v after a majority had healed, all members work and support a later version than %d, which is in force", w.livenessTimeout(), w.judge.model.version)
+		fail(Liveness, "%v after a majority had healed, all members work and support a later version than %d, which is in force", w.livenessTimeout(), w.judge.model.Version)
 	}
 }
 
@@ -74,5 +74,5 @@ func (w *world) upgraded() bool {
 		}
 		common = min(common, m.supports)
 	}
-	return w.judge.model.version >= common
+	return w.judge.model.Version >= common
 }

@@ -140,15 +140,15 @@ func (w *world) whyNotConverged() string {
 // requestState describes what the committed log says about a worker's request.
 func (w *world) requestState(of *worker) string {
 	session := of.client.session.ID()
-	for _, h := range w.judge.model.holders {
-		if h.name == of.name && h.session == session {
-			return fmt.Sprintf("session %d holds it as token %d and was not told", session, h.token)
+	for _, h := range w.judge.model.Holders {
+		if h.Name == of.name && h.Session == session {
+			return fmt.Sprintf("session %d holds it as token %d and was not told", session, h.Token)
 		}
 	}
-	for _, t := range w.judge.model.queue {
-		if t.name == of.name && t.session == session {
-			h := w.judge.model.holder(of.name)
-			return fmt.Sprintf("session %d is queued at place %d, while session %d holds it as token %d", session, t.place, h.session, h.token)
+	for _, t := range w.judge.model.Queue {
+		if t.Name == of.name && t.Session == session {
+			h := w.judge.model.Holder(of.name)
+			return fmt.Sprintf("session %d is queued at place %d, while session %d holds it as token %d", session, t.Place, h.Session, h.Token)
 		}
 	}
 	return fmt.Sprintf("session %d neither holds it nor is queued for it", session)

@@ -91,9 +91,9 @@ func (w *world) takeOver(left predecessorState) {
 	}
 }
 
-func (l *lockModel) longestTTL() (longest time.Duration) {
-	for _, s := range l.sessions {
-		longest = max(longest, s.ttl)
+func (l *lockJudge) longestTTL() (longest time.Duration) {
+	for _, s := range l.Sessions {
+		longest = max(longest, s.TTL)
 	}
 	return longest
 }

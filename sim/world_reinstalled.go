@@ -24,7 +24,7 @@ func (w *world) reinstall() {
 	w.tell("all servers are wiped, and bootstrap a new cluster")
 	w.startFrom(firstsnapshot.Fresh(luck.Uint64()))
 	w.hash = w.hash.Word(uint64(earlier.hash))
-	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.sessions))
+	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.Sessions))
 }
 
 // startFrom lets the log begin with a snapshot as that of a real cluster does.

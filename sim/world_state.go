@@ -27,12 +27,12 @@ func (w *world) state() string {
 	}
 	table.Flush()
 	b := w.judge.model
-	fmt.Fprintf(&text, "by the committed log: %d sessions, highest token %d\n", len(b.sessions), b.last)
-	for _, h := range b.holders {
-		fmt.Fprintf(&text, "    lock %s is held by session %d, token %d\n", h.name, h.session, h.token)
+	fmt.Fprintf(&text, "by the committed log: %d sessions, highest token %d\n", len(b.Sessions), b.Last)
+	for _, h := range b.Holders {
+		fmt.Fprintf(&text, "    lock %s is held by session %d, token %d\n", h.Name, h.Session, h.Token)
 	}
-	for _, t := range b.queue {
-		fmt.Fprintf(&text, "    session %d waits for lock %s at place %d\n", t.session, t.name, t.place)
+	for _, t := range b.Queue {
+		fmt.Fprintf(&text, "    session %d waits for lock %s at place %d\n", t.Session, t.Name, t.Place)
 	}
 	for _, c := range w.clients {
 		for _, worker := range c.workers {

@@ -1,0 +1,121 @@
+package lockmodel
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// A numbered command is idempotent: its answer is stored until the session acknowledges it, and a repetition gets that
+// answer.
+
+type answerKey struct {
+	session  lockfsm.SessionID
+	sequence lockfsm.Sequence
+}
+
+type storedAnswer struct {
+	answer
+	command identity
+}
+
+// identity holds the fields in which a repetition equals the first copy of a command.
+type identity struct {
+	verb          verb
+	name, value   string
+	wait, minimum time.Duration
+	token         lockfsm.Token
+	target        lockfsm.Sequence
+}
+
+type verb uint8
+
+const (
+	notArrived verb = iota // an Acquire that was canceled before it arrived
+	acquires
+	releases
+	cancels
+)
+
+// findAnswer returns the answer to a command that was executed before, or that is refused. It returns false if the
+// command is to be executed.
+func (m *Model) findAnswer(r lockfsm.Request, command identity) (answer, bool) {
+	refuse := func(why lockfsm.Status) (answer, bool) { return answerWith(why, r.Session, command.name), true }
+	s := m.Sessions[r.Session]
+	if s == nil {
+		return refuse(lockfsm.UnknownSession)
+	}
+	m.acknowledge(s, r.Acknowledged)
+	a := m.answers[answerKey{r.Session, r.Sequence}]
+	switch {
+	case r.Sequence == 0:
+		return answer{}, false
+	case a != nil && a.command.verb == notArrived && command.verb == acquires:
+		a.command, a.lock = command, command.name
+	case a != nil && a.command != command:
+		return refuse(lockfsm.SequenceReused)
+	case a == nil && r.Sequence <= s.acknowledged:
+		return refuse(lockfsm.SequenceForgotten)
+	case a == nil && command.verb == acquires && m.findsFull(s, r):
+		return refuse(lockfsm.TooManyRequests)
+	case a == nil:
+		return answer{}, false
+	}
+	m.observer.Reached(AnswerRemembered)
+	return a.answer, true
+}
+
+func (m *Model) acknowledge(s *Session, upTo lockfsm.Sequence) {
+	if upTo <= s.acknowledged {
+		return
+	}
+	s.acknowledged = upTo
+	for key, a := range m.answers {
+		if key.session == s.ID && key.sequence <= upTo && a.result.Status != lockfsm.Waiting {
+			delete(m.answers, key)
+			s.stored--
+		}
+	}
+}
+
+// findsFull reports whether a new Acquire finds its session full, or is a copy of one that did. Old versions don't
+// remember such refusals, and the model does not describe a full session in those.
+func (m *Model) findsFull(s *Session, r lockfsm.Request) bool {
+	if s.stored == lockfsm.MaxRequests {
+		s.refuse(r.Sequence)
+		return true
+	}
+	late := r.Sequence <= s.refused && r.Acknowledged <= s.refusedAt
+	if late {
+		m.observer.Reached(RefusedCopyRefused)
+	}
+	return late
+}
+
+func (s *Session) refuse(sequence lockfsm.Sequence) {
+	s.refused, s.refusedAt = max(s.refused, sequence), s.acknowledged
+}
+
+// storeAnswer stores the answer to a numbered command, unless the session is full, and returns it.
+func (m *Model) storeAnswer(r lockfsm.Request, command identity, a answer) answer {
+	a.result.Revision = m.Revision
+	if s := m.Sessions[r.Session]; s != nil && r.Sequence != 0 && s.stored < lockfsm.MaxRequests {
+		s.stored++
+		m.answers[answerKey{r.Session, r.Sequence}] = &storedAnswer{a, command}
+	}
+	return a
+}
+
+// replaceAnswer stores the final result of an Acquire that waited. If the session has acknowledged it, it is dropped.
+func (m *Model) replaceAnswer(r lockfsm.Request, result lockfsm.Result) {
+	key := answerKey{r.Session, r.Sequence}
+	a := m.answers[key]
+	if a == nil {
+		return
+	}
+	a.result = result
+	if s := m.Sessions[r.Session]; s != nil && r.Sequence <= s.acknowledged {
+		delete(m.answers, key)
+		s.stored--
+	}
+}

@@ -1,0 +1,174 @@
+package lockmodel
+
+import (
+	"slices"
+
+	"lockd/lockfsm"
+)
+
+func (m *Model) acquire(c lockfsm.Acquire) answer {
+	command := identity{verb: acquires, name: c.Name, value: string(c.Value), wait: c.Wait, minimum: c.AtLeast}
+	if known, is := m.findAnswer(c.Request, command); is {
+		return known
+	}
+	m.takeFromEnded(c.Name)
+	w := &Waiter{Acquire: c, Place: lockfsm.Place(m.Revision), since: m.Time}
+	result := lockfsm.Result{Session: c.Session, Place: w.Place}
+	switch {
+	case m.Holder(c.Name) == nil:
+		result.Status, result.Token = lockfsm.OK, m.grant(w).Token
+	case c.Wait == lockfsm.NoWait:
+		result.Status, result.Place = lockfsm.Busy, 0
+	default:
+		result.Status = lockfsm.Waiting
+		m.Queue = append(m.Queue, w)
+	}
+	return m.storeAnswer(c.Request, command, answer{result, c.Name})
+}
+
+func (m *Model) release(c lockfsm.Release) answer {
+	if c.Token == 0 {
+		return answerWith(lockfsm.ZeroToken, c.Session, c.Name)
+	}
+	command := identity{verb: releases, name: c.Name, token: c.Token}
+	if c.Session != 0 {
+		if known, is := m.findAnswer(c.Request, command); is {
+			return known
+		}
+	}
+	m.takeFromEnded(c.Name)
+	return m.storeAnswer(c.Request, command, answerWith(m.releaseToken(c), c.Session, c.Name))
+}
+
+func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
+	at := slices.IndexFunc(m.Holders, func(h *Holder) bool { return h.Token == c.Token })
+	switch {
+	case c.Token > m.Last:
+		return lockfsm.FutureToken
+	case at < 0:
+		m.observer.Reached(StaleReleaseRefused)
+		return lockfsm.StaleToken
+	}
+	switch h := m.Holders[at]; {
+	case h.Name != c.Name:
+		return lockfsm.WrongName
+	case c.Session == 0:
+		m.observer.ReleasedByOther(h)
+		m.revoke(h)
+	case h.Session == 0:
+		return lockfsm.StaleToken // a kept lock was given back already
+	default:
+		if c.Session != h.Session {
+			m.observer.ReleasedByOther(h)
+		}
+		m.counts.Releases++
+		m.giveBack(h)
+	}
+	return lockfsm.OK
+}
+
+func (m *Model) cancel(c lockfsm.Cancel) answer {
+	if c.Target == 0 || c.Target == c.Sequence {
+		return answerWith(lockfsm.WrongName, c.Session, "")
+	}
+	command := identity{verb: cancels, target: c.Target}
+	if known, is := m.findAnswer(c.Request, command); is {
+		return known
+	}
+	a := answerWith(lockfsm.OK, c.Session, "")
+	target, s := m.answers[answerKey{c.Session, c.Target}], m.Sessions[c.Session]
+	switch {
+	case target != nil && target.command.verb == notArrived:
+	case target != nil && target.command.verb != acquires:
+		a.result.Status = lockfsm.WrongName
+	case target != nil:
+		a.lock = target.lock
+		m.undoAcquire(target.lock, target.result.Place, false)
+	case c.Target <= s.acknowledged:
+		a.result.Status = lockfsm.SequenceForgotten
+	case s.stored == lockfsm.MaxRequests:
+		s.refuse(c.Target)
+	default:
+		m.observer.Reached(CancelFirst)
+		m.counts.Cancels++
+		early := lockfsm.Request{Session: c.Session, Sequence: c.Target}
+		m.storeAnswer(early, identity{verb: notArrived}, answerWith(lockfsm.Canceled, c.Session, ""))
+	}
+	return m.storeAnswer(c.Request, command, a)
+}
+
+// undoAcquire ends the wait or the grant that the Acquire at a place led to. If the lock is kept, only a Withdraw ends
+// that.
+func (m *Model) undoAcquire(name string, place lockfsm.Place, withdrawn bool) {
+	for _, w := range m.Queue {
+		if w.Place == place && w.Name == name {
+			m.counts.Cancels++
+			m.endWait(w, lockfsm.Canceled)
+			return
+		}
+	}
+	if h := m.Holder(name); h != nil && h.place == place && (withdrawn || h.Session != 0) {
+		m.observer.Reached(GrantTakenBack)
+		m.revoke(h)
+	}
+}
+
+func (m *Model) endWait(w *Waiter, why lockfsm.Status) {
+	m.Queue = slices.DeleteFunc(m.Queue, func(other *Waiter) bool { return other == w })
+	m.work++
+	if why == lockfsm.TimedOut {
+		m.counts.TimedOut++
+	}
+	m.settle(w, why, 0)
+}
+
+// settle gives a waiter its final answer.
+func (m *Model) settle(w *Waiter, status lockfsm.Status, token lockfsm.Token) {
+	result := lockfsm.Result{Status: status, Token: token, Session: w.Session, Place: w.Place, Revision: m.Revision}
+	m.applied.Settled = append(m.applied.Settled, lockfsm.Settled{Place: w.Place, Result: result})
+	m.settledLocks = append(m.settledLocks, w.Name)
+	m.replaceAnswer(w.Request, result)
+}
+
+// giveBack takes a lock from its holder. If its minimum time is not over, the lock is kept.
+func (m *Model) giveBack(h *Holder) {
+	if h.MinimumEnd() > m.Time {
+		m.observer.Reached(LockKept)
+		h.Session = 0
+		m.work++
+		return
+	}
+	m.handOver(h)
+}
+
+// revoke ends a grant at once, whatever its minimum time is.
+func (m *Model) revoke(h *Holder) {
+	if h.Session != 0 {
+		m.counts.Releases++
+	}
+	m.handOver(h)
+}
+
+// handOver ends a grant, and grants the lock to the next waiter.
+func (m *Model) handOver(h *Holder) {
+	m.observer.GrantEnds(h)
+	m.Holders = slices.DeleteFunc(m.Holders, func(other *Holder) bool { return other == h })
+	m.work++
+	if w := m.nextWaiter(h.Name); w != nil {
+		next := m.grant(w)
+		m.observer.Passed(h, next)
+		m.settle(w, lockfsm.OK, next.Token)
+	}
+}
+
+func (m *Model) grant(w *Waiter) *Holder {
+	m.Last++
+	m.counts.Grants++
+	h := &Holder{
+		Name: w.Name, Token: m.Last, Session: w.Session, Owner: m.Sessions[w.Session].Owner, Minimum: w.AtLeast,
+		place: w.Place, value: w.Value, since: m.Time,
+	}
+	m.Holders = append(m.Holders, h)
+	m.observer.Granted(h)
+	return h
+}

@@ -1,0 +1,244 @@
+// Package lockmodel is the reference model of the lock machine: the rules of package lockfsm, written a second time and
+// as plainly as possible. It searches slices from end to end, and has no encoding and no indexes. It uses the types and
+// constants of lockfsm, and none of its logic, because two programs that share code fail together.
+//
+// The tests of lockfsm compare the machine with the model on random logs, and the simulator compares them on every
+// committed entry.
+package lockmodel
+
+import (
+	"slices"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// Model is the state of the lock service after some entry. Callers may read its fields, and only Apply changes them.
+type Model struct {
+	Revision uint64
+	Time     time.Duration   // cluster time
+	Last     lockfsm.Token   // the highest token
+	Version  lockfsm.Version // in force
+
+	Sessions map[lockfsm.SessionID]*Session // those that live
+	Holders  []*Holder                      // in the order of their tokens
+	Queue    []*Waiter                      // the waiters for all locks, in the order of their places
+
+	settings lockfsm.Settings
+	observer Observer
+	nonces   map[uint64]lockfsm.SessionID
+	answers  map[answerKey]*storedAnswer
+	ending   []lockfsm.SessionID // sessions that have ended, and are not cleared yet
+	counts   lockfsm.Counts
+
+	// These describe the present entry.
+	step, work   int
+	applied      lockfsm.Applied
+	settledLocks []string // the lock of each element of applied.Settled
+}
+
+// Session is a live session.
+type Session struct {
+	ID    lockfsm.SessionID
+	Owner string
+	TTL   time.Duration
+
+	nonce        uint64
+	deadline     time.Duration // cluster time
+	acknowledged lockfsm.Sequence
+	stored       int // the number of its stored answers
+	// Acquires up to refused found the session full, the last one when it had acknowledged up to refusedAt.
+	refused, refusedAt lockfsm.Sequence
+}
+
+// Holder is the present grant of a lock.
+type Holder struct {
+	Name    string
+	Token   lockfsm.Token
+	Session lockfsm.SessionID // zero: the holder is gone, and the lock is kept for its minimum time
+	Owner   string
+	Minimum time.Duration
+
+	place lockfsm.Place
+	value []byte
+	since time.Duration // cluster time
+}
+
+// MinimumEnd returns the cluster time before which the lock does not pass on.
+func (h *Holder) MinimumEnd() time.Duration { return h.since + h.Minimum }
+
+// Waiter is an Acquire that waits for a lock.
+type Waiter struct {
+	lockfsm.Acquire
+	Place lockfsm.Place
+
+	since time.Duration // cluster time
+}
+
+// until returns the cluster time at which the wait times out, or lockfsm.Forever.
+func (w *Waiter) until() time.Duration {
+	if w.Wait == lockfsm.Forever {
+		return lockfsm.Forever
+	}
+	return w.since + w.Wait
+}
+
+func (w *Waiter) overdue(now time.Duration) bool {
+	return w.Wait != lockfsm.Forever && w.until() <= now
+}
+
+// New returns the model of a cluster without sessions, whose indexes and tokens begin after epoch. The observer may be
+// nil.
+func New(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings, observer Observer) *Model {
+	if observer == nil {
+		observer = nobody{}
+	}
+	return &Model{
+		Revision: uint64(epoch), Last: lockfsm.Token(epoch), Version: version, settings: settings, observer: observer,
+		Sessions: map[lockfsm.SessionID]*Session{}, nonces: map[uint64]lockfsm.SessionID{}, answers: map[answerKey]*storedAnswer{},
+	}
+}
+
+// Apply executes an entry, and returns what the machine must report for it, except for Work. The command is nil for an
+// entry without one.
+func (m *Model) Apply(index uint64, at time.Duration, command lockfsm.Command) lockfsm.Applied {
+	m.Revision, m.Time = index, at
+	m.step, m.work = m.Step(command), 0
+	m.applied, m.settledLocks = lockfsm.Applied{}, m.settledLocks[:0]
+	m.endOverdueWaits()
+	switch command.(type) {
+	case nil: // such an entry takes one step of minimum times only
+	case lockfsm.Close, lockfsm.Expire: // no lock passes to a session that the same entry ends
+	default:
+		m.endMinimumTimes()
+	}
+	own := m.execute(command)
+	m.endMinimumTimes()
+	m.applied.Result = m.complete(own)
+	for i := range m.applied.Settled {
+		settled := &m.applied.Settled[i]
+		settled.Result = m.complete(answer{settled.Result, m.settledLocks[i]})
+	}
+	return m.applied
+}
+
+// answer is the result of a command, and the name of the lock that it is about, if any.
+type answer struct {
+	result lockfsm.Result
+	lock   string
+}
+
+func answerWith(status lockfsm.Status, session lockfsm.SessionID, lock string) answer {
+	return answer{lockfsm.Result{Status: status, Session: session}, lock}
+}
+
+// complete adds to an answer what holds at the end of the entry. The answer to a repeated Acquire must show whether its
+// session still holds the lock, so a kept lock is not reported as current to its former holder.
+func (m *Model) complete(a answer) lockfsm.Result {
+	r := a.result
+	r.Last = m.Last
+	if r.Revision == 0 {
+		r.Revision = m.Revision
+	}
+	if h := m.Holder(a.lock); h != nil {
+		held, kept := m.Sessions[h.Session] != nil, h.Session == 0 || h.MinimumEnd() > m.Time
+		if held || kept && h.Token != r.Token && r.Status != lockfsm.SequenceForgotten {
+			r.Current = h.Token
+		}
+	}
+	return r
+}
+
+func (m *Model) execute(command lockfsm.Command) answer {
+	switch c := command.(type) {
+	case nil:
+	case lockfsm.Open:
+		return answer{result: m.open(c)}
+	case lockfsm.Renew:
+		m.renew(c)
+	case lockfsm.Close:
+		if m.Sessions[c.Session] == nil {
+			return answerWith(lockfsm.UnknownSession, c.Session, "")
+		}
+		m.endSessions(c.Session)
+		return answerWith(lockfsm.OK, c.Session, "")
+	case lockfsm.Expire:
+		m.expire(c)
+	case lockfsm.Acquire:
+		return m.acquire(c)
+	case lockfsm.Release:
+		return m.release(c)
+	case lockfsm.Cancel:
+		return m.cancel(c)
+	case lockfsm.Withdraw:
+		m.undoAcquire(c.Name, c.Place, true)
+		return answerWith(lockfsm.OK, 0, c.Name)
+	case lockfsm.Clock:
+		m.continueEnding()
+	case lockfsm.Upgrade:
+		if c.To > m.Version {
+			m.Version = c.To
+			m.observer.Upgraded(c.To)
+		}
+	default:
+		panic("lockmodel: no such command")
+	}
+	return answerWith(lockfsm.OK, 0, "")
+}
+
+func (m *Model) open(c lockfsm.Open) lockfsm.Result {
+	if id, known := m.nonces[c.Nonce]; known && c.Nonce != 0 {
+		return lockfsm.Result{Status: lockfsm.OK, Session: id, TTL: m.Sessions[id].TTL, Revision: uint64(id)}
+	}
+	id := lockfsm.SessionID(m.Revision)
+	m.observer.Opened(id)
+	m.Sessions[id] = &Session{ID: id, Owner: c.Owner, TTL: c.TTL, nonce: c.Nonce, deadline: m.Time + c.TTL}
+	m.nonces[c.Nonce] = id
+	return lockfsm.Result{Status: lockfsm.OK, Session: id, TTL: c.TTL}
+}
+
+func (m *Model) renew(c lockfsm.Renew) {
+	for _, id := range c.Sessions {
+		status := lockfsm.UnknownSession
+		if s := m.Sessions[id]; s != nil {
+			s.deadline, status = m.Time+s.TTL, lockfsm.OK
+			m.observer.Renewed(id)
+		} else {
+			m.observer.Reached(RenewalTooLate)
+		}
+		m.applied.Renewals = append(m.applied.Renewals, lockfsm.Renewal{Session: id, Status: status})
+	}
+}
+
+// expire ends the sessions whose deadline is still the one that the leader saw pass.
+func (m *Model) expire(c lockfsm.Expire) {
+	var over []lockfsm.SessionID
+	for _, due := range c.Sessions {
+		s := m.Sessions[due.Session]
+		if s == nil || s.deadline != due.Deadline || s.deadline > m.Time || slices.Contains(over, s.ID) {
+			m.observer.Reached(ExpiryOvertaken)
+			continue
+		}
+		if m.holds(s.ID) {
+			m.observer.Reached(HolderExpired)
+		}
+		over = append(over, s.ID)
+		m.counts.Expiries++
+		m.observer.Expires(s)
+	}
+	m.endSessions(over...)
+}
+
+// endSessions ends sessions, and takes the first step of clearing them.
+func (m *Model) endSessions(sessions ...lockfsm.SessionID) {
+	for _, id := range sessions {
+		delete(m.nonces, m.Sessions[id].nonce)
+		delete(m.Sessions, id)
+	}
+	m.applied.Ended, m.ending = append(m.applied.Ended, sessions...), append(m.ending, sessions...)
+	m.clearSessions(sessions)
+}
+
+func (m *Model) holds(id lockfsm.SessionID) bool {
+	return slices.ContainsFunc(m.Holders, func(h *Holder) bool { return h.Session == id })
+}

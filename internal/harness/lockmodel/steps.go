@@ -1,0 +1,139 @@
+package lockmodel
+
+import (
+	"cmp"
+	"slices"
+
+	"lockd/lockfsm"
+)
+
+// This file is the model's part of "Work in steps" (package lockfsm). The waiters and holders of a session that has
+// ended stay in the model's lists until a step or a command gets to them.
+
+// Step returns how many waits or grants one step may end if the next entry has this command.
+func (m *Model) Step(command lockfsm.Command) int {
+	if m.Version < lockfsm.SettingsVersion {
+		return 1 << 30
+	}
+	step := cmp.Or(m.settings.Step, 1024)
+	switch command.(type) {
+	case lockfsm.Close, lockfsm.Expire, lockfsm.Clock:
+		return step
+	}
+	return max(1, step/64)
+}
+
+// endOverdueWaits ends the waits whose time is over at this entry, the most overdue first.
+func (m *Model) endOverdueWaits() {
+	for limit := m.work + m.step; m.work < limit; {
+		var due *Waiter
+		for _, w := range m.Queue {
+			if w.overdue(m.Time) && (due == nil || w.until() < due.until()) {
+				due = w
+			}
+		}
+		if due == nil {
+			return
+		}
+		m.observer.Reached(WaiterTimedOut)
+		m.endWait(due, lockfsm.TimedOut)
+	}
+}
+
+// endMinimumTimes passes on the kept locks whose minimum time is over at this entry, the most overdue first.
+func (m *Model) endMinimumTimes() {
+	before := func(a, b *Holder) bool {
+		return cmp.Or(cmp.Compare(a.MinimumEnd(), b.MinimumEnd()), cmp.Compare(a.place, b.place)) < 0
+	}
+	for limit := m.work + m.step; m.work < limit; {
+		var due *Holder
+		for _, h := range m.Holders {
+			if h.Session == 0 && h.MinimumEnd() <= m.Time && (due == nil || before(h, due)) {
+				due = h
+			}
+		}
+		if due == nil {
+			return
+		}
+		m.observer.MinimumEnds(due)
+		m.handOver(due)
+	}
+}
+
+// clearSessions takes a step for sessions that have ended. First their waits end, then their locks are handed over,
+// and then their answers are deleted.
+func (m *Model) clearSessions(sessions []lockfsm.SessionID) {
+	limit := m.work + m.step
+	for _, id := range sessions {
+		for _, w := range slices.Clone(m.Queue) {
+			if w.Session == id && m.work < limit {
+				m.observer.Reached(WaiterEnded)
+				m.endWait(w, lockfsm.UnknownSession)
+			}
+		}
+	}
+	for _, id := range sessions {
+		for _, h := range slices.Clone(m.Holders) {
+			if h.Session == id && m.work < limit {
+				m.giveBack(h)
+			}
+		}
+	}
+	limit = m.work + max(m.step, lockfsm.MaxRequests)
+	for _, id := range sessions {
+		waits := slices.ContainsFunc(m.Queue, func(w *Waiter) bool { return w.Session == id })
+		if !waits && !m.holds(id) && m.deleteAnswers(id, limit) {
+			m.ending = slices.DeleteFunc(m.ending, func(other lockfsm.SessionID) bool { return other == id })
+		}
+	}
+}
+
+// deleteAnswers deletes the answers of an ended session until the work reaches the limit, and reports whether all are
+// gone. No command reads them, so it does not matter which are left.
+func (m *Model) deleteAnswers(id lockfsm.SessionID, limit int) bool {
+	for key := range m.answers {
+		if key.session != id {
+			continue
+		}
+		if m.work >= limit {
+			return false
+		}
+		delete(m.answers, key)
+		m.work++
+	}
+	return true
+}
+
+// continueEnding is the step of a Clock.
+func (m *Model) continueEnding() {
+	if len(m.ending) > 0 {
+		m.observer.Reached(EndedInSteps)
+		m.clearSessions(slices.Sorted(slices.Values(m.ending))[:min(m.step, len(m.ending))])
+	}
+}
+
+// takeFromEnded gives a lock back if its holder's session has ended.
+func (m *Model) takeFromEnded(name string) {
+	if h := m.Holder(name); h != nil && slices.Contains(m.ending, h.Session) {
+		m.giveBack(h)
+	}
+}
+
+// nextWaiter removes and returns the first waiter of a lock that may be granted it, or nil.
+func (m *Model) nextWaiter(name string) *Waiter {
+	for {
+		at := slices.IndexFunc(m.Queue, func(w *Waiter) bool { return w.Name == name })
+		if at < 0 {
+			return nil
+		}
+		switch w := m.Queue[at]; {
+		case m.Sessions[w.Session] == nil:
+			m.endWait(w, lockfsm.UnknownSession)
+		case w.overdue(m.Time):
+			m.endWait(w, lockfsm.TimedOut)
+		default:
+			m.Queue = slices.Delete(m.Queue, at, at+1)
+			return w
+		}
+	}
+}

@@ -1,0 +1,141 @@
+package lockmodel
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// Holder returns the grant of a lock, or nil if the lock is free.
+func (m *Model) Holder(name string) *Holder {
+	for _, h := range m.Holders {
+		if h.Name == name {
+			return h
+		}
+	}
+	return nil
+}
+
+// OpenedWith returns the live session that was opened with a nonce.
+func (m *Model) OpenedWith(nonce uint64) (id lockfsm.SessionID, found bool) {
+	id, found = m.nonces[nonce]
+	return id, found
+}
+
+// The remaining methods answer the queries of lockfsm.Machine. They describe a state in which every session that has
+// ended is cleared.
+
+// LockView returns what Machine.Lock must return.
+func (m *Model) LockView(name string) lockfsm.LockView {
+	h := m.Holder(name)
+	if h == nil {
+		return lockfsm.LockView{Name: name}
+	}
+	view := lockfsm.LockView{
+		Name: name, Token: h.Token, Session: h.Session, Owner: h.Owner, Value: h.value, Since: h.since,
+		Waiters: len(m.WaiterViews(name, 0, len(m.Queue))),
+	}
+	if s := m.Sessions[h.Session]; s != nil {
+		view.Left = max(0, s.deadline-m.Time)
+	} else {
+		view.Kept, view.Left = true, h.MinimumEnd()-m.Time
+	}
+	return view
+}
+
+// LockViews returns what Machine.Locks must return.
+func (m *Model) LockViews(prefix, after string, limit int) (views []lockfsm.LockView, more bool) {
+	var names []string
+	for _, h := range m.Holders {
+		if strings.HasPrefix(h.Name, prefix) && h.Name > after {
+			names = append(names, h.Name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names[:min(limit, len(names))] {
+		views = append(views, m.LockView(name))
+	}
+	return views, len(names) > limit
+}
+
+// WaiterViews returns what Machine.Waiters must return.
+func (m *Model) WaiterViews(name string, after lockfsm.Place, limit int) (views []lockfsm.WaiterView) {
+	for _, w := range m.Queue {
+		if w.Name == name && w.Place > after && len(views) < limit {
+			views = append(views, lockfsm.WaiterView{
+				Place: w.Place, Session: w.Session, Owner: m.Sessions[w.Session].Owner, Since: w.since, Until: w.until(),
+			})
+		}
+	}
+	return views
+}
+
+// SessionViews returns what Machine.Sessions must return.
+func (m *Model) SessionViews(after lockfsm.SessionID, limit int) (views []lockfsm.SessionView, more bool) {
+	for _, id := range slices.Sorted(maps.Keys(m.Sessions)) {
+		if id <= after {
+			continue
+		}
+		if len(views) == limit {
+			return views, true
+		}
+		s := m.Sessions[id]
+		view := lockfsm.SessionView{Session: id, Owner: s.Owner, TTL: s.TTL, Left: max(0, s.deadline-m.Time)}
+		for _, h := range m.Holders {
+			if h.Session == id {
+				view.Held++
+				view.Tokens += uint64(h.Token)
+			}
+		}
+		for _, w := range m.Queue {
+			if w.Session == id {
+				view.Waiting++
+			}
+		}
+		views = append(views, view)
+	}
+	return views, false
+}
+
+// Due returns the sessions whose deadline is at or before a cluster time, the earliest first.
+func (m *Model) Due(at time.Duration) (due []lockfsm.Expiry) {
+	for _, s := range m.Sessions {
+		if s.deadline <= at {
+			due = append(due, lockfsm.Expiry{Session: s.ID, Deadline: s.deadline})
+		}
+	}
+	slices.SortFunc(due, func(a, b lockfsm.Expiry) int {
+		return cmp.Or(cmp.Compare(a.Deadline, b.Deadline), cmp.Compare(a.Session, b.Session))
+	})
+	return due
+}
+
+// NextEnd returns the earliest cluster time at which a wait times out or a kept lock passes on.
+func (m *Model) NextEnd() (at time.Duration, found bool) {
+	var ends []time.Duration
+	for _, w := range m.Queue {
+		if w.Wait != lockfsm.Forever {
+			ends = append(ends, w.until())
+		}
+	}
+	for _, h := range m.Holders {
+		if h.Session == 0 {
+			ends = append(ends, h.MinimumEnd())
+		}
+	}
+	if len(ends) == 0 {
+		return 0, false
+	}
+	return slices.Min(ends), true
+}
+
+// Counts returns what Machine.Counts must return.
+func (m *Model) Counts() lockfsm.Counts {
+	counts := m.counts
+	counts.Sessions, counts.Locks, counts.Waiters, counts.Requests = len(m.Sessions), len(m.Holders), len(m.Queue), len(m.answers)
+	return counts
+}
