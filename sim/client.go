@@ -10,6 +10,7 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
 
@@ -17,26 +18,27 @@ import (
 type client struct {
 	world          *world
 	place          int
-	workloadDraws  draw.Draws    // of what its workers do
-	processDraws   draw.Draws    // of its crashes and restarts
-	straySite      site          // a second release, when the lock is released
-	earlyStraySite site          // a release by somebody else, when the lock is granted
-	keptToken      lockfsm.Token // its holder does not release it, and must learn of the other release
-	leaseDraws     draw.Draws    // of which token checks may be answered by lease
-	minimumDraws   draw.Draws    // of the locks' minimum times
+	workloadDraws  draw.Draws       // of what its workers do
+	processDraws   draw.Draws       // of its crashes and restarts
+	straySite      environment.Site // a second release, when the lock is released
+	earlyStraySite environment.Site // a release by somebody else, when the lock is granted
+	lateDemandSite environment.Site // a call to the resource is delayed
+	keptToken      lockfsm.Token    // its holder does not release it, and must learn of the other release
+	leaseDraws     draw.Draws       // of which token checks may be answered by lease
+	minimumDraws   draw.Draws       // of the locks' minimum times
 
 	balancer *balancer     // nil: the client knows all members
 	tickets  *ticketClient // nil: the client makes no Holds
 	bulk     *bulkHolder   // nil: the client has workers instead
 
 	boot           uint32
-	clock          clock
+	clock          environment.Clock
 	wall           time.Duration    // the error of its wall clock
 	session        *session.Session // nil while the client is down
 	output         session.Output
 	paused         bool
 	pauseAtRenewal time.Duration // how long it will pause after its next renewal; zero: no pause is planned
-	backlog        []event
+	backlog        []environment.Event
 	timerAt        time.Duration
 
 	// The clock totals when the session first sent the renewal that its lease counts from, and the renewal under way.
@@ -63,9 +65,10 @@ func newClient(w *world, place int) *client {
 		world: w, place: place, workloadDraws: draw.New(seed, "whims", place),
 		processDraws: draw.New(seed, "client luck", place), leaseDraws: draw.New(seed, "trust", place), minimumDraws: draw.New(seed, "minimum times", place),
 	}
-	c.straySite = w.site(schedule.Stray, w.config.Members+place, nowhere)
-	c.earlyStraySite = w.site(schedule.Stray, w.config.Members+place, 0)
-	c.clock = newClock(c.processDraws.Between(0, time.Hour), w.drawDrift(c.processDraws, -1), w.knobs.drift)
+	c.straySite = w.Site(schedule.Stray, w.config.Members+place, environment.Nowhere)
+	c.earlyStraySite = w.Site(schedule.Stray, w.config.Members+place, 0)
+	c.lateDemandSite = w.Site(schedule.LateDemand, w.config.Members+place, environment.Nowhere)
+	c.clock = environment.NewClock(c.processDraws.Between(0, time.Hour), w.drawDrift(c.processDraws, -1), w.knobs.drift)
 	c.balancer = newBalancer(c)
 	c.sent, c.directCalls = map[session.Correlation]int{}, map[uint64]int{}
 	c.frames = make([][]wire.Call, w.config.Members)
@@ -83,7 +86,7 @@ func newClient(w *world, place int) *client {
 	return c
 }
 
-func (c *client) now() time.Duration { return c.clock.read(c.world.now) }
+func (c *client) now() time.Duration { return c.clock.Read(c.world.Now()) }
 
 // open begins a session.
 func (c *client) open() {
@@ -107,7 +110,7 @@ func (c *client) open() {
 	c.drain()
 }
 
-func (c *client) deliver(e event) {
+func (c *client) deliver(e environment.Event) {
 	switch {
 	case c.paused:
 		c.backlog = append(c.backlog, e)
@@ -116,42 +119,42 @@ func (c *client) deliver(e event) {
 	}
 }
 
-func (c *client) handle(e event) {
-	if (e.kind == workerActs || e.kind == resourceAnswers) && c.tickets != nil && int(e.from) == c.tickets.number() {
+func (c *client) handle(e environment.Event) {
+	if (e.Kind == workerActs || e.Kind == resourceAnswers) && c.tickets != nil && int(e.From) == c.tickets.number() {
 		c.tickets.handle(e)
 		return
 	}
-	switch e.kind {
-	case repliesArrive:
+	switch e.Kind {
+	case environment.RepliesArrive:
 		c.receive(e)
-	case linkBroken:
-		if l := c.world.network.link(c.place, int(e.from)); l.generation == uint32(e.number) {
-			l.reconnect()
-			c.disconnected(int(e.from))
+	case environment.LinkBroken:
+		if l := c.world.Network.Link(c.place, int(e.From)); l.Is(uint32(e.Number)) {
+			l.Reconnect()
+			c.disconnected(int(e.From))
 		}
 	case clientTimer:
-		if e.boot == c.boot && e.number == uint64(c.timerAt) {
+		if e.Boot == c.boot && e.Number == uint64(c.timerAt) {
 			c.timerAt = 0
 			if c.session != nil && c.now() >= c.session.Deadline() {
-				c.world.noteDeadline(&c.clock)
+				c.world.NoteDeadline(&c.clock)
 			}
 			c.step(session.Timeout{})
 		}
 	case clientStarts:
-		if e.boot == c.boot && c.session == nil {
-			c.world.tell("client %d starts", c.place+1)
+		if e.Boot == c.boot && c.session == nil {
+			c.world.Tell("client %d starts", c.place+1)
 			c.open()
 		}
 	case workerActs:
-		if w := c.workers[e.from]; c.session != nil && e.number == w.turn {
+		if w := c.workers[e.From]; c.session != nil && e.Number == w.turn {
 			w.act()
 		}
 	case bulkHolderActs:
-		c.bulk.act(e.number)
+		c.bulk.act(e.Number)
 	case resourceAnswers:
-		if answer := decodeResourceCall(e.bytes); c.session != nil && e.boot == c.boot {
+		if answer := decodeResourceCall(e.Bytes); c.session != nil && e.Boot == c.boot {
 			answer.recordAnswer(c.world)
-			c.workers[e.from].resourceAnswered(answer)
+			c.workers[e.From].resourceAnswered(answer)
 		}
 	}
 }
@@ -183,7 +186,7 @@ func (c *client) drain() {
 			if len(refused) > 0 {
 				panic("sim: a client made a call that can't be carried")
 			}
-			c.world.network.call(c.place, member, frame)
+			c.world.Network.Call(c.place, member, frame)
 		}
 		c.frames[member] = calls[:0]
 	}
@@ -194,15 +197,15 @@ func (c *client) drain() {
 		}
 		c.handleEvent(told)
 	}
-	c.setTimer()
+	c.SetTimer()
 }
 
 // pauseBehindRenewal pauses a client for which a pause after its next renewal is planned.
 func (c *client) pauseBehindRenewal() {
-	if c.pauseAtRenewal == 0 || c.paused || c.world.healed || !slices.ContainsFunc(c.output.Sends, isRenewal) {
+	if c.pauseAtRenewal == 0 || c.paused || c.world.Healed() || !slices.ContainsFunc(c.output.Sends, isRenewal) {
 		return
 	}
-	c.world.tell("client %d has sent a renewal", c.place+1)
+	c.world.Tell("client %d has sent a renewal", c.place+1)
 	c.pause(c.pauseAtRenewal)
 }
 
@@ -234,12 +237,12 @@ func (c *client) noteRenewalSent(send session.Send) {
 	switch send.Command.(type) {
 	case lockfsm.Open, lockfsm.Renew:
 		if !c.renewalPending {
-			c.renewalTotals, c.renewalPending = clockTotals{c.world.judge.clusterAhead, c.clock.behind(c.world.now)}, true
+			c.renewalTotals, c.renewalPending = clockTotals{c.world.judge.clusterAhead, c.clock.Behind(c.world.Now())}, true
 		}
 	}
 }
 
-func (c *client) setTimer() {
+func (c *client) SetTimer() {
 	if c.session == nil {
 		return
 	}
@@ -247,22 +250,22 @@ func (c *client) setTimer() {
 	if deadline == session.Never {
 		return
 	}
-	due := max(c.clock.when(deadline), c.world.now)
+	due := max(c.clock.When(deadline), c.world.Now())
 	if c.timerAt != 0 && c.timerAt <= due {
 		return
 	}
 	c.timerAt = due
-	c.world.agenda.Add(due, event{kind: clientTimer, place: c.eventPlace(), boot: c.boot, number: uint64(due)})
+	c.world.Plan(due, environment.Event{Kind: clientTimer, Place: c.eventPlace(), Boot: c.boot, Number: uint64(due)})
 }
 
 func (c *client) eventPlace() int32 { return int32(c.world.config.Members + c.place) }
 
-func (c *client) receive(e event) {
-	l := c.world.network.link(c.place, int(e.from))
-	if l.broken || uint32(e.number) != l.generation {
+func (c *client) receive(e environment.Event) {
+	l := c.world.Network.Link(c.place, int(e.From))
+	if l.Broken() || !l.Is(uint32(e.Number)) {
 		return
 	}
-	replies, err := wire.DecodeReplies(e.bytes)
+	replies, err := wire.DecodeReplies(e.Bytes)
 	must(err)
 	for _, reply := range replies {
 		switch {
@@ -319,7 +322,7 @@ func (c *client) handleEvent(told session.Event) {
 		if w := c.worker(t.Handle); w.handle == t.Handle && w.stage == holding && c.session.State() != session.Gone {
 			c.world.hit(releaseNoticed)
 		}
-		c.world.tell("client %d has lost lock %s, token %d", c.place+1, c.worker(t.Handle).name, c.worker(t.Handle).token)
+		c.world.Tell("client %d has lost lock %s, token %d", c.place+1, c.worker(t.Handle).name, c.worker(t.Handle).token)
 		c.worker(t.Handle).done(t.Handle)
 	case session.Unknown:
 		c.worker(t.Handle).done(t.Handle)
@@ -332,7 +335,7 @@ func (c *client) stateChanged(state session.State) {
 		c.world.hit(sessionInJeopardy)
 	case session.Gone:
 		c.world.hit(sessionLost)
-		c.world.tell("client %d has lost its session", c.place+1)
+		c.world.Tell("client %d has lost its session", c.place+1)
 		if c.workloadDraws.Chance(draw.Million / 2) {
 			c.restart() // the new session knows nothing of the old one's locks
 		}
@@ -352,16 +355,16 @@ func (c *client) restart() {
 		w.stage = idle
 	}
 	c.closeConnections()
-	c.world.agenda.Add(c.world.now+c.processDraws.Exponential(100*millisecond), event{kind: clientStarts, place: c.eventPlace(), boot: c.boot})
+	c.world.Plan(c.world.Now()+c.processDraws.Exponential(100*millisecond), environment.Event{Kind: clientStarts, Place: c.eventPlace(), Boot: c.boot})
 }
 
 // closeConnections ends all connections, since each session makes its own. The members learn of it later.
 func (c *client) closeConnections() {
 	for member := range c.world.members {
-		l := c.world.network.link(c.place, member)
+		l := c.world.Network.Link(c.place, member)
 		silence := c.processDraws.Exponential(second)
-		c.world.network.breakLink(c.place, member, 0, silence)
-		l.reconnect()
+		c.world.Network.BreakLink(c.place, member, 0, silence)
+		l.Reconnect()
 	}
 }
 
@@ -372,9 +375,9 @@ func (c *client) worker(handle session.Handle) *worker {
 
 // pause stops the client. Events wait in its backlog.
 func (c *client) pause(lasts time.Duration) {
-	c.world.tell("client %d is paused for %v", c.place+1, lasts)
+	c.world.Tell("client %d is paused for %v", c.place+1, lasts)
 	c.paused, c.pauseAtRenewal = true, 0
-	c.world.agenda.Add(c.world.now+lasts, event{kind: clientResumes, place: c.eventPlace(), boot: c.boot})
+	c.world.Plan(c.world.Now()+lasts, environment.Event{Kind: clientResumes, Place: c.eventPlace(), Boot: c.boot})
 }
 
 func (c *client) resume() {

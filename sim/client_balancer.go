@@ -60,9 +60,9 @@ func (c *client) endpointOf(member raft.ID) session.Endpoint {
 
 // target returns the member that the next call goes to.
 func (b *balancer) target() int {
-	now := b.client.world.now
+	now := b.client.world.Now()
 	if b.fruitlessSince != 0 && now-b.fruitlessSince > leaderlessTimeout {
-		b.client.world.network.breakLink(b.client.place, b.member, 0, 0)
+		b.client.world.Network.BreakLink(b.client.place, b.member, 0, 0)
 		b.rotate()
 	}
 	if b.fruitlessSince == 0 {
@@ -74,7 +74,7 @@ func (b *balancer) target() int {
 // rotate makes the next connection lead to another member.
 func (b *balancer) rotate() {
 	b.member = (b.member + 1) % b.client.world.config.Members
-	b.fruitlessSince = b.client.world.now
+	b.fruitlessSince = b.client.world.Now()
 }
 
 // disconnected tells the session that a connection has ended.

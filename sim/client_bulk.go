@@ -8,6 +8,7 @@ import (
 	"lockd/client/session"
 	"lockd/lockfsm"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // bulkHolder is the application of a client that holds more locks in one session than the request window has numbers.
@@ -62,7 +63,7 @@ func (b *bulkHolder) begin() {
 func (b *bulkHolder) actAfter(pause time.Duration) {
 	b.turn++
 	c := b.client
-	c.world.agenda.Add(c.world.now+pause, event{kind: bulkHolderActs, place: c.eventPlace(), number: b.turn})
+	c.world.Plan(c.world.Now()+pause, environment.Event{Kind: bulkHolderActs, Place: c.eventPlace(), Number: b.turn})
 }
 
 // act makes the next inputs, or begins the next phase.
@@ -114,7 +115,7 @@ func (b *bulkHolder) nextPhase() {
 		b.checkOnlyGateLeft()
 		b.phase, b.inputs = bulkOpensGate, []session.Input{session.Release{Handle: b.gate}, session.Cancel{Handle: b.waiter()}}
 	case bulkOpensGate:
-		b.phase, b.served = bulkRests, b.client.world.healed
+		b.phase, b.served = bulkRests, b.client.world.Healed()
 		b.actAfter(b.draws.Between(second, 10*second))
 	}
 }

@@ -24,7 +24,7 @@ func (c *client) checkToken(name string, token lockfsm.Token, member int) {
 // grant yet must wait, and a deposed leader that does not know of it must not say no.
 func (w *worker) checkFreshToken() {
 	c := w.client
-	if c.world.knobs.leaseReads == 0 || c.world.healed {
+	if c.world.knobs.leaseReads == 0 || c.world.Healed() {
 		return
 	}
 	eager, member := c.leaseDraws.Chance(c.world.knobs.checksAtGrant), c.leaseDraws.Below(len(c.world.members))
@@ -72,7 +72,7 @@ func (c *client) callDirectly(member int, request server.Request, o linearizabil
 	if len(refused) > 0 {
 		panic("sim: a client made a call that can't be carried")
 	}
-	c.world.network.call(c.place, member, frame)
+	c.world.Network.Call(c.place, member, frame)
 }
 
 // staleLeader returns a member that still believes it leads, while another member leads a later term; nil: there is
@@ -89,7 +89,7 @@ func (w *world) staleLeader() *member {
 
 // checkTokensAt lets holders ask a new leader whether their tokens are valid, before it knows what was committed last.
 func (w *world) checkTokensAt(m *member) {
-	if w.knobs.checks == 0 || w.healed {
+	if w.knobs.checks == 0 || w.Healed() {
 		return
 	}
 	for _, c := range w.clients {

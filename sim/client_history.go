@@ -15,7 +15,7 @@ import (
 // recordCall adds an operation to the history when it is called, and returns its number.
 func (w *world) recordCall(o linearizability.Operation) int {
 	w.historyOrder++
-	o.Call, o.Called, o.Return = w.historyOrder, w.now, linearizability.Never
+	o.Call, o.Called, o.Return = w.historyOrder, w.Now(), linearizability.Never
 	if n := len(w.history.Operations); n == cap(w.history.Operations) {
 		w.history.Operations = slices.Grow(w.history.Operations, n+1024) // doubled, since there may be very many
 	}
@@ -27,7 +27,7 @@ func (w *world) recordCall(o linearizability.Operation) int {
 func (w *world) recordReturn(number int, outcome linearizability.Outcome) *linearizability.Operation {
 	w.historyOrder++
 	o := &w.history.Operations[number]
-	o.Return, o.Returned, o.Outcome = w.historyOrder, w.now, outcome
+	o.Return, o.Returned, o.Outcome = w.historyOrder, w.Now(), outcome
 	return o
 }
 

@@ -9,6 +9,7 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // hoarder is a client that runs into the limits. It takes lock after lock with large values, acknowledges no answer
@@ -44,13 +45,13 @@ func (k *knobs) reachLimits(d draw.Draws) {
 func (w *world) startHoarding() {
 	w.hoarder = hoarder{draws: draw.New(w.config.Seed, "hoarder"), nonce: 1}
 	w.startFrom(firstsnapshot.Recovered(0, lockfsm.Newest, lockfsm.Settings{Step: w.knobs.step}))
-	w.agenda.Add(fillInterval, event{kind: hoarderActs})
+	w.Plan(fillInterval, environment.Event{Kind: hoarderActs})
 }
 
 // fillState makes the hoarder's next calls. After the healing it only closes its session.
 func (w *world) fillState() {
 	h, leader := &w.hoarder, w.leader()
-	w.agenda.Add(w.now+fillInterval, event{kind: hoarderActs})
+	w.Plan(w.Now()+fillInterval, environment.Event{Kind: hoarderActs})
 	if leader == nil || leader.paused {
 		return
 	}
@@ -65,12 +66,12 @@ func (w *world) fillState() {
 func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
 	session, open := w.judge.model.OpenedWith(h.nonce)
 	switch {
-	case !open && w.healed:
+	case !open && w.Healed():
 		return nil
 	case !open:
 		h.sequence, h.refused = 0, nil
 		return []lockfsm.Command{lockfsm.Open{Nonce: h.nonce, TTL: time.Minute, Owner: "hoarder"}}
-	case w.healed || h.draws.Chance(draw.Million/200):
+	case w.Healed() || h.draws.Chance(draw.Million/200):
 		return []lockfsm.Command{lockfsm.Close{Session: session}}
 	case len(h.refused) > 2*fillBatch:
 		return h.repeatRefused(session)

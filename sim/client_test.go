@@ -20,10 +20,10 @@ func TestClientPausesAfterItsNextRenewal(t *testing.T) {
 	require.False(t, c.paused, "it has sent nothing yet")
 	w.runUntil(30*second, func() bool { return c.paused })
 	require.True(t, c.renewalPending, "a renewal is under way")
-	until, stopped := c.leaseUntil, w.now
+	until, stopped := c.leaseUntil, w.Now()
 	w.runUntil(60*second, func() bool { return !c.paused })
-	require.Equal(t, stopped+20*second, w.now)
-	require.NotZero(t, w.counts[schedule.ClientPause].Observed)
+	require.Equal(t, stopped+20*second, w.Now())
+	require.NotZero(t, w.Count(schedule.ClientPause).Observed)
 	require.LessOrEqual(t, c.leaseUntil, until, "what comes too late makes no lease longer")
 }
 
@@ -43,7 +43,7 @@ func TestClientPausesAtOnce(t *testing.T) {
 func TestTheOnlyClientIsNotSomebodyElse(t *testing.T) {
 	w, _ := worldWith(t)
 	c := w.clients[0]
-	w.runUntil(w.now+10*second, func() bool { return c.session != nil && c.session.ID() != 0 })
+	w.runUntil(w.Now()+10*second, func() bool { return c.session != nil && c.session.ID() != 0 })
 	require.NotZero(t, c.session.ID())
 	w.clients = w.clients[:1]
 	for seed := range uint64(20) {

@@ -8,6 +8,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
 
@@ -52,7 +53,7 @@ func (t *ticketClient) number() int { return len(t.client.workers) }
 func (t *ticketClient) actAfter(pause time.Duration) {
 	t.turn++
 	c := t.client
-	c.world.agenda.Add(c.world.now+max(pause, 0), event{kind: workerActs, place: c.eventPlace(), from: int32(t.number()), number: t.turn})
+	c.world.Plan(c.world.Now()+max(pause, 0), environment.Event{Kind: workerActs, Place: c.eventPlace(), From: int32(t.number()), Number: t.turn})
 }
 
 // reset forgets the ticket, as a crash does, and plans the next lock.
@@ -63,12 +64,12 @@ func (t *ticketClient) reset() {
 
 func (t *ticketClient) believes() bool { return t.stage == holding && t.client.now() < t.deadline }
 
-func (t *ticketClient) handle(e event) {
-	if e.kind == workerActs && e.number == t.turn {
+func (t *ticketClient) handle(e environment.Event) {
+	if e.Kind == workerActs && e.Number == t.turn {
 		t.act()
 	}
-	if e.kind == resourceAnswers && e.boot == t.client.boot {
-		answer := decodeResourceCall(e.bytes)
+	if e.Kind == resourceAnswers && e.Boot == t.client.boot {
+		answer := decodeResourceCall(e.Bytes)
 		answer.recordAnswer(t.client.world)
 		if answer.verb == reads && answer.token == t.request.Token { // it does not look whether it still holds the lock
 			t.callResource(resourceCall{verb: writes, base: answer.base})
@@ -81,7 +82,7 @@ func (t *ticketClient) act() {
 	if t.sent.pending {
 		t.nextMember()
 	}
-	switch over := t.client.world.now >= t.leaveAt; {
+	switch over := t.client.world.Now() >= t.leaveAt; {
 	case t.stage == idle && t.probed:
 		return
 	case t.stage == idle, over && t.request.Ticket == 0:
@@ -96,7 +97,7 @@ func (t *ticketClient) nextMember() { t.member = (t.member + 1) % t.client.world
 
 func (t *ticketClient) chooseLock() {
 	w, d := t.client.world, t.draws
-	t.stage, t.leaveAt = waiting, w.now+draw.Pick(d, 50*millisecond, 5*second, 15*second)
+	t.stage, t.leaveAt = waiting, w.Now()+draw.Pick(d, 50*millisecond, 5*second, 15*second)
 	t.request = server.Hold{
 		Name: sharedNames[d.Below(min(w.knobs.sharedLocks, len(sharedNames)-1))], NoWait: d.Chance(draw.Million / 5),
 		TTL: d.Between(w.knobs.ttlLow, w.knobs.ttlHigh), Owner: fmt.Sprint(ticketOwner, t.client.place+1),
@@ -104,8 +105,8 @@ func (t *ticketClient) chooseLock() {
 	if d.Chance(draw.Million / 3) {
 		t.request.Name = t.client.ownLock()
 	}
-	if w.healed {
-		t.request.Name, t.request.NoWait, t.leaveAt = probeLock, false, w.now+time.Hour
+	if w.Healed() {
+		t.request.Name, t.request.NoWait, t.leaveAt = probeLock, false, w.Now()+time.Hour
 	}
 }
 
@@ -121,9 +122,9 @@ func (t *ticketClient) send() {
 		kind = linearizability.Open
 	}
 	t.actAfter(timeout)
-	t.sent = sentHold{true, moment{w.now, c.now()}, clockTotals{w.judge.clusterAhead, c.clock.behind(w.now)}, w.judge.model.Revision, w.recordCall(t.asOperation(kind))}
+	t.sent = sentHold{true, moment{w.Now(), c.now()}, clockTotals{w.judge.clusterAhead, c.clock.Behind(w.Now())}, w.judge.model.Revision, w.recordCall(t.asOperation(kind))}
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: ticketCall | t.turn, Request: request}})
-	w.network.call(c.place, t.member, frame)
+	w.Network.Call(c.place, t.member, frame)
 }
 
 func (t *ticketClient) asOperation(kind linearizability.Kind) linearizability.Operation {
@@ -179,11 +180,11 @@ func (t *ticketClient) follow(answer server.Holding) {
 		w.recordReturn(t.acquire, linearizability.Refused)
 		t.stage = leaving
 	case answer.State == server.HoldLost:
-		w.tell("client %d has lost ticket %d", t.client.place+1, t.request.Ticket)
+		w.Tell("client %d has lost ticket %d", t.client.place+1, t.request.Ticket)
 		t.reset() // and leaves the ticket to late duplicates
 		return
 	}
-	t.actAfter(min(t.sent.at.client+answer.Next-t.client.now(), t.leaveAt-w.now))
+	t.actAfter(min(t.sent.at.client+answer.Next-t.client.now(), t.leaveAt-w.Now()))
 }
 
 func (t *ticketClient) held(answer server.Holding) {
@@ -205,15 +206,15 @@ func (t *ticketClient) granted(token lockfsm.Token) {
 	c, w := t.client, t.client.world
 	t.stage, t.request.Token = holding, token
 	w.recordReturn(t.acquire, linearizability.Done).Token = uint64(token)
-	w.tell("client %d holds lock %s by ticket %d, token %d", c.place+1, t.request.Name, t.request.Ticket, token)
+	w.Tell("client %d holds lock %s by ticket %d, token %d", c.place+1, t.request.Name, t.request.Ticket, token)
 	w.grants++
-	t.leaveAt = w.now + t.draws.Exponential(w.knobs.hold)
-	if !w.healed && t.draws.Chance(draw.Million/3) {
-		t.leaveAt = w.now + t.draws.Between(0, 3*second)
+	t.leaveAt = w.Now() + t.draws.Exponential(w.knobs.hold)
+	if !w.Healed() && t.draws.Chance(draw.Million/3) {
+		t.leaveAt = w.Now() + t.draws.Between(0, 3*second)
 	}
-	if c.straySite.occurs() {
-		c.straySite.recordOccurred()
-		c.sendStrayRelease(t.request.Name, token, 0, c.straySite.draws().Exponential(100*millisecond))
+	if c.straySite.Occurs() {
+		c.straySite.RecordOccurred()
+		c.sendStrayRelease(t.request.Name, token, 0, c.straySite.Draws().Exponential(100*millisecond))
 	}
 	t.callResource(resourceCall{verb: reads})
 }

@@ -9,6 +9,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
 
@@ -52,7 +53,7 @@ func (w *worker) begin() { w.actAfter(w.client.workloadDraws.Exponential(w.clien
 func (w *worker) actAfter(pause time.Duration) {
 	w.turn++
 	c := w.client
-	c.world.agenda.Add(c.world.now+pause, event{kind: workerActs, place: c.eventPlace(), from: int32(w.number), number: w.turn})
+	c.world.Plan(c.world.Now()+pause, environment.Event{Kind: workerActs, Place: c.eventPlace(), From: int32(w.number), Number: w.turn})
 }
 
 // act takes the planned step: it acquires a lock, releases it, or cancels the wait for it.
@@ -102,15 +103,15 @@ func (w *worker) asOperation(kind linearizability.Kind) linearizability.Operatio
 // next holder.
 func (w *worker) releaseElsewhere() {
 	c := w.client
-	if !c.straySite.occurs() {
+	if !c.straySite.Occurs() {
 		return
 	}
-	d := c.straySite.draws()
+	d := c.straySite.Draws()
 	late, wait := d.Chance(draw.Million/2), d.Exponential(2*second)
 	if !late {
 		wait /= 1000
 	}
-	c.straySite.recordOccurred()
+	c.straySite.RecordOccurred()
 	c.sendStrayRelease(w.name, w.token, c.drawReleaser(d), wait)
 }
 
@@ -134,20 +135,20 @@ func (c *client) sendStrayRelease(name string, token lockfsm.Token, by lockfsm.S
 		Kind: linearizability.Release, Client: int32(c.place + 1), Lock: name, Session: uint64(by), Token: uint64(token),
 	})
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{Request: lockfsm.Release{Request: lockfsm.Request{Session: by}, Name: name, Token: token}}})
-	w.agenda.Add(w.now+wait, event{kind: callsArrive, duplicate: true, place: int32(member), from: int32(c.place), bytes: frame})
+	w.Plan(w.Now()+wait, environment.Event{Kind: environment.CallsArrive, Duplicate: true, Place: int32(member), From: int32(c.place), Bytes: frame})
 }
 
 // strayAtGrant lets somebody else release a lock as soon as it is granted, perhaps before its holder learns of the
 // grant.
 func (w *world) strayAtGrant(name string, session lockfsm.SessionID, token lockfsm.Token) {
-	if !w.knobs.enabled[schedule.Stray] {
+	if !w.knobs.Enabled[schedule.Stray] {
 		return
 	}
 	for _, c := range w.clients {
-		if c.session != nil && c.session.ID() == session && c.earlyStraySite.occurs() {
-			c.earlyStraySite.recordOccurred()
-			d := c.earlyStraySite.draws()
-			wait := d.Exponential(w.knobs.clientDelay)
+		if c.session != nil && c.session.ID() == session && c.earlyStraySite.Occurs() {
+			c.earlyStraySite.RecordOccurred()
+			d := c.earlyStraySite.Draws()
+			wait := d.Exponential(w.knobs.ClientDelay)
 			c.sendStrayRelease(name, token, c.drawReleaser(d), wait)
 			if d.Chance(draw.Million / 2) {
 				c.keptToken = token
@@ -161,27 +162,27 @@ func (w *worker) acquire() {
 	d, k := c.workloadDraws, &c.world.knobs
 	wait := draw.Pick(d, lockfsm.NoWait, lockfsm.Forever, lockfsm.Forever, 200*millisecond, 2*second)
 	name, cancels, cancelDelay := w.chooseLock(), d.Chance(k.cancels), d.Exponential(draw.Pick(d, millisecond, 20*millisecond, 300*millisecond, 300*millisecond))
-	if c.world.healed {
+	if c.world.Healed() {
 		if w.probed {
 			return
 		}
 		name, wait, cancels, w.probing = probeLock, lockfsm.Forever, false, true
 	}
-	if grabs, member := d.Chance(k.checks/2), d.Below(len(c.world.members)); grabs && !c.world.healed {
+	if grabs, member := d.Chance(k.checks/2), d.Below(len(c.world.members)); grabs && !c.world.Healed() {
 		if leader := c.world.leader(); leader != nil {
 			member = leader.place
 		}
 		c.callUnnumbered(member)
 	}
-	if d.Chance(k.closes) && !c.world.healed {
-		c.world.tell("client %d closes its session", c.place+1)
+	if d.Chance(k.closes) && !c.world.Healed() {
+		c.world.Tell("client %d closes its session", c.place+1)
 		c.step(session.Close{})
 		return
 	}
 	w.atLeast, w.unused = w.drawMinimum(), false
 	c.lastHandle += session.Handle(len(c.workers))
 	w.handle = c.lastHandle + session.Handle(w.number)
-	w.stage, w.name, w.token, w.since = waiting, name, 0, c.world.now
+	w.stage, w.name, w.token, w.since = waiting, name, 0, c.world.Now()
 	w.tokenFloor = c.world.judge.highestTold
 	w.turn++
 	if cancels {
@@ -195,7 +196,7 @@ func (w *worker) acquire() {
 func (w *worker) drawMinimum() time.Duration {
 	d := w.client.minimumDraws
 	some, minimum := d.Chance(w.client.world.knobs.minimums), draw.Pick(d, 20*millisecond, 300*millisecond, 2*second)
-	if !some || w.client.world.healed {
+	if !some || w.client.world.Healed() {
 		return 0
 	}
 	return minimum
@@ -243,14 +244,14 @@ func (w *worker) granted(result lockfsm.Result) {
 	o := c.world.recordReturn(w.operation, linearizability.Done)
 	o.Token, o.Session, o.Revision = uint64(result.Token), uint64(c.session.ID()), result.Revision
 	c.world.judge.checkToldGrant(w, result.Current)
-	c.world.tell("client %d holds lock %s, token %d", c.place+1, w.name, w.token)
+	c.world.Tell("client %d holds lock %s, token %d", c.place+1, w.name, w.token)
 	w.checkFreshToken()
 	if w.stage == leaving {
 		return
 	}
 	w.stage = holding
 	switch {
-	case c.world.healed:
+	case c.world.Healed():
 	case c.keptToken == w.token:
 		hold = 30 * second
 	case long:

@@ -6,76 +6,49 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
-// clockFault is a fault of a clock that lasts for a while.
-type clockFault struct {
-	kind         schedule.Fault
-	beganAt      time.Duration // identifies the fault
-	endsAt       time.Duration // zero: the clock has no fault
-	flipInterval time.Duration // how often a strobing clock changes its rate; zero: the rate stays
-	nextRate     uint64        // after the next change
-	rate         uint64        // the present rate
-	behindBefore time.Duration // clock.behind when the fault began
-}
+// These methods and SetTimer make members and clients an environment.Process.
 
-// clockOwner is a member or a client, which reads a clock of its own.
-type clockOwner interface {
-	ownClock() *clock
-	running() bool           // a process reads the clock at the moment
-	deadline() time.Duration // when the process is due next, on its clock
-	setTimer()
-	eventPlace() int32
-}
+func (m *member) Clock() *environment.Clock { return &m.clock }
+func (m *member) Running() bool             { return m.up() }
+func (m *member) Deadline() time.Duration   { return m.server.Deadline() }
+func (m *member) Boot() uint32              { return m.boot }
 
-func (m *member) ownClock() *clock        { return &m.clock }
-func (m *member) running() bool           { return m.up() }
-func (m *member) deadline() time.Duration { return m.server.Deadline() }
-func (m *member) eventPlace() int32       { return int32(m.place) }
+func (c *client) Clock() *environment.Clock { return &c.clock }
+func (c *client) Boot() uint32              { return c.boot }
+func (c *client) Running() bool             { return c.session != nil }
+func (c *client) Deadline() time.Duration   { return c.session.Deadline() }
 
-func (c *client) ownClock() *clock        { return &c.clock }
-func (c *client) running() bool           { return c.session != nil }
-func (c *client) deadline() time.Duration { return c.session.Deadline() }
-
-// clockOwner returns the target of an attack on a clock.
-func (n *nemesis) clockOwner(a *attack) clockOwner {
+// clockOwner returns the place of the target of an attack on a clock.
+func (n *nemesis) clockOwner(a *attack) int {
 	switch a.Fault {
 	case schedule.ClientClockJump, schedule.ClientClockStrobe, schedule.ClientClockFreeze:
 		a.recordClient()
-		return a.client
+		return int(a.client.eventPlace())
 	}
 	a.recordMember()
-	return a.member
+	return a.member.place
 }
 
-func (w *world) clockOwnerAt(place int32) clockOwner {
-	if int(place) < len(w.members) {
+// process returns the member or the client at a place.
+func (w *world) process(place int) environment.Process {
+	if place < len(w.members) {
 		return w.members[place]
 	}
-	return w.clients[int(place)-len(w.members)]
+	return w.clients[place-len(w.members)]
 }
 
-// jumpClock makes a clock jump ahead: by less than a heartbeat, or by more than any lease. That makes a difference if a
-// deadline passes by it.
+// jumpClock makes a clock jump ahead: by less than a heartbeat, or by more than any lease.
 func (n *nemesis) jumpClock(a *attack) bool {
-	w, b, k := n.world, n.clockOwner(a), &n.world.knobs
+	w, place, k := n.world, n.clockOwner(a), &n.world.knobs
 	by := draw.Pick(a.draws, k.heartbeat, k.election, k.ttlHigh, time.Minute, time.Hour)/2 + a.draws.Exponential(k.heartbeat)
 	if a.Amount != 0 {
 		by = time.Duration(a.Amount)
 	}
 	a.Amount = int64(by)
-	if !b.running() {
-		return false
-	}
-	c, due := b.ownClock(), b.deadline()
-	w.tell("the clock of %s jumps ahead by %v", w.placeText(b.eventPlace(), nowhere), by)
-	before := c.read(w.now)
-	c.jump(w.now, by)
-	if before < due && due <= c.read(w.now) {
-		w.countObserved(a.Fault)
-	}
-	b.setTimer()
-	return true
+	return w.JumpClock(place, a.Fault, by)
 }
 
 // strobeClock makes a clock alternate between fast and slow, each far from what is allowed. Its mean may be right.
@@ -83,7 +56,7 @@ func (n *nemesis) strobeClock(a *attack) bool {
 	fast := draw.Pick(a.draws, uint64(1_300_000), 2_000_000, 5_000_000)
 	slow := draw.Pick(a.draws, uint64(50_000), 500_000, 800_000)
 	every := draw.Pick(a.draws, 2*millisecond, 20*millisecond, 200*millisecond)
-	return n.beginClockFault(a, clockFault{flipInterval: every, nextRate: slow, rate: fast})
+	return n.beginClockFault(a, environment.ClockFault{FlipInterval: every, NextRate: slow, Rate: fast})
 }
 
 // freezeClock stops a clock. A leader's clock mostly runs slow instead, while the leader has lost its followers, so
@@ -98,26 +71,26 @@ func (n *nemesis) freezeClock(a *attack) bool {
 	case leads && delays:
 		return n.delaySlowLeader(a)
 	}
-	return n.beginClockFault(a, clockFault{})
+	return n.beginClockFault(a, environment.ClockFault{})
 }
 
 // isolateSlowLeader slows a leader's clock, and cuts the leader off together with one follower.
 func (n *nemesis) isolateSlowLeader(a *attack, follower int) bool {
 	w, m := n.world, a.member
-	if !n.beginClockFault(a, clockFault{rate: 400_000}) {
+	if !n.beginClockFault(a, environment.ClockFault{Rate: 400_000}) {
 		return false
 	}
-	cut := partition{fault: schedule.ClockFreeze, until: w.now + a.lasts}
+	cut := environment.Partition{Fault: schedule.ClockFreeze, Until: w.Now() + a.lasts}
 	inside := func(place int) bool { return place == m.place || place == follower }
 	for from := range w.members {
 		for to := range w.members {
 			if inside(from) != inside(to) {
-				cut.pairs = append(cut.pairs, [2]int{from, to})
+				cut.Pairs = append(cut.Pairs, [2]int{from, to})
 			}
 		}
 	}
-	w.tell("server %d, whose clock runs slow, is cut off with server %d", m.id, follower+1)
-	n.beginPartition(cut)
+	w.Tell("server %d, whose clock runs slow, is cut off with server %d", m.id, follower+1)
+	n.world.Network.BeginPartition(cut)
 	return true
 }
 
@@ -130,94 +103,27 @@ func (n *nemesis) delaySlowLeader(a *attack) bool {
 	if a.Lasts == 0 {
 		a.lasts += lag
 	}
-	if !n.beginClockFault(a, clockFault{rate: 100_000}) {
+	if !n.beginClockFault(a, environment.ClockFault{Rate: 100_000}) {
 		return false
 	}
-	w.tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
-	muted := partition{fault: schedule.ClockFreeze, begins: w.now + heard, until: w.now + a.lasts}
+	w.Tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
+	muted := environment.Partition{Fault: schedule.ClockFreeze, Begins: w.Now() + heard, Until: w.Now() + a.lasts}
 	for other := range w.members {
 		if other != m.place {
-			incoming := w.network.peer(other, m.place)
-			incoming.delayedUntil, incoming.delay = w.now+a.lasts, lag
-			muted.pairs = append(muted.pairs, [2]int{m.place, other})
+			w.Network.DelayPeer(other, m.place, w.Now()+a.lasts, lag)
+			muted.Pairs = append(muted.Pairs, [2]int{m.place, other})
 		}
 	}
-	n.beginPartition(muted)
+	n.world.Network.BeginPartition(muted)
 	a.client.checkTokens(m)
 	return true
 }
 
 // beginClockFault begins a fault, unless the clock has one already.
-func (n *nemesis) beginClockFault(a *attack, s clockFault) bool {
-	w, b := n.world, n.clockOwner(a)
+func (n *nemesis) beginClockFault(a *attack, fault environment.ClockFault) bool {
+	place := n.clockOwner(a)
 	a.recordDuration()
-	c := b.ownClock()
-	if !b.running() || c.fault.endsAt != 0 {
-		return false
-	}
-	w.tell("%v at %s for %v", a.Fault, w.placeText(b.eventPlace(), nowhere), a.lasts)
-	s.kind, s.beganAt, s.endsAt, s.behindBefore = a.Fault, w.now, w.now+a.lasts, c.behind(w.now)
-	c.fault = s
-	c.setRate(w.now, s.rate)
-	w.planClockStep(b)
-	return true
-}
-
-// planClockStep plans when the fault changes the clock's rate, or ends.
-func (w *world) planClockStep(b clockOwner) {
-	s, next := &b.ownClock().fault, b.ownClock().fault.endsAt
-	if s.flipInterval != 0 {
-		next = min(next, w.now+s.flipInterval)
-	}
-	w.agenda.Add(next, event{kind: clockFaultSteps, place: b.eventPlace(), number: uint64(s.beganAt)})
-	if b.running() {
-		b.setTimer()
-	}
-}
-
-// stepClockFault changes the rate of a strobing clock, or ends the fault.
-func (w *world) stepClockFault(e event) {
-	b := w.clockOwnerAt(e.place)
-	c := b.ownClock()
-	s := &c.fault
-	switch {
-	case s.endsAt == 0 || uint64(s.beganAt) != e.number:
-	case w.now >= s.endsAt:
-		w.tell("%v at %s is over", s.kind, w.placeText(e.place, nowhere))
-		w.endClockFault(b)
-	default:
-		s.nextRate, s.rate = s.rate, s.nextRate
-		c.setRate(w.now, s.rate)
-		w.planClockStep(b)
-	}
-}
-
-// endClockFault ends the fault of a clock, if it has one. A clock that stood still made a difference if a deadline has
-// passed on every clock that is allowed, and not on this one.
-func (w *world) endClockFault(b clockOwner) {
-	c := b.ownClock()
-	s := c.fault
-	if s.endsAt == 0 {
-		return
-	}
-	if b.running() && s.flipInterval == 0 {
-		due, now := b.deadline(), c.read(w.now)
-		if now < due && due-now <= c.behind(w.now)-s.behindBefore {
-			w.countObserved(s.kind)
-		}
-	}
-	c.fault = clockFault{}
-	c.thaw(w.now)
-	if b.running() {
-		b.setTimer()
-	}
-}
-
-// noteDeadline is called when a deadline has passed. On a strobing clock it passed too early or too late.
-func (w *world) noteDeadline(c *clock) {
-	if c.fault.flipInterval != 0 {
-		w.countObserved(c.fault.kind)
-	}
+	return n.world.BeginClockFault(place, a.Fault, a.lasts, fault)
 }
 
 // jumpWall sets a client's wall clock, forward or back. Servers read no wall clock.
@@ -232,7 +138,7 @@ func (n *nemesis) jumpWall(a *attack) bool {
 		by = time.Duration(a.Amount)
 	}
 	a.Amount = int64(by)
-	w.tell("the wall clock of client %d is set by %v", c.place+1, by)
+	w.Tell("the wall clock of client %d is set by %v", c.place+1, by)
 	c.wall += by
 	return true
 }

@@ -7,7 +7,6 @@ import (
 
 	"lockd/raft"
 	"lockd/schedule"
-	"lockd/sim/disk"
 	"lockd/sim/draw"
 	"lockd/wal"
 )
@@ -21,19 +20,14 @@ import (
 
 // storage is the history of a member's disk, and what the present process knows about it.
 type storage struct {
-	lostWriteSite, tornWriteSite, lostNameSite site
-
 	rottenFiles     []string  // files with a flipped bit
 	damageNoticed   bool      // a process has reported the damage
 	lastOldSegment  int       // segments up to this one may be left from before a damaged log began anew
 	wipes           int       // counts the disks that were destroyed
 	diskCopy        *diskCopy // that a rollback may put back; nil: none
 	rollbacks       int
-	replacements    int            // counts the disks replaced while the node did not belong to the cluster
-	fullUntil       time.Duration  // the disk is full until then; zero: it is not
-	fullFault       schedule.Fault // the fault that made it full
-	fullNoticed     bool           // the full disk has made a difference
-	secondPowerLoss int            // the disk operation after the next recovery at which power fails again; zero: none
+	replacements    int // counts the disks replaced while the node did not belong to the cluster
+	secondPowerLoss int // the disk operation after the next recovery at which power fails again; zero: none
 
 	// Of the present process.
 	full             bool          // the server was told that the disk is full
@@ -45,14 +39,6 @@ type storage struct {
 	appendedSequence uint64        // sequence of the last record given to the log
 	released         raft.Index    // the log may drop entries up to here
 	releasing        raft.Index    // the same, for the running batch
-}
-
-func (w *world) newStorage(place int) storage {
-	return storage{
-		lostWriteSite: w.site(schedule.LostWrite, place, nowhere),
-		tornWriteSite: w.site(schedule.TornWrite, place, nowhere),
-		lostNameSite:  w.site(schedule.LostName, place, nowhere),
-	}
 }
 
 // reset forgets what only the last process knew.
@@ -153,7 +139,7 @@ func (m *member) rot(d draw.Draws) bool {
 	}
 	m.disk.FlipBit(name, int64(bit))
 	m.rottenFiles = append(m.rottenFiles, name)
-	m.world.tell("bit %d of byte %d of %s on the disk of server %d flips", bit%8, bit/8, name, m.id)
+	m.world.Tell("bit %d of byte %d of %s on the disk of server %d flips", bit%8, bit/8, name, m.id)
 	return true
 }
 
@@ -163,7 +149,7 @@ func (m *member) misdirect(d draw.Draws) bool {
 		return false
 	}
 	m.disk.Misdirect(rand.New(d))
-	m.world.tell("the next write of server %d goes to another place of its file", m.id)
+	m.world.Tell("the next write of server %d goes to another place of its file", m.id)
 	return true
 }
 
@@ -172,7 +158,7 @@ func (m *member) wipe() bool {
 	if !m.destructible() {
 		return false
 	}
-	m.world.tell("the disk of server %d is replaced by an empty one", m.id)
+	m.world.Tell("the disk of server %d is replaced by an empty one", m.id)
 	m.disk.Wipe()
 	m.rottenFiles = nil
 	m.wipes++
@@ -205,29 +191,18 @@ func (m *member) failSync(d draw.Draws) bool {
 func (m *member) fill(f schedule.Fault, lasts time.Duration, d draw.Draws) bool {
 	segment := int(m.world.knobs.segmentBytes)
 	room := draw.Pick(d, 0, d.Below(segment), d.Below(4*segment))
-	if m.lostReason != "" || m.fullUntil != 0 {
+	if m.lostReason != "" || m.disk.Filled() {
 		return false
 	}
-	m.world.tell("the disk of server %d has %d bytes left, for %v", m.id, room, lasts)
-	m.disk.SetCapacity(m.disk.Used() + int64(room))
-	m.disk.CopyOnWrite(f == schedule.FullCOWDisk)
-	m.fullUntil, m.fullFault, m.fullNoticed = m.world.now+lasts, f, false
+	m.world.Tell("the disk of server %d has %d bytes left, for %v", m.id, room, lasts)
+	m.disk.Fill(f, int64(room), lasts)
 	return true
-}
-
-// restoreRoom gives a full disk its room back when the time has come.
-func (m *member) restoreRoom() {
-	if m.fullUntil != 0 && m.world.now >= m.fullUntil {
-		m.fullUntil = 0
-		m.disk.SetCapacity(0)
-		m.disk.CopyOnWrite(false)
-	}
 }
 
 // endDiskFaults ends all faults of the disk, except for what was destroyed.
 func (m *member) endDiskFaults() {
-	m.slowDiskUntil, m.fullUntil = 0, 0
-	m.disk.ClearFaults()
+	m.slowDiskUntil = 0
+	m.disk.EndFaults()
 }
 
 // lacksRoom reports whether an error says that the disk is full. It may say so only while that is true.
@@ -235,19 +210,11 @@ func (m *member) lacksRoom(err error) bool {
 	if !errors.Is(err, wal.ErrDiskFull) {
 		return false
 	}
-	if m.fullUntil == 0 {
+	if !m.disk.Filled() {
 		fail(Recovery, "the disk of server %d has room, and the log says that it is full: %v", m.id, err)
 	}
-	m.noteFullDisk()
+	m.disk.NoteFull()
 	return true
-}
-
-// noteFullDisk counts that a full disk made a difference.
-func (m *member) noteFullDisk() {
-	if m.fullUntil != 0 && !m.fullNoticed {
-		m.fullNoticed = true
-		m.world.countObserved(m.fullFault)
-	}
 }
 
 // crashDisk does to the disk what a power loss does.
@@ -255,32 +222,7 @@ func (m *member) crashDisk() {
 	if m.up() && m.writing {
 		m.haltBatch()
 	}
-	may := disk.PowerFaults{Lost: m.lostWriteSite.occurs(), Torn: m.tornWriteSite.occurs(), Undone: m.lostNameSite.occurs()}
-	damage := m.disk.LosePower(may)
-	for _, kind := range [...]struct {
-		site   *site
-		done   bool
-		damage int
-	}{{&m.lostWriteSite, may.Lost, damage.Sectors}, {&m.tornWriteSite, may.Torn, damage.Torn}, {&m.lostNameSite, may.Undone, damage.Names}} {
-		if kind.done {
-			kind.site.recordOccurred()
-		}
-		if kind.done && kind.damage > 0 {
-			m.world.countObserved(kind.site.fault)
-		}
-	}
-	if m.secondPowerLoss = 0; may.Torn && damage.Torn > 0 {
-		m.secondPowerLoss = drawSecondPowerLoss(m.tornWriteSite.draws())
-	}
-}
-
-// drawSecondPowerLoss draws whether the power fails again right after it has come back. By then the next process has
-// cut a torn record from its log, and written little over it. What it cut must not come back.
-func drawSecondPowerLoss(d draw.Draws) int {
-	if !d.Chance(draw.Million / 2) {
-		return 0
-	}
-	return 1 + d.Below(6)
+	m.secondPowerLoss = m.disk.CutPower()
 }
 
 // haltBatch stops the disk in the middle of a batch: before its write, or most often between the write and the sync, or

@@ -22,12 +22,12 @@ func atlasMember(t *testing.T, faults ...schedule.Fault) (*world, *member) {
 }
 
 // runFiveSeconds lets the run go on for five seconds.
-func (w *world) runFiveSeconds() { w.runUntil(w.now+5*second, func() bool { return false }) }
+func (w *world) runFiveSeconds() { w.runUntil(w.Now()+5*second, func() bool { return false }) }
 
 // losePowerAndReturn makes a member lose power, and waits until it has restarted or stays out.
 func (w *world) losePowerAndReturn(m *member) {
 	m.losePower()
-	w.runUntil(w.now+60*second, func() bool { return m.up() || m.lostReason != "" })
+	w.runUntil(w.Now()+60*second, func() bool { return m.up() || m.lostReason != "" })
 }
 
 // lastSector returns where the log on a member's disk ends: the newest segment in use, and the sector of its last
@@ -56,13 +56,13 @@ func lastSector(m *member) (name string, sector int) {
 // log, and the others send it what it lacks.
 func TestRottenMemberIsRepaired(t *testing.T) {
 	w, m := atlasMember(t)
-	w.runUntil(w.now+500*millisecond, func() bool { return false })
+	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
 	name, last := lastSector(m)
 	rotSector(m, name, last-4) // which no snapshot stands for yet
 	chosen := len(w.judge.committed)
 	w.losePowerAndReturn(m)
 	require.True(t, m.up(), m.lostReason)
-	require.NotZero(t, w.counts[schedule.BitRot].Observed)
+	require.NotZero(t, w.Count(schedule.BitRot).Observed)
 	require.NotNil(t, w.judge.view(m).damagedLog)
 	require.True(t, m.lacksLogPart())
 	w.runFiveSeconds()
@@ -79,7 +79,7 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 // demand it.
 func TestIsolatedMemberNeedNotBeRepaired(t *testing.T) {
 	w, m := atlasMember(t)
-	w.runUntil(w.now+500*millisecond, func() bool { return false })
+	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
 	w.judge.goal = w.judge.last()
 	w.nemesis.breakForGood(m, mute)
 	name, last := lastSector(m)
@@ -118,7 +118,7 @@ func TestMemberWithoutItsIdentityStaysOut(t *testing.T) {
 
 // destroyLog destroys the whole log of a member, which then loses power.
 func (w *world) destroyLog(m *member) {
-	w.runUntil(w.now+500*millisecond, func() bool { return false })
+	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
 	names, err := m.disk.List()
 	must(err)
 	for _, name := range names {
@@ -181,7 +181,7 @@ func TestMemberInDoubtIsJudgedByWhatItPromised(t *testing.T) {
 // A member whose snapshots can't be read starts without any state, and gets a snapshot from the leader.
 func TestMemberWithoutASnapshotIsGivenOne(t *testing.T) {
 	w, m := atlasMember(t)
-	w.runUntil(w.now+500*millisecond, func() bool { return false })
+	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
 	names, err := m.disk.List()
 	must(err)
 	for _, name := range names {
@@ -254,10 +254,10 @@ func TestMisdirectedWriteIsMissed(t *testing.T) {
 	w, m := atlasMember(t)
 	require.True(t, m.misdirect(draw.New(1, "misdirect")))
 	require.False(t, m.damaged())
-	w.runUntil(w.now+30*second, func() bool { return m.damaged() })
+	w.runUntil(w.Now()+30*second, func() bool { return m.damaged() })
 	require.True(t, m.up())
 	w.losePowerAndReturn(m)
-	require.NotZero(t, w.counts[schedule.Misdirected].Observed)
+	require.NotZero(t, w.Count(schedule.Misdirected).Observed)
 	w.runFiveSeconds()
 	require.True(t, m.lostReason != "" || !m.lacksLogPart())
 }
@@ -267,7 +267,7 @@ func TestMisdirectedWriteIsMissed(t *testing.T) {
 func TestRotSparesMisdirectedWrites(t *testing.T) {
 	w, m := atlasMember(t)
 	require.True(t, m.misdirect(draw.New(1, "misdirect")))
-	w.runUntil(w.now+30*second, func() bool { return m.damaged() })
+	w.runUntil(w.Now()+30*second, func() bool { return m.damaged() })
 	d, spared := draw.New(1, "rot"), 0
 	for range 3000 {
 		if !m.rot(d) {
@@ -288,7 +288,7 @@ func TestWipedMemberStaysOut(t *testing.T) {
 	w.runFiveSeconds()
 	require.Contains(t, m.lostReason, "not the one that the cluster was formed with")
 	require.NotEqual(t, before, m.options().Incarnation)
-	require.EqualValues(t, 1, w.counts[schedule.Wipe].Observed)
+	require.EqualValues(t, 1, w.Count(schedule.Wipe).Observed)
 	require.False(t, m.wipe())
 }
 
@@ -347,14 +347,14 @@ func TestDiskFailureEndsTheProcess(t *testing.T) {
 	} {
 		for seed := range uint64(25) {
 			w, m := worldWith(t)
-			w.runUntil(w.now+time.Duration(seed)*100*millisecond, func() bool { return false })
+			w.runUntil(w.Now()+time.Duration(seed)*100*millisecond, func() bool { return false })
 			boot := m.boot
 			require.True(t, fail(m, draw.New(seed, "failure")))
-			w.runUntil(w.now+30*second, func() bool { return m.boot > boot })
+			w.runUntil(w.Now()+30*second, func() bool { return m.boot > boot })
 			require.False(t, m.up())
 			require.False(t, fail(m, draw.New(seed, "failure")))
-			require.EqualValues(t, 1, w.counts[fault].Observed, fault)
-			w.runUntil(w.now+30*second, m.up)
+			require.EqualValues(t, 1, w.Count(fault).Observed, fault)
+			w.runUntil(w.Now()+30*second, m.up)
 			require.True(t, m.up())
 			w.losePowerAndReturn(m)
 			require.True(t, m.up())
@@ -369,19 +369,19 @@ func TestFullDiskIsReportedAndRecovers(t *testing.T) {
 	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
 	require.False(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
 	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.now+19*second, func() bool { return m.full })
+	w.runUntil(w.Now()+19*second, func() bool { return m.full })
 	require.True(t, m.full)
-	require.EqualValues(t, 1, w.counts[schedule.FullDisk].Observed)
-	w.runUntil(w.now+19*second, func() bool { return m.recordLacksRoom })
+	require.EqualValues(t, 1, w.Count(schedule.FullDisk).Observed)
+	w.runUntil(w.Now()+19*second, func() bool { return m.recordLacksRoom })
 	require.True(t, m.recordLacksRoom, "in the end not even what must be kept finds room")
 	waiting := m.queue[0].Sequence
-	w.runUntil(w.now+second, func() bool { return false })
+	w.runUntil(w.Now()+second, func() bool { return false })
 	require.Len(t, w.judge.view(m).pending, 1, "what is tried again is not another record")
-	w.runUntil(w.now+40*second, func() bool { return m.fullUntil == 0 && !m.full })
+	w.runUntil(w.Now()+40*second, func() bool { return !m.disk.Filled() && !m.full })
 	require.False(t, m.full)
 	w.runFiveSeconds()
 	require.Greater(t, m.written, waiting)
-	require.EqualValues(t, 1, w.counts[schedule.FullDisk].Observed)
+	require.EqualValues(t, 1, w.Count(schedule.FullDisk).Observed)
 	require.True(t, m.up())
 }
 
@@ -391,12 +391,12 @@ func TestCommitWithoutRoomIsRepeated(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.fill(schedule.FullCOWDisk, 20*second, draw.New(1, "fill")))
 	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.now+19*second, func() bool { return m.commitLacksRoom })
+	w.runUntil(w.Now()+19*second, func() bool { return m.commitLacksRoom })
 	require.True(t, m.commitLacksRoom && m.full)
-	require.EqualValues(t, 1, w.counts[schedule.FullCOWDisk].Observed)
+	require.EqualValues(t, 1, w.Count(schedule.FullCOWDisk).Observed)
 	boot, starved := m.boot, m.written
 	require.Greater(t, starved, m.durable)
-	w.runUntil(w.now+40*second, func() bool { return m.fullUntil == 0 && !m.full })
+	w.runUntil(w.Now()+40*second, func() bool { return !m.disk.Filled() && !m.full })
 	require.GreaterOrEqual(t, m.durable, starved)
 	require.Equal(t, boot, m.boot)
 	w.losePowerAndReturn(m)
@@ -408,10 +408,10 @@ func TestFullDiskIsAskedForRoomAgain(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
 	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.now+19*second, func() bool { return m.full && !m.recordLacksRoom })
+	w.runUntil(w.Now()+19*second, func() bool { return m.full && !m.recordLacksRoom })
 	require.True(t, m.full)
 	m.endDiskFaults()
-	w.runUntil(w.now+2*roomInterval, func() bool { return !m.full })
+	w.runUntil(w.Now()+2*roomInterval, func() bool { return !m.full })
 	require.False(t, m.full)
 }
 
@@ -420,10 +420,10 @@ func TestFullDiskDelaysTheStart(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
 	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.now+19*second, func() bool { return m.recordLacksRoom })
+	w.runUntil(w.Now()+19*second, func() bool { return m.recordLacksRoom })
 	boot := m.boot
 	m.kill(millisecond)
-	w.runUntil(w.now+40*second, func() bool { return m.up() && m.fullUntil == 0 })
+	w.runUntil(w.Now()+40*second, func() bool { return m.up() && !m.disk.Filled() })
 	require.True(t, m.up())
 	require.Greater(t, m.boot, boot+1, "it took more than one")
 }
@@ -438,20 +438,20 @@ func TestPowerLossHasOnlyEnabledFaults(t *testing.T) {
 				m.leaveUnsynced()
 				m.crashDisk()
 				m.stopProcess(millisecond)
-				w.runUntil(w.now+second, m.up)
+				w.runUntil(w.Now()+second, m.up)
 			}
 		}
 		return w
 	}
 	w := taken()
 	for _, f := range kinds {
-		require.Zero(t, w.counts[f])
+		require.Zero(t, w.Count(f))
 	}
 	w = taken(kinds...)
 	for _, f := range kinds {
-		require.GreaterOrEqual(t, w.counts[f].Injected, uint64(100))
-		require.NotZero(t, w.counts[f].Observed, f)
-		require.Less(t, w.counts[f].Observed, w.counts[f].Injected)
+		require.GreaterOrEqual(t, w.Count(f).Injected, uint64(100))
+		require.NotZero(t, w.Count(f).Observed, f)
+		require.Less(t, w.Count(f).Observed, w.Count(f).Injected)
 	}
 }
 
@@ -464,7 +464,7 @@ func TestPowerFailsAgainAfterATornWrite(t *testing.T) {
 			m.crashDisk()
 			operation, boot := m.secondPowerLoss, m.boot
 			m.stopProcess(millisecond)
-			w.runUntil(w.now+20*second, func() bool { return m.up() && m.secondPowerLoss == 0 })
+			w.runUntil(w.Now()+20*second, func() bool { return m.up() && m.secondPowerLoss == 0 })
 			if operation > 0 {
 				require.Greater(t, m.boot, boot+1, "it was down twice")
 				failures++

@@ -6,6 +6,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Faults that strike leaders at critical moments. Figure 8 of the Raft paper needs three leaders in a row: the first
@@ -18,17 +19,17 @@ func (n *nemesis) onElected(m *member) {
 	w := n.world
 	w.checkTokensAt(m)
 	n.dropStaleConnections(m)
-	if !m.strikeSite.occurs() {
+	if !m.strikeSite.Occurs() {
 		return
 	}
-	d, k := m.strikeSite.draws(), &w.knobs
+	d, k := m.strikeSite.Draws(), &w.knobs
 	confined := d.Chance(3 * draw.Million / 4)
-	soon := d.Exponential(draw.Pick(d, k.minDelay+k.meanDelay, k.syncTime, 4*(k.syncTime+k.meanDelay), k.heartbeat))
+	soon := d.Exponential(draw.Pick(d, k.MinDelay+k.MeanDelay, k.syncTime, 4*(k.syncTime+k.MeanDelay), k.heartbeat))
 	some, others, lasts := d.Uint64(), d.Uint64(), n.drawOutage(d)
-	m.strikeSite.recordOccurred()
-	w.agenda.Add(w.now+soon, event{kind: leaderStruck, place: int32(m.place), boot: m.boot, number: d.Uint64()})
+	m.strikeSite.RecordOccurred()
+	w.Plan(w.Now()+soon, environment.Event{Kind: leaderStruck, Place: int32(m.place), Boot: m.boot, Number: d.Uint64()})
 	if confined {
-		w.tell("server %d, just elected, is heard by few for %v", m.id, lasts)
+		w.Tell("server %d, just elected, is heard by few for %v", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, some|others, lasts) // one member in four hears it
 	}
 }
@@ -37,26 +38,26 @@ func (n *nemesis) onElected(m *member) {
 func (n *nemesis) strikeLeader(m *member, choice uint64) {
 	w, d := n.world, draw.Named(draw.Digest(choice))
 	how, lasts := d.Below(4), n.drawOutage(d)
-	if w.healed || !m.up() || m.paused {
+	if w.Healed() || !m.up() || m.paused {
 		return
 	}
 	if m.server.Node().Role() == raft.Leader {
-		w.countObserved(schedule.LeaderStruck)
+		w.CountObserved(schedule.LeaderStruck)
 	}
 	switch how {
 	case 0:
-		w.tell("server %d is killed, soon after its election", m.id)
+		w.Tell("server %d is killed, soon after its election", m.id)
 		m.kill(5*millisecond + d.Exponential(w.knobs.election))
 	case 1:
-		w.tell("server %d loses power, soon after its election", m.id)
+		w.Tell("server %d loses power, soon after its election", m.id)
 		m.losePower()
 	case 2:
-		w.tell("server %d is cut off for %v, soon after its election", m.id, lasts)
+		w.Tell("server %d is cut off for %v, soon after its election", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, ^uint64(0), lasts)
 	case 3:
-		w.tell("server %d is paused for %v, soon after its election", m.id, lasts)
+		w.Tell("server %d is paused for %v, soon after its election", m.id, lasts)
 		m.pause()
-		w.agenda.Add(w.now+lasts, event{kind: memberResumes, place: int32(m.place), boot: m.boot})
+		w.Plan(w.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.boot})
 	}
 }
 
@@ -64,12 +65,12 @@ func (n *nemesis) strikeLeader(m *member, choice uint64) {
 // then lets no member hear the leader for a while. The followers must have what the leader has committed, and must keep
 // it.
 func (n *nemesis) onFirstCommit(m *member) {
-	if !m.muteSite.occurs() || len(n.world.members) == 1 {
+	if !m.muteSite.Occurs() || len(n.world.members) == 1 {
 		return
 	}
-	lasts := n.drawOutage(m.muteSite.draws())
-	m.muteSite.recordOccurred()
-	n.world.tell("server %d is not heard by other servers for %v, just as it commits", m.id, lasts)
+	lasts := n.drawOutage(m.muteSite.Draws())
+	m.muteSite.RecordOccurred()
+	n.world.Tell("server %d is not heard by other servers for %v, just as it commits", m.id, lasts)
 	n.muteMember(schedule.LeaderMuted, m, ^uint64(0), lasts)
 }
 
@@ -82,11 +83,11 @@ func (n *nemesis) drawOutage(d draw.Draws) time.Duration {
 // muteMember keeps some members from hearing another one, so that its entries reach few of them or none. Unheard has a
 // bit for each place.
 func (n *nemesis) muteMember(f schedule.Fault, m *member, unheard uint64, lasts time.Duration) {
-	a := partition{fault: f, until: n.world.now + lasts}
+	a := environment.Partition{Fault: f, Until: n.world.Now() + lasts}
 	for _, other := range n.world.members {
 		if other != m && unheard>>other.place&1 == 1 {
-			a.pairs = append(a.pairs, [2]int{m.place, other.place})
+			a.Pairs = append(a.Pairs, [2]int{m.place, other.place})
 		}
 	}
-	n.beginPartition(a)
+	n.world.Network.BeginPartition(a)
 }

@@ -14,9 +14,9 @@ import (
 // come only when a test makes them.
 func worldWith(t *testing.T, faults ...schedule.Fault) (*world, *member) {
 	w := newWorld(small(1))
-	w.knobs.enabled = [schedule.Faults]bool{}
+	w.knobs.Enabled = [schedule.Faults]bool{}
 	for _, f := range faults {
-		w.knobs.enabled[f], w.knobs.chance[f] = true, draw.Million
+		w.knobs.Enabled[f], w.knobs.Chance[f] = true, draw.Million
 		w.knobs.every[f] = 1000 * second // attacks come when a test makes them
 	}
 	w.begin()
@@ -30,7 +30,7 @@ func worldWith(t *testing.T, faults ...schedule.Fault) (*world, *member) {
 func TestLeaderIsMutedAtItsFirstCommit(t *testing.T) {
 	w, first := worldWith(t, schedule.LeaderMuted)
 	before := w.judge.view(first).commitAtElection
-	w.runUntil(30*second, func() bool { return w.counts[schedule.LeaderMuted].Injected > 0 })
+	w.runUntil(30*second, func() bool { return w.Count(schedule.LeaderMuted).Injected > 0 })
 	require.Greater(t, first.server.Node().Status().Commit, before)
 	w.runUntil(30*second, func() bool { return w.leader() != first })
 	for _, other := range w.members {
@@ -39,22 +39,22 @@ func TestLeaderIsMutedAtItsFirstCommit(t *testing.T) {
 		}
 	}
 	w.runUntil(30*second, func() bool { return w.leader() != nil && w.leader() != first })
-	require.NotZero(t, w.counts[schedule.LeaderMuted].Observed)
+	require.NotZero(t, w.Count(schedule.LeaderMuted).Observed)
 }
 
 // When a process is killed, its machine closes its connections. When the machine loses power, they are not closed.
 func TestOnlyKilledProcessesCloseConnections(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerExit)
 	leader.losePower()
-	require.Zero(t, w.counts[schedule.PeerExit].Injected)
+	require.Zero(t, w.Count(schedule.PeerExit).Injected)
 	w, leader = worldWith(t, schedule.PeerExit)
 	follows := func(m *member) bool { return m.server.Node().Status().Leader == leader.id }
 	w.runUntil(30*second, func() bool { return follows(w.members[0]) && follows(w.members[1]) && follows(w.members[2]) })
 	leader.kill(10 * second)
-	require.EqualValues(t, 4, w.counts[schedule.PeerExit].Injected)
-	w.runUntil(30*second, func() bool { return w.counts[schedule.PeerExit].Observed > 0 && w.leader() != nil })
-	require.NotZero(t, w.counts[schedule.PeerExit].Observed)
-	require.Less(t, w.now, w.knobs.election+second)
+	require.EqualValues(t, 4, w.Count(schedule.PeerExit).Injected)
+	w.runUntil(30*second, func() bool { return w.Count(schedule.PeerExit).Observed > 0 && w.leader() != nil })
+	require.NotZero(t, w.Count(schedule.PeerExit).Observed)
+	require.Less(t, w.Now(), w.knobs.election+second)
 }
 
 // A member that is cut off does not learn that a connection was closed.
@@ -62,10 +62,10 @@ func TestClosedConnectionIsNotHeardAcrossAPartition(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerReset)
 	w.nemesis.muteMember(schedule.Isolation, leader, ^uint64(0), second)
 	w.nemesis.strikeNow(leader, schedule.PeerReset)
-	require.Zero(t, w.counts[schedule.PeerReset].Injected)
+	require.Zero(t, w.Count(schedule.PeerReset).Injected)
 	w, leader = worldWith(t, schedule.PeerReset)
 	w.nemesis.strikeNow(leader, schedule.PeerReset)
-	require.NotZero(t, w.counts[schedule.PeerReset].Injected)
+	require.NotZero(t, w.Count(schedule.PeerReset).Injected)
 	require.Equal(t, raft.Leader, leader.server.Node().Role(), "both ends live on")
 }
 
@@ -73,12 +73,12 @@ func TestClosedConnectionIsNotHeardAcrossAPartition(t *testing.T) {
 // followers' earlier answers still arrive.
 func TestDelayedLeaderLeadsBesideItsSuccessor(t *testing.T) {
 	w, leader := worldWith(t, schedule.ClockFreeze)
-	began := w.now
+	began := w.Now()
 	require.True(t, w.nemesis.delaySlowLeader(w.nemesis.aim(&schedule.Strike{Fault: schedule.ClockFreeze, Number: 1, Server: int(leader.id)})))
 	w.runUntil(30*second, func() bool { return w.staleLeader() != nil })
 	require.Same(t, leader, w.staleLeader())
-	require.Less(t, w.now, began+w.network.peer((leader.place+1)%5, leader.place).delay, "there is a successor before the answers have come")
-	require.NotZero(t, w.counts[schedule.ClockFreeze].Observed)
+	require.Less(t, w.Now(), began+w.Network.PeerDelay((leader.place+1)%5, leader.place), "there is a successor before the answers have come")
+	require.NotZero(t, w.Count(schedule.ClockFreeze).Observed)
 	w.runUntil(30*second, func() bool { return w.staleLeader() == nil })
 	require.NotSame(t, leader, w.leader())
 }
@@ -91,6 +91,6 @@ func (n *nemesis) strikeNow(m *member, f schedule.Fault) bool {
 
 // planNow makes a strike plan number 0, due at once.
 func (n *nemesis) planNow(s schedule.Strike) {
-	s.At = schedule.Duration(n.world.now)
+	s.At = schedule.Duration(n.world.Now())
 	n.plans[0] = []schedule.Strike{s}
 }

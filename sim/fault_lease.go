@@ -3,6 +3,7 @@ package sim
 import (
 	"lockd/raft"
 	"lockd/schedule"
+	"lockd/sim/internal/environment"
 )
 
 // Situations that a leader's lease must survive, and that chance brings about too rarely: a leader that hands over and
@@ -15,7 +16,7 @@ func (n *nemesis) cutOffOldLeader(a *attack) {
 	if !w.knobs.attacksLeases || m.server.Node().Role() != raft.Leader || !a.draws.Chance(800_000) {
 		return
 	}
-	w.tell("server %d hears no other server from now on", m.id)
+	w.Tell("server %d hears no other server from now on", m.id)
 	n.isolate(schedule.Handover, m, nil, false)
 }
 
@@ -29,16 +30,15 @@ func (n *nemesis) delayLeader(a *attack) bool {
 	timeout := k.timeout(len(w.members))
 	lag := a.draws.Between(timeout/4, 3*timeout/4)
 	heard := lag + a.draws.Between(0, timeout)
-	w.tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
-	muted := partition{fault: schedule.SlowLink, begins: w.now + heard, until: w.now + heard + 3*timeout}
+	w.Tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
+	muted := environment.Partition{Fault: schedule.SlowLink, Begins: w.Now() + heard, Until: w.Now() + heard + 3*timeout}
 	for other := range w.members {
 		if other != m.place {
-			incoming := w.network.peer(other, m.place)
-			incoming.delayedUntil, incoming.delay = muted.until, lag
-			muted.pairs = append(muted.pairs, [2]int{m.place, other})
+			w.Network.DelayPeer(other, m.place, muted.Until, lag)
+			muted.Pairs = append(muted.Pairs, [2]int{m.place, other})
 		}
 	}
-	n.beginPartition(muted)
+	n.world.Network.BeginPartition(muted)
 	return true
 }
 
@@ -51,12 +51,12 @@ func (n *nemesis) killPromisedVoter(a *attack) bool {
 		return false
 	}
 	other := n.thirdMember(leader, voter)
-	w.tell("server %d is cut off from server %d, which leads", other.id, leader.id)
-	w.network.closePeer(leader.place, other.place, schedule.Kill, w.knobs.minDelay)
+	w.Tell("server %d is cut off from server %d, which leads", other.id, leader.id)
+	w.Network.ClosePeer(leader.place, other.place, schedule.Kill, w.knobs.MinDelay)
 	n.isolate(schedule.Kill, leader, other, true)
 	timeout := w.knobs.timeout(len(w.members))
 	soon := timeout/2 + a.draws.Between(0, 2*timeout/5)
-	w.agenda.Add(w.now+soon, event{kind: voterKilled, place: int32(voter.place), from: int32(leader.place), boot: voter.boot})
+	w.Plan(w.Now()+soon, environment.Event{Kind: voterKilled, Place: int32(voter.place), From: int32(leader.place), Boot: voter.boot})
 	return true
 }
 
@@ -73,10 +73,10 @@ func (n *nemesis) thirdMember(leader, voter *member) *member {
 // killVoterNow carries out the second half: the voter is killed, and the leader is cut off.
 func (n *nemesis) killVoterNow(voter, leader *member) {
 	w := n.world
-	if w.healed || voter.paused {
+	if w.Healed() || voter.paused {
 		return
 	}
-	w.tell("server %d is killed, just when server %d is cut off from all", voter.id, leader.id)
+	w.Tell("server %d is killed, just when server %d is cut off from all", voter.id, leader.id)
 	n.isolate(schedule.Kill, leader, nil, true)
 	voter.kill(millisecond)
 }
@@ -85,7 +85,7 @@ func (n *nemesis) killVoterNow(voter, leader *member) {
 // served by the new leader, and ask the old one whether their tokens are valid.
 func (n *nemesis) dropStaleConnections(elected *member) {
 	w := n.world
-	if !w.knobs.attacksLeases || w.healed {
+	if !w.knobs.attacksLeases || w.Healed() {
 		return
 	}
 	for _, m := range w.members {
@@ -93,7 +93,7 @@ func (n *nemesis) dropStaleConnections(elected *member) {
 			continue
 		}
 		for client := range w.clients {
-			w.network.breakLink(client, m.place, w.knobs.minDelay, w.knobs.minDelay)
+			w.Network.BreakLink(client, m.place, w.knobs.MinDelay, w.knobs.MinDelay)
 		}
 	}
 }
@@ -101,15 +101,15 @@ func (n *nemesis) dropStaleConnections(elected *member) {
 // isolate keeps a member from hearing another one (nil: all others) for two election timeouts. If both is set, the
 // others don't hear it either.
 func (n *nemesis) isolate(f schedule.Fault, m, from *member, both bool) {
-	cut := partition{fault: f, until: n.world.now + 2*n.world.knobs.timeout(len(n.world.members))}
+	cut := environment.Partition{Fault: f, Until: n.world.Now() + 2*n.world.knobs.timeout(len(n.world.members))}
 	for _, other := range n.world.members {
 		if other == m || from != nil && other != from {
 			continue
 		}
-		cut.pairs = append(cut.pairs, [2]int{other.place, m.place})
+		cut.Pairs = append(cut.Pairs, [2]int{other.place, m.place})
 		if both {
-			cut.pairs = append(cut.pairs, [2]int{m.place, other.place})
+			cut.Pairs = append(cut.Pairs, [2]int{m.place, other.place})
 		}
 	}
-	n.beginPartition(cut)
+	n.world.Network.BeginPartition(cut)
 }

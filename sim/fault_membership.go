@@ -75,7 +75,7 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 	if removed := some(append(inside, learners...)); removes {
 		change.Remove = memberIDs(removed)
 	}
-	w.tell("server %d is asked to add %v, promote %v and remove %v", m.id, memberIDs(change.Add), change.Promote, change.Remove)
+	w.Tell("server %d is asked to add %v, promote %v and remove %v", m.id, memberIDs(change.Add), change.Promote, change.Remove)
 	m.lastCall++
 	m.step(server.Call{ID: m.lastCall, Request: server.ChangeMembers{Change: change}})
 }
@@ -93,8 +93,8 @@ func has(list []raft.Member, id raft.ID) bool {
 // node.
 func (m *member) replaceDisk() {
 	w := m.world
-	w.tell("server %d, which does not belong to the cluster, gets a new disk", m.id)
-	w.countObserved(schedule.Members)
+	w.Tell("server %d, which does not belong to the cluster, gets a new disk", m.id)
+	w.CountObserved(schedule.Members)
 	w.hit(nodeReplaced)
 	m.disk.Wipe()
 	m.rottenFiles = nil

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"lockd/schedule"
 	"lockd/sim/draw"
 )
@@ -16,8 +18,8 @@ func (n *nemesis) slowLink(a *attack) bool {
 	if n.delayLeader(a) {
 		return true
 	}
-	w.tell("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
-	w.network.peer(a.member.place, to).slowUntil = w.now + a.lasts
+	w.Tell("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
+	w.Network.SlowPeer(a.member.place, to, w.Now()+a.lasts)
 	return true
 }
 
@@ -28,13 +30,13 @@ func (n *nemesis) slowClient(a *attack) bool {
 	// Slow enough that calls are repeated before their answers come, but not so slow that the lease runs out first.
 	lag := a.draws.Between(10*millisecond, draw.Pick(a.draws, 100*millisecond, k.ttlLow/8, k.ttlLow/2))
 	silences, away := a.draws.Chance(draw.Million/2), a.draws.Exponential(k.ttlHigh)
-	side := &w.network.side[a.client.place]
-	side.slowUntil, side.delay, side.deadUntil = w.now+a.lasts, lag, 0
-	w.tell("messages to and from client %d take %v longer for %v", a.client.place+1, lag, a.lasts)
+	until, deadUntil := w.Now()+a.lasts, time.Duration(0)
+	w.Tell("messages to and from client %d take %v longer for %v", a.client.place+1, lag, a.lasts)
 	if silences {
-		side.deadUntil = side.slowUntil + k.ttlLow + away
-		w.tell("after that nothing gets through for %v", side.deadUntil-side.slowUntil)
+		deadUntil = until + k.ttlLow + away
+		w.Tell("after that nothing gets through for %v", deadUntil-until)
 	}
+	w.Network.SlowClient(a.client.place, lag, until, deadUntil)
 	return true
 }
 
@@ -44,13 +46,13 @@ func (n *nemesis) resetPeer(a *attack) bool {
 	chosen, all, closed := a.draws.Uint64(), a.draws.Chance(draw.Million/2), false
 	a.recordMember()
 	for to := range w.members {
-		delay := w.knobs.minDelay + a.draws.Exponential(w.knobs.meanDelay)
+		delay := w.knobs.MinDelay + a.draws.Exponential(w.knobs.MeanDelay)
 		if m.up() && to != m.place && (all || chosen>>to&1 == 1) {
-			closed = w.network.closePeer(m.place, to, schedule.PeerReset, delay) || closed
+			closed = w.Network.ClosePeer(m.place, to, schedule.PeerReset, delay) || closed
 		}
 	}
 	if closed {
-		w.tell("connections on which server %d sends are closed", m.id)
+		w.Tell("connections on which server %d sends are closed", m.id)
 	}
 	return closed
 }

@@ -5,6 +5,7 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 func (n *nemesis) powerLoss(a *attack) bool {
@@ -12,8 +13,8 @@ func (n *nemesis) powerLoss(a *attack) bool {
 	if !a.member.up() {
 		return false
 	}
-	n.world.tell("server %d loses power", a.member.id)
-	n.world.countObserved(schedule.PowerLoss)
+	n.world.Tell("server %d loses power", a.member.id)
+	n.world.CountObserved(schedule.PowerLoss)
 	a.member.losePower()
 	return true
 }
@@ -23,11 +24,11 @@ func (n *nemesis) kill(a *attack) bool {
 	if !a.member.up() {
 		return false
 	}
-	n.world.countObserved(schedule.Kill)
+	n.world.CountObserved(schedule.Kill)
 	if n.killPromisedVoter(a) {
 		return true
 	}
-	n.world.tell("server %d is killed", a.member.id)
+	n.world.Tell("server %d is killed", a.member.id)
 	a.member.kill(a.member.downtime())
 	return true
 }
@@ -54,25 +55,25 @@ func (n *nemesis) pause(a *attack) bool {
 	if !m.up() || m.paused {
 		return false
 	}
-	w.tell("server %d is paused for %v", m.id, a.lasts)
+	w.Tell("server %d is paused for %v", m.id, a.lasts)
 	m.pause()
-	w.agenda.Add(w.now+a.lasts, event{kind: memberResumes, place: int32(m.place), boot: m.boot})
+	w.Plan(w.Now()+a.lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.boot})
 	return true
 }
 
 func (n *nemesis) slowNode(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
-	n.world.tell("everything at server %d is slow for %v", a.member.id, a.lasts)
-	a.member.slowUntil = n.world.now + a.lasts
+	n.world.Tell("everything at server %d is slow for %v", a.member.id, a.lasts)
+	a.member.slowUntil = n.world.Now() + a.lasts
 	return true
 }
 
 func (n *nemesis) slowDisk(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
-	n.world.tell("the disk of server %d is slow for %v", a.member.id, a.lasts)
-	a.member.slowDiskUntil = n.world.now + a.lasts
+	n.world.Tell("the disk of server %d is slow for %v", a.member.id, a.lasts)
+	a.member.slowDiskUntil = n.world.Now() + a.lasts
 	return true
 }
 
@@ -83,10 +84,10 @@ func (n *nemesis) handOver(a *attack) bool {
 		return false
 	}
 	if m.server.Node().Role() == raft.Leader {
-		n.world.countObserved(schedule.Handover)
-		n.world.tell("server %d is asked to hand leadership over", m.id)
+		n.world.CountObserved(schedule.Handover)
+		n.world.Tell("server %d is asked to hand leadership over", m.id)
 	}
-	m.troubledAt = n.world.now
+	m.troubledAt = n.world.Now()
 	n.cutOffOldLeader(a)
 	m.lastCall++
 	m.step(server.Call{ID: m.lastCall, Request: server.Transfer{}})
@@ -107,7 +108,7 @@ func (n *nemesis) pauseClient(a *attack) bool {
 		return false
 	}
 	if a.Amount != 0 {
-		n.world.tell("client %d will be paused for %v after its next renewal", c.place+1, a.lasts)
+		n.world.Tell("client %d will be paused for %v after its next renewal", c.place+1, a.lasts)
 		c.pauseAtRenewal = a.lasts
 		return true
 	}
@@ -117,28 +118,11 @@ func (n *nemesis) pauseClient(a *attack) bool {
 
 func (n *nemesis) crashClient(a *attack) bool {
 	a.recordClient()
-	if !a.client.running() {
+	if !a.client.Running() {
 		return false
 	}
-	n.world.countObserved(schedule.ClientCrash)
-	n.world.tell("client %d crashes", a.client.place+1)
+	n.world.CountObserved(schedule.ClientCrash)
+	n.world.Tell("client %d crashes", a.client.place+1)
 	a.client.crash()
 	return true
-}
-
-// announceDeath closes the connections from a member whose process has ended. Each other member learns of it after a
-// delay of its own.
-func (n *nemesis) announceDeath(dead *member) {
-	w := n.world
-	for to := range w.members {
-		if to == dead.place {
-			continue
-		}
-		if exit := &w.network.peer(dead.place, to).exitSite; exit.occurs() {
-			delay := w.knobs.minDelay + exit.draws().Exponential(w.knobs.meanDelay)
-			if w.network.closePeer(dead.place, to, schedule.PeerExit, delay) {
-				exit.recordOccurred()
-			}
-		}
-	}
 }

@@ -34,10 +34,10 @@ func (k *knobs) rollBackOften(d draw.Draws) {
 	k.useProduction()
 	k.enable(d, []time.Duration{second, 3 * second}, schedule.Rollback, schedule.Kill, schedule.Isolation)
 	for _, f := range [...]schedule.Fault{schedule.Duplicate, schedule.Straggler} {
-		k.enabled[f], k.chance[f] = true, 50_000
+		k.Enabled[f], k.Chance[f] = true, 50_000
 	}
 	for f, is := range destroys {
-		k.enabled[f] = k.enabled[f] && !is
+		k.Enabled[f] = k.Enabled[f] && !is
 	}
 }
 
@@ -60,7 +60,7 @@ func (n *nemesis) rollBack(a *attack) bool {
 		m.diskCopy = &diskCopy{files: m.readFiles(), term: v.durable.term, vote: v.durable.vote}
 		return true
 	}
-	n.world.tell("the disk of server %d is replaced by an old copy", m.id)
+	n.world.Tell("the disk of server %d is replaced by an old copy", m.id)
 	v.rollback = &rollback{had: v.durable.clone(), unread: true}
 	m.kill(m.downtime())
 	m.restoreCopy()
@@ -137,7 +137,7 @@ func (j *judge) checkRepairAnnounced(leader *member, to raft.ID, a *raft.Append)
 func (j *judge) noteRollbackMark(m *member) {
 	if r := j.view(m).rollback; r != nil && !r.marked {
 		r.marked = true
-		j.world.countObserved(schedule.Rollback)
+		j.world.CountObserved(schedule.Rollback)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Rolling upgrades. In some runs the members begin with programs of different versions, and an operator installs other
@@ -18,15 +19,15 @@ import (
 // program is the lockd that is installed at a member.
 type program struct {
 	supports    lockfsm.Version
-	upgradeSite site // first: is the installed program old? Then: is it replaced by an old one during an Upgrade?
+	upgradeSite environment.Site // first: is the installed program old? Then: is it replaced by an old one during an Upgrade?
 	// supportedUntil is, for each version, when a process last ran here that supported it.
 	supportedUntil [lockfsm.Newest + 1]time.Duration
 }
 
 func (w *world) newProgram(place int) program {
-	p := program{supports: lockfsm.Newest, upgradeSite: w.site(schedule.Upgrade, place, nowhere)}
-	if p.upgradeSite.occurs() {
-		p.upgradeSite.recordOccurred()
+	p := program{supports: lockfsm.Newest, upgradeSite: w.Site(schedule.Upgrade, place, environment.Nowhere)}
+	if p.upgradeSite.Occurs() {
+		p.upgradeSite.RecordOccurred()
 		p.supports = lockfsm.Oldest
 	}
 	return p
@@ -36,15 +37,15 @@ func (w *world) newProgram(place int) program {
 func (k *knobs) drawUpgrades(c Config) {
 	d := draw.New(c.Seed, "upgrades")
 	some := d.Chance(draw.Million / 4)
-	k.chance[schedule.Upgrade] = draw.Pick(d, 300_000, 700_000, draw.Million)
+	k.Chance[schedule.Upgrade] = draw.Pick(d, 300_000, 700_000, draw.Million)
 	k.every[schedule.Upgrade] = draw.Pick(d, 300*millisecond, second, 3*second)
 	switch c.Profile {
 	case Default, Swarm, MembersChange, Hold:
-		k.enabled[schedule.Upgrade] = some && k.enabled != [schedule.Faults]bool{}
+		k.Enabled[schedule.Upgrade] = some && k.Enabled != [schedule.Faults]bool{}
 	case Far: // old programs measure no delays, and can't elect a leader over long links
-		k.enabled[schedule.Upgrade] = some && k.farthest(mostMembers) <= 40*millisecond
+		k.Enabled[schedule.Upgrade] = some && k.farthest(environment.MaxMembers) <= 40*millisecond
 	case Versions:
-		k.enabled[schedule.Upgrade] = true
+		k.Enabled[schedule.Upgrade] = true
 	}
 }
 
@@ -60,7 +61,7 @@ func (n *nemesis) installProgram(a *attack) bool {
 		}
 	}
 	if version := lockfsm.Version(a.Amount); version != m.supports && m.up() && version <= lockfsm.Newest {
-		n.world.tell("server %d gets a program that supports version %d", m.id, version)
+		n.world.Tell("server %d gets a program that supports version %d", m.id, version)
 		m.kill(m.downtime())
 		m.supports = version
 		return true
@@ -73,13 +74,13 @@ func (n *nemesis) installProgram(a *attack) bool {
 func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	var struck *member
 	for _, m := range n.world.members {
-		if m.upgradeSite.occurs() && struck == nil && m != leader && m.up() && m.supports > lockfsm.Oldest {
+		if m.upgradeSite.Occurs() && struck == nil && m != leader && m.up() && m.supports > lockfsm.Oldest {
 			struck = m
 		}
 	}
 	if struck != nil {
-		struck.upgradeSite.recordOccurred()
-		n.world.tell("server %d gets an old program while server %d proposes a version that it can't read", struck.id, leader.id)
+		struck.upgradeSite.RecordOccurred()
+		n.world.Tell("server %d gets an old program while server %d proposes a version that it can't read", struck.id, leader.id)
 		struck.kill(millisecond + struck.processDraws.Exponential(5*millisecond))
 		struck.supports = lockfsm.Oldest
 	}
@@ -96,7 +97,7 @@ func (p *program) noteSupported(now time.Duration) {
 func (m *member) noteMixedVersions() {
 	for _, other := range m.world.members {
 		if other.up() && other.supports != m.supports {
-			m.world.countObserved(schedule.Upgrade)
+			m.world.CountObserved(schedule.Upgrade)
 			m.world.hit(clusterMixed)
 			return
 		}
@@ -112,9 +113,9 @@ func (m *member) outdated(err error) {
 	if outdated.Needed <= m.supports || outdated.Needed > lockfsm.Newest {
 		m.world.judge.fail(InForce, "server %d, whose program supports version %d, stops: %v", m.id, m.supports, err)
 	}
-	m.world.countObserved(schedule.Upgrade)
+	m.world.CountObserved(schedule.Upgrade)
 	m.world.hit(oldProgramRefused)
-	m.world.tell("server %d stops: %v", m.id, err)
+	m.world.Tell("server %d stops: %v", m.id, err)
 	m.kill(m.downtime())
 	m.supports = outdated.Needed
 }

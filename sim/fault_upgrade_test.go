@@ -9,6 +9,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
+	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
 
@@ -55,7 +56,7 @@ func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
 	other.kill(second)
 	require.Empty(t, agreed(), "it may have answered just before")
 	other.supports = lockfsm.Oldest
-	leader.firstInputAt = w.now + w.knobs.longest + second
+	leader.firstInputAt = w.Now() + w.knobs.longest + second
 	require.Equal(t, InForce, agreed())
 	other.supports = lockfsm.Newest
 	require.Equal(t, InForce, agreed(), "it is down, and nobody can say what comes back")
@@ -104,23 +105,22 @@ func TestMessagesBetweenVersions(t *testing.T) {
 	w.runUntil(second, func() bool { return w.members[0].up() && w.members[1].up() })
 	one, other := w.members[0], w.members[1]
 	require.Equal(t, lockfsm.Oldest, one.server.Machine().Version())
-	said := func() event {
+	said := func() environment.Event {
 		envelope := raft.Envelope{From: one.id, To: other.id, Message: &raft.Appended{Term: 1}}
-		w.network.send(one.place, envelope)
-		for _, more := w.agenda.Next(); more; _, more = w.agenda.Next() {
-			if e := w.agenda.Take(); e.kind == peerMessage {
-				require.Equal(t, wire.AppendEnvelope(nil, other.supports, envelope), e.bytes)
-				return e
-			}
-		}
-		panic("nothing was sent")
+		one.send(envelope)
+		var sent environment.Event
+		arrived := func() bool { return sent.Kind == environment.PeerMessage }
+		require.NoError(t, w.Run(environment.Never, arrived, func(e environment.Event) { sent = e }))
+		require.True(t, arrived(), "nothing was sent")
+		require.Equal(t, wire.AppendEnvelope(nil, other.supports, envelope), sent.Bytes)
+		return sent
 	}
 	late := said()
 	other.supports = lockfsm.Oldest
 	said()
 	other.handle(late)
 	require.True(t, other.up())
-	late.number = uint64(lockfsm.Newest)
+	late.Number = uint64(lockfsm.Newest)
 	other.handle(late)
 	require.False(t, other.up())
 	require.Equal(t, lockfsm.Newest, other.supports)

@@ -6,6 +6,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // The costly invariants are checked once in so many drains.
@@ -53,10 +54,10 @@ type memberView struct {
 	durable          shadow        // what its disk must hold
 	leaderClock      leaderClock
 	pending          []raft.Record
-	rollback         *rollback                 // nil: its disk lacks nothing because of one
-	acknowledged     [mostMembers]acknowledged // by each member
-	damagedLog       *damagedLog               // what its disk held, and has lost; nil: nothing
-	voteRequests     map[raft.ID]candidateLog  // the candidates that asked for its vote
+	rollback         *rollback                            // nil: its disk lacks nothing because of one
+	acknowledged     [environment.MaxMembers]acknowledged // by each member
+	damagedLog       *damagedLog                          // what its disk held, and has lost; nil: nothing
+	voteRequests     map[raft.ID]candidateLog             // the candidates that asked for its vote
 	stickiness       stickiness
 	promiseEnds      time.Duration // in true time: the lease that its previous process had promised
 	recordedLease    time.Duration // the longest lease that any of its records has had
@@ -117,7 +118,7 @@ func (j *judge) afterStep(m *member) {
 	node, v := m.server.Node(), j.view(m)
 	term := node.Term()
 	leads := node.Role() == raft.Leader && v.ledTerm == term
-	j.clusterAhead += v.leaderClock.step(j.world.now, m.now(), j.world.knobs.heartbeat, j.world.knobs.drift, leads)
+	j.clusterAhead += v.leaderClock.step(j.world.Now(), m.now(), j.world.knobs.heartbeat, j.world.knobs.drift, leads)
 	if term < v.term {
 		j.fail(Monotonic, "the term of server %d falls from %d to %d", m.id, v.term, term)
 	}
@@ -129,7 +130,7 @@ func (j *judge) afterStep(m *member) {
 		return
 	}
 	if v.ledTerm != term {
-		v.ledTerm, v.commitAtElection, v.ledSince = term, node.Status().Commit, j.world.now
+		v.ledTerm, v.commitAtElection, v.ledSince = term, node.Status().Commit, j.world.Now()
 		j.checkElected(m, term)
 		j.world.nemesis.onElected(m)
 	}
@@ -141,7 +142,7 @@ func (j *judge) afterStep(m *member) {
 
 // checkElected judges a new leader: it is the only one of its term, and its log has every committed entry.
 func (j *judge) checkElected(m *member, term raft.Term) {
-	j.world.tell("server %d leads term %d", m.id, term)
+	j.world.Tell("server %d leads term %d", m.id, term)
 	self := raft.Member{ID: m.id, Incarnation: m.incarnation()}
 	if other, led := j.leaders[term]; led && other != self {
 		j.fail(Election, "servers %d and %d both lead term %d", other.ID, m.id, term)
@@ -172,7 +173,7 @@ func (j *judge) noteProposed(m *member, entries []raft.Entry) {
 			continue // its time is not needed any more
 		}
 		if _, known := j.proposals[proposalID{e.Index, e.Term}]; !known {
-			j.proposals[proposalID{e.Index, e.Term}] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.world.now}
+			j.proposals[proposalID{e.Index, e.Term}] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.world.Now()}
 		}
 	}
 }
@@ -337,7 +338,7 @@ func (j *judge) noteStopped(m *member) {
 	j.noteLeadershipEnd(m)
 	v := j.view(m)
 	if until := v.stickiness.promise.end(); until != 0 {
-		v.promiseEnds = j.world.now + until - m.now()
+		v.promiseEnds = j.world.Now() + until - m.now()
 	}
 	clear(v.acknowledged[:])
 	v.term, v.commit, v.applied, v.role, v.removed, v.stickiness, v.voteRequests = 0, 0, 0, 0, 0, stickiness{}, nil
@@ -345,7 +346,7 @@ func (j *judge) noteStopped(m *member) {
 
 // noteStarted checks the machine that a new process has restored.
 func (j *judge) noteStarted(m *member) {
-	j.view(m).leaderClock.begin(j.world.now, m.now())
+	j.view(m).leaderClock.begin(j.world.Now(), m.now())
 	j.inheritPromise(m)
 	j.checkRollbackKnown(m)
 	j.checkMachine(m)

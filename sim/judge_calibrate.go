@@ -82,7 +82,8 @@ func settled(place lockfsm.Place, session lockfsm.SessionID, token lockfsm.Token
 func comparison(command lockfsm.Command, alter func(b *lockJudge)) func() {
 	return func() {
 		b := modelWithWaiters()
-		b.world.now, b.holdersBefore = 5*second, slices.Clone(b.Holders)
+		b.world.Skip(5 * second)
+		b.holdersBefore = slices.Clone(b.Holders)
 		expected := b.Apply(8, 5*second, command)
 		b.applied = expected
 		b.applied.Settled = slices.Clone(expected.Settled)
@@ -96,7 +97,8 @@ func comparison(command lockfsm.Command, alter func(b *lockJudge)) func() {
 func expires(at time.Duration) func() {
 	return func() {
 		b := modelWithWaiters()
-		b.world.knobs.drift, b.world.now = 250_000, at
+		b.world.knobs.drift = 250_000
+		b.world.Skip(at)
 		b.apply(entry(8, 5*second, lockfsm.Expire{Sessions: []lockfsm.Expiry{{Session: 2, Deadline: 5 * second}}}), proposalTime{at: at})
 	}
 }
@@ -106,7 +108,8 @@ func expires(at time.Duration) func() {
 func passesKept(at time.Duration) func() {
 	return func() {
 		b := modelWithWaiters()
-		b.world.knobs.drift, b.world.now = 250_000, at
+		b.world.knobs.drift = 250_000
+		b.world.Skip(at)
 		for i, command := range []lockfsm.Command{
 			lockfsm.Upgrade{To: lockfsm.Newest},
 			lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: "b", AtLeast: 5 * second},
@@ -222,7 +225,8 @@ func replacesLeader(told bool, change func(w *world)) func() {
 		if told {
 			w.judge.view(successor).toldToCampaign = leader.server.Node().Term()
 		}
-		if w.now += settleTime; w.judge.healthy(leader) {
+		w.Skip(settleTime)
+		if w.judge.healthy(leader) {
 			w.judge.checkReplacement(successor, leader.server.Node().Term()+1)
 		}
 	}

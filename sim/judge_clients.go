@@ -34,9 +34,9 @@ func (j *judge) checkToldGrant(w *worker, current lockfsm.Token) {
 // noteWallClock compares the clients' wall clocks at two successive grants of a lock. They may show the wrong order: as
 // tokens they would be unsafe.
 func (j *judge) noteWallClock(w *worker) {
-	by := j.world.now + w.client.wall
+	by := j.world.Now() + w.client.wall
 	if by < j.wallClockGrants[w.name] {
-		j.world.countObserved(schedule.WallJump)
+		j.world.CountObserved(schedule.WallJump)
 	}
 	j.wallClockGrants[w.name] = by
 }
@@ -67,7 +67,7 @@ func (c *client) mayBelieve(w *worker, ahead time.Duration) bool {
 		return true
 	}
 	left := c.session.Until() - c.now() // a lease that has run out has no excuse
-	return left > 0 && left <= c.leaseTotals.since(ahead, c.clock.behind(c.world.now), c.world.knobs.drift)
+	return left > 0 && left <= c.leaseTotals.since(ahead, c.clock.Behind(c.world.Now()), c.world.knobs.drift)
 }
 
 // checkReleaseNoticed judges whether a holder learns that somebody else has released its lock. The answer to the next
@@ -80,9 +80,9 @@ func (j *judge) checkReleaseNoticed(c *client, renewal lockfsm.Result) {
 			continue
 		}
 		if w.releaseHinted == (moment{}) {
-			w.releaseHinted = moment{j.world.now, c.now()}
+			w.releaseHinted = moment{j.world.Now(), c.now()}
 		}
-		if since := min(j.world.now-w.releaseHinted.world, c.now()-w.releaseHinted.client); since > j.world.knobs.ttlHigh {
+		if since := min(j.world.Now()-w.releaseHinted.world, c.now()-w.releaseHinted.client); since > j.world.knobs.ttlHigh {
 			j.fail(Belief, "client %d believes that it holds lock %s, token %d, which somebody else has released by entry %d, and could know it for %v",
 				c.place+1, w.name, w.token, by, since)
 		}

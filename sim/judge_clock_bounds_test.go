@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // leaderModel is consensus reduced to its clocks: one leader at a time counts cluster time as raft does, and any clock
@@ -16,13 +17,13 @@ type leaderModel struct {
 	now       time.Duration
 	drift     int64
 	heartbeat time.Duration
-	clocks    []clock
+	clocks    []environment.Clock
 	watched   []leaderClock
 	last      []time.Duration // what each node's clock showed at its last step
 	leader    int
 	cluster   time.Duration // cluster time
 	ahead     time.Duration
-	client    clock // a client's
+	client    environment.Clock // a client's
 }
 
 func newLeaderModel(t *rapid.T) *leaderModel {
@@ -33,20 +34,20 @@ func newLeaderModel(t *rapid.T) *leaderModel {
 	r.client = r.newClock(t)
 	r.watched, r.last = make([]leaderClock, 3), make([]time.Duration, 3)
 	for i := range r.clocks {
-		r.last[i] = r.clocks[i].read(0)
+		r.last[i] = r.clocks[i].Read(0)
 		r.watched[i].begin(0, r.last[i])
 	}
 	return r
 }
 
-func (r *leaderModel) newClock(t *rapid.T) clock {
+func (r *leaderModel) newClock(t *rapid.T) environment.Clock {
 	drift := rapid.SampledFrom([]int64{-r.drift, 0, r.drift}).Draw(t, "rate")
-	return newClock(time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "boot")), drift, r.drift)
+	return environment.NewClock(time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "boot")), drift, r.drift)
 }
 
 // step is a step of a member. The leader counts cluster time in it.
 func (r *leaderModel) step(member int) {
-	shown := r.clocks[member].read(r.now)
+	shown := r.clocks[member].Read(r.now)
 	if member == r.leader {
 		r.cluster += min(shown-r.last[member], r.heartbeat)
 	}
@@ -72,16 +73,16 @@ func (r *leaderModel) pass(t *rapid.T) {
 	}
 }
 
-func bendAtWill(t *rapid.T, c *clock, now time.Duration) {
+func bendAtWill(t *rapid.T, c *environment.Clock, now time.Duration) {
 	switch rapid.IntRange(0, 3).Draw(t, "how") {
 	case 0:
-		c.jump(now, time.Duration(rapid.Int64Range(0, int64(time.Minute)).Draw(t, "by")))
+		c.Jump(now, time.Duration(rapid.Int64Range(0, int64(time.Minute)).Draw(t, "by")))
 	case 1:
-		c.setRate(now, rapid.Uint64Range(1, 5*draw.Million).Draw(t, "rate"))
+		c.SetRate(now, rapid.Uint64Range(1, 5*draw.Million).Draw(t, "rate"))
 	case 2:
-		c.freeze(now)
+		c.Freeze(now)
 	case 3:
-		c.thaw(now)
+		c.Thaw(now)
 	}
 }
 
@@ -95,8 +96,8 @@ func TestBoundsHoldForFaultyClocks(t *testing.T) {
 		}
 		ttl := time.Duration(rapid.Int64Range(int64(millisecond), int64(second)).Draw(t, "ttl"))
 		believed := ttl * draw.Million / time.Duration(draw.Million+r.drift) * time.Duration(draw.Million-r.drift) / draw.Million
-		made := clockTotals{ahead: r.ahead, behind: r.client.behind(r.now)}
-		until := r.client.read(r.now) + believed
+		made := clockTotals{ahead: r.ahead, behind: r.client.Behind(r.now)}
+		until := r.client.Read(r.now) + believed
 		for range rapid.IntRange(0, 5).Draw(t, "on its way") {
 			r.pass(t)
 		}
@@ -108,8 +109,8 @@ func TestBoundsHoldForFaultyClocks(t *testing.T) {
 			r.step(r.leader)
 			if r.cluster >= deadline {
 				require.GreaterOrEqual(t, r.now, earliestExpiry(renewed, ttl, r.ahead-ahead, r.drift))
-				left := until - r.client.read(r.now)
-				require.LessOrEqual(t, left, made.since(r.ahead, r.client.behind(r.now), r.drift))
+				left := until - r.client.Read(r.now)
+				require.LessOrEqual(t, left, made.since(r.ahead, r.client.Behind(r.now), r.drift))
 				return
 			}
 		}
@@ -128,7 +129,7 @@ func TestBoundsAreExactForCorrectClocks(t *testing.T) {
 			r.step(r.leader)
 		}
 		require.Zero(t, r.ahead)
-		require.Zero(t, r.client.behind(r.now))
+		require.Zero(t, r.client.Behind(r.now))
 	})
 	require.Equal(t, second+9*second-clockSlack, earliestExpiry(second, 9090*millisecond, 0, 10_000))
 	require.Equal(t, clockSlack, overstay(0, 0, 1000))
@@ -138,13 +139,13 @@ func TestBoundsAreExactForCorrectClocks(t *testing.T) {
 // steps.
 func TestEarliestExpiryIsSharp(t *testing.T) {
 	const drift, heartbeat, ttl, stride = 50_000, 50 * millisecond, 2 * second, 10 * millisecond
-	c, w := newClock(0, drift, drift), leaderClock{}
+	c, w := environment.NewClock(0, drift, drift), leaderClock{}
 	var cluster, ahead, last time.Duration
 	for now := stride; ; now += stride {
 		if now%(10*stride) == 0 {
-			c.jump(now, time.Hour)
+			c.Jump(now, time.Hour)
 		}
-		shown := c.read(now)
+		shown := c.Read(now)
 		cluster += min(shown-last, heartbeat)
 		ahead += w.step(now, shown, heartbeat, drift, true)
 		last = shown
@@ -158,15 +159,15 @@ func TestEarliestExpiryIsSharp(t *testing.T) {
 // A jump costs the sessions at most one heartbeat, however far it goes, and nothing if the member does not lead.
 func TestJumpCountsAsOneHeartbeat(t *testing.T) {
 	for _, leads := range []bool{true, false} {
-		c, w := newClock(0, 0, 1000), leaderClock{}
-		c.jump(millisecond, time.Hour)
-		c.jump(2*millisecond, time.Hour)
-		ahead := w.step(3*millisecond, c.read(3*millisecond), 50*millisecond, 1000, leads)
+		c, w := environment.NewClock(0, 0, 1000), leaderClock{}
+		c.Jump(millisecond, time.Hour)
+		c.Jump(2*millisecond, time.Hour)
+		ahead := w.step(3*millisecond, c.Read(3*millisecond), 50*millisecond, 1000, leads)
 		if leads {
 			require.InDelta(t, 47*millisecond, ahead, float64(5*microsecond))
 		} else {
 			require.Zero(t, ahead)
 		}
-		require.Zero(t, w.step(103*millisecond, c.read(103*millisecond), 50*millisecond, 1000, leads), "later steps make up for nothing")
+		require.Zero(t, w.step(103*millisecond, c.Read(103*millisecond), 50*millisecond, 1000, leads), "later steps make up for nothing")
 	}
 }

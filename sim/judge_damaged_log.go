@@ -131,7 +131,7 @@ func (j *judge) noteRepaired(m *member) {
 	if v := j.view(m); v.damagedLog != nil && v.damagedLog.lostVote == nil && !v.durable.end().Before(v.damagedLog.end) {
 		v.damagedLog = nil
 		j.world.hit(logRepaired)
-		j.world.tell("server %d has repaired its log, up to entry %d", m.id, v.durable.last())
+		j.world.Tell("server %d has repaired its log, up to entry %d", m.id, v.durable.last())
 	}
 }
 

@@ -63,7 +63,7 @@ func (j *judge) checkLeasePromised(m *member, reply *raft.LeaseReply) {
 // that attack leases, where all members have the newest program, and unless the disk may have lost the length.
 func (j *judge) inheritPromise(m *member) {
 	v := j.view(m)
-	if left := v.promiseEnds - j.world.now; left > 0 && j.world.knobs.attacksLeases && !m.damaged() {
+	if left := v.promiseEnds - j.world.Now(); left > 0 && j.world.knobs.attacksLeases && !m.damaged() {
 		v.stickiness.promise.inherited = m.now() + left
 		if left > m.election && m.election < j.world.knobs.election {
 			j.world.hit(promiseOutlastsTimeout)

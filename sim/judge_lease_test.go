@@ -54,10 +54,10 @@ func TestLeasesAndElectionsExcludeEachOther(t *testing.T) {
 	require.Empty(t, judged(), "nobody has asked for a lease")
 	require.NoError(t, leader.server.Node().Read(leader.now(), 1<<63, raft.ByLease))
 	leader.drain()
-	w.runUntil(w.now+second, func() bool { return leader.server.Node().Leased(leader.now()) })
+	w.runUntil(w.Now()+second, func() bool { return leader.server.Node().Leased(leader.now()) })
 	require.Equal(t, Leasing, judged())
 	require.Empty(t, judgeThatFires(func() { w.judge.checkNoOtherLease(other, term-1) }), "an election of the past that ends late")
-	w.now += w.knobs.election
+	w.Skip(w.knobs.election)
 	require.Empty(t, judged(), "it is over")
 }
 
@@ -68,7 +68,7 @@ func TestNoLeasesWhereClocksJump(t *testing.T) {
 		k := drawKnobs(Config{Seed: seed, Profile: Swarm})
 		if k.leaseReads > 0 {
 			drawn++
-			require.False(t, k.enabled[schedule.ClockJump] || k.enabled[schedule.ClockStrobe] || k.enabled[schedule.ClockFreeze])
+			require.False(t, k.Enabled[schedule.ClockJump] || k.Enabled[schedule.ClockStrobe] || k.Enabled[schedule.ClockFreeze])
 		}
 	}
 	require.Greater(t, drawn, 30)
@@ -94,7 +94,7 @@ func TestAPromisedLeaseForbidsAPreVote(t *testing.T) {
 	require.Equal(t, Leasing, judgeThatFires(promise), "no record has such a length")
 	w.judge.view(voter).recordedLease = second
 	promise()
-	w.now += 9 * second / 10
+	w.Skip(9 * second / 10)
 	require.Equal(t, Leasing, grants())
 	w.knobs.attacksLeases = true
 	w.judge.noteStopped(voter)
@@ -112,7 +112,7 @@ func TestAPromisedLeaseForbidsAPreVote(t *testing.T) {
 	answer(50, false)
 	require.Empty(t, grants(), "the leader relies on no lease")
 	w.judge.view(voter).stickiness.promise = inherited
-	w.now += 2 * second / 10
+	w.Skip(2 * second / 10)
 	require.Empty(t, grants(), "the promise lasts as long as the reply says")
 }
 

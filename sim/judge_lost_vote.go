@@ -89,7 +89,7 @@ func (j *judge) checkVoteRegained(m *member, term raft.Term) {
 	}
 	v.damagedLog.lostVote = nil
 	j.world.hit(voteRegained)
-	j.world.tell("server %d had lost its vote, and votes again from term %d on: all other voters have told it their terms", m.id, term)
+	j.world.Tell("server %d had lost its vote, and votes again from term %d on: all other voters have told it their terms", m.id, term)
 }
 
 // checkSilent judges a message of an abstaining member, which may send only messages that count for nothing in
@@ -113,7 +113,7 @@ func (m *member) abstains() bool { return m.up() && m.server.Node().InDoubt() }
 func (m *member) waitsForAbsent() bool {
 	return m.abstains() && slices.ContainsFunc(voters(m.world.judge.memberships.last().membership), func(v raft.Member) bool {
 		other := m.world.members[int(v.ID)-1]
-		return other != m && (!other.is(v) || other.lostReason != "" || other.abstains() || m.world.healed && !other.mustRecover())
+		return other != m && (!other.is(v) || other.lostReason != "" || other.abstains() || m.world.Healed() && !other.mustRecover())
 	})
 }
 

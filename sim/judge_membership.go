@@ -82,9 +82,9 @@ func (j *judge) noteMembership(m *member, e *raft.Entry) {
 		return
 	}
 	before, now, w := j.memberships.last().membership, mustRead(e), j.world
-	w.countObserved(schedule.Members)
-	j.disturbedAt = w.now
-	w.tell("committed: the members are %v, of old %v, learners %v", memberIDs(now.Members), memberIDs(now.Former), memberIDs(now.Learners))
+	w.CountObserved(schedule.Members)
+	j.disturbedAt = w.Now()
+	w.Tell("committed: the members are %v, of old %v, learners %v", memberIDs(now.Members), memberIDs(now.Former), memberIDs(now.Learners))
 	for _, learner := range before.Learners {
 		if slices.Contains(now.Members, learner) {
 			w.hit(learnerPromoted)

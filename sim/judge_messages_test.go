@@ -7,6 +7,7 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/raft"
+	"lockd/sim/internal/environment"
 )
 
 // threeEntries returns a shadow in term 3 with a vote for server 2, and entries 2 to 4.
@@ -35,7 +36,7 @@ func TestWhoHearsItsLeaderIsLoyal(t *testing.T) {
 	w, leader := worldWith(t)
 	size := len(w.members)
 	voter, other := w.members[(leader.place+1)%size], w.members[(leader.place+2)%size].id
-	w.runUntil(w.now+second, func() bool { return voter.server.Node().Status().Leader == leader.id })
+	w.runUntil(w.Now()+second, func() bool { return voter.server.Node().Status().Leader == leader.id })
 	beat := raft.Envelope{From: leader.id, To: voter.id, Message: &raft.Append{Term: leader.server.Node().Term()}}
 	attempt := uint64(0)
 	asks := func() {
@@ -138,8 +139,8 @@ func TestClusterTimeIsJudged(t *testing.T) {
 func TestEndlessEventsAtOneInstantFail(t *testing.T) {
 	w, leader := worldWith(t)
 	again := func() bool {
-		w.agenda.Add(w.now, event{kind: memberDrain, place: int32(leader.place), boot: leader.boot + 1})
+		w.Plan(w.Now(), environment.Event{Kind: memberDrain, Place: int32(leader.place), Boot: leader.boot + 1})
 		return false
 	}
-	require.Equal(t, Liveness, judgeThatFires(func() { w.runUntil(w.now+second, again) }))
+	require.Equal(t, Liveness, judgeThatFires(func() { w.runUntil(w.Now()+second, again) }))
 }

@@ -84,7 +84,7 @@ func (l *lockJudge) notRenewedSince(id lockfsm.SessionID, at time.Duration) bool
 // clock allowed.
 func (l *lockJudge) tooEarly(began proposalTime, span time.Duration) bool {
 	w := l.world
-	return w.now < earliestExpiry(began.at, span, w.judge.clusterAhead-began.ahead, w.knobs.drift)
+	return w.Now() < earliestExpiry(began.at, span, w.judge.clusterAhead-began.ahead, w.knobs.drift)
 }
 
 // The remaining methods implement lockmodel.Observer.
@@ -105,16 +105,16 @@ func (l *lockJudge) Renewed(id lockfsm.SessionID) {
 
 func (l *lockJudge) Expires(s *lockmodel.Session) {
 	if renewed := l.renewals[s.ID].proposed; l.tooEarly(renewed, s.TTL) {
-		l.world.judge.fail(EarlyExpiry, "session %d, of %v, expires %v after its last renewal was proposed", s.ID, s.TTL, l.world.now-renewed.at)
+		l.world.judge.fail(EarlyExpiry, "session %d, of %v, expires %v after its last renewal was proposed", s.ID, s.TTL, l.world.Now()-renewed.at)
 	}
 	l.world.judge.checkExpired(s.ID)
 }
 
 func (l *lockJudge) Upgraded(to lockfsm.Version) {
 	w := l.world
-	w.tell("committed: version %d is in force", to)
-	if w.knobs.enabled[schedule.Upgrade] {
-		w.countObserved(schedule.Upgrade)
+	w.Tell("committed: version %d is in force", to)
+	if w.knobs.Enabled[schedule.Upgrade] {
+		w.CountObserved(schedule.Upgrade)
 		w.hit(versionRaised)
 	}
 }
@@ -133,7 +133,7 @@ func (l *lockJudge) ReleasedByOther(h *lockmodel.Holder) {
 func (l *lockJudge) MinimumEnds(h *lockmodel.Holder) {
 	if granted := l.grants[h.Token].proposed; l.tooEarly(granted, h.Minimum) {
 		l.world.judge.fail(MinimumTime, "lock %s, which token %d holds for at least %v, is passed on %v after the grant was proposed",
-			h.Name, h.Token, h.Minimum, l.world.now-granted.at)
+			h.Name, h.Token, h.Minimum, l.world.Now()-granted.at)
 	}
 }
 
@@ -141,7 +141,7 @@ func (l *lockJudge) GrantEnds(h *lockmodel.Holder) { l.world.judge.checkTicketGr
 
 func (l *lockJudge) Passed(from, to *lockmodel.Holder) {
 	l.world.hit(waiterServed)
-	if to.Owner != from.Owner && !l.world.healed { // the probe lock passes between all clients anyway
+	if to.Owner != from.Owner && !l.world.Healed() { // the probe lock passes between all clients anyway
 		l.world.hit(lockPassed)
 	}
 }

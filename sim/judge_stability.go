@@ -29,7 +29,7 @@ func (j *judge) noteTerm(m *member, term raft.Term) {
 	j.highestTerm = term
 	switch {
 	case m.server.Node().Role() == raft.Follower:
-		j.disturbedAt = j.world.now // the member has lost its vote, and leaps over all terms in which it may have voted
+		j.disturbedAt = j.world.Now() // the member has lost its vote, and leaps over all terms in which it may have voted
 	case leads && j.healthy(j.leadership.leader):
 		j.checkReplacement(m, term)
 	}
@@ -67,7 +67,7 @@ func (g *topology) better(one, than int, counts []bool) bool {
 func (w *world) working() []bool {
 	working := make([]bool, len(w.members))
 	for i, m := range w.members {
-		working[i] = w.quietSince(m.lastTrouble(w.now))
+		working[i] = w.quietSince(m.lastTrouble(w.Now()))
 	}
 	return working
 }
@@ -77,7 +77,7 @@ func (w *world) working() []bool {
 // such a majority.
 func (j *judge) healthy(leader *member) bool {
 	w := j.world
-	if !w.quietSince(j.disturbedAt) || !w.quietSince(leader.lastTrouble(w.now)) || !j.reaches(leader, j.memberships.last().membership) {
+	if !w.quietSince(j.disturbedAt) || !w.quietSince(leader.lastTrouble(w.Now())) || !j.reaches(leader, j.memberships.last().membership) {
 		return false
 	}
 	for _, p := range j.memberships.proposed {
@@ -89,7 +89,7 @@ func (j *judge) healthy(leader *member) bool {
 }
 
 // quietSince reports whether the last trouble is so long ago that a new term needs a reason.
-func (w *world) quietSince(trouble time.Duration) bool { return trouble+settleTime <= w.now }
+func (w *world) quietSince(trouble time.Duration) bool { return trouble+settleTime <= w.Now() }
 
 // reaches reports whether there was no trouble lately between a leader and a majority of a membership. While there are
 // two majorities, there is always some.
@@ -97,8 +97,8 @@ func (j *judge) reaches(leader *member, membership raft.Membership) bool {
 	w, healthy := j.world, 0
 	for _, voter := range membership.Members {
 		other := w.members[voter.ID-1]
-		there, back := w.network.peer(leader.place, other.place), w.network.peer(other.place, leader.place)
-		if other == leader || w.quietSince(max(other.lastTrouble(w.now), there.lastTrouble(), back.lastTrouble())) {
+		there, back := w.Network.LastTrouble(leader.place, other.place), w.Network.LastTrouble(other.place, leader.place)
+		if other == leader || w.quietSince(max(other.lastTrouble(w.Now()), there, back)) {
 			healthy++
 		}
 	}
@@ -108,11 +108,8 @@ func (j *judge) reaches(leader *member, membership raft.Membership) bool {
 // lastTrouble returns when something was last wrong with a member. The time may lie in the future if a fault is known
 // to last. A member with an old program counts as troubled, because old programs measure no delays.
 func (m *member) lastTrouble(now time.Duration) time.Duration {
-	if !m.up() || m.paused || m.full || m.clock.fault.endsAt != 0 || m.supports < lockfsm.Newest {
+	if !m.up() || m.paused || m.full || m.supports < lockfsm.Newest {
 		return now
 	}
-	return max(m.troubledAt, m.slowDiskUntil, m.slowUntil, m.clock.since)
+	return max(m.troubledAt, m.slowDiskUntil, m.slowUntil, m.clock.LastTrouble(now))
 }
-
-// lastTrouble returns when a message was last lost or delayed on the link.
-func (l *peerLink) lastTrouble() time.Duration { return max(l.troubledAt, l.slowUntil, l.delayedUntil) }

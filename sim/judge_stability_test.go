@@ -14,7 +14,7 @@ import (
 func uniformWorld(seed uint64, oneWay, flush time.Duration) *world {
 	w := newWorld(Config{Seed: seed, Profile: Calm, Members: 3, Clients: 8, Duration: time.Minute})
 	w.knobs.think, w.knobs.hold, w.knobs.contention = 10*millisecond, millisecond, 0
-	w.knobs.minDelay, w.knobs.meanDelay, w.knobs.clientDelay, w.knobs.linger = 20*microsecond, 50*microsecond, 100*microsecond, 20*microsecond
+	w.knobs.MinDelay, w.knobs.MeanDelay, w.knobs.ClientDelay, w.knobs.linger = 20*microsecond, 50*microsecond, 100*microsecond, 20*microsecond
 	for from := range w.config.Members {
 		for to := range from {
 			w.knobs.distance[from][to], w.knobs.distance[to][from] = oneWay, oneWay
@@ -36,13 +36,13 @@ func TestALeaderStaysWhereAllDisksAreSlow(t *testing.T) {
 // A leader is healthy if there was no trouble lately with it, and with a majority that it reaches.
 func TestAHealthyLeaderReachesAMajority(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerReset)
-	w.now += settleTime
+	w.Skip(settleTime)
 	require.True(t, w.judge.healthy(leader))
 	for reset := 1; reset < len(w.members); reset++ {
-		w.network.closePeer((leader.place+reset)%len(w.members), leader.place, schedule.PeerReset, 0)
+		w.Network.ClosePeer((leader.place+reset)%len(w.members), leader.place, schedule.PeerReset, 0)
 		require.Equal(t, reset <= 2, w.judge.healthy(leader), "%d links of 4 were reset", reset)
 	}
-	w.now += settleTime
+	w.Skip(settleTime)
 	require.True(t, w.judge.healthy(leader))
 	leader.pause()
 	require.False(t, w.judge.healthy(leader))
@@ -74,11 +74,11 @@ func TestFasterMemberIsBetter(t *testing.T) {
 // A leader needs a majority of the newest membership in its log, even if that is not committed yet.
 func TestAHealthyLeaderReachesAMajorityOfTheNextMembership(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerReset)
-	w.now += settleTime
+	w.Skip(settleTime)
 	alone := raft.Membership{Members: []raft.Member{{ID: leader.id, Incarnation: leader.incarnation()}}}
 	w.judge.memberships.committed = []committedMembership{{1, alone}}
 	for other := 1; other < len(w.members); other++ {
-		w.network.closePeer((leader.place+other)%len(w.members), leader.place, schedule.PeerReset, 0)
+		w.Network.ClosePeer((leader.place+other)%len(w.members), leader.place, schedule.PeerReset, 0)
 	}
 	require.True(t, w.judge.healthy(leader), "it needs nobody else")
 
@@ -94,10 +94,10 @@ func TestAHealthyLeaderReachesAMajorityOfTheNextMembership(t *testing.T) {
 // the next leader is elected.
 func TestReasonForTheEndOfALeadershipIsRemembered(t *testing.T) {
 	w, leader := worldWith(t)
-	w.now += settleTime
+	w.Skip(settleTime)
 	w.judge.noteLeadershipEnd(leader)
 	require.Equal(t, leader, w.judge.leadership.leader, "it had no reason to stop leading")
 	leader.kill(millisecond)
-	w.now += settleTime
+	w.Skip(settleTime)
 	require.Nil(t, w.judge.leadership.leader)
 }

@@ -82,7 +82,7 @@ func (j *judge) checkTicketGrantEnded(token lockfsm.Token) {
 		if t.request.Token != token || !t.believes() {
 			continue
 		}
-		if left := t.deadline - c.now(); left > t.totals.since(j.clusterAhead, c.clock.behind(j.world.now), j.world.knobs.drift) {
+		if left := t.deadline - c.now(); left > t.totals.since(j.clusterAhead, c.clock.Behind(j.world.Now()), j.world.knobs.drift) {
 			j.fail(Belief, "client %d counts on lock %s for %v more, but the grant of its ticket %d has ended", c.place+1, t.request.Name, left, t.request.Ticket)
 		}
 	}

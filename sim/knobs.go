@@ -7,6 +7,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 const (
@@ -19,9 +20,8 @@ const (
 // into each of them than a run with all (swarm testing): under permanent partitions nothing gets far enough to fail in
 // another way.
 type knobs struct {
-	enabled [schedule.Faults]bool
-	every   [schedule.Faults]time.Duration // mean time between two attacks of a kind
-	chance  [schedule.Faults]int           // in a million, of an accident on each occasion
+	environment.Conditions
+	every [schedule.Faults]time.Duration // mean time between two attacks of a kind
 
 	election, heartbeat time.Duration
 	measure, longest    time.Duration // how often members measure delays, and the longest election timeout
@@ -38,11 +38,9 @@ type knobs struct {
 	leaderWait          time.Duration
 
 	topology
-	minDelay, meanDelay time.Duration // of a message between members
-	clientDelay         time.Duration // mean, of a message from or to a client
-	syncTime            time.Duration // mean
-	batch               int           // most inputs before a drain
-	linger              time.Duration // longest wait for more inputs
+	syncTime time.Duration // mean
+	batch    int           // most inputs before a drain
+	linger   time.Duration // longest wait for more inputs
 
 	scrub time.Duration // between two portions of a scrub
 
@@ -97,13 +95,13 @@ func drawKnobs(c Config) knobs {
 	lingering := d.Chance(draw.Million / 10)
 	switch c.Profile {
 	case Swarm:
-		if opposed && k.enabled != [schedule.Faults]bool{} {
+		if opposed && k.Enabled != [schedule.Faults]bool{} {
 			k.opposeClocks()
 		}
-		if deposing && k.enabled != [schedule.Faults]bool{} {
+		if deposing && k.Enabled != [schedule.Faults]bool{} {
 			k.deposeOften(d)
 		}
-		if lingering && k.enabled != [schedule.Faults]bool{} {
+		if lingering && k.Enabled != [schedule.Faults]bool{} {
 			k.keepOldLeaders()
 		}
 		k.combineFaults(c.Seed)
@@ -138,7 +136,7 @@ func drawKnobs(c Config) knobs {
 		k.spreadRegions(draw.New(c.Seed, Far))
 	case Calm:
 		k.useProduction()
-		k.enabled = [schedule.Faults]bool{}
+		k.Enabled = [schedule.Faults]bool{}
 	default:
 		k.useProduction()
 	}
@@ -178,14 +176,14 @@ func (k *knobs) drawCopying(c Config) {
 	k.every[schedule.FullCOWDisk] = draw.Pick(d, 500*millisecond, 2*second, 5*second, 15*second)
 	switch c.Profile {
 	case Default, Swarm, Slow, Disks:
-		k.enabled[schedule.FullCOWDisk] = some && k.enabled != [schedule.Faults]bool{}
+		k.Enabled[schedule.FullCOWDisk] = some && k.Enabled != [schedule.Faults]bool{}
 	}
 }
 
 // drawTurnover enables changes of the membership in one run in eight of those that have faults.
 func (k *knobs) drawTurnover(c Config) {
 	d := draw.New(c.Seed, "turnover")
-	if turnover := d.Chance(draw.Million / 8); turnover && (c.Profile == Default || c.Profile == Swarm) && k.enabled != [schedule.Faults]bool{} {
+	if turnover := d.Chance(draw.Million / 8); turnover && (c.Profile == Default || c.Profile == Swarm) && k.Enabled != [schedule.Faults]bool{} {
 		k.drawMembers(d, c.Members)
 	}
 }
@@ -203,18 +201,18 @@ func (k *knobs) drawFaults(d draw.Draws) {
 	share := draw.Pick(d, 80_000, 200_000, 400_000)
 	for f := range schedule.Members { // which has a stream of its own: see drawMembers
 		on := d.Chance(share)
-		k.enabled[f] = extent != 0 && (extent == 1 || on)
+		k.Enabled[f] = extent != 0 && (extent == 1 || on)
 		k.every[f] = draw.Pick(d, 500*millisecond, 2*second, 5*second, 15*second)
-		k.chance[f] = draw.Pick(d, 1_000, 10_000, 50_000, 200_000)
+		k.Chance[f] = draw.Pick(d, 1_000, 10_000, 50_000, 200_000)
 	}
-	k.chance[schedule.LeaderStruck] = draw.Pick(d, 100_000, 300_000, 700_000)
-	k.chance[schedule.LeaderMuted] = draw.Pick(d, 20_000, 200_000, 700_000)
-	k.chance[schedule.VoteInterrupted] = draw.Pick(d, 100_000, 500_000)
-	k.chance[schedule.Stray] = draw.Pick(d, 5_000, 50_000)
-	k.chance[schedule.PeerExit] = draw.Pick(d, 500_000, draw.Million)
+	k.Chance[schedule.LeaderStruck] = draw.Pick(d, 100_000, 300_000, 700_000)
+	k.Chance[schedule.LeaderMuted] = draw.Pick(d, 20_000, 200_000, 700_000)
+	k.Chance[schedule.VoteInterrupted] = draw.Pick(d, 100_000, 500_000)
+	k.Chance[schedule.Stray] = draw.Pick(d, 5_000, 50_000)
+	k.Chance[schedule.PeerExit] = draw.Pick(d, 500_000, draw.Million)
 	for _, f := range [...]schedule.Fault{schedule.LostWrite, schedule.TornWrite, schedule.LostName} {
-		k.enabled[f] = extent != 0 && d.Chance(700_000) // power losses are rare enough
-		k.chance[f] = draw.Pick(d, 500_000, draw.Million)
+		k.Enabled[f] = extent != 0 && d.Chance(700_000) // power losses are rare enough
+		k.Chance[f] = draw.Pick(d, 500_000, draw.Million)
 	}
 	for _, f := range [...]schedule.Fault{schedule.BitRot, schedule.Misdirected, schedule.Wipe} {
 		k.every[f] *= 4
@@ -230,10 +228,10 @@ func (k *knobs) drawFaults(d draw.Draws) {
 // majority of its members.
 func (k *knobs) drawMembers(d draw.Draws, nodes int) {
 	k.founders = min(nodes, draw.Pick(d, 1, 2, 3, 3, 4, 5))
-	k.enabled[schedule.Members] = true
+	k.Enabled[schedule.Members] = true
 	k.every[schedule.Members] = draw.Pick(d, 200*millisecond, 500*millisecond, second, 3*second)
 	for f, is := range destroys {
-		k.enabled[f] = k.enabled[f] && !is
+		k.Enabled[f] = k.Enabled[f] && !is
 	}
 }
 
@@ -241,7 +239,7 @@ func (k *knobs) drawMembers(d draw.Draws, nodes int) {
 // grant travel, a majority syncs the release, sometimes behind another sync, and the holder keeps the lock for a
 // moment.
 func (k *knobs) handoverTime(members int) time.Duration {
-	return k.hold + 2*(k.minDelay+k.clientDelay) + 2*(k.minDelay+k.meanDelay) + 2*k.syncTime + 4*k.farthest(members) + 2*slices.Max(k.flush[:])
+	return k.hold + 2*(k.MinDelay+k.ClientDelay) + 2*(k.MinDelay+k.MeanDelay) + 2*k.syncTime + 4*k.farthest(members) + 2*slices.Max(k.flush[:])
 }
 
 func (k *knobs) drawServers(d draw.Draws) {
@@ -263,9 +261,9 @@ func (k *knobs) drawServers(d draw.Draws) {
 }
 
 func (k *knobs) drawNetwork(d draw.Draws) {
-	k.minDelay = draw.Pick(d, 20*microsecond, 200*microsecond, 2*millisecond)
-	k.meanDelay = draw.Pick(d, 50*microsecond, 500*microsecond, 5*millisecond)
-	k.clientDelay = draw.Pick(d, 100*microsecond, 1*millisecond, 10*millisecond)
+	k.MinDelay = draw.Pick(d, 20*microsecond, 200*microsecond, 2*millisecond)
+	k.MeanDelay = draw.Pick(d, 50*microsecond, 500*microsecond, 5*millisecond)
+	k.ClientDelay = draw.Pick(d, 100*microsecond, 1*millisecond, 10*millisecond)
 	k.drift = draw.Pick(d, int64(100), 1000, 1000, 50_000)
 }
 

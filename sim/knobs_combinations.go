@@ -8,7 +8,7 @@ import (
 // combineFaults gives one run in twelve each of a few combinations that independent draws hardly ever produce. A bug
 // that needs three things at once would otherwise show in one run in thousands.
 func (k *knobs) combineFaults(seed uint64) {
-	if k.enabled == [schedule.Faults]bool{} {
+	if k.Enabled == [schedule.Faults]bool{} {
 		return
 	}
 	for i, change := range [...]func(*knobs){(*knobs).cancelOften, (*knobs).pauseHolders, (*knobs).losePowerOften} {
@@ -24,15 +24,15 @@ func (k *knobs) cancelOften() {
 	k.cancels, k.closes = 500_000, 0
 	k.sharedLocks, k.contention = 1, 3*draw.Million/4
 	k.ttlLow, k.ttlHigh = max(k.ttlLow, 5*second), max(k.ttlHigh, 15*second)
-	k.enabled[schedule.ClientReset], k.chance[schedule.ClientReset] = true, 50_000
+	k.Enabled[schedule.ClientReset], k.Chance[schedule.ClientReset] = true, 50_000
 	for _, f := range [...]schedule.Fault{schedule.ClientCrash, schedule.ClientPause, schedule.ClientCut, schedule.ClientOneWay, schedule.ClientClockJump} {
-		k.enabled[f] = false
+		k.Enabled[f] = false
 	}
 }
 
 // pauseHolders pauses holders with short leases again and again, half of the time right after a renewal.
 func (k *knobs) pauseHolders() {
-	k.enabled[schedule.ClientPause], k.every[schedule.ClientPause] = true, 500*millisecond
+	k.Enabled[schedule.ClientPause], k.every[schedule.ClientPause] = true, 500*millisecond
 	k.ttlLow, k.ttlHigh = 2*second, 2*second
 	k.longHold = 300_000
 }
@@ -41,6 +41,6 @@ func (k *knobs) pauseHolders() {
 // Some of these records are kept, and some before them are lost.
 func (k *knobs) losePowerOften() {
 	k.appendBytes, k.inflight, k.batch, k.syncTime = 1, 256, 1, 15*millisecond
-	k.enabled[schedule.PowerLoss], k.every[schedule.PowerLoss] = true, 300*millisecond
-	k.enabled[schedule.LostWrite], k.chance[schedule.LostWrite] = true, 500_000
+	k.Enabled[schedule.PowerLoss], k.every[schedule.PowerLoss] = true, 300*millisecond
+	k.Enabled[schedule.LostWrite], k.Chance[schedule.LostWrite] = true, 500_000
 }

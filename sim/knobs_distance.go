@@ -6,6 +6,7 @@ import (
 
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Distant members and slow disks. In most runs the members are near each other and their disks are fast, except for
@@ -15,12 +16,9 @@ import (
 // topology holds the fixed delays between members, and of their disks. Zero: no fixed delay between members, and a disk
 // as in most runs.
 type topology struct {
-	distance [mostMembers][mostMembers]time.Duration // one way, in addition to what each message draws
-	flush    [mostMembers]time.Duration              // about how long a sync takes
+	distance environment.Distances
+	flush    [environment.MaxMembers]time.Duration // about how long a sync takes
 }
-
-// mostMembers bounds the servers of a run.
-const mostMembers = 9
 
 // spreadRegions draws where the members are, and how fast their disks are. In half of the runs the disks are always
 // busy. Half have few faults, and long times without any, in which a leader has no reason to go.
@@ -29,15 +27,15 @@ func (k *knobs) spreadRegions(d draw.Draws) {
 	k.ttlLow, k.ttlHigh = 10*second, 15*second
 	if busy := d.Chance(draw.Million / 2); busy {
 		k.think, k.hold, k.contention, k.workers = 10*millisecond, millisecond, 100_000, 3
-		k.minDelay, k.meanDelay, k.clientDelay = 20*microsecond, 50*microsecond, 100*microsecond
+		k.MinDelay, k.MeanDelay, k.ClientDelay = 20*microsecond, 50*microsecond, 100*microsecond
 	}
 	if !d.Chance(draw.Million / 2) {
 		return
 	}
-	for f := range k.enabled {
+	for f := range k.Enabled {
 		if !slices.Contains(besideMembers, schedule.Fault(f)) {
-			k.enabled[f] = k.enabled[f] && d.Chance(draw.Million/4)
-			k.every[f], k.chance[f] = 40*second, min(k.chance[f], 1000)
+			k.Enabled[f] = k.Enabled[f] && d.Chance(draw.Million/4)
+			k.every[f], k.Chance[f] = 40*second, min(k.Chance[f], 1000)
 		}
 	}
 }
@@ -50,14 +48,14 @@ var besideMembers = []schedule.Fault{
 
 // drawDistances draws a layout: three regions, one member far from all others, equal distances, or each pair by itself.
 // In two runs of six all members are near each other.
-func drawDistances(d draw.Draws) (distance [mostMembers][mostMembers]time.Duration) {
+func drawDistances(d draw.Draws) (distance environment.Distances) {
 	way := func() time.Duration { return draw.Pick[time.Duration](d, 1, 10, 40, 100, 200, 300) * millisecond }
 	layout, alike, far := d.Below(6), way(), d.Below(3)
 	var regions [3]time.Duration // between each two of three
 	for i := range regions {
 		regions[i] = way()
 	}
-	for from := range mostMembers {
+	for from := range environment.MaxMembers {
 		for to := range from {
 			between := way()
 			switch {
@@ -79,7 +77,7 @@ func drawDistances(d draw.Draws) (distance [mostMembers][mostMembers]time.Durati
 }
 
 // drawDisks draws how long syncs take: the same on all members, or much longer on one of them.
-func drawDisks(d draw.Draws) (flush [mostMembers]time.Duration) {
+func drawDisks(d draw.Draws) (flush [environment.MaxMembers]time.Duration) {
 	usual, slow, alone := draw.Pick[time.Duration](d, 5, 20, 50, 75, 100, 200)*millisecond, draw.Pick[time.Duration](d, 50, 100, 200)*millisecond, d.Below(9)
 	for i := range flush {
 		flush[i] = usual
@@ -93,7 +91,7 @@ func drawDisks(d draw.Draws) (flush [mostMembers]time.Duration) {
 // syncSway returns how much slower a disk is at the moment than at its best. It changes every five seconds, since no
 // two disks stay equally fast, and a leader whose disk is slightly the slowest falls behind.
 func (w *world) syncSway(place int, most time.Duration) time.Duration {
-	period := uint64(w.now / (5 * second))
+	period := uint64(w.Now() / (5 * second))
 	return most * time.Duration(draw.NewDigest().Word(w.config.Seed).Word(uint64(place)).Word(period).Below(9)) / 8
 }
 
@@ -102,7 +100,7 @@ func (w *world) tellPlaces() {
 	k := &w.knobs
 	for _, m := range w.members {
 		if k.flush[m.place] != 0 || k.farthest(len(w.members)) != 0 {
-			w.tell("from server %d a message takes %v to the others, and a sync there %v", m.id, k.distance[m.place][:len(w.members)], k.flush[m.place])
+			w.Tell("from server %d a message takes %v to the others, and a sync there %v", m.id, k.distance[m.place][:len(w.members)], k.flush[m.place])
 		}
 	}
 }
@@ -120,7 +118,7 @@ func (g *topology) farthest(members int) (longest time.Duration) {
 func (g *topology) commits(leader int, counts []bool) time.Duration {
 	durable := make([]time.Duration, len(counts))
 	for place := range counts {
-		if durable[place] = never; counts[place] {
+		if durable[place] = environment.Never; counts[place] {
 			durable[place] = 2*g.distance[leader][place] + g.flush[place]
 		}
 	}

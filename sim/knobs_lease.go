@@ -5,6 +5,7 @@ import (
 
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Reads at followers, and by lease. A token check may go to any server, and every answer must be true. In some runs the
@@ -38,7 +39,7 @@ func (k *knobs) drawLeases(c Config) {
 
 // serverClocksFail reports whether the servers' clocks have faults that no lease survives.
 func (k *knobs) serverClocksFail() bool {
-	return k.enabled[schedule.ClockJump] || k.enabled[schedule.ClockStrobe] || k.enabled[schedule.ClockFreeze]
+	return k.Enabled[schedule.ClockJump] || k.Enabled[schedule.ClockStrobe] || k.Enabled[schedule.ClockFreeze]
 }
 
 // readByLease makes all clients read by lease, while the servers' clocks are as wrong as is allowed, and leaders are
@@ -50,13 +51,13 @@ func (k *knobs) readByLease(d draw.Draws) {
 	k.election, k.heartbeat = draw.Pick(d, 300*millisecond, 600*millisecond), 50*millisecond
 	k.think, k.workers = draw.Pick(d, 300*millisecond, 2*second, 4*second), 1
 	k.ttlLow, k.ttlHigh = 10*second, 15*second
-	k.syncTime, k.meanDelay, k.minDelay = min(k.syncTime, 500*microsecond), min(k.meanDelay, 500*microsecond), min(k.minDelay, 200*microsecond)
+	k.syncTime, k.MeanDelay, k.MinDelay = min(k.syncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
 	for _, f := range [...]schedule.Fault{schedule.ClockJump, schedule.ClockStrobe, schedule.ClockFreeze} {
-		k.enabled[f] = false
+		k.Enabled[f] = false
 	}
-	k.enabled[schedule.Drift] = true
+	k.Enabled[schedule.Drift] = true
 	for _, f := range [...]schedule.Fault{schedule.Isolation, schedule.Handover, schedule.Kill, schedule.SlowLink} {
-		k.enabled[f], k.every[f] = true, draw.Pick(d, 2*second, 4*second)
+		k.Enabled[f], k.every[f] = true, draw.Pick(d, 2*second, 4*second)
 	}
 	// A partition lasts as long as a session's lease. If other kinds of partitions came as often, there would never be
 	// a leader.
@@ -72,7 +73,7 @@ func (k *knobs) drawLeaseDistances(c Config) {
 	if apart := d.Chance(draw.Million / 2); !apart || !c.measures() {
 		return
 	}
-	for from := range mostMembers {
+	for from := range environment.MaxMembers {
 		for to := range from {
 			between := draw.Pick[time.Duration](d, 1, 30, 70, 150) * millisecond
 			k.distance[from][to], k.distance[to][from] = between, between

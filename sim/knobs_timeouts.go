@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Members measure the delays of their links and disks, and adapt their timeouts (raft/measure.go). Older schedules,
@@ -24,7 +25,7 @@ func (k *knobs) drawTimeouts(c Config) {
 	every, longest := draw.Pick(d, 0, 200*millisecond, second, second), draw.Pick(d, 0, 2*k.election, 3*second, 3*second)
 	switch c.Profile {
 	case Swarm, MembersChange, Versions, CatchUp, Slow, Disks, Leases, BeyondLeases, Retuned:
-		if k.farthest(mostMembers) == 0 { // with distant members no leader lasts without measurements
+		if k.farthest(environment.MaxMembers) == 0 { // with distant members no leader lasts without measurements
 			k.measure, k.longest = every, longest
 		}
 	}
@@ -45,7 +46,7 @@ func (m *member) drawElectionTimeout() time.Duration {
 		return k.election
 	}
 	chance := 50_000
-	if w.judge.view(m).promiseEnds-w.now > k.election/2 {
+	if w.judge.view(m).promiseEnds-w.Now() > k.election/2 {
 		chance = 900_000
 	}
 	if draw.New(w.config.Seed, Retuned, m.place, int(m.boot)).Chance(chance) {

@@ -13,7 +13,7 @@ import (
 // enable enables faults, and draws how often each comes.
 func (k *knobs) enable(d draw.Draws, every []time.Duration, faults ...schedule.Fault) {
 	for _, f := range faults {
-		k.enabled[f], k.every[f] = true, draw.Pick(d, every...)
+		k.Enabled[f], k.every[f] = true, draw.Pick(d, every...)
 	}
 }
 
@@ -41,7 +41,7 @@ func (k *knobs) damageDisks(d draw.Draws) {
 	k.enable(d, []time.Duration{3 * second, 10 * second}, schedule.BitRot, schedule.Misdirected, schedule.PowerLoss, schedule.Kill, schedule.MidWrite,
 		schedule.WriteError, schedule.FailedSync)
 	for _, f := range [...]schedule.Fault{schedule.LostWrite, schedule.TornWrite, schedule.LostName} {
-		k.enabled[f], k.chance[f] = true, draw.Million/2
+		k.Enabled[f], k.Chance[f] = true, draw.Million/2
 	}
 	k.snapshotBytes = draw.Pick(d, 4<<10, 32<<10)
 	k.segmentBytes = 8 << 10
@@ -69,8 +69,8 @@ func (k *knobs) queueUp(clients int) {
 // useTickets lets clients take locks by the call Hold, under the faults that are worst for it.
 func (k *knobs) useTickets(d draw.Draws) {
 	k.tickets = true
-	k.enabled[schedule.ClientGhost], k.enabled[schedule.Stray] = true, true
-	k.chance[schedule.ClientGhost], k.chance[schedule.Stray] = draw.Pick(d, 50_000, 200_000), draw.Pick(d, 20_000, 200_000)
+	k.Enabled[schedule.ClientGhost], k.Enabled[schedule.Stray] = true, true
+	k.Chance[schedule.ClientGhost], k.Chance[schedule.Stray] = draw.Pick(d, 50_000, 200_000), draw.Pick(d, 20_000, 200_000)
 	if d.Chance(draw.Million / 3) {
 		k.opposeClocks()
 	}
@@ -83,7 +83,7 @@ func (k *knobs) useTickets(d draw.Draws) {
 // holders are paused: the worst case for the drift that the protocol allows.
 func (k *knobs) opposeClocks() {
 	k.clocksOpposed, k.drift, k.maxDrift = true, 50_000, 50_000
-	k.enabled[schedule.Drift], k.enabled[schedule.ClientPause], k.enabled[schedule.ClientCut] = true, true, true
+	k.Enabled[schedule.Drift], k.Enabled[schedule.ClientPause], k.Enabled[schedule.ClientCut] = true, true, true
 	k.every[schedule.ClientPause], k.every[schedule.ClientCut] = 2*second, 2*second
 	k.ttlLow, k.ttlHigh = 2*second, 2*second
 	k.longHold = 200_000
@@ -92,7 +92,7 @@ func (k *knobs) opposeClocks() {
 // breakClockBound lets clocks run far from the promised drift, while holders trust them for long.
 func (k *knobs) breakClockBound() {
 	k.drift, k.maxDrift = 1000, 500_000
-	k.enabled[schedule.Drift], k.enabled[schedule.ClientPause] = true, true
+	k.Enabled[schedule.Drift], k.Enabled[schedule.ClientPause] = true, true
 	k.every[schedule.ClientPause] = 2 * second
 	k.ttlLow, k.ttlHigh = 2*second, 2*second
 	k.careless, k.longHold = draw.Million, 200_000
@@ -102,7 +102,7 @@ func (k *knobs) breakClockBound() {
 func (k *knobs) destroyDisks(d draw.Draws) {
 	k.atlas = 9
 	for _, f := range [...]schedule.Fault{schedule.BitRot, schedule.Misdirected, schedule.Wipe, schedule.PowerLoss} {
-		k.enabled[f], k.every[f] = true, draw.Pick(d, 2*second, 5*second, 15*second)
+		k.Enabled[f], k.every[f] = true, draw.Pick(d, 2*second, 5*second, 15*second)
 	}
 }
 
@@ -113,14 +113,14 @@ func (k *knobs) destroyDisks(d draw.Draws) {
 func (k *knobs) deposeOften(d draw.Draws) {
 	k.election, k.heartbeat = 150*millisecond, draw.Pick(d, 30*millisecond, 50*millisecond)
 	k.appendBytes, k.inflight = 1, draw.Pick(d, 1, 256)
-	k.enabled[schedule.LeaderStruck], k.chance[schedule.LeaderStruck] = true, 700_000
-	k.enabled[schedule.LeaderMuted], k.chance[schedule.LeaderMuted] = true, 950_000
-	k.syncTime, k.meanDelay, k.minDelay = min(k.syncTime, 500*microsecond), min(k.meanDelay, 500*microsecond), min(k.minDelay, 200*microsecond)
+	k.Enabled[schedule.LeaderStruck], k.Chance[schedule.LeaderStruck] = true, 700_000
+	k.Enabled[schedule.LeaderMuted], k.Chance[schedule.LeaderMuted] = true, 950_000
+	k.syncTime, k.MeanDelay, k.MinDelay = min(k.syncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
 	k.think, k.workers = 500*millisecond, 1
 }
 
 // keepOldLeaders makes deposed leaders go on again and again, while clients ask whether their tokens are valid.
 func (k *knobs) keepOldLeaders() {
-	k.enabled[schedule.ClockFreeze], k.every[schedule.ClockFreeze] = true, 2*second
+	k.Enabled[schedule.ClockFreeze], k.every[schedule.ClockFreeze] = true, 2*second
 	k.checks = 300_000
 }

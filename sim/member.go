@@ -10,8 +10,8 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/server"
-	"lockd/sim/disk"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wal"
 	"lockd/wire"
 )
@@ -21,12 +21,12 @@ type member struct {
 	world        *world
 	place        int
 	id           raft.ID
-	disk         *disk.Disk
+	disk         *environment.Disk
 	drainDraws   draw.Draws // of the inputs before a drain, and of the wait for them
 	syncDraws    draw.Draws // of the time that syncs take
 	processDraws draw.Draws // of how the present process starts and ends
 
-	midWriteSite, voteSite, strikeSite, muteSite site
+	midWriteSite, voteSite, strikeSite, muteSite environment.Site
 
 	lostReason  string // why the member never returns; empty: it may
 	core        bool   // in the majority that heals
@@ -36,13 +36,13 @@ type member struct {
 
 	// Of the present process. A member that is down has a nil server.
 	boot     uint32
-	clock    clock
+	clock    environment.Clock
 	election time.Duration // its configured election timeout
 	log      *wal.Log
 	server   *server.Server
 
 	paused  bool
-	backlog []event // events that arrived during the pause
+	backlog []environment.Event // events that arrived during the pause
 
 	inputs           int           // since the last drain
 	batch            int           // inputs before the next drain
@@ -87,19 +87,18 @@ func newMember(w *world, place int) *member {
 	m := &member{
 		world: w, place: place, id: raft.ID(place + 1),
 		drainDraws: draw.New(seed, "tempo", place), syncDraws: draw.New(seed, "disk time", place), processDraws: draw.New(seed, "luck", place),
-		midWriteSite: w.site(schedule.MidWrite, place, nowhere), voteSite: w.site(schedule.VoteInterrupted, place, nowhere),
-		strikeSite: w.site(schedule.LeaderStruck, place, nowhere), muteSite: w.site(schedule.LeaderMuted, place, nowhere),
+		midWriteSite: w.Site(schedule.MidWrite, place, environment.Nowhere), voteSite: w.Site(schedule.VoteInterrupted, place, environment.Nowhere),
+		strikeSite: w.Site(schedule.LeaderStruck, place, environment.Nowhere), muteSite: w.Site(schedule.LeaderMuted, place, environment.Nowhere),
 		calls: map[server.CallID]caller{},
 	}
-	m.storage, m.program = w.newStorage(place), w.newProgram(place)
-	m.disk = disk.New(newRandom(seed, "disk", place))
+	m.disk, m.program = w.NewDisk(place), w.newProgram(place)
 	return m
 }
 
 func (m *member) up() bool { return m.server != nil }
 
 // deliver hands an event to the process. A paused process finds it when it resumes.
-func (m *member) deliver(e event) {
+func (m *member) deliver(e environment.Event) {
 	switch {
 	case !m.up():
 		m.refuseCall(e)
@@ -111,68 +110,68 @@ func (m *member) deliver(e event) {
 }
 
 // refuseCall answers a call to a member that is down: its machine refuses the connection.
-func (m *member) refuseCall(e event) {
-	if e.kind == callsArrive && !e.duplicate && !e.late {
-		m.world.network.breakLink(int(e.from), m.place, m.world.knobs.minDelay, 0)
+func (m *member) refuseCall(e environment.Event) {
+	if e.Kind == environment.CallsArrive && !e.Duplicate && !e.Late {
+		m.world.Network.BreakLink(int(e.From), m.place, m.world.knobs.MinDelay, 0)
 	}
 }
 
-func (m *member) handle(e event) {
-	switch e.kind {
-	case peerMessage:
+func (m *member) handle(e environment.Event) {
+	switch e.Kind {
+	case environment.PeerMessage:
 		m.receiveMessage(e)
-	case peerLost:
-		if e.boot == m.boot {
-			m.step(raft.Unreachable{Member: raft.ID(e.from + 1)})
+	case environment.PeerLost:
+		if e.Boot == m.boot {
+			m.step(raft.Unreachable{Member: raft.ID(e.From + 1)})
 		}
-	case peerClosed:
-		if e.boot == m.boot {
+	case environment.PeerClosed:
+		if e.Boot == m.boot {
 			m.receiveClosed(e)
 		}
-	case callsArrive:
+	case environment.CallsArrive:
 		m.receiveCalls(e)
-	case linkBroken:
-		m.dropCalls(e.from, uint32(e.number))
+	case environment.LinkBroken:
+		m.dropCalls(e.From, uint32(e.Number))
 	case memberTimer:
 		m.timerFired(e)
 	case memberDrain:
-		if e.boot == m.boot {
+		if e.Boot == m.boot {
 			m.drainPlanned = false
 			if m.inputs > 0 {
 				m.drain()
 			}
 		}
 	case diskDone:
-		if e.boot == m.boot {
+		if e.Boot == m.boot {
 			m.synced()
 		}
 	case snapshotDone:
-		if e.boot == m.boot {
+		if e.Boot == m.boot {
 			m.saveSnapshot()
 		}
 	case scrubDue:
-		if e.boot == m.boot {
+		if e.Boot == m.boot {
 			m.scrub()
 		}
 	}
 }
 
-func (m *member) now() time.Duration { return m.clock.read(m.world.now) }
+func (m *member) now() time.Duration { return m.clock.Read(m.world.Now()) }
 
 // receiveMessage handles a message of another member. The version in force at the sender comes with it: if this program
 // does not support that version, the connection would have been refused in the greeting.
-func (m *member) receiveMessage(e event) {
-	if inForce := lockfsm.Version(e.number); inForce > m.supports {
+func (m *member) receiveMessage(e environment.Event) {
+	if inForce := lockfsm.Version(e.Number); inForce > m.supports {
 		refusal := &lockfsm.VersionError{Needed: inForce, Supported: m.supports}
-		m.outdated(&server.Outdated{What: fmt.Sprintf("the greeting of server %d", e.from+1), VersionError: refusal})
+		m.outdated(&server.Outdated{What: fmt.Sprintf("the greeting of server %d", e.From+1), VersionError: refusal})
 		return
 	}
-	envelope, err := wire.DecodeEnvelope(e.bytes, m.supports)
+	envelope, err := wire.DecodeEnvelope(e.Bytes, m.supports)
 	if _, old := errors.AsType[*lockfsm.VersionError](err); old {
 		return // the message was meant for an earlier program, and is lost with that connection
 	}
 	must(err)
-	envelope.Incarnation = e.senderIncarnation
+	envelope.Incarnation = e.SenderIncarnation
 	if m.world.judge.mayVoteUnnoticed(m, envelope) {
 		return // it was sent before the rollback
 	}
@@ -184,12 +183,12 @@ func (m *member) receiveMessage(e event) {
 // while.
 func (m *member) step(input server.Input) {
 	if m.inputs == 0 {
-		m.firstInputAt, m.clusterAheadThen = m.world.now, m.world.judge.clusterAhead
+		m.firstInputAt, m.clusterAheadThen = m.world.Now(), m.world.judge.clusterAhead
 	}
 	m.inputs++
 	m.server.Step(m.now(), input)
 	m.world.judge.afterStep(m)
-	slowed := m.world.now < m.slowUntil
+	slowed := m.world.Now() < m.slowUntil
 	if m.inputs >= m.batch && !slowed {
 		m.drain()
 		return
@@ -198,10 +197,10 @@ func (m *member) step(input server.Input) {
 		m.drainPlanned = true
 		wait := m.drainDraws.Between(microsecond, m.world.knobs.linger)
 		if slowed {
-			m.world.countObserved(schedule.SlowNode)
-			wait = slowness*wait + slowAtLeast
+			m.world.CountObserved(schedule.SlowNode)
+			wait = environment.Slowed(wait)
 		}
-		m.world.agenda.Add(m.world.now+wait, event{kind: memberDrain, place: int32(m.place), boot: m.boot})
+		m.world.Plan(m.world.Now()+wait, environment.Event{Kind: memberDrain, Place: int32(m.place), Boot: m.boot})
 	}
 }
 
@@ -221,60 +220,71 @@ func (m *member) drain() {
 	for _, envelope := range m.output.Send {
 		m.world.judge.checkSent(m, envelope)
 		if !m.world.judge.mayVoteUnnoticed(m, envelope) {
-			m.world.network.send(m.place, envelope)
+			m.send(envelope)
 		}
 	}
 	m.sendReplies()
 	if m.output.Snapshot != nil {
 		m.snapshot = m.output.Snapshot
-		m.world.agenda.Add(m.world.now+m.snapshotTime(), event{kind: snapshotDone, place: int32(m.place), boot: m.boot})
+		m.world.Plan(m.world.Now()+m.snapshotTime(), environment.Event{Kind: snapshotDone, Place: int32(m.place), Boot: m.boot})
 	}
-	m.setTimer()
+	m.SetTimer()
 }
 
-// setTimer puts a timer event on the agenda for the server's deadline. An event that is already there and comes earlier
+// send encodes an envelope in the version that the two members agreed on in their greeting, and sends it with the
+// version in force. A message that this version does not have is lost.
+func (m *member) send(envelope raft.Envelope) {
+	to := int(envelope.To) - 1
+	message := environment.Message{Number: uint64(m.server.Machine().Version()), SenderIncarnation: envelope.Incarnation}
+	if version := min(m.supports, m.world.members[to].supports); wire.Speaks(version, envelope.Message) {
+		message.Bytes = wire.AppendEnvelope(nil, version, envelope)
+	}
+	m.world.Network.Send(m.place, to, message)
+}
+
+// SetTimer puts a timer event on the agenda for the server's deadline. An event that is already there and comes earlier
 // is enough: it sets the timer again, since most deadlines move before they come.
-func (m *member) setTimer() {
-	due := max(m.clock.when(m.server.Deadline()), m.world.now)
+func (m *member) SetTimer() {
+	due := max(m.clock.When(m.server.Deadline()), m.world.Now())
 	if m.timerAt != 0 && m.timerAt <= due {
 		return
 	}
 	m.timerAt = due
-	m.world.agenda.Add(due, event{kind: memberTimer, place: int32(m.place), boot: m.boot, number: uint64(due)})
+	m.world.Plan(due, environment.Event{Kind: memberTimer, Place: int32(m.place), Boot: m.boot, Number: uint64(due)})
 }
 
-func (m *member) timerFired(e event) {
-	if e.boot != m.boot || e.number != uint64(m.timerAt) {
+func (m *member) timerFired(e environment.Event) {
+	if e.Boot != m.boot || e.Number != uint64(m.timerAt) {
 		return
 	}
 	m.timerAt = 0
 	if m.now() >= m.server.Deadline() {
-		m.world.noteDeadline(&m.clock)
+		m.world.NoteDeadline(&m.clock)
 		m.step(raft.Timeout{})
 		if m.up() && m.inputs > 0 {
 			m.drain()
 		}
 		return
 	}
-	m.setTimer()
+	m.SetTimer()
 }
 
 // receiveClosed tells the server that the connection from another member has ended. That matters to the followers of
 // that member.
-func (m *member) receiveClosed(e event) {
-	closed := raft.ID(e.from + 1)
+func (m *member) receiveClosed(e environment.Event) {
+	closed := raft.ID(e.From + 1)
 	if m.server.Node().Status().Leader == closed {
-		m.world.countObserved(schedule.Fault(e.number))
+		m.world.CountObserved(schedule.Fault(e.Number))
 	}
 	m.step(raft.Closed{Member: closed})
 }
 
-func (m *member) receiveCalls(e event) {
-	anyConnection := e.duplicate || e.late
-	if !anyConnection && uint32(e.number) != m.world.network.link(int(e.from), m.place).generation {
+func (m *member) receiveCalls(e environment.Event) {
+	anyConnection := e.Duplicate || e.Late
+	if !anyConnection && !m.world.Network.Link(int(e.From), m.place).Is(uint32(e.Number)) {
 		return
 	}
-	calls, refused, err := wire.DecodeCalls(e.bytes)
+	calls, refused, err := wire.DecodeCalls(e.Bytes)
 	must(err)
 	if len(refused) > 0 {
 		panic("sim: a client made a call that can't be carried")
@@ -286,11 +296,11 @@ func (m *member) receiveCalls(e event) {
 		if anyConnection && call.ID&directCall != 0 {
 			continue // an unnumbered call must not arrive twice
 		}
-		if e.duplicate && call.ID != 0 {
-			m.world.countObserved(schedule.ClientGhost)
+		if e.Duplicate && call.ID != 0 {
+			m.world.CountObserved(schedule.ClientGhost)
 		}
 		m.lastCall++
-		m.calls[m.lastCall] = caller{client: e.from, generation: uint32(e.number), id: call.ID}
+		m.calls[m.lastCall] = caller{client: e.From, generation: uint32(e.Number), id: call.ID}
 		m.noteLeaseRead(call.Request)
 		m.step(server.Call{ID: m.lastCall, Request: call.Request})
 	}
@@ -331,7 +341,7 @@ func (m *member) sendReplies() {
 		m.replies[at].replies = append(m.replies[at].replies, wire.Reply{ID: c.id, Answer: reply.Answer})
 	}
 	for _, f := range m.replies {
-		m.world.network.reply(m.place, int(f.client), f.generation, wire.EncodeReplies(nil, f.replies))
+		m.world.Network.Reply(m.place, int(f.client), f.generation, wire.EncodeReplies(nil, f.replies))
 	}
 }
 
@@ -340,7 +350,7 @@ func (m *member) pause() { m.paused = true }
 
 // resume lets a paused process go on. It handles the backlog in order before it looks at the time.
 func (m *member) resume() {
-	m.paused, m.troubledAt = false, m.world.now
+	m.paused, m.troubledAt = false, m.world.Now()
 	waiting := m.backlog
 	m.backlog = nil
 	for i, e := range waiting {
@@ -348,13 +358,13 @@ func (m *member) resume() {
 			m.backlog = append(m.backlog, waiting[i:]...)
 			break
 		}
-		if e.kind != memberTimer {
+		if e.Kind != memberTimer {
 			m.handle(e)
 		}
 	}
 	if m.up() && !m.paused {
 		m.timerAt = 0
-		m.setTimer()
+		m.SetTimer()
 	}
 }
 
@@ -362,13 +372,13 @@ func (m *member) resume() {
 func (m *member) kill(back time.Duration) {
 	m.disk.Kill()
 	m.stopProcess(back)
-	m.world.nemesis.announceDeath(m)
+	m.world.Network.AnnounceExit(m.place)
 }
 
 // stopProcess ends the process, and starts the next one later.
 func (m *member) stopProcess(back time.Duration) {
 	if m.up() {
-		m.noteSupported(m.world.now)
+		m.noteSupported(m.world.Now())
 	}
 	m.server, m.log, m.output, m.snapshot, m.scrubber = nil, nil, server.Output{}, nil, scrubber{}
 	m.vote = 0
@@ -379,11 +389,11 @@ func (m *member) stopProcess(back time.Duration) {
 	for client := range m.world.clients {
 		silence := m.processDraws.Exponential(500 * millisecond)
 		if m.processDraws.Chance(draw.Million / 2) {
-			silence = m.world.knobs.minDelay // the machine is up, and refuses the connection
+			silence = m.world.knobs.MinDelay // the machine is up, and refuses the connection
 		}
-		m.world.network.breakLink(client, m.place, silence, 0)
+		m.world.Network.BreakLink(client, m.place, silence, 0)
 	}
 	m.boot++
 	m.processDraws = draw.New(m.world.config.Seed, "luck", m.place, int(m.boot))
-	m.world.agenda.Add(m.world.now+back, event{kind: memberStarts, place: int32(m.place), boot: m.boot})
+	m.world.Plan(m.world.Now()+back, environment.Event{Kind: memberStarts, Place: int32(m.place), Boot: m.boot})
 }

@@ -12,8 +12,8 @@ func (m *member) diskFailed(fault *disk.FaultError) {
 	if fault.Operation == "sync" {
 		kind = schedule.FailedSync
 	}
-	m.world.countObserved(kind)
-	m.world.tell("server %d ends: %v", m.id, fault)
+	m.world.CountObserved(kind)
+	m.world.Tell("server %d ends: %v", m.id, fault)
 	m.kill(m.downtime())
 }
 
@@ -35,7 +35,7 @@ func (m *member) directoryWiped() {
 	if m.wipes == 0 {
 		fail(Recovery, "server %d finds no identity in its directory, and its disk was never wiped", m.id)
 	}
-	m.world.countObserved(schedule.Wipe)
+	m.world.CountObserved(schedule.Wipe)
 	m.damageNoticed = true
 	m.stayOut("its directory is empty, and is not the one that the cluster was formed with")
 }
@@ -43,7 +43,7 @@ func (m *member) directoryWiped() {
 func (m *member) stayOut(why string) {
 	m.lostReason = why
 	m.disk.Kill()
-	m.world.tell("server %d stays out: %s", m.id, why)
+	m.world.Tell("server %d stays out: %s", m.id, why)
 }
 
 // checkDamage judges a process that goes on although something on its disk is damaged.
@@ -53,15 +53,15 @@ func (m *member) checkDamage(recovered *wal.Recovered) {
 		fail(Recovery, "server %d finds its disk damaged, and nothing on it was destroyed: %v", m.id, damage)
 	}
 	if recovered.Stored.Damage == nil {
-		m.world.tell("server %d goes on without what is damaged: %v", m.id, damage)
+		m.world.Tell("server %d goes on without what is damaged: %v", m.id, damage)
 		return
 	}
 	if recovered.Stored.Damage.Doubt {
-		m.world.tell("server %d abstains, its last record is lost: %v", m.id, damage)
+		m.world.Tell("server %d abstains, its last record is lost: %v", m.id, damage)
 		return
 	}
 	end := recovered.Stored.Damage.End
-	m.world.tell("server %d can't read all of its log, which ended no later than entry %d of term %d: %v", m.id, end.Index, end.Term, damage)
+	m.world.Tell("server %d can't read all of its log, which ended no later than entry %d of term %d: %v", m.id, end.Index, end.Term, damage)
 }
 
 // lacksLogPart reports whether the process lacks a part of its log.
@@ -73,11 +73,11 @@ func (m *member) lacksLogPart() bool { return m.up() && m.server.Node().Hole().F
 func (m *member) explainsDamage(file string) bool {
 	misdirected := m.disk.MisdirectedFiles()
 	if len(misdirected) > 0 {
-		m.world.countObserved(schedule.Misdirected)
+		m.world.CountObserved(schedule.Misdirected)
 	}
 	for _, name := range m.rottenFiles {
 		if name == file {
-			m.world.countObserved(schedule.BitRot)
+			m.world.CountObserved(schedule.BitRot)
 			m.damageNoticed = true
 			return true
 		}

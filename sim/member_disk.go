@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"lockd/raft"
@@ -10,14 +9,11 @@ import (
 	"lockd/server"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wal"
 )
 
 var clusterID = wal.ClusterID{'s', 'i', 'm'}
-
-func newRandom(seed uint64, purpose string, place int) *rand.Rand {
-	return rand.New(draw.New(seed, purpose, place))
-}
 
 func (m *member) options() wal.Options {
 	return wal.Options{Member: m.id, Incarnation: m.incarnation(), Cluster: clusterID, SegmentSize: m.world.knobs.segmentBytes}
@@ -48,10 +44,10 @@ func (m *member) joinsLater() bool { return m.place >= m.world.founders() || m.r
 func (m *member) start() {
 	w := m.world
 	m.reset()
-	m.restoreRoom()
+	m.disk.RestoreSpace()
 	m.noteOldSegments()
-	if m.midWriteSite.occurs() {
-		m.midWriteSite.recordOccurred()
+	if m.midWriteSite.Occurs() {
+		m.midWriteSite.RecordOccurred()
 		m.haltSoon(30)
 	}
 	log, recovered, err := wal.Open(m.disk, m.options())
@@ -72,12 +68,12 @@ func (m *member) start() {
 		m.checkDamage(&recovered)
 	}
 	w.judge.checkRecovered(m, &recovered.Stored, recovered.Damaged != nil)
-	if m.secondPowerLoss > 0 && !w.healed {
+	if m.secondPowerLoss > 0 && !w.Healed() {
 		m.disk.HaltAt(m.disk.Operations() + m.secondPowerLoss)
 	}
 	m.log = log
-	m.clock = newClock(m.processDraws.Between(0, time.Hour), w.drawDrift(m.processDraws, 1), w.knobs.drift)
-	m.batch, m.troubledAt = 1, w.now
+	m.clock = environment.NewClock(m.processDraws.Between(0, time.Hour), w.drawDrift(m.processDraws, 1), w.knobs.drift)
+	m.batch, m.troubledAt = 1, w.Now()
 	m.election = m.drawElectionTimeout()
 	config := server.Config{
 		Raft:    w.knobs.raft(m.id, recovered.Identity.Incarnation, m.election, draw.New(w.config.Seed, "election", m.place, int(m.boot))),
@@ -93,8 +89,8 @@ func (m *member) start() {
 	w.judge.noteStarted(m)
 	m.noteMixedVersions()
 	m.beginScrub()
-	w.tell("server %d starts, term %d, log up to entry %d", m.id, recovered.Stored.Term, m.server.Node().Status().Last)
-	m.setTimer()
+	w.Tell("server %d starts, term %d, log up to entry %d", m.id, recovered.Stored.Term, m.server.Node().Status().Last)
+	m.SetTimer()
 }
 
 // openFailed ends a process that could not open its log.
@@ -104,7 +100,7 @@ func (m *member) openFailed(err error) {
 	case errors.As(err, &damage):
 		m.identityLost(damage)
 	case m.lacksRoom(err):
-		m.world.tell("server %d can't start: its disk is full", m.id)
+		m.world.Tell("server %d can't start: its disk is full", m.id)
 		m.kill(m.downtime())
 	default:
 		m.survives(err)
@@ -120,11 +116,11 @@ func (m *member) usualSync() (least, longer time.Duration) {
 }
 
 func (m *member) syncTime() time.Duration {
-	long := m.world.now < m.slowDiskUntil
+	long := m.world.Now() < m.slowDiskUntil
 	least, longer := m.usualSync()
 	d := least + m.syncDraws.Exponential(longer)
 	if long {
-		m.world.countObserved(schedule.SlowDisk)
+		m.world.CountObserved(schedule.SlowDisk)
 		return 50*d + 20*millisecond
 	}
 	return d
@@ -142,7 +138,7 @@ func (m *member) persist(record raft.Record) {
 		return
 	}
 	if len(m.queue) == 0 {
-		m.queuedSince = m.world.now
+		m.queuedSince = m.world.Now()
 	}
 	m.queue = append(m.queue, record)
 	if !m.writing {
@@ -156,7 +152,7 @@ func (m *member) write() {
 	if m.commitLacksRoom {
 		return
 	}
-	m.restoreRoom()
+	m.disk.RestoreSpace()
 	m.releasing, m.released = max(m.releasing, m.released), 0
 	votes := m.append()
 	switch {
@@ -166,12 +162,12 @@ func (m *member) write() {
 	default:
 		m.writing = true
 		takes := m.syncTime()
-		m.syncEnds = m.world.now + takes
+		m.syncEnds = m.world.Now() + takes
 		m.noteStall()
-		m.world.agenda.Add(m.syncEnds, event{kind: diskDone, place: int32(m.place), boot: m.boot})
-		if votes && m.voteSite.occurs() {
-			m.voteSite.recordOccurred()
-			m.world.agenda.Add(m.world.now+m.voteSite.draws().Between(1, takes), event{kind: voteWriteLosesPower, place: int32(m.place), boot: m.boot})
+		m.world.Plan(m.syncEnds, environment.Event{Kind: diskDone, Place: int32(m.place), Boot: m.boot})
+		if votes && m.voteSite.Occurs() {
+			m.voteSite.RecordOccurred()
+			m.world.Plan(m.world.Now()+m.voteSite.Draws().Between(1, takes), environment.Event{Kind: voteWriteLosesPower, Place: int32(m.place), Boot: m.boot})
 		}
 	}
 }
@@ -183,7 +179,7 @@ func (m *member) noteStall() {
 	if m.syncEnds-m.queuedSince >= halfTimeout && m.server.Node().Role() == raft.Leader {
 		m.world.leaderStalls++
 	}
-	if least, longer := m.usualSync(); m.syncEnds-m.world.now >= max(halfTimeout, 2*(least+longer)) {
+	if least, longer := m.usualSync(); m.syncEnds-m.world.Now() >= max(halfTimeout, 2*(least+longer)) {
 		m.troubledAt = m.syncEnds
 	}
 }
@@ -222,11 +218,11 @@ func (m *member) append() (votes bool) {
 
 // synced handles the event at which the disk has synced, or at which a full disk is asked for room again.
 func (m *member) synced() {
-	m.restoreRoom()
-	if m.writing && m.world.now >= m.syncEnds {
+	m.disk.RestoreSpace()
+	if m.writing && m.world.Now() >= m.syncEnds {
 		m.sync()
 	}
-	if m.up() && !m.writing && m.retryRoomAt != 0 && m.world.now >= m.retryRoomAt {
+	if m.up() && !m.writing && m.retryRoomAt != 0 && m.world.Now() >= m.retryRoomAt {
 		m.retryRoom()
 	}
 }
@@ -282,18 +278,18 @@ const roomInterval = 100 * millisecond
 // noteRoom tells the server when its disk becomes full, and when there is room again.
 func (m *member) noteRoom(full bool) {
 	if full && m.retryRoomAt == 0 {
-		m.retryRoomAt = m.world.now + roomInterval
-		m.world.agenda.Add(m.retryRoomAt, event{kind: diskDone, place: int32(m.place), boot: m.boot})
+		m.retryRoomAt = m.world.Now() + roomInterval
+		m.world.Plan(m.retryRoomAt, environment.Event{Kind: diskDone, Place: int32(m.place), Boot: m.boot})
 	}
 	if full == m.full {
 		return
 	}
-	m.full, m.troubledAt = full, m.world.now
+	m.full, m.troubledAt = full, m.world.Now()
 	if full {
-		m.noteFullDisk()
-		m.world.tell("the disk of server %d is full", m.id)
+		m.disk.NoteFull()
+		m.world.Tell("the disk of server %d is full", m.id)
 	} else {
-		m.world.tell("the disk of server %d has room again", m.id)
+		m.world.Tell("the disk of server %d has room again", m.id)
 	}
 	m.step(raft.Room{Full: full})
 }
@@ -314,12 +310,12 @@ func (m *member) retryRoom() {
 // saveSnapshot encodes and saves the state as of when the snapshot was ordered; the lock machine has gone on since
 // then. If the disk is full, it tries again later.
 func (m *member) saveSnapshot() {
-	m.restoreRoom()
+	m.disk.RestoreSpace()
 	snapshot := m.snapshot.Snapshot
 	snapshot.Data = m.snapshot.Machine.Encode()
 	err := m.log.SaveSnapshot(snapshot)
 	if m.lacksRoom(err) {
-		m.world.agenda.Add(m.world.now+roomInterval, event{kind: snapshotDone, place: int32(m.place), boot: m.boot})
+		m.world.Plan(m.world.Now()+roomInterval, environment.Event{Kind: snapshotDone, Place: int32(m.place), Boot: m.boot})
 		return
 	}
 	m.snapshot = nil
@@ -369,17 +365,17 @@ func (m *member) haltSoon(within int) {
 // all of them if a second power loss was planned.
 func (m *member) haltedInWrite() {
 	if m.secondPowerLoss > 0 {
-		m.world.tell("server %d loses power again, soon after it came back", m.id)
+		m.world.Tell("server %d loses power again, soon after it came back", m.id)
 		m.losePower()
 		return
 	}
-	m.world.countObserved(schedule.MidWrite)
+	m.world.CountObserved(schedule.MidWrite)
 	if m.processDraws.Chance(draw.Million / 2) {
-		m.world.tell("server %d is stopped by a loss of power in the middle of a write", m.id)
+		m.world.Tell("server %d is stopped by a loss of power in the middle of a write", m.id)
 		m.crashDisk()
 		m.stopProcess(m.downtime())
 	} else {
-		m.world.tell("server %d is killed in the middle of a write", m.id)
+		m.world.Tell("server %d is killed in the middle of a write", m.id)
 		m.kill(m.downtime())
 	}
 }

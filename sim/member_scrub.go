@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/server"
+	"lockd/sim/internal/environment"
 	"lockd/wal"
 )
 
@@ -61,7 +62,7 @@ func (m *member) beginScrub() {
 }
 
 func (m *member) scrubLater() {
-	m.world.agenda.Add(m.world.now+m.world.knobs.scrub, event{kind: scrubDue, place: int32(m.place), boot: m.boot})
+	m.world.Plan(m.world.Now()+m.world.knobs.scrub, environment.Event{Kind: scrubDue, Place: int32(m.place), Boot: m.boot})
 }
 
 // scrub reads the next files, and lets the server replace damaged ones, as a real node does (daemon/scrubber.go).
@@ -105,10 +106,10 @@ func (m *member) checkScrubReport(err error) {
 	if !m.explainsDamage(damage.File) {
 		fail(Scrubbing, "a scrub of server %d finds damage where nothing was destroyed: %v", m.id, damage)
 	}
-	m.world.tell("a scrub of server %d finds that %v", m.id, damage)
+	m.world.Tell("a scrub of server %d finds that %v", m.id, damage)
 	found := m.rottenFile(damage.File)
 	m.scrubber.found, m.scrubber.unreplaced = append(m.scrubber.found, found), append(m.scrubber.unreplaced, found)
-	m.scrubber.foundAt = m.world.now
+	m.scrubber.foundAt = m.world.Now()
 	if isSegment(damage.File) {
 		m.world.hit(segmentScrubbed)
 	} else {
@@ -139,7 +140,7 @@ func (m *member) checkReplaced() {
 		}
 		m.rottenFiles = slices.DeleteFunc(m.rottenFiles, func(name string) bool { return name == p.name && !m.disk.Rotten(name) })
 		m.world.hit(rotReplaced)
-		m.world.tell("server %d has replaced %s", m.id, p.name)
+		m.world.Tell("server %d has replaced %s", m.id, p.name)
 	}
 	s.unreplaced = nil
 }
@@ -150,8 +151,8 @@ func (m *member) checkReplacedInTime() {
 	if m.lacksLogPart() || m.abstains() {
 		return // files from before the damage go first, and only when the log is repaired
 	}
-	if m.core && m.snapshot == nil && cure != 0 && cure <= applied && m.world.now-m.scrubber.foundAt > replaceTime {
-		fail(Scrubbing, "server %d found rot at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.world.now, applied)
+	if m.core && m.snapshot == nil && cure != 0 && cure <= applied && m.world.Now()-m.scrubber.foundAt > replaceTime {
+		fail(Scrubbing, "server %d found rot at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.world.Now(), applied)
 	}
 }
 

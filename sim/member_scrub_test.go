@@ -17,14 +17,14 @@ import (
 func TestRotAtRestIsReplacedBeforeItIsRead(t *testing.T) {
 	for name, found := range map[string]probe{"0000000000000001.segment": segmentScrubbed, "snapshot-0000000000000001": snapshotScrubbed} {
 		w := newWorld(small(1))
-		w.knobs.enabled = [schedule.Faults]bool{}
+		w.knobs.Enabled = [schedule.Faults]bool{}
 		w.knobs.snapshotBytes, w.knobs.scrub = 1<<30, second
 		w.begin()
 		m := w.members[slices.Index(w.atlas(), true)]
 		w.runUntil(30*second, func() bool { return len(m.segments()) > 4 })
 		m.disk.FlipBit(name, 900)
 		m.rottenFiles = append(m.rottenFiles, name)
-		w.runUntil(w.now+20*second, func() bool { return !m.damaged() })
+		w.runUntil(w.Now()+20*second, func() bool { return !m.damaged() })
 		require.False(t, m.damaged())
 		require.EqualValues(t, 1, w.probes[found])
 		require.EqualValues(t, 1, w.probes[rotReplaced])

@@ -6,15 +6,15 @@ import (
 
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // nemesis plans the attacks of a run. An attack comes at an instant of its own: each enabled kind comes again and
-// again, or a schedule names the attacks. Accidents befall things that happen anyway; see site (fault_accident.go).
+// again, or a schedule names the attacks. Accidents befall things that happen anyway; see environment.Site.
 type nemesis struct {
 	world       *world
 	attackDraws [schedule.Faults]draw.Draws
 	plans       map[uint64][]schedule.Strike // planned attacks, by the number of their events
-	partitions  []partition
 }
 
 // attack is a planned strike that is carried out. It draws what its plan leaves open.
@@ -56,7 +56,7 @@ func newNemesis(w *world) *nemesis {
 		return n
 	}
 	for f := range schedule.Faults {
-		if attacks[f] != nil && w.knobs.enabled[f] {
+		if attacks[f] != nil && w.knobs.Enabled[f] {
 			n.attackDraws[f] = draw.New(w.config.Seed, "attacks", int(f))
 			n.planNext(f, 1)
 		}
@@ -66,7 +66,7 @@ func newNemesis(w *world) *nemesis {
 
 // planNext draws when the next attack of a kind comes.
 func (n *nemesis) planNext(f schedule.Fault, number uint64) {
-	at := n.world.now + n.attackDraws[f].Exponential(n.world.knobs.every[f])
+	at := n.world.Now() + n.attackDraws[f].Exponential(n.world.knobs.every[f])
 	n.plan(schedule.Strike{Fault: f, Number: number, At: schedule.Duration(at)})
 }
 
@@ -75,20 +75,20 @@ func (n *nemesis) plan(s schedule.Strike) {
 	n.plans[key] = append(n.plans[key], s)
 	// A run that follows a schedule has all its attacks on the agenda from the start; a run that draws them has the
 	// next one of each kind. Both must be the same run, so adding an attack must not draw from the order of events.
-	n.world.agenda.AddTied(time.Duration(s.At), uint32(draw.NewDigest().Word(key)), event{kind: faultStrikes, number: key})
+	n.world.PlanTied(time.Duration(s.At), uint32(draw.NewDigest().Word(key)), environment.Event{Kind: faultStrikes, Number: key})
 }
 
 // attack carries out a planned attack, and reports whether anything was done.
 func (n *nemesis) attack(plan uint64) bool {
 	w := n.world
-	if w.healed {
+	if w.Healed() {
 		return false
 	}
 	s := n.takePlan(plan)
 	done := attacks[s.Fault](n, n.aim(&s))
 	if done {
-		w.countInjected(s.Fault)
-		w.record(s)
+		w.CountInjected(s.Fault)
+		w.Record(s)
 	}
 	if w.config.Schedule == nil {
 		n.planNext(s.Fault, s.Number+1)
@@ -99,7 +99,7 @@ func (n *nemesis) attack(plan uint64) bool {
 // takePlan removes and returns the attack that is due. In an edited schedule several may have one kind and number.
 func (n *nemesis) takePlan(key uint64) schedule.Strike {
 	plans := n.plans[key]
-	i := slices.IndexFunc(plans, func(s schedule.Strike) bool { return time.Duration(s.At) == n.world.now })
+	i := slices.IndexFunc(plans, func(s schedule.Strike) bool { return time.Duration(s.At) == n.world.Now() })
 	due := plans[i]
 	if n.plans[key] = slices.Delete(plans, i, i+1); len(plans) == 1 {
 		delete(n.plans, key)

@@ -26,10 +26,8 @@ var permanentFaultNames = [permanentFaults]string{"stays cut off", "stays deaf",
 // heal ends all faults in the core and at the clients.
 func (n *nemesis) heal() {
 	w := n.world
-	w.healed, w.judge.disturbedAt = true, w.now
-	for i := range n.partitions {
-		n.endPartition(&n.partitions[i])
-	}
+	w.Heal()
+	w.judge.disturbedAt = w.Now()
 	if w.majorityDestroyed() {
 		n.restartDamaged()
 	}
@@ -58,7 +56,7 @@ func (n *nemesis) drawCore() {
 	majority := len(w.members)/2 + 1
 	size := majority + d.Below(len(w.members)-majority+1)
 	first := d.Below(len(w.members))
-	w.tell("a majority heals")
+	w.Tell("a majority heals")
 	doubt := w.needsEverybody()
 	for i := range w.members {
 		m, how := w.members[(first+i)%len(w.members)], permanentFault(d.Below(int(permanentFaults)))
@@ -69,7 +67,7 @@ func (n *nemesis) drawCore() {
 		case size > 0:
 			m.core = true
 			size--
-		case w.knobs.founders != 0, w.knobs.enabled[schedule.Members]: // after changes any member may be needed
+		case w.knobs.founders != 0, w.knobs.Enabled[schedule.Members]: // after changes any member may be needed
 			m.core = true
 		case w.config.Profile != Calm: // in a calm run no member stays broken
 			n.breakForGood(m, how)
@@ -81,14 +79,14 @@ func (n *nemesis) drawCore() {
 
 func (n *nemesis) breakForGood(m *member, how permanentFault) {
 	w := n.world
-	w.tell("server %d %s", m.id, permanentFaultNames[how])
+	w.Tell("server %d %s", m.id, permanentFaultNames[how])
 	m.staysBroken = true
-	for other := range w.network.places {
+	for other := range len(w.members) + len(w.clients) {
 		if other != m.place && (how == isolated || how == deaf) {
-			w.network.cutLink(other, m.place, schedule.Faults)
+			w.Network.CutForGood(other, m.place)
 		}
 		if other != m.place && (how == isolated || how == mute) {
-			w.network.cutLink(m.place, other, schedule.Faults)
+			w.Network.CutForGood(m.place, other)
 		}
 	}
 	switch {
@@ -112,16 +110,15 @@ func (m *member) endFaults() {
 	}
 	m.slowDiskUntil, m.slowUntil = 0, 0
 	m.endDiskFaults()
-	m.world.endClockFault(m)
+	m.world.EndClockFault(m)
 	if m.paused {
 		m.resume()
 	}
 }
 
 func (c *client) endFaults() {
-	side := &c.world.network.side[c.place]
-	side.slowUntil, side.deadUntil = 0, 0
-	c.world.endClockFault(c)
+	c.world.Network.RestoreClient(c.place)
+	c.world.EndClockFault(c)
 	if c.paused {
 		c.resume()
 	}

@@ -40,8 +40,8 @@ func TestTheMajorityServesEverybody(t *testing.T) {
 // faultOf returns how a member stays broken.
 func (w *world) faultOf(m *member) permanentFault {
 	other := (m.place + 1) % len(w.members)
-	hears := w.network.cut[other*w.network.places+m.place] == 0
-	heard := w.network.cut[m.place*w.network.places+other] == 0
+	hears := !w.Network.IsCut(other, m.place)
+	heard := !w.Network.IsCut(m.place, other)
 	switch {
 	case !m.up():
 		return down
@@ -73,14 +73,14 @@ func TestSlowDisksOfLeadersAreCounted(t *testing.T) {
 	w, leader := worldWith(t)
 	follower := w.members[(leader.place+1)%len(w.members)]
 	for _, m := range []*member{leader, follower} {
-		m.queuedSince, m.syncEnds = w.now, w.now+w.knobs.election/4
+		m.queuedSince, m.syncEnds = w.Now(), w.Now()+w.knobs.election/4
 		m.noteStall()
 		require.Zero(t, w.leaderStalls)
 	}
-	follower.syncEnds = w.now + w.knobs.election/2
+	follower.syncEnds = w.Now() + w.knobs.election/2
 	follower.noteStall()
 	require.Zero(t, w.leaderStalls)
-	leader.syncEnds = w.now + w.knobs.election/2
+	leader.syncEnds = w.Now() + w.knobs.election/2
 	leader.noteStall()
 	require.Equal(t, 1, w.leaderStalls)
 }

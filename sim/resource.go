@@ -8,6 +8,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // resource is what the locks protect: a register for each lock. Each holder reads the register, and replaces the value
@@ -91,22 +92,23 @@ func lockNumber(name string, client int) uint64 {
 
 var unfencedNumber = lockNumber(unfenced, 0)
 
-// sendToResource sends a call to the resource. Some calls take so long that the sender has released the lock meanwhile.
+// sendToResource sends a call to the resource, which can always be reached.
+// Some calls take so long that the sender has released the lock meanwhile.
 func (w *world) sendToResource(c *client, d resourceCall) {
-	delay, accident := w.network.clientDelay(c.place), &w.network.side[c.place].lateDemandSite
-	late := accident.occurs()
+	delay, accident := w.Network.ClientDelay(c.place), &c.lateDemandSite
+	late := accident.Occurs()
 	if late {
-		accident.recordOccurred()
-		delay += accident.draws().Exponential(3 * second)
+		accident.RecordOccurred()
+		delay += accident.Draws().Exponential(3 * second)
 	}
-	w.agenda.Add(w.now+delay, event{kind: resourceAsked, late: late, from: int32(c.place), boot: d.boot, bytes: d.encode()})
+	w.Plan(w.Now()+delay, environment.Event{Kind: resourceAsked, Late: late, From: int32(c.place), Boot: d.boot, Bytes: d.encode()})
 }
 
 // serveResource executes a call at the resource, after the judge has checked it.
-func (w *world) serveResource(e event) {
-	d := decodeResourceCall(e.bytes)
-	if e.late {
-		w.countObserved(schedule.LateDemand)
+func (w *world) serveResource(e environment.Event) {
+	d := decodeResourceCall(e.Bytes)
+	if e.Late {
+		w.CountObserved(schedule.LateDemand)
 	}
 	r := w.resource.registers[d.lock]
 	if r == nil {
@@ -133,7 +135,7 @@ func (w *world) serveResource(e event) {
 		}
 		r.value = uint64(d.token)
 	}
-	c := w.clients[e.from]
-	delay := w.network.clientDelay(c.place)
-	w.agenda.Add(w.now+delay, event{kind: resourceAnswers, place: c.eventPlace(), from: int32(d.worker), boot: e.boot, bytes: d.encode()})
+	c := w.clients[e.From]
+	delay := w.Network.ClientDelay(c.place)
+	w.Plan(w.Now()+delay, environment.Event{Kind: resourceAnswers, Place: c.eventPlace(), From: int32(d.worker), Boot: e.Boot, Bytes: d.encode()})
 }

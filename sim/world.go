@@ -8,18 +8,15 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
-	"lockd/sim/agenda"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
-// world is one run: members, clients and the resource, the network between them, and the judge.
+// world is one run: members, clients and the resource in their environment, and the oracles.
 type world struct {
+	*environment.Environment
 	config Config
 	knobs  knobs
-	now    time.Duration // true time
-	agenda agenda.Agenda[event]
-	hash   draw.Digest
-	events uint64
 
 	members        []*member
 	clients        []*client
@@ -29,18 +26,13 @@ type world struct {
 	epoch          lockfsm.Epoch       // zero, unless the cluster was recovered from a lost one
 	fresh          *raft.Snapshot      // with which the log begins; nil: an empty machine at the epoch
 	formerSessions []lockfsm.SessionID // that clients of a wiped cluster still use
-	network        network
 	nemesis        *nemesis
 	judge          *judge
-	healed         bool // the phase with faults is over
 	checkDraws     draw.Draws
 
-	accidents    map[accident]bool // that the schedule names
-	strikes      []schedule.Strike
 	history      linearizability.History
 	historyOrder uint64 // of the last event in the history
 
-	counts       [schedule.Faults]Count
 	probes       [probes]uint64
 	grants       uint64
 	releases     uint64
@@ -73,7 +65,7 @@ func Run(config Config) (report Report) {
 	w.runUntil(config.Duration, func() bool { return false })
 	w.judge.goal = w.judge.last()
 	w.nemesis.heal()
-	over := func() bool { return w.converged() || w.majorityDestroyed() && w.now > config.Duration+10*second }
+	over := func() bool { return w.converged() || w.majorityDestroyed() && w.Now() > config.Duration+10*second }
 	w.runUntil(config.Duration+w.livenessTimeout(), over)
 	w.checkQuiet()
 	// A member that nobody could wait for may have returned meanwhile, and must catch up.
@@ -96,17 +88,20 @@ func Run(config Config) (report Report) {
 }
 
 func newWorld(config Config) *world {
-	w := &world{config: config, knobs: drawKnobs(config), hash: draw.NewDigest().Word(config.Seed)}
-	w.agenda = agenda.New[event](draw.New(config.Seed, "order"))
+	w := &world{config: config, knobs: drawKnobs(config)}
+	w.Environment = environment.New(environment.Config{
+		Seed: config.Seed, Members: config.Members, Clients: config.Clients, Process: w.process,
+		Conditions: &w.knobs.Conditions, Distance: &w.knobs.distance,
+		Record: config.Record, Trace: config.Tell, BeforeEvent: w.checkCanceled,
+	})
 	w.resource.registers = map[uint64]*register{}
 	if config.Schedule != nil {
-		must(w.adopt(config.Schedule))
+		must(w.Follow(config.Schedule))
 		if w.knobs.serverClocksFail() {
 			w.knobs.leaseReads = 0
 		}
 	}
 	w.checkDraws = draw.New(config.Seed, "inquiry")
-	w.network = newNetwork(w)
 	w.judge = newJudge(w)
 	return w
 }
@@ -114,10 +109,10 @@ func newWorld(config Config) *world {
 // begin forms the cluster and starts all members and clients.
 func (w *world) begin() {
 	w.nemesis = newNemesis(w)
-	if w.knobs.enabled[schedule.Drift] {
-		w.countInjected(schedule.Drift)
-		w.record(schedule.Strike{Fault: schedule.Drift, Number: 1, Amount: w.knobs.drift})
-		w.countObserved(schedule.Drift)
+	if w.knobs.Enabled[schedule.Drift] {
+		w.CountInjected(schedule.Drift)
+		w.Record(schedule.Strike{Fault: schedule.Drift, Number: 1, Amount: w.knobs.drift})
+		w.CountObserved(schedule.Drift)
 	}
 	first := w.firstSnapshot()
 	for i := range w.founders() {
@@ -140,96 +135,75 @@ func (w *world) begin() {
 		m.start()
 	}
 	for _, c := range w.clients {
-		w.agenda.Add(c.processDraws.Exponential(100*millisecond), event{kind: clientStarts, place: c.eventPlace()})
+		w.Plan(c.processDraws.Exponential(100*millisecond), environment.Event{Kind: clientStarts, Place: c.eventPlace()})
 	}
 }
 
-// maxEventsAtOnce bounds the events of one instant. More of them mean an endless loop in which no time passes.
-const maxEventsAtOnce = 1_000_000
-
+// runUntil handles events until done returns true or true time reaches end.
 func (w *world) runUntil(end time.Duration, done func() bool) {
-	at, since := w.now, w.events
-	for !done() {
-		if w.now != at {
-			at, since = w.now, w.events
-		}
-		if w.events-since > maxEventsAtOnce {
-			fail(Liveness, "%d events at one instant: no time passes", maxEventsAtOnce)
-		}
-		at, more := w.agenda.Next()
-		if !more || at > end {
-			w.now = end
-			return
-		}
-		if w.config.Cancel != nil && w.config.Cancel(at) {
-			w.cancel()
-		}
-		w.now = at
-		w.handle(w.agenda.Take())
+	if err := w.Run(end, done, w.handle); err != nil {
+		fail(Liveness, "%v", err)
 	}
 }
 
 // handle handles one event, and adds it to the hash of the run.
-func (w *world) handle(e event) {
-	if e.kind == faultStrikes && !w.nemesis.attack(e.number) {
+func (w *world) handle(e environment.Event) {
+	if e.Kind == faultStrikes && !w.nemesis.attack(e.Number) {
 		return // nothing happened
 	}
-	w.events++
-	if w.events == w.config.Until {
+	if w.CountEvent() == w.config.Until {
 		panic(runStopped{})
 	}
-	w.hash = w.hash.Word(uint64(w.now)).Word(uint64(e.kind)<<56 | uint64(e.place)<<32 | uint64(e.from)).Word(e.number).Bytes(e.bytes)
-	switch e.kind {
-	case peerMessage, peerLost, peerClosed, callsArrive, memberTimer, memberDrain, diskDone, snapshotDone, scrubDue:
-		w.members[e.place].deliver(e)
-	case linkBroken:
-		if int(e.place) < len(w.members) {
-			w.members[e.place].deliver(e)
+	w.HashEvent(&e)
+	switch e.Kind {
+	case environment.PeerMessage, environment.PeerLost, environment.PeerClosed, environment.CallsArrive, memberTimer, memberDrain, diskDone, snapshotDone, scrubDue:
+		w.members[e.Place].deliver(e)
+	case environment.LinkBroken:
+		if int(e.Place) < len(w.members) {
+			w.members[e.Place].deliver(e)
 		} else {
-			w.clients[int(e.place)-len(w.members)].deliver(e)
+			w.clients[int(e.Place)-len(w.members)].deliver(e)
 		}
-	case repliesArrive, clientTimer, clientStarts, workerActs, bulkHolderActs, resourceAnswers:
+	case environment.RepliesArrive, clientTimer, clientStarts, workerActs, bulkHolderActs, resourceAnswers:
 		w.clientAt(e).deliver(e)
 	case memberStarts:
-		if m := w.members[e.place]; m.boot == e.boot && !m.up() {
+		if m := w.members[e.Place]; m.boot == e.Boot && !m.up() {
 			m.start()
 		}
 	case memberResumes:
-		if m := w.members[e.place]; m.boot == e.boot && m.paused && (m.core || !w.healed) {
+		if m := w.members[e.Place]; m.boot == e.Boot && m.paused && (m.core || !w.Healed()) {
 			if len(m.backlog) > 0 {
-				w.countObserved(schedule.Pause)
+				w.CountObserved(schedule.Pause)
 			}
-			w.tell("server %d goes on", m.id)
+			w.Tell("server %d goes on", m.id)
 			m.resume()
 		}
 	case clientResumes:
-		if c := w.clients[int(e.place)-len(w.members)]; c.boot == e.boot && c.paused {
+		if c := w.clients[int(e.Place)-len(w.members)]; c.boot == e.Boot && c.paused {
 			if len(c.backlog) > 0 {
-				w.countObserved(schedule.ClientPause)
+				w.CountObserved(schedule.ClientPause)
 			}
-			w.tell("client %d goes on", c.place+1)
+			w.Tell("client %d goes on", c.place+1)
 			c.resume()
 		}
 	case resourceAsked:
 		w.serveResource(e)
 	case hoarderActs:
 		w.fillState()
-	case faultEnds:
-		w.nemesis.stepPartition(int(e.number))
+	case environment.PartitionSteps, environment.ClockFaultSteps:
+		w.StepFault(e)
 	case leaderStruck:
-		if m := w.members[e.place]; m.boot == e.boot {
-			w.nemesis.strikeLeader(m, e.number)
+		if m := w.members[e.Place]; m.boot == e.Boot {
+			w.nemesis.strikeLeader(m, e.Number)
 		}
 	case voterKilled:
-		if m := w.members[e.place]; m.boot == e.boot && m.up() {
-			w.nemesis.killVoterNow(m, w.members[e.from])
+		if m := w.members[e.Place]; m.boot == e.Boot && m.up() {
+			w.nemesis.killVoterNow(m, w.members[e.From])
 		}
-	case clockFaultSteps:
-		w.stepClockFault(e)
 	case voteWriteLosesPower:
-		if m := w.members[e.place]; m.boot == e.boot && m.up() && m.writing && !w.healed {
-			w.tell("server %d loses power while its vote for %d is written", m.id, m.vote)
-			w.countObserved(schedule.VoteInterrupted)
+		if m := w.members[e.Place]; m.boot == e.Boot && m.up() && m.writing && !w.Healed() {
+			w.Tell("server %d loses power while its vote for %d is written", m.id, m.vote)
+			w.CountObserved(schedule.VoteInterrupted)
 			m.crashDisk()
 			m.stopProcess(millisecond + m.processDraws.Exponential(5*millisecond))
 		}
@@ -237,11 +211,11 @@ func (w *world) handle(e event) {
 }
 
 // clientAt returns the client of an event. Replies carry the client's number, all other events its place.
-func (w *world) clientAt(e event) *client {
-	if e.kind == repliesArrive {
-		return w.clients[e.place]
+func (w *world) clientAt(e environment.Event) *client {
+	if e.Kind == environment.RepliesArrive {
+		return w.clients[e.Place]
 	}
-	return w.clients[int(e.place)-len(w.members)]
+	return w.clients[int(e.Place)-len(w.members)]
 }
 
 // leader returns the member that leads the highest term; nil: no member leads.
@@ -261,23 +235,12 @@ func (w *world) drawDrift(d draw.Draws, worst int64) int64 {
 	bound := w.knobs.maxDrift
 	rate := draw.Pick(d, -bound, bound, int64(d.Below(int(2*bound+1)))-bound)
 	switch {
-	case !w.knobs.enabled[schedule.Drift]:
+	case !w.knobs.Enabled[schedule.Drift]:
 		return 0
 	case w.knobs.clocksOpposed:
 		return worst * bound
 	}
 	return rate
-}
-
-// countInjected counts a fault that was injected, countObserved one that made a difference.
-func (w *world) countInjected(f schedule.Fault) { w.counts[f].Injected++ }
-
-func (w *world) countObserved(f schedule.Fault) { w.counts[f].Observed++ }
-
-func (w *world) tell(format string, arguments ...any) {
-	if w.config.Tell != nil {
-		w.config.Tell(w.now, fmt.Sprintf(format, arguments...))
-	}
 }
 
 func must(err error) {

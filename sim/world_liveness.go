@@ -25,7 +25,7 @@ func (w *world) checkQuiet() {
 		return
 	}
 	before, stalls := w.judge.highestLed, w.leaderStalls
-	w.runUntil(w.now+quietTime, func() bool { return false })
+	w.runUntil(w.Now()+quietTime, func() bool { return false })
 	if rise := electionsBetween(before, w.judge.highestLed); rise > 3+w.leaderStalls-stalls {
 		fail(Liveness, "the term rises by %d in the %v after everybody was served", rise, quietTime)
 	}

@@ -8,6 +8,7 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 	"lockd/wal"
 )
 
@@ -37,10 +38,10 @@ func runPredecessor(config Config) predecessorState {
 		survivor.disk.Crash()
 		survivor.disk.SetCapacity(0) // the mark needs room
 		if epoch, granted, found := recoverFrom(survivor, luck); found {
-			w.tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
-			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.hash, longestTTL: w.judge.model.longestTTL()}
+			w.Tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
+			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.Hash(), longestTTL: w.judge.model.longestTTL()}
 		}
-		w.tell("server %d is lost as well: nothing can be read from its disk", survivor.id)
+		w.Tell("server %d is lost as well: nothing can be read from its disk", survivor.id)
 	}
 }
 
@@ -76,7 +77,7 @@ func recoverFrom(survivor *member, luck draw.Draws) (epoch lockfsm.Epoch, grante
 // takeOver makes the run continue from a lost cluster. The resource keeps its marks, and gets new contents.
 func (w *world) takeOver(left predecessorState) {
 	w.epoch, w.resource = left.epoch, left.resource
-	w.hash = w.hash.Word(uint64(left.hash))
+	w.HashRun(left.hash)
 	w.judge = newJudge(w)
 	if w.config.Profile == Delayed {
 		w.formerLease = left.longestTTL
@@ -100,8 +101,8 @@ func (l *lockJudge) longestTTL() (longest time.Duration) {
 
 // checkOldLeasesOver judges a grant of a cluster that holds its grants back: no lease of the lost one runs any more.
 func (j *judge) checkOldLeasesOver(token lockfsm.Token) {
-	if w := j.world; w.formerLease > 0 && w.now < earliestExpiry(0, w.formerLease, j.clusterAhead, w.knobs.drift) {
-		j.fail(Belief, "token %d is granted %v after the recovery, and a lease of the lost cluster lasts %v", token, w.now, w.formerLease)
+	if w := j.world; w.formerLease > 0 && w.Now() < earliestExpiry(0, w.formerLease, j.clusterAhead, w.knobs.drift) {
+		j.fail(Belief, "token %d is granted %v after the recovery, and a lease of the lost cluster lasts %v", token, w.Now(), w.formerLease)
 	}
 }
 
@@ -110,7 +111,7 @@ func (j *judge) checkOldLeasesOver(token lockfsm.Token) {
 func (r *register) oldHolderReturns(w *world, lock uint64) {
 	d := resourceCall{verb: writes, lock: lock, token: w.resource.formerToken, base: r.value, operation: unjudged}
 	late := draw.New(w.config.Seed, "old holders", int(lock)).Exponential(3 * second)
-	w.agenda.Add(w.now+late, event{kind: resourceAsked, boot: noProcess, bytes: d.encode()})
+	w.Plan(w.Now()+late, environment.Event{Kind: resourceAsked, Boot: noProcess, Bytes: d.encode()})
 }
 
 // noProcess is the boot number of a process that receives no answer.

@@ -29,7 +29,7 @@ func TestRecoveredClustersPass(t *testing.T) {
 func TestOldHoldersAreRefused(t *testing.T) {
 	config := recoveredWorld(12)
 	w := newWorld(config)
-	w.knobs.enabled = [schedule.Faults]bool{}
+	w.knobs.Enabled = [schedule.Faults]bool{}
 	w.takeOver(runPredecessor(config))
 	w.begin()
 	w.runUntil(60*second, func() bool { return false })

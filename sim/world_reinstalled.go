@@ -21,9 +21,9 @@ func (w *world) reinstall() {
 	earlier.startFrom(firstsnapshot.Fresh(luck.Uint64()))
 	earlier.begin()
 	earlier.runUntil(predecessorTime, func() bool { return false })
-	w.tell("all servers are wiped, and bootstrap a new cluster")
+	w.Tell("all servers are wiped, and bootstrap a new cluster")
 	w.startFrom(firstsnapshot.Fresh(luck.Uint64()))
-	w.hash = w.hash.Word(uint64(earlier.hash))
+	w.HashRun(earlier.Hash())
 	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.Sessions))
 }
 

@@ -11,7 +11,7 @@ import (
 // state describes all members, locks and clients, for a run that ends at Config.Until.
 func (w *world) state() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "after %d events, at %v of true time:\n", w.events, w.now)
+	fmt.Fprintf(&text, "after %d events, at %v of true time:\n", w.Events(), w.Now())
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	columns := []string{"server", "is", "term", "vote", "leader", "commit", "applied", "log", "durable", "machine"}
 	fmt.Fprintln(table, strings.Join(columns, "\t"))

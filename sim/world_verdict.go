@@ -6,13 +6,18 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"lockd/schedule"
 )
 
 // runStopped is the panic that ends a run at Config.Until.
 type runStopped struct{}
 
-// cancel ends the run before its time.
-func (w *world) cancel() {
+// checkCanceled ends the run before the event at a true time, if Config.Cancel says so.
+func (w *world) checkCanceled(at time.Duration) {
+	if w.config.Cancel == nil || !w.config.Cancel(at) {
+		return
+	}
 	if w.config.History {
 		w.judge.checkHistory(&w.history)
 		fail(Cancelled, "no oracle has fired so far, on the run or on its history of %d operations", len(w.history.Operations))
@@ -21,9 +26,12 @@ func (w *world) cancel() {
 }
 
 func (w *world) report(r *Report) {
-	r.Hash, r.Events, r.Operations, r.Simulated = uint64(w.hash), w.events, uint64(len(w.history.Operations)), w.now
+	r.Hash, r.Events, r.Operations, r.Simulated = uint64(w.Hash()), w.Events(), uint64(len(w.history.Operations)), w.Now()
 	r.Grants, r.Releases, r.Contended = w.grants, w.releases, w.contended
-	r.Faults, r.Probes, r.Strikes = w.counts, w.reportProbes(), w.strikes
+	r.Probes, r.Strikes = w.reportProbes(), w.Strikes()
+	for f := range schedule.Faults {
+		r.Faults[f] = Count(w.Count(f))
+	}
 	if w.config.History {
 		r.History = w.history
 	}
@@ -60,7 +68,7 @@ func (w *world) verdict(cause any, report *Report) {
 		}
 	}
 	if report.Message != "" {
-		w.tell("%s: %s", report.Oracle, report.Message)
+		w.Tell("%s: %s", report.Oracle, report.Message)
 	}
 }
 

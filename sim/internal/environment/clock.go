@@ -1,4 +1,4 @@
-package sim
+package environment
 
 import (
 	"fmt"
@@ -9,16 +9,16 @@ import (
 	"lockd/sim/draw"
 )
 
-// never is an instant that does not come.
-const never = time.Duration(math.MaxInt64)
+// Never is an instant that does not come.
+const Never = time.Duration(math.MaxInt64)
 
-// clock is the monotonic clock of one machine. It starts at an arbitrary value, as a real one does, so that readings of
+// Clock is the monotonic clock of one machine. It starts at an arbitrary value, as a real one does, so that readings of
 // two machines can't be compared. Its value over true time is a straight line, a little steeper or flatter than it
-// should be, until a fault changes the line (fault_clock.go): the clock may jump ahead, run at any rate for a while, or
+// should be, until a fault changes the line (clock_fault.go): the clock may jump ahead, run at any rate for a while, or
 // stop. It never goes back.
 //
 // Changing a clock changes when its timers are due, so the caller must set them again.
-type clock struct {
+type Clock struct {
 	// The last straight piece of the line. True time never goes back, so earlier pieces are not needed.
 	since    time.Duration // true time at which it begins
 	shown    time.Duration // what the clock showed then
@@ -29,24 +29,24 @@ type clock struct {
 	minRate      uint64        // the slowest rate that the protocol allows
 	behindBefore time.Duration // how far the clock fell behind minRate before this piece
 
-	fault clockFault // a fault that lasts
+	fault ClockFault // a fault that lasts
 }
 
-// newClock returns a clock that shows boot at true time zero and runs fast by drift, in parts of a draw.Million. Bound
+// NewClock returns a clock that shows boot at true time zero and runs fast by drift, in parts of a draw.Million. Bound
 // is the drift that the protocol allows.
-func newClock(boot time.Duration, drift, bound int64) clock {
+func NewClock(boot time.Duration, drift, bound int64) Clock {
 	own := uint64(draw.Million + drift)
-	return clock{shown: boot, rate: own, ownRate: own, minRate: uint64(draw.Million - bound)}
+	return Clock{shown: boot, rate: own, ownRate: own, minRate: uint64(draw.Million - bound)}
 }
 
-// read returns what the clock shows at an instant of true time, which must not lie before its last change.
-func (c *clock) read(at time.Duration) time.Duration {
+// Read returns what the clock shows at an instant of true time, which must not lie before its last change.
+func (c *Clock) Read(at time.Duration) time.Duration {
 	shown, _ := c.position(at)
 	return shown
 }
 
 // position returns what the clock shows, and the fraction of the next nanosecond, so that pieces join without rounding.
-func (c *clock) position(at time.Duration) (shown time.Duration, part uint64) {
+func (c *Clock) position(at time.Duration) (shown time.Duration, part uint64) {
 	if at < c.since {
 		panic(fmt.Sprintf("sim: a clock that changed at %v is read at %v", c.since, at))
 	}
@@ -56,9 +56,9 @@ func (c *clock) position(at time.Duration) (shown time.Duration, part uint64) {
 	return c.shown + time.Duration(elapsed/draw.Million*c.rate+rest/draw.Million), rest % draw.Million
 }
 
-// when returns the first true time, from the last change on, at which the clock shows an instant or a later one. For an
+// When returns the first true time, from the last change on, at which the clock shows an instant or a later one. For an
 // instant that was jumped over, that is the time of the jump. A clock that stands still never shows a later instant.
-func (c *clock) when(instant time.Duration) time.Duration {
+func (c *Clock) When(instant time.Duration) time.Duration {
 	if instant <= c.shown {
 		return c.since
 	}
@@ -67,24 +67,24 @@ func (c *clock) when(instant time.Duration) time.Duration {
 	low, carry := bits.Add64(low, max(c.rate, 1)-1, 0)
 	high += carry - borrow
 	if high >= c.rate {
-		return never
+		return Never
 	}
 	elapsed, _ := bits.Div64(high, low, c.rate)
-	if elapsed > uint64(never-c.since) {
-		return never
+	if elapsed > uint64(Never-c.since) {
+		return Never
 	}
 	return c.since + time.Duration(elapsed)
 }
 
 // beginPiece begins a new straight piece.
-func (c *clock) beginPiece(now time.Duration) {
-	c.behindBefore = c.behind(now)
+func (c *Clock) beginPiece(now time.Duration) {
+	c.behindBefore = c.Behind(now)
 	c.shown, c.fraction = c.position(now)
 	c.since = now
 }
 
-// jump moves the clock ahead.
-func (c *clock) jump(now, by time.Duration) {
+// Jump moves the clock ahead.
+func (c *Clock) Jump(now, by time.Duration) {
 	if by < 0 {
 		panic(fmt.Sprintf("sim: a monotonic clock jumps by %v", by))
 	}
@@ -92,26 +92,26 @@ func (c *clock) jump(now, by time.Duration) {
 	c.shown += by
 }
 
-// setRate sets how many nanoseconds the clock counts in a draw.Million of true ones.
-func (c *clock) setRate(now time.Duration, rate uint64) {
+// SetRate sets how many nanoseconds the clock counts in a draw.Million of true ones.
+func (c *Clock) SetRate(now time.Duration, rate uint64) {
 	c.beginPiece(now)
 	c.rate = rate
 }
 
-// freeze stops the clock. It never makes up for the time that passes until thaw.
-func (c *clock) freeze(now time.Duration) { c.setRate(now, 0) }
+// Freeze stops the clock. It never makes up for the time that passes until thaw.
+func (c *Clock) Freeze(now time.Duration) { c.SetRate(now, 0) }
 
-// thaw lets the clock run at its own rate again.
-func (c *clock) thaw(now time.Duration) { c.setRate(now, c.ownRate) }
+// Thaw lets the clock run at its own rate again.
+func (c *Clock) Thaw(now time.Duration) { c.SetRate(now, c.ownRate) }
 
-// behind returns how far the clock has fallen behind the slowest rate allowed, summed since true time zero. The sum
+// Behind returns how far the clock has fallen behind the slowest rate allowed, summed since true time zero. The sum
 // never falls: what the clock gains at other times is not set off against it. So between any a and b the clock has
 // counted at least
 //
 //	(b-a)·(1-ρ) - (behind(b)-behind(a))
 //
 // but for the nanosecond that two readings may lose.
-func (c *clock) behind(now time.Duration) time.Duration {
+func (c *Clock) Behind(now time.Duration) time.Duration {
 	if c.rate >= c.minRate {
 		return c.behindBefore
 	}

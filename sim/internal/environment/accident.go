@@ -1,0 +1,80 @@
+package environment
+
+import (
+	"fmt"
+
+	"lockd/schedule"
+	"lockd/sim/draw"
+)
+
+// Site is where one kind of accident may happen: on a direction of a link, at a member or at a client. It counts the
+// occasions, and each occasion has a draw of its own, so that removing one accident changes no other.
+type Site struct {
+	env      *Environment
+	fault    schedule.Fault
+	from, to int32
+	key      draw.Digest
+	count    uint64
+}
+
+// accident names an occasion.
+type accident struct {
+	fault    schedule.Fault
+	from, to int32
+	number   uint64
+}
+
+// Site returns the site of an accident on a direction between two places, or at one place if to is Nowhere.
+func (e *Environment) Site(f schedule.Fault, from, to int) Site {
+	key := draw.NewDigest().Text("accident").Word(e.config.Seed).Word(uint64(f)).Word(uint64(from)).Word(uint64(to))
+	return Site{env: e, fault: f, from: int32(from), to: int32(to), key: key}
+}
+
+// Occurs counts an occasion, and reports whether the accident happens. The caller then carries it out, and calls
+// RecordOccurred.
+func (s *Site) Occurs() bool {
+	e := s.env
+	if !e.config.Conditions.Enabled[s.fault] || e.healed {
+		return false
+	}
+	s.count++
+	if e.accidents != nil {
+		return e.accidents[accident{s.fault, s.from, s.to, s.count}]
+	}
+	return s.key.Word(s.count).Below(draw.Million) < e.config.Conditions.Chance[s.fault]
+}
+
+// RecordOccurred counts and records the accident of the last occasion.
+func (s *Site) RecordOccurred() {
+	e := s.env
+	e.CountInjected(s.fault)
+	switch s.fault {
+	case schedule.Loss, schedule.Duplicate, schedule.Straggler, schedule.ClientReset, schedule.Stray:
+		e.CountObserved(s.fault) // these make a difference at once
+	}
+	e.Record(schedule.Strike{Fault: s.fault, Place: e.PlaceText(s.from, s.to), Number: s.count, At: schedule.Duration(e.now)})
+}
+
+// Draws returns the last occasion's own stream.
+func (s *Site) Draws() draw.Draws { return draw.Named(s.key.Word(s.count).Word(1)) }
+
+// Follow makes the faults of a schedule those of the run. A strike with a place is an accident.
+func (e *Environment) Follow(s *schedule.Schedule) error {
+	e.config.Conditions.Enabled = [schedule.Faults]bool{}
+	e.accidents = map[accident]bool{}
+	for i, strike := range s.Faults {
+		e.config.Conditions.Enabled[strike.Fault] = true
+		if strike.Place == "" {
+			if strike.Server > e.config.Members || strike.Client > e.config.Clients {
+				return fmt.Errorf("fault %d, %v, names server %d or client %d, and there is none", i+1, strike.Fault, strike.Server, strike.Client)
+			}
+			continue
+		}
+		from, to, err := e.ParsePlace(strike.Place)
+		if err != nil {
+			return fmt.Errorf("fault %d, %v: %w", i+1, strike.Fault, err)
+		}
+		e.accidents[accident{strike.Fault, from, to, strike.Number}] = true
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+package environment
+
+import (
+	"time"
+
+	"lockd/schedule"
+)
+
+// ClockFault changes the rate of a clock for a while. Rates are nanoseconds counted in a draw.Million of true ones, so
+// the zero value stops the clock.
+type ClockFault struct {
+	Rate         uint64        // the present rate
+	NextRate     uint64        // after the next change
+	FlipInterval time.Duration // how often the two rates are swapped; zero: the rate stays
+
+	kind         schedule.Fault
+	beganAt      time.Duration // identifies the fault
+	endsAt       time.Duration // zero: the clock has no fault
+	behindBefore time.Duration // Clock.Behind when the fault began
+}
+
+// JumpClock makes the clock at a place jump ahead, which makes a difference if a deadline passes by it. It returns
+// false if no process runs there.
+func (e *Environment) JumpClock(place int, f schedule.Fault, by time.Duration) bool {
+	p := e.config.Process(place)
+	if !p.Running() {
+		return false
+	}
+	c, due := p.Clock(), p.Deadline()
+	e.Tell("the clock of %s jumps ahead by %v", e.PlaceText(int32(place), Nowhere), by)
+	before := c.Read(e.now)
+	c.Jump(e.now, by)
+	if before < due && due <= c.Read(e.now) {
+		e.CountObserved(f)
+	}
+	p.SetTimer()
+	return true
+}
+
+// BeginClockFault begins a fault of the clock at a place. It returns false if no process runs there, or if the clock
+// has a fault already.
+func (e *Environment) BeginClockFault(place int, f schedule.Fault, lasts time.Duration, fault ClockFault) bool {
+	p := e.config.Process(place)
+	c := p.Clock()
+	if !p.Running() || c.fault.endsAt != 0 {
+		return false
+	}
+	e.Tell("%v at %s for %v", f, e.PlaceText(int32(place), Nowhere), lasts)
+	fault.kind, fault.beganAt, fault.endsAt, fault.behindBefore = f, e.now, e.now+lasts, c.Behind(e.now)
+	c.fault = fault
+	c.SetRate(e.now, fault.Rate)
+	e.planClockStep(place)
+	return true
+}
+
+// planClockStep plans when the fault changes the clock's rate, or ends.
+func (e *Environment) planClockStep(place int) {
+	p := e.config.Process(place)
+	fault := &p.Clock().fault
+	next := fault.endsAt
+	if fault.FlipInterval != 0 {
+		next = min(next, e.now+fault.FlipInterval)
+	}
+	e.Plan(next, Event{Kind: ClockFaultSteps, Place: int32(place), Number: uint64(fault.beganAt)})
+	if p.Running() {
+		p.SetTimer()
+	}
+}
+
+// stepClockFault changes the rate of a strobing clock, or ends the fault.
+func (e *Environment) stepClockFault(event Event) {
+	p := e.config.Process(int(event.Place))
+	c := p.Clock()
+	fault := &c.fault
+	switch {
+	case fault.endsAt == 0 || uint64(fault.beganAt) != event.Number:
+	case e.now >= fault.endsAt:
+		e.Tell("%v at %s is over", fault.kind, e.PlaceText(event.Place, Nowhere))
+		e.EndClockFault(p)
+	default:
+		fault.NextRate, fault.Rate = fault.Rate, fault.NextRate
+		c.SetRate(e.now, fault.Rate)
+		e.planClockStep(int(event.Place))
+	}
+}
+
+// EndClockFault ends the fault of a process's clock, if it has one. A clock that stood still made a difference if a
+// deadline has passed on every clock that is allowed, and not on this one.
+func (e *Environment) EndClockFault(p Process) {
+	c := p.Clock()
+	fault := c.fault
+	if fault.endsAt == 0 {
+		return
+	}
+	if p.Running() && fault.FlipInterval == 0 {
+		due, now := p.Deadline(), c.Read(e.now)
+		if now < due && due-now <= c.Behind(e.now)-fault.behindBefore {
+			e.CountObserved(fault.kind)
+		}
+	}
+	c.fault = ClockFault{}
+	c.Thaw(e.now)
+	if p.Running() {
+		p.SetTimer()
+	}
+}
+
+// NoteDeadline is called when a deadline has passed. On a strobing clock it passed too early or too late.
+func (e *Environment) NoteDeadline(c *Clock) {
+	if c.fault.FlipInterval != 0 {
+		e.CountObserved(c.fault.kind)
+	}
+}
+
+// LastTrouble returns the true time at which the clock last jumped or changed its rate, or now if a fault lasts.
+func (c *Clock) LastTrouble(now time.Duration) time.Duration {
+	if c.fault.endsAt != 0 {
+		return now
+	}
+	return c.since
+}

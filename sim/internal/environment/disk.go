@@ -1,0 +1,95 @@
+package environment
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"lockd/schedule"
+	"lockd/sim/disk"
+	"lockd/sim/draw"
+)
+
+// Disk is a member's disk. It adds to disk.Disk the faults that depend on the run: the accidents of a power loss, and
+// running out of space for a span of true time.
+type Disk struct {
+	*disk.Disk
+	env                            *Environment
+	lostWrite, tornWrite, lostName Site
+
+	fullUntil   time.Duration  // zero: the disk is not full
+	fullFault   schedule.Fault // the fault that made it full
+	fullNoticed bool           // the full disk has made a difference
+}
+
+// NewDisk returns an empty disk for the member at a place.
+func (e *Environment) NewDisk(place int) *Disk {
+	return &Disk{
+		Disk: disk.New(rand.New(draw.New(e.config.Seed, "disk", place))), env: e,
+		lostWrite: e.Site(schedule.LostWrite, place, Nowhere),
+		tornWrite: e.Site(schedule.TornWrite, place, Nowhere),
+		lostName:  e.Site(schedule.LostName, place, Nowhere),
+	}
+}
+
+// CutPower is a power loss, in which writes and names that were not made durable may be lost, and writes may be torn.
+//
+// After a torn write the power may fail again soon: by then the next process has cut the torn record from its log and
+// written little over it, and what it cut must not come back. CutPower returns the number of operations after the
+// recovery at which that is to happen, or 0.
+func (d *Disk) CutPower() (again int) {
+	may := disk.PowerFaults{Lost: d.lostWrite.Occurs(), Torn: d.tornWrite.Occurs(), Undone: d.lostName.Occurs()}
+	damage := d.LosePower(may)
+	for _, kind := range [...]struct {
+		site   *Site
+		done   bool
+		damage int
+	}{{&d.lostWrite, may.Lost, damage.Sectors}, {&d.tornWrite, may.Torn, damage.Torn}, {&d.lostName, may.Undone, damage.Names}} {
+		if kind.done {
+			kind.site.RecordOccurred()
+		}
+		if kind.done && kind.damage > 0 {
+			d.env.CountObserved(kind.site.fault)
+		}
+	}
+	if !may.Torn || damage.Torn == 0 {
+		return 0
+	}
+	draws := d.tornWrite.Draws()
+	if !draws.Chance(draw.Million / 2) {
+		return 0
+	}
+	return 1 + draws.Below(6)
+}
+
+// Fill leaves the disk only free bytes of space for a while. The fault is schedule.FullDisk or schedule.FullCOWDisk.
+func (d *Disk) Fill(f schedule.Fault, free int64, lasts time.Duration) {
+	d.SetCapacity(d.Used() + free)
+	d.CopyOnWrite(f == schedule.FullCOWDisk)
+	d.fullUntil, d.fullFault, d.fullNoticed = d.env.now+lasts, f, false
+}
+
+// Filled reports whether a Fill is in effect.
+func (d *Disk) Filled() bool { return d.fullUntil != 0 }
+
+// RestoreSpace ends a Fill whose time is over.
+func (d *Disk) RestoreSpace() {
+	if d.Filled() && d.env.now >= d.fullUntil {
+		d.fullUntil = 0
+		d.SetCapacity(0)
+		d.CopyOnWrite(false)
+	}
+}
+
+// NoteFull counts, once for each Fill, that the full disk made a difference.
+func (d *Disk) NoteFull() {
+	if d.Filled() && !d.fullNoticed {
+		d.fullNoticed = true
+		d.env.CountObserved(d.fullFault)
+	}
+}
+
+// EndFaults ends all faults of the disk. Data that was destroyed stays so.
+func (d *Disk) EndFaults() {
+	d.fullUntil = 0
+	d.ClearFaults()
+}

@@ -1,0 +1,196 @@
+// Package environment is what a simulated system runs in: true time and the agenda of events, each machine's clock, the
+// network, the disks, and the faults of all these. It knows nothing about the system. Messages are bytes, and members
+// and clients are numbered places, which it reaches through the interface Process.
+//
+// Its user supplies the Conditions and the processes, plans events of its own kinds, and handles each event that Run
+// takes from the agenda. Everything is drawn from the seed, so equal inputs give the same events and the same Hash.
+//
+// A fault is an accident or an attack. Accidents befall things that happen anyway, such as a message, and the
+// environment decides them (Site). The user decides attacks, since the worst moment depends on the system, and the
+// environment carries them out (Network.BeginPartition, BeginClockFault, Disk.Fill).
+package environment
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/schedule"
+	"lockd/sim/agenda"
+	"lockd/sim/draw"
+)
+
+// MaxMembers bounds the members of a run.
+const MaxMembers = 9
+
+// Config describes an environment.
+type Config struct {
+	Seed             uint64
+	Members, Clients int
+	Conditions       *Conditions
+	Distance         *Distances
+	Process          func(place int) Process // returns the member or client at a place
+
+	Record bool // keep the faults for Strikes
+	// Trace, when not nil, receives each sentence of Tell with its true time.
+	Trace func(at time.Duration, sentence string)
+	// BeforeEvent, when not nil, is called with the time of the next event, before true time moves there.
+	BeforeEvent func(at time.Duration)
+}
+
+// Conditions say which faults a run has, and how fast its network is. The environment reads them whenever it needs
+// them, so they may change during a run.
+type Conditions struct {
+	Enabled [schedule.Faults]bool
+	Chance  [schedule.Faults]int // in a million, of an accident on each occasion
+
+	MinDelay, MeanDelay time.Duration // of a message between members
+	ClientDelay         time.Duration // mean, of a message from or to a client
+}
+
+// Distances are the fixed one-way delays between members, in addition to what each message draws.
+type Distances [MaxMembers][MaxMembers]time.Duration
+
+// Process is a member or a client as the environment sees it.
+type Process interface {
+	Running() bool
+	Boot() uint32 // counts the processes that have ended at this place
+	Clock() *Clock
+	Deadline() time.Duration // when the running process is due next, on its clock
+	SetTimer()               // plans the event for that deadline again, after the clock has changed
+}
+
+// Environment is the surroundings of one run.
+type Environment struct {
+	Network Network
+
+	config Config
+	now    time.Duration
+	agenda agenda.Agenda[Event]
+	hash   draw.Digest
+	events uint64
+	healed bool
+
+	accidents map[accident]bool // that the schedule names; nil: accidents are drawn
+	strikes   []schedule.Strike
+	counts    [schedule.Faults]Count
+}
+
+// Count is how often a fault was injected, and how often it made a difference.
+type Count struct{ Injected, Observed uint64 }
+
+// New returns an environment at true time zero, with an empty agenda.
+func New(config Config) *Environment {
+	e := &Environment{config: config, hash: draw.NewDigest().Word(config.Seed), agenda: agenda.New[Event](draw.New(config.Seed, "order"))}
+	e.Network = newNetwork(e)
+	return e
+}
+
+// Now returns the true time.
+func (e *Environment) Now() time.Duration { return e.now }
+
+// Skip moves true time ahead without handling any event. It lets a test of an oracle choose the moment.
+func (e *Environment) Skip(d time.Duration) { e.now += d }
+
+// Plan puts an event on the agenda. The order of events at one instant is drawn.
+func (e *Environment) Plan(at time.Duration, event Event) { e.agenda.Add(at, event) }
+
+// PlanTied is like Plan, but tie decides the order at that instant, and nothing is drawn.
+func (e *Environment) PlanTied(at time.Duration, tie uint32, event Event) { e.agenda.AddTied(at, tie, event) }
+
+// maxEventsAtOnce bounds the events of one instant. More of them mean an endless loop in which no time passes.
+const maxEventsAtOnce = 1_000_000
+
+// Run passes events to handle in the order of their times, until done returns true or true time reaches end. It returns
+// an error if time has stopped passing.
+//
+// For each event that has an effect, handle calls CountEvent and HashEvent. It passes the events of the kinds
+// PartitionSteps and ClockFaultSteps on to StepFault.
+func (e *Environment) Run(end time.Duration, done func() bool, handle func(Event)) error {
+	at, since := e.now, e.events
+	for !done() {
+		if e.now != at {
+			at, since = e.now, e.events
+		}
+		if e.events-since > maxEventsAtOnce {
+			return fmt.Errorf("%d events at one instant: no time passes", maxEventsAtOnce)
+		}
+		next, more := e.agenda.Next()
+		if !more || next > end {
+			e.now = end
+			break
+		}
+		if e.config.BeforeEvent != nil {
+			e.config.BeforeEvent(next)
+		}
+		e.now = next
+		handle(e.agenda.Take())
+	}
+	return nil
+}
+
+// StepFault takes the next step of a partition or of a clock's fault.
+func (e *Environment) StepFault(event Event) {
+	if event.Kind == PartitionSteps {
+		e.Network.stepPartition(int(event.Number))
+	} else {
+		e.stepClockFault(event)
+	}
+}
+
+// CountEvent counts an event, and returns its number.
+func (e *Environment) CountEvent() uint64 {
+	e.events++
+	return e.events
+}
+
+// Events returns how many events were counted.
+func (e *Environment) Events() uint64 { return e.events }
+
+// HashEvent adds an event and the present time to the hash of the run.
+func (e *Environment) HashEvent(event *Event) {
+	where := uint64(event.Kind)<<56 | uint64(event.Place)<<32 | uint64(event.From)
+	e.hash = e.hash.Word(uint64(e.now)).Word(where).Word(event.Number).Bytes(event.Bytes)
+}
+
+// HashRun adds the hash of an earlier run, from which this one continues.
+func (e *Environment) HashRun(earlier draw.Digest) { e.hash = e.hash.Word(uint64(earlier)) }
+
+// Hash returns the hash of the run until now.
+func (e *Environment) Hash() draw.Digest { return e.hash }
+
+// Heal ends the phase with faults: all partitions end, and no more accidents happen.
+func (e *Environment) Heal() {
+	e.healed = true
+	for i := range e.Network.partitions {
+		e.Network.endPartition(&e.Network.partitions[i])
+	}
+}
+
+// Healed reports whether the phase with faults is over.
+func (e *Environment) Healed() bool { return e.healed }
+
+// CountInjected counts a fault that was injected.
+func (e *Environment) CountInjected(f schedule.Fault) { e.counts[f].Injected++ }
+
+// CountObserved counts a fault that made a difference.
+func (e *Environment) CountObserved(f schedule.Fault) { e.counts[f].Observed++ }
+
+// Count returns the counts of a kind of fault.
+func (e *Environment) Count(f schedule.Fault) Count { return e.counts[f] }
+
+// Record keeps a strike, if Config.Record is set.
+func (e *Environment) Record(s schedule.Strike) {
+	if e.config.Record {
+		e.strikes = append(e.strikes, s)
+	}
+}
+
+// Strikes returns what Record has kept.
+func (e *Environment) Strikes() []schedule.Strike { return e.strikes }
+
+// Tell adds a sentence to the trace.
+func (e *Environment) Tell(format string, arguments ...any) {
+	if e.config.Trace != nil {
+		e.config.Trace(e.now, fmt.Sprintf(format, arguments...))
+	}
+}

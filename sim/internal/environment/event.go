@@ -1,0 +1,32 @@
+package environment
+
+// Kind is the kind of an event. Its number enters the hash of a run, so it never changes. The environment's user
+// defines further kinds with the numbers that are left.
+type Kind uint8
+
+// The network plans the first six kinds for the processes. The last two go to Environment.StepFault.
+const (
+	PeerMessage   Kind = 1 // a message of another member arrives
+	PeerLost      Kind = 2 // a member learns that its messages to another member were lost
+	CallsArrive   Kind = 3 // a frame of a client's calls arrives at a member
+	RepliesArrive Kind = 4 // a frame of replies arrives at a client
+	PeerClosed    Kind = 5 // a member learns that the connection from another member was closed
+	LinkBroken    Kind = 6 // one end learns that a client's connection has ended
+
+	PartitionSteps  Kind = 20 // a partition begins, is suspended, resumes or ends
+	ClockFaultSteps Kind = 23 // a clock fault changes the clock's rate, or ends
+)
+
+// Event is something that happens at a place at an instant. The meaning of its fields depends on the kind. An event
+// that is meant for one process carries its boot number, so that a later process at the same place ignores the event.
+type Event struct {
+	Kind              Kind
+	Duplicate         bool // a duplicated call, which arrives whatever became of its connection
+	Late              bool // a call that arrives after its connection has ended, or a delayed resource call
+	Place             int32
+	From              int32
+	Boot              uint32
+	Number            uint64
+	Bytes             []byte
+	SenderIncarnation uint64 // of the member that sent the bytes
+}

@@ -1,0 +1,356 @@
+package environment
+
+import (
+	"time"
+
+	"lockd/schedule"
+	"lockd/sim/draw"
+)
+
+// Network carries bytes. Messages between members arrive in order, as on one connection, except where accidents strike:
+// a message may be lost, repeated, or overtaken by later ones, as when connections break and are made again. A client
+// has one connection to each member at a time. A lost message ends the connection, and both ends learn of it later.
+type Network struct {
+	env             *Environment
+	members, places int
+	// cut counts, for each direction between two places, the faults that keep it dead.
+	cut   []uint8
+	cutBy []schedule.Fault // the fault that cut it last
+	peers []peerLink       // each direction of each pair of members
+	side  []clientSide     // of each client
+	links []Link           // of each client to each member
+
+	partitions []Partition
+}
+
+// peerLink is one direction between two members.
+type peerLink struct {
+	delays          draw.Draws
+	lossNoticeDraws draw.Draws    // of when the sender learns that its messages are lost
+	last            time.Duration // when the last message in order arrives
+	slowUntil       time.Duration // messages are slow until then
+	delayedUntil    time.Duration // messages take longer by delay until then
+	delay           time.Duration // while delayedUntil has not passed
+	troubledAt      time.Duration // when a message was last lost or overtaken, or the connection last closed
+
+	loss, duplicate, straggler, exitSite Site
+}
+
+// clientSide is what all connections of a client have in common.
+type clientSide struct {
+	delays    draw.Draws
+	slowUntil time.Duration // its messages take longer by delay until then
+	delay     time.Duration // while slowUntil has not passed
+	deadUntil time.Duration // from slowUntil until then nothing gets through
+}
+
+// Link is a client's connection to a member.
+type Link struct {
+	generation uint32 // counts the connections; messages on earlier ones are dropped, except for late ones
+	used       bool
+	broken     bool          // the connection has ended, and the client does not know yet
+	calls      time.Duration // when the last frame of calls arrives
+	replies    time.Duration // when the last frame of replies arrives
+
+	callReset, replyReset, duplicate Site
+}
+
+// inOrder returns when a message arrives that must not overtake the one before it.
+func inOrder(last *time.Duration, arrival time.Duration) time.Duration {
+	*last = max(arrival, *last+1)
+	return *last
+}
+
+func newNetwork(env *Environment) Network {
+	members, clients, seed := env.config.Members, env.config.Clients, env.config.Seed
+	n := Network{env: env, members: members, places: members + clients}
+	n.cut = make([]uint8, n.places*n.places)
+	n.cutBy = make([]schedule.Fault, n.places*n.places)
+	n.links = make([]Link, 0, clients*members)
+	for from := range members {
+		for to := range members {
+			n.peers = append(n.peers, peerLink{
+				delays: draw.New(seed, "peer link", from, to), lossNoticeDraws: draw.New(seed, "news", from, to),
+				loss: env.Site(schedule.Loss, from, to), duplicate: env.Site(schedule.Duplicate, from, to),
+				straggler: env.Site(schedule.Straggler, from, to), exitSite: env.Site(schedule.PeerExit, from, to),
+			})
+		}
+	}
+	for i := range clients {
+		client := members + i
+		n.side = append(n.side, clientSide{delays: draw.New(seed, "client link", i)})
+		for member := range members {
+			n.links = append(n.links, Link{
+				callReset: env.Site(schedule.ClientReset, client, member), replyReset: env.Site(schedule.ClientReset, member, client),
+				duplicate: env.Site(schedule.ClientGhost, client, member),
+			})
+		}
+	}
+	return n
+}
+
+// IsCut reports whether the direction between two places is dead.
+func (n *Network) IsCut(from, to int) bool { return n.cut[from*n.places+to] != 0 }
+
+// CutForGood kills a direction for the rest of the run. That counts as no fault.
+func (n *Network) CutForGood(from, to int) { n.cutLink(from, to, schedule.Faults) }
+
+// blocks reports whether a direction is dead, and counts that the fault made a difference.
+func (n *Network) blocks(from, to int) bool {
+	at := from*n.places + to
+	if n.cut[at] == 0 {
+		return false
+	}
+	// Schedule.Faults stands for members that stay broken after the healing: that is not counted.
+	if why := n.cutBy[at]; why != schedule.Faults {
+		n.env.CountObserved(why)
+	}
+	return true
+}
+
+func (n *Network) cutLink(from, to int, why schedule.Fault) {
+	n.cut[from*n.places+to]++
+	n.cutBy[from*n.places+to] = why
+}
+
+func (n *Network) restoreLink(from, to int) { n.cut[from*n.places+to]-- }
+
+func (n *Network) peer(from, to int) *peerLink { return &n.peers[from*n.members+to] }
+
+// Slowed returns how long something takes on a slow link or machine that usually takes d.
+func Slowed(d time.Duration) time.Duration { return 20*d + 10*time.Millisecond }
+
+// SlowPeer slows the messages from one member to another one until a true time.
+func (n *Network) SlowPeer(from, to int, until time.Duration) { n.peer(from, to).slowUntil = until }
+
+// DelayPeer adds a delay to the messages from one member to another one until a true time, or until the healing.
+func (n *Network) DelayPeer(from, to int, until, delay time.Duration) {
+	l := n.peer(from, to)
+	l.delayedUntil, l.delay = until, delay
+}
+
+// PeerDelay returns the delay that DelayPeer has last set.
+func (n *Network) PeerDelay(from, to int) time.Duration { return n.peer(from, to).delay }
+
+// LastTrouble returns when a message from one member to another one was last lost or delayed. The time lies in the
+// future if a fault is known to last.
+func (n *Network) LastTrouble(from, to int) time.Duration {
+	l := n.peer(from, to)
+	return max(l.troubledAt, l.slowUntil, l.delayedUntil)
+}
+
+// SlowClient adds a delay to a client's messages until a true time. From then until deadUntil nothing gets through.
+func (n *Network) SlowClient(client int, delay, until, deadUntil time.Duration) {
+	s := &n.side[client]
+	s.slowUntil, s.delay, s.deadUntil = until, delay, deadUntil
+}
+
+// RestoreClient ends what SlowClient began.
+func (n *Network) RestoreClient(client int) { n.SlowClient(client, 0, 0, 0) }
+
+// Message is what one member sends to another one. Its fields arrive in those of a PeerMessage event.
+type Message struct {
+	Bytes             []byte // nil: the message uses up its draws, and nothing arrives
+	Number            uint64
+	SenderIncarnation uint64
+}
+
+// Send carries a message between members. Each message is one occasion for each kind of accident, whatever becomes of
+// it.
+func (n *Network) Send(from, to int, m Message) {
+	env := n.env
+	l := n.peer(from, to)
+	delay := env.config.Conditions.MinDelay + l.delays.Exponential(env.config.Conditions.MeanDelay)
+	lost, again, late := l.loss.Occurs(), l.duplicate.Occurs(), l.straggler.Occurs()
+	if n.blocks(from, to) {
+		l.troubledAt = env.now
+		n.reportLoss(l, from, to)
+		return
+	}
+	if lost {
+		l.troubledAt = env.now
+		l.loss.RecordOccurred()
+		n.reportLoss(l, from, to)
+		return
+	}
+	if env.now < l.slowUntil {
+		env.CountObserved(schedule.SlowLink)
+		delay = Slowed(delay)
+	}
+	if env.now < l.delayedUntil && !env.healed {
+		env.CountObserved(schedule.ClockFreeze)
+		delay += l.delay
+	}
+	delay += env.config.Distance[from][to]
+	if m.Bytes == nil {
+		return
+	}
+	e := Event{Kind: PeerMessage, Place: int32(to), From: int32(from), Bytes: m.Bytes, Number: m.Number, SenderIncarnation: m.SenderIncarnation}
+	if late {
+		l.troubledAt = env.now
+		l.straggler.RecordOccurred()
+		env.Plan(env.now+delay+env.drawLateness(l.straggler.Draws()), e)
+	} else {
+		env.Plan(inOrder(&l.last, env.now+delay), e)
+	}
+	if again {
+		l.duplicate.RecordOccurred()
+		env.Plan(env.now+delay+env.drawLateness(l.duplicate.Draws()), e)
+	}
+}
+
+// drawLateness draws the delay of a message that others overtake.
+func (env *Environment) drawLateness(d draw.Draws) time.Duration {
+	return d.Exponential(100*env.config.Conditions.MeanDelay + 10*time.Millisecond)
+}
+
+// reportLoss sometimes tells the sender that its messages don't get through, as a broken connection would.
+func (n *Network) reportLoss(l *peerLink, from, to int) {
+	told, wait := l.lossNoticeDraws.Chance(draw.Million/4), l.lossNoticeDraws.Exponential(time.Second)
+	if told {
+		n.env.Plan(n.env.now+wait, Event{Kind: PeerLost, Place: int32(from), From: int32(to), Boot: n.env.config.Process(from).Boot()})
+	}
+}
+
+// ClosePeer closes the connection on which a member sends to another one. Messages under way arrive first. A member
+// that is cut off does not learn of it.
+func (n *Network) ClosePeer(from, to int, why schedule.Fault, delay time.Duration) bool {
+	env := n.env
+	if n.IsCut(from, to) {
+		return false
+	}
+	l := n.peer(from, to)
+	l.troubledAt = env.now
+	at := inOrder(&l.last, env.now+env.config.Distance[from][to]+delay)
+	env.Plan(at, Event{Kind: PeerClosed, Place: int32(to), From: int32(from), Boot: env.config.Process(to).Boot(), Number: uint64(why)})
+	return true
+}
+
+// AnnounceExit closes the connections from a member whose process has exited, each as an accident. Each other member
+// learns of it after a delay of its own.
+func (n *Network) AnnounceExit(member int) {
+	conditions := n.env.config.Conditions
+	for to := range n.members {
+		if exit := &n.peer(member, to).exitSite; to != member && exit.Occurs() {
+			delay := conditions.MinDelay + exit.Draws().Exponential(conditions.MeanDelay)
+			if n.ClosePeer(member, to, schedule.PeerExit, delay) {
+				exit.RecordOccurred()
+			}
+		}
+	}
+}
+
+// Link returns a client's connection to a member.
+func (n *Network) Link(client, member int) *Link {
+	return &n.links[client*n.members+member]
+}
+
+// clientDelayTo returns how long a message between a client and a member takes. Each client is near one member.
+func (n *Network) clientDelayTo(client, member int) time.Duration {
+	return n.ClientDelay(client) + n.env.config.Distance[client%n.members][member]
+}
+
+// ClientDelay returns how long a message from or to a client takes, without the distance to the member.
+func (n *Network) ClientDelay(client int) time.Duration {
+	env, s := n.env, &n.side[client]
+	delay := env.config.Conditions.MinDelay + s.delays.Exponential(env.config.Conditions.ClientDelay)
+	if env.now < s.slowUntil {
+		env.CountObserved(schedule.ClientSlow)
+		delay += s.delay
+	}
+	return delay
+}
+
+// silent reports whether nothing gets through to or from a client whose link was slow before.
+func (n *Network) silent(client int) bool {
+	s := &n.side[client]
+	return s.slowUntil <= n.env.now && n.env.now < s.deadUntil
+}
+
+// Call carries a frame of calls from a client to a member.
+func (n *Network) Call(client, member int, frame []byte) {
+	env := n.env
+	l, delay := n.Link(client, member), n.clientDelayTo(client, member)
+	reset, duplicate := l.callReset.Occurs(), l.duplicate.Occurs()
+	l.used = true
+	e := Event{Kind: CallsArrive, Place: int32(member), From: int32(client), Number: uint64(l.generation), Bytes: frame}
+	if duplicate {
+		l.duplicate.RecordOccurred()
+		again := e
+		again.Duplicate = true
+		env.Plan(env.now+delay+l.duplicate.Draws().Exponential(3*time.Second), again)
+	}
+	dead := n.silent(client) || n.blocks(n.members+client, member)
+	left := reset && !dead && !l.broken
+	switch {
+	case n.passes(client, member, l, &l.callReset, reset, dead):
+		env.Plan(inOrder(&l.calls, env.now+delay), e)
+	case left:
+		n.deliverLate(l, e, delay)
+	}
+}
+
+// deliverLate delivers one in four of the calls that were under way when their connection was reset. A server may have
+// received the bytes of a connection before it learns of its end; calls on the client's next connection may overtake
+// them.
+func (n *Network) deliverLate(l *Link, e Event, delay time.Duration) {
+	d := l.callReset.Draws()
+	late, wait := d.Chance(draw.Million/4), d.Exponential(draw.Pick(d, 30*time.Millisecond, 100*time.Millisecond, time.Second))
+	if late {
+		e.Late = true
+		n.env.Plan(n.env.now+delay+wait, e)
+	}
+}
+
+// Reply carries a frame of replies from a member to a client, on the connection on which the calls came.
+func (n *Network) Reply(member, client int, generation uint32, frame []byte) {
+	env := n.env
+	l, delay := n.Link(client, member), n.clientDelayTo(client, member)
+	reset := l.replyReset.Occurs()
+	if generation == l.generation && n.passes(client, member, l, &l.replyReset, reset, n.silent(client) || n.blocks(member, n.members+client)) {
+		e := Event{Kind: RepliesArrive, Place: int32(client), From: int32(member), Number: uint64(l.generation), Bytes: frame}
+		env.Plan(inOrder(&l.replies, env.now+delay), e)
+	}
+}
+
+// passes reports whether a message gets through. If it does not, the connection ends.
+func (n *Network) passes(client, member int, l *Link, accident *Site, reset, dead bool) bool {
+	silence := n.side[client].delays.Exponential(time.Second)
+	switch {
+	case l.broken:
+		return false
+	case dead:
+		n.BreakLink(client, member, 200*time.Millisecond+silence, 200*time.Millisecond+silence)
+		return false
+	case reset:
+		accident.RecordOccurred()
+		n.BreakLink(client, member, silence/20, silence)
+		return false
+	}
+	return true
+}
+
+// BreakLink ends a connection. Each end learns of it after a delay of its own.
+func (n *Network) BreakLink(client, member int, atClient, atMember time.Duration) {
+	l := n.Link(client, member)
+	if l.broken || !l.used {
+		return
+	}
+	l.broken = true
+	env := n.env
+	number := uint64(l.generation)
+	env.Plan(env.now+atClient, Event{Kind: LinkBroken, Place: int32(n.members + client), From: int32(member), Number: number})
+	env.Plan(env.now+atMember, Event{Kind: LinkBroken, Place: int32(member), From: int32(client), Number: number})
+}
+
+// Is reports whether this is the connection with the given number, which the network's events carry in Event.Number.
+func (l *Link) Is(generation uint32) bool { return l.generation == generation }
+
+// Broken reports whether the connection has ended, and Reconnect was not called since.
+func (l *Link) Broken() bool { return l.broken }
+
+// Reconnect makes a new connection possible, once the client knows that the last one has ended.
+func (l *Link) Reconnect() {
+	l.generation++
+	l.used, l.broken, l.calls, l.replies = false, false, 0, 0
+}
