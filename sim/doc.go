@@ -13,8 +13,8 @@
 //
 // # How a run goes
 //
-// One agenda (package agenda) holds all future events by true time. Events of the same instant are handled in an
-// order drawn from the seed. Each server and client reads a monotonic clock of its own (clock.go) that starts at any
+// One agenda holds all future events by true time. Events of the same instant are handled in an
+// order drawn from the seed. Each server and client reads a monotonic clock of its own that starts at any
 // value, runs fast or slow, and may jump, alternate between rates, or stop. A server handles a drawn number of inputs
 // before it is drained (member.go). Its disk works in parallel: a record is durable when an event says so, and a
 // crash may fall between any two disk operations (member_disk.go).
@@ -24,13 +24,19 @@
 //
 // # Where to look
 //
+// The simulation has layers, and the lower ones know no lock types:
+//
+//	internal/environment  true time and events, clocks, the network, disks, accidents and partitions
+//	internal/consensus    the oracles for consensus and durability
+//
+// This package is the lock service on top of them:
+//
 //	world…     the run itself: events in order, the verdict, the trace
 //	member…    a server: its process, its disk, the scrubbing of that disk
 //	client…    a client: its session, its workers, the history of its calls
-//	network    connections between members, and between clients and members
 //	knobs…     what a seed draws once for a run: tuning, load, enabled faults; one function for each profile
 //	nemesis…   plans the attacks, and ends them
-//	fault_…    what each kind of fault does
+//	fault_…    what each kind of attack does, and whom it hits
 //	judge…     what must hold, and the checks
 //
 // # Faults
@@ -53,7 +59,7 @@
 // ran first and was wiped, while its clients keep their sessions (world_reinstalled.go). In "versions" the members run
 // programs of different versions, which are replaced during the run, also by older ones (fault_upgrade.go). In "far"
 // the members are in different regions and their disks are slow without being broken (knobs_distance.go): nothing is
-// wrong there, so a leader that does as well as any other member must keep its post (judge_stability.go).
+// wrong there, so a leader that does as well as any other member must keep its post (internal/consensus).
 // In "limits" a client fills the state (client_hoarder.go), and in "rollbacks" a disk is replaced by an old copy
 // (fault_rollback.go). "Delayed" is "recovered" with grants held back for the old leases. In "bulk" one session gives
 // back more locks than its request window has numbers (client_bulk.go). In "retuned" members restart with other
@@ -63,9 +69,9 @@
 //
 // Each oracle (judge_oracles.go) is one sentence that must hold in every run. They are checked from several sides:
 //
-//   - The judge (judge.go) observes consensus from outside, and tracks what each disk must hold (judge_shadow.go).
-//   - The lock model (judge_model.go) is a second lock service, written as plainly as possible. It executes each
-//     committed entry, and its result is compared with that of the lock machine (judge_model_compare.go).
+//   - Package internal/consensus observes the members from outside, and tracks what each disk must hold.
+//   - The reference model (internal/harness/lockmodel) is a second lock service, written as plainly as possible. It executes each
+//     committed entry, and its result is compared with that of the lock machine (judge_model.go).
 //   - Clients are judged by what they believe at instants of true time, the resource by the order of its tokens, and
 //     sessions by the true time that they were given.
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows

@@ -70,8 +70,8 @@ func (k *knobs) atlasSize(members int) int {
 	return (members - 1) / 2
 }
 
-// damaged reports whether durable data was destroyed here, noticed or not. Nothing may depend on such a member.
-func (m *member) damaged() bool {
+// Damaged reports whether durable data was destroyed here, noticed or not. Nothing may depend on such a member.
+func (m *member) Damaged() bool {
 	return m.wipes > 0 || m.rollbacks > 0 || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
 }
 

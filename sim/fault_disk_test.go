@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
@@ -59,18 +58,18 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
 	name, last := lastSector(m)
 	rotSector(m, name, last-4) // which no snapshot stands for yet
-	chosen := len(w.judge.committed)
+	chosen := w.consensus.LastCommitted()
 	w.losePowerAndReturn(m)
 	require.True(t, m.up(), m.lostReason)
 	require.NotZero(t, w.Count(schedule.BitRot).Observed)
-	require.NotNil(t, w.judge.view(m).damagedLog)
+	require.False(t, w.consensus.Intact(m))
 	require.True(t, m.lacksLogPart())
 	w.runFiveSeconds()
 	require.True(t, m.up())
 	require.False(t, m.lacksLogPart())
-	require.Nil(t, w.judge.view(m).damagedLog)
+	require.True(t, w.consensus.Intact(m))
 	require.EqualValues(t, 1, w.probes[logRepaired])
-	require.Greater(t, len(w.judge.committed), chosen)
+	require.Greater(t, w.consensus.LastCommitted(), chosen)
 	w.losePowerAndReturn(m)
 	require.False(t, m.lacksLogPart(), "and it stays so")
 }
@@ -80,7 +79,7 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 func TestIsolatedMemberNeedNotBeRepaired(t *testing.T) {
 	w, m := atlasMember(t)
 	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
-	w.judge.goal = w.judge.last()
+	w.judge.goal = w.consensus.LastCommitted()
 	w.nemesis.breakForGood(m, mute)
 	name, last := lastSector(m)
 	rotSector(m, name, last-4)
@@ -102,7 +101,7 @@ func rotSector(m *member, name string, sector int) {
 // A member that has lost both copies of its identity stays out, and the others go on. One copy is enough.
 func TestMemberWithoutItsIdentityStaysOut(t *testing.T) {
 	w, m := atlasMember(t)
-	chosen := len(w.judge.committed)
+	chosen := w.consensus.LastCommitted()
 	rotSector(m, "identity", 0)
 	w.losePowerAndReturn(m)
 	require.True(t, m.up())
@@ -112,7 +111,7 @@ func TestMemberWithoutItsIdentityStaysOut(t *testing.T) {
 	require.Contains(t, m.lostReason, "damaged")
 	w.runFiveSeconds()
 	require.False(t, m.up())
-	require.Greater(t, len(w.judge.committed), chosen)
+	require.Greater(t, w.consensus.LastCommitted(), chosen)
 	require.False(t, m.rot(draw.New(1, "rot")), "it has nothing left to lose")
 }
 
@@ -138,44 +137,15 @@ func TestMemberThatLostItsVoteAbstains(t *testing.T) {
 	away.pause()
 	w.destroyLog(m)
 	require.True(t, m.abstains())
-	chosen := len(w.judge.committed)
+	chosen := w.consensus.LastCommitted()
 	w.runFiveSeconds()
 	require.True(t, m.abstains())
-	require.Greater(t, len(w.judge.committed), chosen, "the others go on")
+	require.Greater(t, w.consensus.LastCommitted(), chosen, "the others go on")
 	away.resume()
 	w.runFiveSeconds()
 	require.False(t, m.lacksLogPart())
 	require.EqualValues(t, 1, w.probes[voteRegained])
-	require.Nil(t, w.judge.view(m).damagedLog)
-}
-
-// The judge knows what an abstaining member had promised. The member must be silent, and vote again only in a term
-// above all that it and the others had promised.
-func TestMemberInDoubtIsJudgedByWhatItPromised(t *testing.T) {
-	w, m := atlasMember(t)
-	w.destroyLog(m)
-	j := w.judge
-	had := j.view(m).damagedLog.lostVote.term
-	j.view(m).durable.term = 0 // its snapshot may prove a term as high
-	says := func(message raft.Message) Oracle {
-		return judgeThatFires(func() { j.checkSent(m, raft.Envelope{From: m.id, To: 2, Message: message}) })
-	}
-	require.Empty(t, says(&raft.TermQuery{Nonce: 7}))
-	require.Equal(t, Durability, says(&raft.VoteReply{Term: 9}))
-	require.Equal(t, Durability, says(&raft.Appended{Term: 9}))
-	reply := &raft.TermReply{Nonce: 7, Settled: true, Since: j.memberships.last().index}
-	j.noteReceived(m, raft.Envelope{From: w.members[(m.place+1)%len(w.members)].id, To: m.id, Message: reply})
-	late := &raft.TermReply{Nonce: 6}
-	for _, other := range w.members {
-		j.noteReceived(m, raft.Envelope{From: other.id, To: m.id, Message: late})
-	}
-	require.Equal(t, Durability, judgeThatFires(func() { j.checkVoteRegained(m, had+raft.TermGap+10) }), "only one has answered this process")
-	for _, other := range w.members {
-		j.noteReceived(m, raft.Envelope{From: other.id, To: m.id, Message: reply})
-	}
-	require.Equal(t, Durability, judgeThatFires(func() { j.checkVoteRegained(m, had) }))
-	require.Equal(t, Durability, judgeThatFires(func() { j.checkVoteRegained(m, had+1) }), "the others may have been so far already")
-	require.Empty(t, judgeThatFires(func() { j.checkVoteRegained(m, had+raft.TermGap+10) }))
+	require.True(t, w.consensus.Intact(m))
 }
 
 // A member whose snapshots can't be read starts without any state, and gets a snapshot from the leader.
@@ -197,33 +167,6 @@ func TestMemberWithoutASnapshotIsGivenOne(t *testing.T) {
 	w.runFiveSeconds()
 	require.False(t, m.lacksLogPart())
 	require.EqualValues(t, 1, w.probes[snapshotReplaced])
-}
-
-// The judge knows what a damaged member held. The member must not claim less, vote for a candidate with a shorter log,
-// or acknowledge what it can't read.
-func TestDamagedMemberIsJudgedByWhatItHeld(t *testing.T) {
-	w, m := atlasMember(t)
-	j, had := w.judge, threeEntries()
-	m.rottenFiles = []string{"0000000000000001.segment"}
-	finds := func(end raft.Position) Oracle {
-		j.view(m).durable, j.view(m).damagedLog, j.view(m).pending = had.clone(), nil, nil
-		stored := raft.Stored{Term: 3, Vote: 2, Snapshot: raft.Snapshot{Index: 1, Term: 1}, Damage: &raft.Damage{End: end}}
-		return judgeThatFires(func() { j.checkRecovered(m, &stored, true) })
-	}
-	require.Equal(t, Durability, finds(raft.Position{Index: 3, Term: 2}))
-	require.Empty(t, finds(raft.Position{Index: 4, Term: 3}))
-
-	says := func(message raft.Message) Oracle {
-		return judgeThatFires(func() { j.checkSent(m, raft.Envelope{From: m.id, To: 2, Message: message}) })
-	}
-	require.Equal(t, Durability, says(&raft.Appended{Term: 3, Match: 4}))
-	j.noteReceived(m, raft.Envelope{From: 2, To: m.id, Message: &raft.Vote{Term: 3, LastIndex: 9, LastTerm: 2}})
-	require.Equal(t, Durability, says(&raft.VoteReply{Term: 3, Granted: true}))
-	j.noteReceived(m, raft.Envelope{From: 2, To: m.id, Message: &raft.Vote{Term: 3, LastIndex: 4, LastTerm: 3}})
-	require.Empty(t, says(&raft.VoteReply{Term: 3, Granted: true}))
-
-	m.rottenFiles = nil
-	require.Equal(t, Recovery, finds(raft.Position{Index: 4, Term: 3}), "nothing was destroyed")
 }
 
 // A member that refuses an intact disk is a fault of the product.
@@ -253,8 +196,8 @@ func TestRotExplainsDamageInItsOwnFileOnly(t *testing.T) {
 func TestMisdirectedWriteIsMissed(t *testing.T) {
 	w, m := atlasMember(t)
 	require.True(t, m.misdirect(draw.New(1, "misdirect")))
-	require.False(t, m.damaged())
-	w.runUntil(w.Now()+30*second, func() bool { return m.damaged() })
+	require.False(t, m.Damaged())
+	w.runUntil(w.Now()+30*second, func() bool { return m.Damaged() })
 	require.True(t, m.up())
 	w.losePowerAndReturn(m)
 	require.NotZero(t, w.Count(schedule.Misdirected).Observed)
@@ -267,7 +210,7 @@ func TestMisdirectedWriteIsMissed(t *testing.T) {
 func TestRotSparesMisdirectedWrites(t *testing.T) {
 	w, m := atlasMember(t)
 	require.True(t, m.misdirect(draw.New(1, "misdirect")))
-	w.runUntil(w.Now()+30*second, func() bool { return m.damaged() })
+	w.runUntil(w.Now()+30*second, func() bool { return m.Damaged() })
 	d, spared := draw.New(1, "rot"), 0
 	for range 3000 {
 		if !m.rot(d) {
@@ -376,7 +319,7 @@ func TestFullDiskIsReportedAndRecovers(t *testing.T) {
 	require.True(t, m.recordLacksRoom, "in the end not even what must be kept finds room")
 	waiting := m.queue[0].Sequence
 	w.runUntil(w.Now()+second, func() bool { return false })
-	require.Len(t, w.judge.view(m).pending, 1, "what is tried again is not another record")
+	require.Equal(t, 1, w.consensus.Pending(m), "what is tried again is not another record")
 	w.runUntil(w.Now()+40*second, func() bool { return !m.disk.Filled() && !m.full })
 	require.False(t, m.full)
 	w.runFiveSeconds()

@@ -29,7 +29,7 @@ func worldWith(t *testing.T, faults ...schedule.Fault) (*world, *member) {
 // committed entries must still be there then; the judge checks that.
 func TestLeaderIsMutedAtItsFirstCommit(t *testing.T) {
 	w, first := worldWith(t, schedule.LeaderMuted)
-	before := w.judge.view(first).commitAtElection
+	before := first.server.Node().Status().Commit // as of its election
 	w.runUntil(30*second, func() bool { return w.Count(schedule.LeaderMuted).Injected > 0 })
 	require.Greater(t, first.server.Node().Status().Commit, before)
 	w.runUntil(30*second, func() bool { return w.leader() != first })

@@ -5,6 +5,7 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 )
 
 // changeMembers lets an operator ask the leader for a change of the membership, or put a new disk into a node that does
@@ -20,7 +21,7 @@ func (n *nemesis) changeMembers(a *attack) bool {
 	a.recordMember()
 	replaces, outsider, twice := d.Chance(draw.Million/4), w.members[d.Below(len(w.members))], d.Chance(draw.Million/3)
 	heard, some, others, lasts := d.Below(4), d.Uint64(), d.Uint64(), n.drawOutage(d)
-	replaces = replaces && !w.judge.mayBelong(outsider)
+	replaces = replaces && !w.consensus.MayBelong(outsider)
 	if replaces {
 		outsider.replaceDisk()
 	}
@@ -46,7 +47,7 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 	var inside, learners, outside []raft.Member
 	membership := m.server.Node().Status().Membership
 	for _, other := range w.members {
-		self := raft.Member{ID: other.id, Incarnation: other.incarnation(), Address: "somewhere"}
+		self := raft.Member{ID: other.id, Incarnation: other.Incarnation(), Address: "somewhere"}
 		switch {
 		case has(membership.Members, other.id):
 			inside = append(inside, self)
@@ -70,12 +71,12 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 		change.Add = joining
 	}
 	if promoted := some(learners); promotes {
-		change.Promote = memberIDs(promoted)
+		change.Promote = consensus.IDs(promoted)
 	}
 	if removed := some(append(inside, learners...)); removes {
-		change.Remove = memberIDs(removed)
+		change.Remove = consensus.IDs(removed)
 	}
-	w.Tell("server %d is asked to add %v, promote %v and remove %v", m.id, memberIDs(change.Add), change.Promote, change.Remove)
+	w.Tell("server %d is asked to add %v, promote %v and remove %v", m.id, consensus.IDs(change.Add), change.Promote, change.Remove)
 	m.lastCall++
 	m.step(server.Call{ID: m.lastCall, Request: server.ChangeMembers{Change: change}})
 }
@@ -102,5 +103,5 @@ func (m *member) replaceDisk() {
 	if m.up() {
 		m.stopProcess(m.downtime())
 	}
-	w.judge.noteDiskReplaced(m)
+	w.consensus.NoteDiskReplaced(m)
 }

@@ -22,13 +22,6 @@ type diskCopy struct {
 	vote  raft.ID
 }
 
-// rollback is what a member had on its disk before that was replaced by an old copy.
-type rollback struct {
-	had    shadow
-	unread bool // no process has started from the copy yet
-	marked bool // the member has been told, and has put that on its disk
-}
-
 // rollBackOften enables rollbacks, and the faults that let a member with a short log campaign afterwards.
 func (k *knobs) rollBackOften(d draw.Draws) {
 	k.useProduction()
@@ -52,16 +45,16 @@ func (n *nemesis) rollBack(a *attack) bool {
 		return false
 	}
 	a.Server = int(m.id)
-	v := n.world.judge.view(m)
-	if v.rollback != nil || v.damagedLog != nil || m.server.Node().Term() != v.durable.term || m.server.Node().Status().Vote != v.durable.vote {
+	term, vote := n.world.consensus.Durable(m)
+	if !n.world.consensus.Intact(m) || m.server.Node().Term() != term || m.server.Node().Status().Vote != vote {
 		return false
 	}
-	if old := m.diskCopy; old == nil || old.term != v.durable.term || old.vote != v.durable.vote {
-		m.diskCopy = &diskCopy{files: m.readFiles(), term: v.durable.term, vote: v.durable.vote}
+	if old := m.diskCopy; old == nil || old.term != term || old.vote != vote {
+		m.diskCopy = &diskCopy{files: m.readFiles(), term: term, vote: vote}
 		return true
 	}
 	n.world.Tell("the disk of server %d is replaced by an old copy", m.id)
-	v.rollback = &rollback{had: v.durable.clone(), unread: true}
+	n.world.consensus.NoteRollback(m)
 	m.kill(m.downtime())
 	m.restoreCopy()
 	return true
@@ -96,61 +89,4 @@ func (m *member) restoreCopy() {
 	must(m.disk.SyncDir())
 	m.diskCopy = nil
 	m.rollbacks++
-}
-
-// mayVoteUnnoticed reports whether a message would let a member take part in an election before it knows of its
-// rollback.
-func (j *judge) mayVoteUnnoticed(from *member, envelope raft.Envelope) bool {
-	unaware := func(m *member) bool { r := j.view(m).rollback; return r != nil && !r.marked }
-	switch envelope.Message.(type) {
-	case *raft.Vote, *raft.PreVote:
-		return unaware(from) || unaware(j.world.members[envelope.To-1])
-	}
-	return false
-}
-
-// checkRollbackAlarm judges a leader's claim that a member has lost what it acknowledged.
-func (j *judge) checkRollbackAlarm(leader *member, to raft.ID, claim *raft.RolledBack) {
-	if !j.world.members[to-1].damaged() {
-		j.fail(Durability, "server %d says that server %d has lost entry %d, and its disk was never harmed", leader.id, to, claim.Index)
-	}
-	j.view(leader).acknowledged[to-1] = acknowledged{}
-}
-
-// acknowledged is the last entry that a member has acknowledged to the present process of a leader.
-type acknowledged struct {
-	term      raft.Term
-	index     raft.Index
-	rollbacks int // of the member until then
-}
-
-// checkRepairAnnounced judges a leader that sends a member entries again which that had acknowledged before a rollback:
-// it has to tell the member first.
-func (j *judge) checkRepairAnnounced(leader *member, to raft.ID, a *raft.Append) {
-	had, m := j.view(leader).acknowledged[to-1], j.world.members[to-1]
-	if r := j.view(m).rollback; r != nil && !r.marked && had.term == a.Term && had.rollbacks < m.rollbacks && a.PrevIndex < had.index {
-		j.fail(Durability, "server %d repairs the log of server %d, which has lost entry %d, and does not tell it", leader.id, to, had.index)
-	}
-}
-
-// noteRollbackMark notes that a member's disk says that it is an old copy.
-func (j *judge) noteRollbackMark(m *member) {
-	if r := j.view(m).rollback; r != nil && !r.marked {
-		r.marked = true
-		j.world.CountObserved(schedule.Rollback)
-	}
-}
-
-// checkRollbackKnown judges a process that starts before the log is repaired: it knows what the last one was told.
-func (j *judge) checkRollbackKnown(m *member) {
-	if r := j.view(m).rollback; r != nil && r.marked && !m.server.Node().InDoubt() {
-		j.fail(Durability, "server %d was told that its disk is an old copy, and has forgotten that in a restart", m.id)
-	}
-}
-
-// noteRollbackRepaired notes when the log is as long again as it was.
-func (j *judge) noteRollbackRepaired(m *member) {
-	if v := j.view(m); v.rollback != nil && !v.rollback.unread && !v.durable.end().Before(v.rollback.had.end()) {
-		v.rollback = nil
-	}
 }

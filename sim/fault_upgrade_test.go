@@ -50,7 +50,7 @@ func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
 		other = w.members[0]
 	}
 	agreed := func() Oracle {
-		return judgeThatFires(func() { w.judge.checkAllSupport(leader, lockfsm.Newest, w.judge.memberships.last().membership) })
+		return judgeThatFires(func() { w.judge.checkAllSupport(leader, lockfsm.Newest, w.consensus.Membership()) })
 	}
 	require.Empty(t, agreed())
 	other.kill(second)

@@ -9,6 +9,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 )
 
 // A judge that sees nothing passes everything. So before any run, the judges of locks, sessions, holders and histories
@@ -223,11 +224,12 @@ func replacesLeader(told bool, change func(w *world)) func() {
 		leader := w.leader()
 		successor := w.members[(leader.place+1)%len(w.members)]
 		if told {
-			w.judge.view(successor).toldToCampaign = leader.server.Node().Term()
+			order := &raft.TimeoutNow{Term: leader.server.Node().Term()}
+			w.consensus.NoteReceived(successor, raft.Envelope{From: leader.id, To: successor.id, Message: order})
 		}
-		w.Skip(settleTime)
-		if w.judge.healthy(leader) {
-			w.judge.checkReplacement(successor, leader.server.Node().Term()+1)
+		w.Skip(consensus.SettleTime)
+		if w.consensus.Healthy(leader) {
+			w.consensus.CheckReplacement(successor, leader.server.Node().Term()+1)
 		}
 	}
 }

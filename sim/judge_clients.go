@@ -112,3 +112,11 @@ func (j *judge) checkWrite(r *register, d resourceCall) {
 		j.fail(Fencing, "an update is lost: token %d writes over what token %d wrote, and had read what token %d wrote", d.token, r.value, d.base)
 	}
 }
+
+// checkRenewed judges an answer that extends a client's lease: an entry in the log must say so, which was proposed
+// after the client asked.
+func (j *judge) checkRenewed(c *client, sent time.Duration) {
+	if id := c.session.ID(); j.model.notRenewedSince(id, sent) {
+		j.fail(Reply, "client %d is told that its session %d is renewed, and no entry of the log says so", c.place+1, id)
+	}
+}

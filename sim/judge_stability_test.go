@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/raft"
 	"lockd/schedule"
+	"lockd/sim/internal/consensus"
 )
 
 // uniformWorld returns a run without faults, in which all links are equally long and all disks about equally slow.
@@ -36,18 +36,18 @@ func TestALeaderStaysWhereAllDisksAreSlow(t *testing.T) {
 // A leader is healthy if there was no trouble lately with it, and with a majority that it reaches.
 func TestAHealthyLeaderReachesAMajority(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerReset)
-	w.Skip(settleTime)
-	require.True(t, w.judge.healthy(leader))
+	w.Skip(consensus.SettleTime)
+	require.True(t, w.consensus.Healthy(leader))
 	for reset := 1; reset < len(w.members); reset++ {
 		w.Network.ClosePeer((leader.place+reset)%len(w.members), leader.place, schedule.PeerReset, 0)
-		require.Equal(t, reset <= 2, w.judge.healthy(leader), "%d links of 4 were reset", reset)
+		require.Equal(t, reset <= 2, w.consensus.Healthy(leader), "%d links of 4 were reset", reset)
 	}
-	w.Skip(settleTime)
-	require.True(t, w.judge.healthy(leader))
+	w.Skip(consensus.SettleTime)
+	require.True(t, w.consensus.Healthy(leader))
 	leader.pause()
-	require.False(t, w.judge.healthy(leader))
+	require.False(t, w.consensus.Healthy(leader))
 	leader.resume()
-	require.False(t, w.judge.healthy(leader), "it has only just gone on")
+	require.False(t, w.consensus.Healthy(leader), "it has only just gone on")
 }
 
 // A member is better if an entry is committed a fifth sooner while it leads, or if its disk is faster by a fifth.
@@ -69,35 +69,4 @@ func TestFasterMemberIsBetter(t *testing.T) {
 	require.False(t, g.better(0, 1, all))
 	g.flush[1] = 63 * millisecond
 	require.True(t, g.better(0, 1, all))
-}
-
-// A leader needs a majority of the newest membership in its log, even if that is not committed yet.
-func TestAHealthyLeaderReachesAMajorityOfTheNextMembership(t *testing.T) {
-	w, leader := worldWith(t, schedule.PeerReset)
-	w.Skip(settleTime)
-	alone := raft.Membership{Members: []raft.Member{{ID: leader.id, Incarnation: leader.incarnation()}}}
-	w.judge.memberships.committed = []committedMembership{{1, alone}}
-	for other := 1; other < len(w.members); other++ {
-		w.Network.ClosePeer((leader.place+other)%len(w.members), leader.place, schedule.PeerReset, 0)
-	}
-	require.True(t, w.judge.healthy(leader), "it needs nobody else")
-
-	everybody := raft.Membership{}
-	for _, m := range w.members {
-		everybody.Members = append(everybody.Members, raft.Member{ID: m.id, Incarnation: m.incarnation()})
-	}
-	w.judge.memberships.propose(&raft.Entry{Index: 99, Kind: raft.KindMembers, Data: raft.AppendMembership(nil, everybody)})
-	require.False(t, w.judge.healthy(leader), "no commit is possible without the others")
-}
-
-// The next term needs a reason if the last leader was healthy when it stopped leading, and none otherwise, however late
-// the next leader is elected.
-func TestReasonForTheEndOfALeadershipIsRemembered(t *testing.T) {
-	w, leader := worldWith(t)
-	w.Skip(settleTime)
-	w.judge.noteLeadershipEnd(leader)
-	require.Equal(t, leader, w.judge.leadership.leader, "it had no reason to stop leading")
-	leader.kill(millisecond)
-	w.Skip(settleTime)
-	require.Nil(t, w.judge.leadership.leader)
 }

@@ -4,6 +4,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 )
 
 // checkReadable judges what is in a member's log, or about to be: its program can read it.
@@ -31,7 +32,7 @@ func (j *judge) checkUpgradeProposed(m *member) {
 		e := &record.Entries[i]
 		if command, err := lockfsm.Decode(e.Data); e.Kind == raft.KindCommand && e.Term == node.Term() && err == nil {
 			if upgrade, is := command.(lockfsm.Upgrade); is {
-				j.checkAllSupport(m, upgrade.To, m.membershipAt(e.Index))
+				j.checkAllSupport(m, upgrade.To, consensus.MembershipAt(node, e.Index))
 				j.world.nemesis.downgradeAtUpgrade(m)
 			}
 		}
@@ -41,7 +42,7 @@ func (j *judge) checkUpgradeProposed(m *member) {
 // checkAllSupport judges that all members support a version, or did so no longer ago than a leader may rely on their
 // answers.
 func (j *judge) checkAllSupport(leader *member, to lockfsm.Version, by raft.Membership) {
-	since := j.view(leader).ledSince
+	_, since := j.world.consensus.LastLed(leader)
 	if k := &j.world.knobs; !k.serverClocksFail() {
 		since = max(since, leader.firstInputAt-roundUp(max(k.election, k.longest), draw.Million, draw.Million-k.maxDrift))
 	}
@@ -67,7 +68,7 @@ func (w *world) awaitUpgrade() {
 // answer.
 func (w *world) upgraded() bool {
 	common := lockfsm.Newest
-	for _, one := range w.judge.memberships.last().membership.All() {
+	for _, one := range w.consensus.Membership().All() {
 		m := w.members[one.ID-1]
 		if !m.is(one) || !m.up() || !m.core || m.paused || m.abstains() {
 			return true

@@ -125,3 +125,10 @@ func (g *topology) commits(leader int, counts []bool) time.Duration {
 	slices.Sort(durable)
 	return durable[len(counts)/2]
 }
+
+// better reports whether an entry is synced or committed at least a fifth sooner while one member leads than while
+// another one does.
+func (g *topology) better(one, than int, counts []bool) bool {
+	clearly := func(sooner, later time.Duration) bool { return sooner <= later/5*4 }
+	return clearly(g.flush[one], g.flush[than]) && g.flush[than] > 0 || clearly(g.commits(one, counts), g.commits(than, counts))
+}

@@ -46,7 +46,7 @@ func (m *member) drawElectionTimeout() time.Duration {
 		return k.election
 	}
 	chance := 50_000
-	if w.judge.view(m).promiseEnds-w.Now() > k.election/2 {
+	if w.consensus.PromiseEnds(m)-w.Now() > k.election/2 {
 		chance = 900_000
 	}
 	if draw.New(w.config.Seed, Retuned, m.place, int(m.boot)).Chance(chance) {

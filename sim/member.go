@@ -97,6 +97,26 @@ func newMember(w *world, place int) *member {
 
 func (m *member) up() bool { return m.server != nil }
 
+func (m *member) ID() raft.ID                    { return m.id }
+func (m *member) ElectionTimeout() time.Duration { return m.election }
+
+// Node returns the Raft node of the process, or nil if the member is down.
+func (m *member) Node() *raft.Node {
+	if !m.up() {
+		return nil
+	}
+	return m.server.Node()
+}
+
+// LastTrouble returns when something was last wrong with a member. The time may lie in the future if a fault is known
+// to last. A member with an old program counts as troubled, because old programs measure no delays.
+func (m *member) LastTrouble(now time.Duration) time.Duration {
+	if !m.up() || m.paused || m.full || m.supports < lockfsm.Newest {
+		return now
+	}
+	return max(m.troubledAt, m.slowDiskUntil, m.slowUntil, m.clock.LastTrouble(now))
+}
+
 // deliver hands an event to the process. A paused process finds it when it resumes.
 func (m *member) deliver(e environment.Event) {
 	switch {
@@ -156,7 +176,7 @@ func (m *member) handle(e environment.Event) {
 	}
 }
 
-func (m *member) now() time.Duration { return m.clock.Read(m.world.Now()) }
+func (m *member) Now() time.Duration { return m.clock.Read(m.world.Now()) }
 
 // receiveMessage handles a message of another member. The version in force at the sender comes with it: if this program
 // does not support that version, the connection would have been refused in the greeting.
@@ -172,10 +192,10 @@ func (m *member) receiveMessage(e environment.Event) {
 	}
 	must(err)
 	envelope.Incarnation = e.SenderIncarnation
-	if m.world.judge.mayVoteUnnoticed(m, envelope) {
+	if m.world.consensus.MayVoteUnnoticed(m, envelope) {
 		return // it was sent before the rollback
 	}
-	m.world.judge.noteReceived(m, envelope)
+	m.world.consensus.NoteReceived(m, envelope)
 	m.step(raft.Receive{Envelope: envelope})
 }
 
@@ -186,7 +206,7 @@ func (m *member) step(input server.Input) {
 		m.firstInputAt, m.clusterAheadThen = m.world.Now(), m.world.judge.clusterAhead
 	}
 	m.inputs++
-	m.server.Step(m.now(), input)
+	m.server.Step(m.Now(), input)
 	m.world.judge.afterStep(m)
 	slowed := m.world.Now() < m.slowUntil
 	if m.inputs >= m.batch && !slowed {
@@ -218,8 +238,8 @@ func (m *member) drain() {
 		return // the process ended during a write
 	}
 	for _, envelope := range m.output.Send {
-		m.world.judge.checkSent(m, envelope)
-		if !m.world.judge.mayVoteUnnoticed(m, envelope) {
+		m.world.consensus.CheckSent(m, envelope)
+		if !m.world.consensus.MayVoteUnnoticed(m, envelope) {
 			m.send(envelope)
 		}
 	}
@@ -258,7 +278,7 @@ func (m *member) timerFired(e environment.Event) {
 		return
 	}
 	m.timerAt = 0
-	if m.now() >= m.server.Deadline() {
+	if m.Now() >= m.server.Deadline() {
 		m.world.NoteDeadline(&m.clock)
 		m.step(raft.Timeout{})
 		if m.up() && m.inputs > 0 {
@@ -385,7 +405,7 @@ func (m *member) stopProcess(back time.Duration) {
 	m.queue, m.writing, m.written, m.paused, m.drainPlanned, m.inputs, m.timerAt = nil, false, 0, false, false, 0, 0
 	m.backlog = nil
 	clear(m.calls)
-	m.world.judge.noteStopped(m)
+	m.world.consensus.NoteStopped(m)
 	for client := range m.world.clients {
 		silence := m.processDraws.Exponential(500 * millisecond)
 		if m.processDraws.Chance(draw.Million / 2) {
@@ -396,4 +416,19 @@ func (m *member) stopProcess(back time.Duration) {
 	m.boot++
 	m.processDraws = draw.New(m.world.config.Seed, "luck", m.place, int(m.boot))
 	m.world.Plan(m.world.Now()+back, environment.Event{Kind: memberStarts, Place: int32(m.place), Boot: m.boot})
+}
+
+// noteLeaseRead counts a read that a leader can answer by its lease.
+func (m *member) noteLeaseRead(request server.Request) {
+	check, checks := request.(server.Check)
+	if node := m.server.Node(); checks && check.Lease && node.Role() == raft.Leader && len(m.world.members) > 1 && node.Leased(m.Now()) {
+		m.world.hit(readByLease)
+	}
+}
+
+// noteFollowerRead counts a read that a follower answers.
+func (m *member) noteFollowerRead(answer server.Answer) {
+	if _, checked := answer.(server.Checked); checked && m.server.Node().Role() == raft.Follower {
+		m.world.hit(readAtFollower)
+	}
 }

@@ -16,17 +16,17 @@ import (
 var clusterID = wal.ClusterID{'s', 'i', 'm'}
 
 func (m *member) options() wal.Options {
-	return wal.Options{Member: m.id, Incarnation: m.incarnation(), Cluster: clusterID, SegmentSize: m.world.knobs.segmentBytes}
+	return wal.Options{Member: m.id, Incarnation: m.Incarnation(), Cluster: clusterID, SegmentSize: m.world.knobs.segmentBytes}
 }
 
 func incarnation(place int) uint64 { return uint64(place) + 1001 }
 
-// incarnation returns the incarnation of the member's present disk.
-func (m *member) incarnation() uint64 { return m.memberIncarnation() + uint64(m.wipes)<<32 }
+// Incarnation returns the incarnation of the member's present disk.
+func (m *member) Incarnation() uint64 { return m.MemberIncarnation() + uint64(m.wipes)<<32 }
 
-// memberIncarnation returns the incarnation under which the node belongs to the cluster. A disk that was wiped since
+// MemberIncarnation returns the incarnation under which the node belongs to the cluster. A disk that was wiped since
 // then held what the member had acknowledged.
-func (m *member) memberIncarnation() uint64 { return incarnation(m.place) + uint64(m.replacements)<<32 }
+func (m *member) MemberIncarnation() uint64 { return incarnation(m.place) + uint64(m.replacements)<<32 }
 
 // form writes the identity of the new cluster, and its first snapshot, to the member's directory.
 func (m *member) form(first raft.Snapshot) {
@@ -67,7 +67,7 @@ func (m *member) start() {
 	case recovered.Damaged != nil:
 		m.checkDamage(&recovered)
 	}
-	w.judge.checkRecovered(m, &recovered.Stored, recovered.Damaged != nil)
+	w.consensus.CheckRecovered(m, &recovered.Stored, recovered.Damaged != nil)
 	if m.secondPowerLoss > 0 && !w.Healed() {
 		m.disk.HaltAt(m.disk.Operations() + m.secondPowerLoss)
 	}
@@ -80,7 +80,7 @@ func (m *member) start() {
 		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: second,
 		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
 	}
-	m.server, err = server.New(config, recovered.Stored, m.now())
+	m.server, err = server.New(config, recovered.Stored, m.Now())
 	if err != nil {
 		m.outdated(err)
 		return
@@ -191,7 +191,8 @@ func (m *member) append() (votes bool) {
 		record := &m.queue[appended]
 		if record.Sequence > m.appendedSequence {
 			m.appendedSequence = record.Sequence
-			m.world.judge.noteAppended(m, record)
+			m.world.judge.checkReadable(m, record.Snapshot, record.Entries)
+			m.world.consensus.NoteAppended(m, record)
 		}
 		err := m.log.Append(*record)
 		if m.recordLacksRoom = m.lacksRoom(err); m.recordLacksRoom {
@@ -201,7 +202,7 @@ func (m *member) append() (votes bool) {
 			return votes
 		}
 		if record.RolledBack {
-			m.world.judge.noteRollbackMark(m)
+			m.world.consensus.NoteRollbackMark(m)
 		}
 		if record.Snapshot != nil {
 			m.released = max(m.released, record.Snapshot.Index)
@@ -242,7 +243,7 @@ func (m *member) sync() {
 	}
 	written := m.written
 	m.durable = written
-	m.world.judge.notePersisted(m, written)
+	m.world.consensus.NotePersisted(m, written)
 	if m.survives(m.log.Prepare()) {
 		m.endBatch()
 	}

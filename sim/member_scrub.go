@@ -50,7 +50,7 @@ func (m *member) stillRotten(p rottenFile) bool {
 // them.
 func (m *member) noteOldSegments() {
 	for _, number := range m.segments() {
-		if m.damaged() {
+		if m.Damaged() {
 			m.lastOldSegment = max(m.lastOldSegment, number)
 		}
 	}

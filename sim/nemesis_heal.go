@@ -27,7 +27,7 @@ var permanentFaultNames = [permanentFaults]string{"stays cut off", "stays deaf",
 func (n *nemesis) heal() {
 	w := n.world
 	w.Heal()
-	w.judge.disturbedAt = w.Now()
+	w.consensus.NoteDisturbance()
 	if w.majorityDestroyed() {
 		n.restartDamaged()
 	}
@@ -43,7 +43,7 @@ func (n *nemesis) heal() {
 // restartDamaged restarts the members whose disks are damaged, since the damage is found when the log is read.
 func (n *nemesis) restartDamaged() {
 	for _, m := range n.world.members {
-		if m.up() && m.damaged() {
+		if m.up() && m.Damaged() {
 			m.kill(m.downtime())
 		}
 	}
@@ -63,7 +63,7 @@ func (n *nemesis) drawCore() {
 		switch {
 		case doubt && m.lostReason == "": // an abstaining member needs answers from all others
 			m.core = true
-		case m.damaged():
+		case m.Damaged():
 		case size > 0:
 			m.core = true
 			size--

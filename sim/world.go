@@ -9,6 +9,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 )
 
@@ -28,6 +29,7 @@ type world struct {
 	formerSessions []lockfsm.SessionID // that clients of a wiped cluster still use
 	nemesis        *nemesis
 	judge          *judge
+	consensus      *consensus.Judge // set by begin
 	checkDraws     draw.Draws
 
 	history      linearizability.History
@@ -63,7 +65,7 @@ func Run(config Config) (report Report) {
 	}
 	w.begin()
 	w.runUntil(config.Duration, func() bool { return false })
-	w.judge.goal = w.judge.last()
+	w.judge.goal = w.consensus.LastCommitted()
 	w.nemesis.heal()
 	over := func() bool { return w.converged() || w.majorityDestroyed() && w.Now() > config.Duration+10*second }
 	w.runUntil(config.Duration+w.livenessTimeout(), over)
@@ -123,10 +125,9 @@ func (w *world) begin() {
 		w.members = append(w.members, m)
 		if i < w.founders() {
 			m.form(first)
-			w.judge.noteFormed(m)
 		}
 	}
-	w.judge.noteFounders(first.Membership)
+	w.consensus = w.newConsensusJudge(first)
 	w.tellPlaces()
 	for i := range w.config.Clients {
 		w.clients = append(w.clients, newClient(w, i))

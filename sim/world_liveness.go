@@ -24,9 +24,9 @@ func (w *world) checkQuiet() {
 	if !w.converged() {
 		return
 	}
-	before, stalls := w.judge.highestLed, w.leaderStalls
+	before, stalls := w.consensus.HighestLed(), w.leaderStalls
 	w.runUntil(w.Now()+quietTime, func() bool { return false })
-	if rise := electionsBetween(before, w.judge.highestLed); rise > 3+w.leaderStalls-stalls {
+	if rise := electionsBetween(before, w.consensus.HighestLed()); rise > 3+w.leaderStalls-stalls {
 		fail(Liveness, "the term rises by %d in the %v after everybody was served", rise, quietTime)
 	}
 }
@@ -66,7 +66,7 @@ func (w *world) converged() bool {
 // lags reports whether a member must still catch up. That includes a member with a damaged log, which the others
 // repair.
 func (m *member) lags() bool {
-	if !m.world.judge.belongs(m) || m.lostReason != "" || !m.mustRecover() || m.waitsForAbsent() {
+	if !m.world.consensus.Belongs(m) || m.lostReason != "" || !m.mustRecover() || m.waitsForAbsent() {
 		return false
 	}
 	return !m.up() || m.server.Node().Status().Applied < raft.Index(m.world.judge.goal)
@@ -77,7 +77,7 @@ func (m *member) lags() bool {
 func (w *world) majorityDestroyed() bool {
 	damaged := 0
 	for _, m := range w.members {
-		if m.damaged() {
+		if m.Damaged() {
 			damaged++
 		}
 	}

@@ -44,10 +44,11 @@ var allowedImports = map[string][]string{
 	"lockd/sim/agenda":      {"lockd/sim/draw"},
 	"lockd/sim/disk":        {"lockd/wal"},
 	"lockd/sim": {"lockd/internal/product/firstsnapshot", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/sim/disk", "lockd/sim/draw", "lockd/wire",
-		"lockd/sim/internal/environment",
+		"lockd/sim/internal/environment", "lockd/sim/internal/consensus",
 		"lockd/wire/lockdv1", "lockd/client/session", "lockd/linearizability", "lockd/schedule", "lockd/internal/harness/lockmodel"},
 	// The layers below the lock workload know no lock types, so that another state machine can run on them.
 	"lockd/sim/internal/environment": {"lockd/schedule", "lockd/sim/agenda", "lockd/sim/disk", "lockd/sim/draw"},
+	"lockd/sim/internal/consensus":   {"lockd/raft", "lockd/schedule", "lockd/sim/draw", "lockd/sim/internal/environment"},
 	"lockd/sim/coroutine":            {},
 	"lockd/sim/objectstore": {"lockd/sim", "lockd/sim/agenda", "lockd/sim/coroutine", "lockd/sim/draw", "lockd/schedule", "lockd/fence", "lockd/fence/objectfence",
 		"lockd/internal/product/backoff"},

@@ -1,21 +1,20 @@
-package sim
+package consensus
 
 import (
 	"cmp"
 	"time"
 
 	"lockd/raft"
-	"lockd/server"
 )
 
 // checkNoOtherLease judges a new leader: no earlier leader may still answer reads by lease. The last vote of an
 // election may also arrive when a later term already has a leader with a lease. That is harmless: the majority that
 // elected the later leader commits nothing in the old term.
-func (j *judge) checkNoOtherLease(m *member, term raft.Term) {
-	for _, other := range j.world.members {
-		if other != m && other.up() && other.server.Node().Role() == raft.Leader && other.server.Node().Term() < term && other.server.Node().Leased(other.now()) {
+func (j *Judge) checkNoOtherLease(m Member, term raft.Term) {
+	for _, other := range j.members {
+		if other != m && other.Node() != nil && other.Node().Role() == raft.Leader && other.Node().Term() < term && other.Node().Leased(other.Now()) {
 			j.fail(Leasing, "server %d is elected in term %d, and server %d may still answer by its lease of term %d",
-				m.id, term, other.id, other.server.Node().Term())
+				m.ID(), term, other.ID(), other.Node().Term())
 		}
 	}
 }
@@ -49,39 +48,27 @@ func (p *leasePromise) noteRequest(lease *raft.Lease, now time.Duration) {
 
 // checkLeasePromised judges a promise as it leaves. A restarted member keeps still for its configured election timeout,
 // or for as long as a record says, so a longer promise needs such a record.
-func (j *judge) checkLeasePromised(m *member, reply *raft.LeaseReply) {
+func (j *Judge) checkLeasePromised(m Member, reply *raft.LeaseReply) {
 	v := j.view(m)
-	if reply.Length > max(m.election, v.recordedLease) {
-		j.fail(Leasing, "server %d promises a lease of %v, and has recorded none that long", m.id, reply.Length)
+	if reply.Length > max(m.ElectionTimeout(), v.recordedLease) {
+		j.fail(Leasing, "server %d promises a lease of %v, and has recorded none that long", m.ID(), reply.Length)
 	}
 	if p := &v.stickiness.promise; reply.Sent == p.sent {
 		p.until = max(p.until, p.received+reply.Length)
 	}
 }
 
-// inheritPromise binds a new process by what is left of the promise of the previous one. That is checked in the runs
-// that attack leases, where all members have the newest program, and unless the disk may have lost the length.
-func (j *judge) inheritPromise(m *member) {
+// inheritPromise binds a new process by what is left of the promise of the previous one. That is checked if
+// Config.InheritsPromises is set, unless the disk may have lost the length.
+func (j *Judge) inheritPromise(m Member) {
 	v := j.view(m)
-	if left := v.promiseEnds - j.world.Now(); left > 0 && j.world.knobs.attacksLeases && !m.damaged() {
-		v.stickiness.promise.inherited = m.now() + left
-		if left > m.election && m.election < j.world.knobs.election {
-			j.world.hit(promiseOutlastsTimeout)
+	if left := v.promiseEnds - j.env.Now(); left > 0 && j.config.InheritsPromises && !m.Damaged() {
+		v.stickiness.promise.inherited = m.Now() + left
+		if left > m.ElectionTimeout() && m.ElectionTimeout() < j.config.ElectionTimeout {
+			j.observer.Reached(PromiseOutlastsTimeout)
 		}
 	}
 }
 
-// noteLeaseRead counts a read that a leader can answer by its lease.
-func (m *member) noteLeaseRead(request server.Request) {
-	check, checks := request.(server.Check)
-	if node := m.server.Node(); checks && check.Lease && node.Role() == raft.Leader && len(m.world.members) > 1 && node.Leased(m.now()) {
-		m.world.hit(readByLease)
-	}
-}
-
-// noteFollowerRead counts a read that a follower answers.
-func (m *member) noteFollowerRead(answer server.Answer) {
-	if _, checked := answer.(server.Checked); checked && m.server.Node().Role() == raft.Follower {
-		m.world.hit(readAtFollower)
-	}
-}
+// PromiseEnds returns the true time at which the lease ends that a member's previous process has promised.
+func (j *Judge) PromiseEnds(m Member) time.Duration { return j.view(m).promiseEnds }

@@ -1,4 +1,4 @@
-package sim
+package consensus
 
 import (
 	"slices"
@@ -28,7 +28,7 @@ func (d *lostVote) add(earlier *lostVote) {
 }
 
 // noteAbstainingProcess notes whom the new process of an abstaining member has to hear.
-func (j *judge) noteAbstainingProcess(m *member, d *lostVote) {
+func (j *Judge) noteAbstainingProcess(m Member, d *lostVote) {
 	d.termFloors, d.unheard = j.termFloors(m), map[int]bool{}
 	d.nonce, d.told, d.membership = 0, 0, j.memberships.last().index
 	for place := range d.termFloors {
@@ -36,14 +36,14 @@ func (j *judge) noteAbstainingProcess(m *member, d *lostVote) {
 	}
 }
 
-func (j *judge) noteTermQuery(m *member, query *raft.TermQuery) {
+func (j *Judge) noteTermQuery(m Member, query *raft.TermQuery) {
 	if d := j.view(m).damagedLog; d != nil && d.lostVote != nil {
 		d.lostVote.nonce = query.Nonce
 	}
 }
 
 // noteTermReply notes an answer to the present process. A late answer to an earlier one may name an outdated term.
-func (j *judge) noteTermReply(m *member, from raft.ID, reply *raft.TermReply) {
+func (j *Judge) noteTermReply(m Member, from raft.ID, reply *raft.TermReply) {
 	if d := j.view(m).damagedLog; d != nil && d.lostVote != nil && reply.Nonce == d.lostVote.nonce {
 		delete(d.lostVote.unheard, int(from)-1)
 		if reply.Settled {
@@ -54,70 +54,57 @@ func (j *judge) noteTermReply(m *member, from raft.ID, reply *raft.TermReply) {
 
 // termFloors returns the terms that an abstaining member has to hear of: that of each other voter when the member's
 // process began. An answer from before that time may be older.
-func (j *judge) termFloors(m *member) map[int]raft.Term {
+func (j *Judge) termFloors(m Member) map[int]raft.Term {
 	floors := map[int]raft.Term{}
-	for _, v := range voters(j.memberships.last().membership) {
-		if other := j.world.members[int(v.ID)-1]; other != m && other.is(v) {
-			floors[other.place] = j.view(other).durable.term
+	for _, v := range j.Voters() {
+		if other := j.members[int(v.ID)-1]; other != m && is(other, v) {
+			floors[place(other)] = j.view(other).durable.term
 		}
 	}
 	return floors
 }
 
-func voters(m raft.Membership) []raft.Member { return slices.Concat(m.Members, m.Former) }
+// Voters returns the voters of the last committed membership, of both halves if it is joint.
+func (j *Judge) Voters() []raft.Member {
+	last := j.Membership()
+	return slices.Concat(last.Members, last.Former)
+}
 
 // checkVoteRegained judges the first record of a new term, with which a member stops abstaining. The term must be above
 // all that the member and the other voters had promised. A member that loses this very record may come to the same term
 // once more if no other member has heard of it: it has promised nothing there but the term itself.
-func (j *judge) checkVoteRegained(m *member, term raft.Term) {
+func (j *Judge) checkVoteRegained(m Member, term raft.Term) {
 	v := j.view(m)
 	if v.damagedLog == nil || v.damagedLog.lostVote == nil || term == v.durable.term {
 		return
 	}
 	d := v.damagedLog.lostVote
 	if term < d.term || term == d.term && d.voted {
-		j.fail(Durability, "server %d, which has lost its vote, votes again in term %d, and had been in term %d", m.id, term, d.term)
+		j.fail(Durability, "server %d, which has lost its vote, votes again in term %d, and had been in term %d", m.ID(), term, d.term)
 	}
-	for _, voter := range voters(j.memberships.last().membership) {
+	for _, voter := range j.Voters() {
 		place := int(voter.ID) - 1
 		// A missing answer rarely shows in the term. Who must answer is certain only if the membership has not changed,
 		// and the member was told of it: the others may have lost it, too.
 		skipped := d.unheard[place] && d.membership == j.memberships.last().index && d.told >= d.membership
-		if floor, asked := d.termFloors[place]; asked && j.world.members[place].is(voter) && (skipped || term < floor+raft.TermGap) {
-			j.fail(Durability, "server %d, which has lost its vote, votes again in term %d without the answer of server %d, which was in term %d", m.id, term, voter.ID, floor)
+		if floor, asked := d.termFloors[place]; asked && is(j.members[place], voter) && (skipped || term < floor+raft.TermGap) {
+			j.fail(Durability, "server %d, which has lost its vote, votes again in term %d without the answer of server %d, which was in term %d", m.ID(), term, voter.ID, floor)
 		}
 	}
 	v.damagedLog.lostVote = nil
-	j.world.hit(voteRegained)
-	j.world.Tell("server %d had lost its vote, and votes again from term %d on: all other voters have told it their terms", m.id, term)
+	j.observer.Reached(VoteRegained)
+	j.env.Tell("server %d had lost its vote, and votes again from term %d on: all other voters have told it their terms", m.ID(), term)
 }
 
 // checkSilent judges a message of an abstaining member, which may send only messages that count for nothing in
 // elections and commits.
-func (j *judge) checkSilent(m *member, message raft.Message) {
+func (j *Judge) checkSilent(m Member, message raft.Message) {
 	if d := j.view(m).damagedLog; d == nil || d.lostVote == nil {
 		return
 	}
 	switch message.(type) {
 	case *raft.TermQuery, *raft.Fetch, *raft.Fetched, *raft.SnapshotRequest, *raft.SnapshotPart, *raft.Ping, *raft.Pong:
 	default:
-		j.fail(Durability, "server %d, which has lost its vote, must abstain, and sends %s", m.id, raft.Describe(message))
+		j.fail(Durability, "server %d, which has lost its vote, must abstain, and sends %s", m.ID(), raft.Describe(message))
 	}
-}
-
-// abstains reports whether the member has lost its vote, and takes no part in elections.
-func (m *member) abstains() bool { return m.up() && m.server.Node().InDoubt() }
-
-// waitsForAbsent reports whether an abstaining member waits for a voter that may never answer: one that is gone for
-// good, or abstains as well, or stays broken after the healing.
-func (m *member) waitsForAbsent() bool {
-	return m.abstains() && slices.ContainsFunc(voters(m.world.judge.memberships.last().membership), func(v raft.Member) bool {
-		other := m.world.members[int(v.ID)-1]
-		return other != m && (!other.is(v) || other.lostReason != "" || other.abstains() || m.world.Healed() && !other.mustRecover())
-	})
-}
-
-// needsEverybody reports whether a member abstains or may have to, because then all others must answer it.
-func (w *world) needsEverybody() bool {
-	return slices.ContainsFunc(w.members, func(m *member) bool { return m.abstains() || m.damaged() && !m.up() })
 }

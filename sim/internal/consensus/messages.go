@@ -1,4 +1,4 @@
-package sim
+package consensus
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 
 // These checks look at each message as it is sent or received. What a message promises must be on the sender's disk.
 
-// checkSent judges a message as it leaves: whatever it promises is on its sender's disk.
-func (j *judge) checkSent(m *member, envelope raft.Envelope) {
+// CheckSent judges a message as it leaves: whatever it promises is on its sender's disk.
+func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 	disk := &j.view(m).durable
 	j.checkSilent(m, envelope.Message)
 	switch s := envelope.Message.(type) {
@@ -29,43 +29,43 @@ func (j *judge) checkSent(m *member, envelope raft.Envelope) {
 	case *raft.TermQuery:
 		j.noteTermQuery(m, s)
 	case *raft.Vote:
-		if disk.term != s.Term || disk.vote != m.id {
-			j.fail(Durability, "server %d asks for votes in term %d, and its own is not on its disk", m.id, s.Term)
+		if disk.term != s.Term || disk.vote != m.ID() {
+			j.fail(Durability, "server %d asks for votes in term %d, and its own is not on its disk", m.ID(), s.Term)
 		}
 	case *raft.VoteReply:
 		if s.Granted && (disk.term != s.Term || disk.vote != envelope.To) {
-			j.fail(Durability, "server %d tells server %d of its vote in term %d, which is not on its disk", m.id, envelope.To, s.Term)
+			j.fail(Durability, "server %d tells server %d of its vote in term %d, which is not on its disk", m.ID(), envelope.To, s.Term)
 		}
 		if s.Granted {
 			j.checkVote(m, envelope.To, s.Term)
 		}
 	case *raft.Fetched:
 		if len(s.Entries) > 0 {
-			j.world.hit(missingEntriesSent)
+			j.observer.Reached(MissingEntriesSent)
 		}
 	case *raft.Chunk:
 		j.noteSnapshotSent(m, envelope.To, s)
 	case *raft.Appended:
 		if disk.term < s.Term || s.Match > disk.last() {
-			j.fail(Durability, "server %d acknowledges entry %d in term %d, which is not on its disk", m.id, s.Match, s.Term)
+			j.fail(Durability, "server %d acknowledges entry %d in term %d, which is not on its disk", m.ID(), s.Match, s.Term)
 			return
 		}
-		node := m.server.Node()
+		node := m.Node()
 		if e := node.Entries(s.Match); s.Term == node.Term() && len(e) > 0 && e[0].Index == s.Match && !disk.has(s.Match, e[0].Term) {
-			j.fail(Durability, "server %d acknowledges entry %d of term %d, and its disk has another one", m.id, s.Match, e[0].Term)
+			j.fail(Durability, "server %d acknowledges entry %d of term %d, and its disk has another one", m.ID(), s.Match, e[0].Term)
 		}
 	}
 }
 
 // noteSnapshotSent notes a part of a snapshot as it leaves.
-func (j *judge) noteSnapshotSent(m *member, to raft.ID, c *raft.Chunk) {
+func (j *Judge) noteSnapshotSent(m Member, to raft.ID, c *raft.Chunk) {
 	v := j.view(m)
 	if v.snapshotsSent == nil {
 		v.snapshotsSent = map[raft.ID]snapshotOffset{}
 	}
 	before, now := v.snapshotsSent[to], snapshotOffset{c.Index, c.Term, c.Offset + uint64(len(c.Data))}
 	if before.index == now.index && before.term == now.term && now.end < before.end {
-		j.world.hit(chunksRepeated)
+		j.observer.Reached(ChunksRepeated)
 	}
 	v.snapshotsSent[to] = now
 }
@@ -92,17 +92,17 @@ type preVoteRequest struct {
 	attempt uint64
 }
 
-// noteReceived notes a message before the member handles it: news of its leader, or a request for its vote.
-func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
-	node, l := m.server.Node(), &j.view(m).stickiness
+// NoteReceived notes a message before the member handles it: news of its leader, or a request for its vote.
+func (j *Judge) NoteReceived(m Member, envelope raft.Envelope) {
+	node, l := m.Node(), &j.view(m).stickiness
 	switch s := envelope.Message.(type) {
 	case *raft.Append:
-		l.heardFrom(envelope.From, s.Term >= node.Term(), m.now())
+		l.heardFrom(envelope.From, s.Term >= node.Term(), m.Now())
 	case *raft.Chunk:
-		l.heardFrom(envelope.From, s.Term >= node.Term(), m.now())
+		l.heardFrom(envelope.From, s.Term >= node.Term(), m.Now())
 	case *raft.Appended:
 		if had := &j.view(m).acknowledged[envelope.From-1]; s.Term == node.Term() && node.Role() == raft.Leader && j.views[envelope.From-1].rollback == nil && (had.term < s.Term || had.index < s.Match) {
-			*had = acknowledged{s.Term, s.Match, j.world.members[envelope.From-1].rollbacks}
+			*had = acknowledged{s.Term, s.Match, j.views[envelope.From-1].rollbacks}
 		}
 	case *raft.TimeoutNow:
 		j.view(m).toldToCampaign = s.Term
@@ -112,7 +112,7 @@ func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
 		j.notePreVoteRequest(m, preVoteRequest{envelope.From, s.Attempt})
 	case *raft.Lease:
 		if s.Term >= node.Term() {
-			l.promise.noteRequest(s, m.now())
+			l.promise.noteRequest(s, m.Now())
 		}
 	case *raft.ReadIndexReply:
 		if !s.Leased && s.Term >= node.Term() && l.promise.asked(s.Ask) {
@@ -124,13 +124,13 @@ func (j *judge) noteReceived(m *member, envelope raft.Envelope) {
 }
 
 // notePreVoteRequest notes whether the member must refuse. It may grant a request of which any copy found it free.
-func (j *judge) notePreVoteRequest(m *member, asked preVoteRequest) {
+func (j *Judge) notePreVoteRequest(m Member, asked preVoteRequest) {
 	l := &j.view(m).stickiness
 	var violated Oracle
 	switch {
-	case l.leader != 0 && m.server.Node().Status().Leader == l.leader && m.now() < l.at+m.election:
+	case l.leader != 0 && m.Node().Status().Leader == l.leader && m.Now() < l.at+m.ElectionTimeout():
 		violated = Loyalty
-	case m.now() < l.promise.end():
+	case m.Now() < l.promise.end():
 		violated = Leasing
 	}
 	if _, before := l.mustRefuse[asked]; violated != "" && before {
@@ -142,18 +142,18 @@ func (j *judge) notePreVoteRequest(m *member, asked preVoteRequest) {
 	l.mustRefuse[asked] = violated
 }
 
-func (j *judge) checkPreVoteGranted(m *member, asked preVoteRequest) {
+func (j *Judge) checkPreVoteGranted(m Member, asked preVoteRequest) {
 	switch j.view(m).stickiness.mustRefuse[asked] {
 	case Loyalty:
-		j.fail(Loyalty, "server %d, which hears from a leader, would vote for server %d", m.id, asked.by)
+		j.fail(Loyalty, "server %d, which hears from a leader, would vote for server %d", m.ID(), asked.by)
 	case Leasing:
-		j.fail(Leasing, "server %d would vote for server %d before the lease that it has promised is over", m.id, asked.by)
+		j.fail(Leasing, "server %d would vote for server %d before the lease that it has promised is over", m.ID(), asked.by)
 	}
 }
 
 // checkCommitQuorum judges an entry that a member is the first to apply: the entry is on the disks of a majority of the
 // voters, in a joint membership of a majority of either half.
-func (j *judge) checkCommitQuorum(m *member, e *raft.Entry) {
+func (j *Judge) checkCommitQuorum(m Member, e *raft.Entry) {
 	missing := ""
 	for _, membership := range j.possibleMemberships(m, e) {
 		if missing = j.missingQuorum(&membership, e); missing == "" {
@@ -164,12 +164,12 @@ func (j *judge) checkCommitQuorum(m *member, e *raft.Entry) {
 }
 
 // missingQuorum describes the half of a membership in which too few disks hold an entry; empty: there is none.
-func (j *judge) missingQuorum(membership *raft.Membership, e *raft.Entry) string {
+func (j *Judge) missingQuorum(membership *raft.Membership, e *raft.Entry) string {
 	for _, voters := range [...][]raft.Member{membership.Members, membership.Former} {
 		kept := 0
 		for _, v := range voters {
 			place := int(v.ID) - 1
-			if j.world.members[place].memberIncarnation() == v.Incarnation && j.views[place].countsAsHolding(e) {
+			if j.members[place].MemberIncarnation() == v.Incarnation && j.views[place].countsAsHolding(e) {
 				kept++
 			}
 		}
@@ -178,12 +178,4 @@ func (j *judge) missingQuorum(membership *raft.Membership, e *raft.Entry) string
 		}
 	}
 	return ""
-}
-
-// checkRenewed judges an answer that extends a client's lease: an entry in the log must say so, which was proposed
-// after the client asked.
-func (j *judge) checkRenewed(c *client, sent time.Duration) {
-	if id := c.session.ID(); j.model.notRenewedSince(id, sent) {
-		j.fail(Reply, "client %d is told that its session %d is renewed, and no entry of the log says so", c.place+1, id)
-	}
 }

@@ -1,4 +1,4 @@
-package sim
+package consensus
 
 import "lockd/raft"
 
@@ -11,9 +11,9 @@ type damagedLog struct {
 	lostVote *lostVote     // nil: the member knows its term and vote
 }
 
-// checkRecovered compares what a member finds on its disk with what it was told is durable. Fresh means that the damage
+// CheckRecovered compares what a member finds on its disk with what it was told is durable. Fresh means that the damage
 // was found just now; a process that ended early may have found it before.
-func (j *judge) checkRecovered(m *member, stored *raft.Stored, fresh bool) {
+func (j *Judge) CheckRecovered(m Member, stored *raft.Stored, fresh bool) {
 	v := j.view(m)
 	doubts := stored.Damage != nil && stored.Damage.Doubt
 	if v.rollback != nil && v.rollback.unread {
@@ -25,40 +25,40 @@ func (j *judge) checkRecovered(m *member, stored *raft.Stored, fresh bool) {
 	} else if !doubts {
 		j.checkPromiseKept(m, stored)
 	}
-	if stored.Damage != nil && !m.damaged() {
-		j.fail(Recovery, "server %d lacks a part of its log, and nothing on its disk was destroyed", m.id)
+	if stored.Damage != nil && !m.Damaged() {
+		j.fail(Recovery, "server %d lacks a part of its log, and nothing on its disk was destroyed", m.ID())
 	}
 	j.checkDamagedDisk(m, stored, fresh)
 	v.lacksSnapshot = v.lacksSnapshot || stored.Snapshot.Index == 0 && v.durable.base > 0
 	v.durable.adopt(stored)
-	if len(stored.Entries) > 0 && m.boot > 0 {
-		j.world.hit(restartedWithLog)
+	if len(stored.Entries) > 0 && m.Boot() > 0 {
+		j.observer.Reached(RestartedWithLog)
 	}
 	v.pending = v.pending[:0]
 	v.term, v.commit, v.applied = stored.Term, stored.Snapshot.Index, stored.Snapshot.Index
 }
 
 // checkIntactDisk judges what was read from a disk on which nothing was destroyed since it was last read.
-func (j *judge) checkIntactDisk(m *member, stored *raft.Stored) {
+func (j *Judge) checkIntactDisk(m Member, stored *raft.Stored) {
 	v := j.view(m)
 	if lost := v.durable.missing(stored, v.pending); lost != "" {
-		j.fail(Durability, "server %d has lost durable data: %s", m.id, lost)
+		j.fail(Durability, "server %d has lost durable data: %s", m.ID(), lost)
 	}
 	if !v.durable.explains(stored, v.pending) {
 		j.fail(Durability, "server %d recovers term %d, a vote for %d and a log up to entry %d, and its disk never held that without a gap",
-			m.id, stored.Term, stored.Vote, stored.Snapshot.Index+raft.Index(len(stored.Entries)))
+			m.ID(), stored.Term, stored.Vote, stored.Snapshot.Index+raft.Index(len(stored.Entries)))
 	}
 }
 
 // checkPromiseKept judges a damaged member that knows its term and its vote.
-func (j *judge) checkPromiseKept(m *member, stored *raft.Stored) {
+func (j *Judge) checkPromiseKept(m Member, stored *raft.Stored) {
 	if lost := j.view(m).durable.brokenPromise(stored); lost != "" {
-		j.fail(Durability, "server %d has a damaged log, and has also lost a promise: %s", m.id, lost)
+		j.fail(Durability, "server %d has a damaged log, and has also lost a promise: %s", m.ID(), lost)
 	}
 }
 
 // checkDamagedDisk judges that a member counts for no less than it did, and notes what it has lost.
-func (j *judge) checkDamagedDisk(m *member, stored *raft.Stored, fresh bool) {
+func (j *Judge) checkDamagedDisk(m Member, stored *raft.Stored, fresh bool) {
 	v := j.view(m)
 	had, claims := v.damagedLog, claimOf(stored)
 	if had == nil && stored.Damage == nil {
@@ -75,23 +75,23 @@ func (j *judge) checkDamagedDisk(m *member, stored *raft.Stored, fresh bool) {
 		j.noteAbstainingProcess(m, had.lostVote)
 	} else if claims.Before(had.end) {
 		j.fail(Durability, "server %d claims that its damaged log ended with entry %d of term %d, and it had entry %d of term %d",
-			m.id, claims.Index, claims.Term, had.end.Index, had.end.Term)
+			m.ID(), claims.Index, claims.Term, had.end.Index, had.end.Term)
 	}
 	v.damagedLog = had
 	if stored.Damage == nil {
 		v.damagedLog = nil
-		j.world.hit(logRepaired)
+		j.observer.Reached(LogRepaired)
 	}
 }
 
 // noteDamage notes what a member's disk held. If the disk was damaged before, it held no more than what was left.
-func (j *judge) noteDamage(m *member, doubts bool) *damagedLog {
+func (j *Judge) noteDamage(m Member, doubts bool) *damagedLog {
 	v := j.view(m)
 	now := &damagedLog{shadow: v.durable.clone(), end: v.durable.lowestEnd(v.pending), earlier: v.damagedLog}
 	if before := v.damagedLog; before != nil && now.end.Before(before.end) {
 		now.end = before.end
 	}
-	j.world.hit(logDamaged)
+	j.observer.Reached(LogDamaged)
 	if !doubts {
 		return now
 	}
@@ -99,7 +99,7 @@ func (j *judge) noteDamage(m *member, doubts bool) *damagedLog {
 	if before := v.damagedLog; before != nil && before.lostVote != nil {
 		now.lostVote.add(before.lostVote)
 	}
-	j.world.hit(voteLost)
+	j.observer.Reached(VoteLost)
 	return now
 }
 
@@ -127,11 +127,11 @@ func claimOf(stored *raft.Stored) raft.Position {
 }
 
 // noteRepaired notes when a damaged log is as long again as it was.
-func (j *judge) noteRepaired(m *member) {
+func (j *Judge) noteRepaired(m Member) {
 	if v := j.view(m); v.damagedLog != nil && v.damagedLog.lostVote == nil && !v.durable.end().Before(v.damagedLog.end) {
 		v.damagedLog = nil
-		j.world.hit(logRepaired)
-		j.world.Tell("server %d has repaired its log, up to entry %d", m.id, v.durable.last())
+		j.observer.Reached(LogRepaired)
+		j.env.Tell("server %d has repaired its log, up to entry %d", m.ID(), v.durable.last())
 	}
 }
 
@@ -142,7 +142,7 @@ type candidateLog struct {
 }
 
 // noteVoteRequest notes a candidate's request for a member's vote.
-func (j *judge) noteVoteRequest(m *member, from raft.ID, request *raft.Vote) {
+func (j *Judge) noteVoteRequest(m Member, from raft.ID, request *raft.Vote) {
 	v := j.view(m)
 	if v.voteRequests == nil {
 		v.voteRequests = map[raft.ID]candidateLog{}
@@ -151,10 +151,10 @@ func (j *judge) noteVoteRequest(m *member, from raft.ID, request *raft.Vote) {
 }
 
 // checkVote judges a vote: a member with a damaged log votes for no candidate whose log ends before its own did.
-func (j *judge) checkVote(m *member, to raft.ID, term raft.Term) {
+func (j *Judge) checkVote(m Member, to raft.ID, term raft.Term) {
 	v := j.view(m)
 	if asked := v.voteRequests[to]; v.damagedLog != nil && asked.term == term && asked.end.Before(v.damagedLog.end) {
 		j.fail(Durability, "server %d, whose log is damaged, votes for server %d, whose log ends with entry %d of term %d, and its own ended with entry %d of term %d",
-			m.id, to, asked.end.Index, asked.end.Term, v.damagedLog.end.Index, v.damagedLog.end.Term)
+			m.ID(), to, asked.end.Index, asked.end.Term, v.damagedLog.end.Index, v.damagedLog.end.Term)
 	}
 }

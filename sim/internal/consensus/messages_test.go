@@ -1,13 +1,12 @@
-package sim
+package consensus
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/lockfsm"
 	"lockd/raft"
-	"lockd/sim/internal/environment"
 )
 
 // threeEntries returns a shadow in term 3 with a vote for server 2, and entries 2 to 4.
@@ -17,10 +16,10 @@ func threeEntries() shadow {
 
 // What a message promises is on its sender's disk.
 func TestMessagesPromiseOnlyWhatIsDurable(t *testing.T) {
-	w, leader := worldWith(t)
+	w, leader := clusterWithLeader(t)
 	says := func(message raft.Message) Oracle {
 		w.judge.view(leader).durable = threeEntries()
-		return judgeThatFires(func() { w.judge.checkSent(leader, raft.Envelope{From: leader.id, To: 2, Message: message}) })
+		return judgeThatFires(func() { w.judge.CheckSent(leader, raft.Envelope{From: leader.id, To: 2, Message: message}) })
 	}
 	require.Empty(t, says(&raft.VoteReply{Term: 3, Granted: true}))
 	require.Empty(t, says(&raft.VoteReply{Term: 4}), "a refusal promises nothing")
@@ -33,36 +32,36 @@ func TestMessagesPromiseOnlyWhatIsDurable(t *testing.T) {
 // A member that hears from its leader grants no pre-vote. One that has heard nothing for an election timeout, or whose
 // connection to the leader was closed, may.
 func TestWhoHearsItsLeaderIsLoyal(t *testing.T) {
-	w, leader := worldWith(t)
+	w, leader := clusterWithLeader(t)
 	size := len(w.members)
 	voter, other := w.members[(leader.place+1)%size], w.members[(leader.place+2)%size].id
-	w.runUntil(w.Now()+second, func() bool { return voter.server.Node().Status().Leader == leader.id })
-	beat := raft.Envelope{From: leader.id, To: voter.id, Message: &raft.Append{Term: leader.server.Node().Term()}}
+	w.runUntil(w.Now()+time.Second, func() bool { return voter.Node().Status().Leader == leader.id })
+	beat := raft.Envelope{From: leader.id, To: voter.id, Message: &raft.Append{Term: leader.Node().Term()}}
 	attempt := uint64(0)
 	asks := func() {
-		w.judge.noteReceived(voter, raft.Envelope{From: other, To: voter.id, Message: &raft.PreVote{Attempt: attempt}})
+		w.judge.NoteReceived(voter, raft.Envelope{From: other, To: voter.id, Message: &raft.PreVote{Attempt: attempt}})
 	}
 	grants := func() Oracle {
 		return judgeThatFires(func() {
-			w.judge.checkSent(voter, raft.Envelope{From: voter.id, To: other, Message: &raft.PreVoteReply{Granted: true, Attempt: attempt}})
+			w.judge.CheckSent(voter, raft.Envelope{From: voter.id, To: other, Message: &raft.PreVoteReply{Granted: true, Attempt: attempt}})
 		})
 	}
-	w.judge.noteReceived(voter, beat)
+	w.judge.NoteReceived(voter, beat)
 	asks()
 	require.Equal(t, Loyalty, grants())
 	attempt++
 	require.Empty(t, grants(), "nobody has asked")
 
 	stale := raft.Envelope{From: other, To: voter.id, Message: &raft.Append{Term: 1}}
-	w.judge.noteReceived(voter, stale)
+	w.judge.NoteReceived(voter, stale)
 	asks()
 	require.Equal(t, Loyalty, grants(), "a leader of the past is none")
 
 	attempt++
-	w.judge.view(voter).stickiness.at -= w.knobs.election
+	w.judge.view(voter).stickiness.at -= electionTimeout
 	asks()
 	require.Empty(t, grants(), "it has heard nothing for too long")
-	w.judge.noteReceived(voter, beat)
+	w.judge.NoteReceived(voter, beat)
 	asks()
 	require.Empty(t, grants(), "the question came twice, and the first time it was free")
 
@@ -74,7 +73,7 @@ func TestWhoHearsItsLeaderIsLoyal(t *testing.T) {
 
 // A committed entry is on a majority of the voters' disks, in its own term.
 func TestCommittedEntryIsOnAMajorityOfDisks(t *testing.T) {
-	w, leader := worldWith(t)
+	w, leader := clusterWithLeader(t)
 	j := w.judge
 	command := func(term raft.Term) *raft.Entry { return &raft.Entry{Index: 4, Term: term, Kind: raft.KindCommand} }
 	commits := func(e *raft.Entry) Oracle { return judgeThatFires(func() { j.checkCommitQuorum(leader, e) }) }
@@ -93,7 +92,7 @@ func TestCommittedEntryIsOnAMajorityOfDisks(t *testing.T) {
 	require.Equal(t, Durability, commits(command(2)), "another entry is there")
 
 	node := func(place int) raft.Member {
-		return raft.Member{ID: raft.ID(place + 1), Incarnation: w.members[place].incarnation()}
+		return raft.Member{ID: raft.ID(place + 1), Incarnation: w.members[place].Incarnation()}
 	}
 	joint := raft.Membership{Members: []raft.Member{node(3), node(4)}, Former: []raft.Member{node(0), node(1), node(2)}}
 	change := &raft.Entry{Index: 4, Term: 3, Kind: raft.KindMembers, Data: raft.AppendMembership(nil, joint)}
@@ -115,8 +114,7 @@ func TestCommittedEntryIsOnAMajorityOfDisks(t *testing.T) {
 
 // A term has one vote, and the term never falls.
 func TestTermAndVoteAreKept(t *testing.T) {
-	w := newWorld(small(1))
-	m := newMember(w, 0)
+	w, m := clusterWithLeader(t)
 	writes := func(term raft.Term, vote raft.ID) Oracle {
 		w.judge.view(m).durable = threeEntries()
 		return judgeThatFires(func() { w.judge.checkPromise(m, &raft.Record{Term: term, Vote: vote}) })
@@ -126,21 +124,4 @@ func TestTermAndVoteAreKept(t *testing.T) {
 	require.Equal(t, Monotonic, writes(3, 1))
 	require.Equal(t, Monotonic, writes(3, 0))
 	require.Equal(t, Monotonic, writes(2, 2))
-}
-
-// Cluster time never falls along the log.
-func TestClusterTimeIsJudged(t *testing.T) {
-	b := modelWithWaiters()
-	b.apply(entry(8, second, lockfsm.Clock{}), proposalTime{})
-	require.Equal(t, Monotonic, judgeThatFires(func() { b.apply(entry(9, second-1, lockfsm.Clock{}), proposalTime{}) }))
-}
-
-// A run in which no time passes any more ends.
-func TestEndlessEventsAtOneInstantFail(t *testing.T) {
-	w, leader := worldWith(t)
-	again := func() bool {
-		w.Plan(w.Now(), environment.Event{Kind: memberDrain, Place: int32(leader.place), Boot: leader.boot + 1})
-		return false
-	}
-	require.Equal(t, Liveness, judgeThatFires(func() { w.runUntil(w.Now()+second, again) }))
 }

@@ -1,0 +1,62 @@
+package consensus
+
+import "lockd/raft"
+
+// NoteAppended notes a record that is on its way to a member's disk.
+func (j *Judge) NoteAppended(m Member, r *raft.Record) {
+	v := j.view(m)
+	if r.Snapshot != nil {
+		j.observer.Reached(SnapshotInstalled)
+		if v.lacksSnapshot {
+			v.lacksSnapshot = false
+			j.observer.Reached(SnapshotReplaced)
+		}
+	} else if len(r.Entries) > 0 && r.Entries[0].Index <= v.durable.base+raft.Index(len(v.durable.terms)) {
+		j.observer.Reached(EntriesCut)
+	}
+	v.pending, v.recordedLease = append(v.pending, *r), max(v.recordedLease, r.Lease)
+}
+
+// NotePersisted notes that a member learns that its records are durable.
+func (j *Judge) NotePersisted(m Member, sequence uint64) {
+	v := j.view(m)
+	done := 0
+	for ; done < len(v.pending) && v.pending[done].Sequence <= sequence; done++ {
+		j.checkPromise(m, &v.pending[done])
+		j.checkVoteRegained(m, v.pending[done].Term)
+		v.durable.write(&v.pending[done])
+	}
+	v.pending = append(v.pending[:0], v.pending[done:]...)
+	j.noteRepaired(m)
+	j.noteRollbackRepaired(m)
+}
+
+// checkPromise judges a record that has become durable: the term never falls, and the vote of a term never changes.
+func (j *Judge) checkPromise(m Member, r *raft.Record) {
+	disk := &j.view(m).durable
+	if r.Term < disk.term || r.Term == disk.term && disk.vote != 0 && r.Vote != disk.vote {
+		j.fail(Monotonic, "server %d has promised term %d and its vote to %d, and now writes term %d and a vote for %d", m.ID(), disk.term, disk.vote, r.Term, r.Vote)
+	}
+}
+
+// NoteDiskReplaced notes that a member has a new, empty disk.
+func (j *Judge) NoteDiskReplaced(m Member) {
+	v := j.view(m)
+	v.durable, v.damagedLog, v.pending = shadow{}, nil, v.pending[:0]
+	v.promiseEnds, v.recordedLease = 0, 0
+}
+
+// Durable returns the term and the vote that a member's disk must hold.
+func (j *Judge) Durable(m Member) (raft.Term, raft.ID) {
+	disk := &j.view(m).durable
+	return disk.term, disk.vote
+}
+
+// Pending returns how many records of a member are appended and not yet durable.
+func (j *Judge) Pending(m Member) int { return len(j.view(m).pending) }
+
+// Intact reports whether a member's log lacks nothing that it has lost by damage or by a rollback.
+func (j *Judge) Intact(m Member) bool {
+	v := j.view(m)
+	return v.damagedLog == nil && v.rollback == nil
+}

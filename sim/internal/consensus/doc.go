@@ -1,0 +1,16 @@
+// Package consensus has the oracles for consensus and durability. A Judge observes a cluster of Raft members from
+// outside: it knows what every member did and what each disk must hold, and what all members together may do. It knows
+// nothing about the state machine, and passes the committed entries to an Observer.
+//
+// The code that drives a member implements Member, and calls the judge at these moments:
+//
+//	CheckRecovered, NoteStarted   a process has read its disk, and has made its node
+//	NoteReceived                  before a message is given to the node
+//	AfterStep, AfterDrain         after each input, and after each output once its committed entries are applied
+//	NoteAppended, NotePersisted   a record is handed to the disk, and is durable
+//	CheckSent                     before a message leaves
+//	NoteStopped                   the process has exited
+//
+// Faults that the judge must allow for are reported by NoteDiskReplaced, NoteRollback and NoteDisturbance. The tests of
+// this package drive bare raft.Nodes in this way.
+package consensus

@@ -1,0 +1,259 @@
+package consensus
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/raft"
+	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
+)
+
+// checkLogEvery is the number of drains after which a node checks its costly invariants.
+const checkLogEvery = 64
+
+// Judge checks one run of a cluster.
+type Judge struct {
+	config      Config
+	env         *environment.Environment
+	members     []Member
+	observer    Observer
+	views       []memberView
+	leaders     map[raft.Term]raft.Member
+	memberships memberships
+	highestLed  raft.Term // the highest term that had a leader
+	highestTerm raft.Term // that any member has entered
+	leadership  leadership
+	// disturbedAt is the time of the last trouble that concerns no single member or link, such as a change of the
+	// membership.
+	disturbedAt time.Duration
+	base        raft.Index       // of the entry before the first one in any log
+	committed   []committedEntry // the entries that some member has applied, from base on
+	drains      uint64
+}
+
+// committedEntry is an entry that was committed.
+type committedEntry struct {
+	term    raft.Term
+	content draw.Digest
+}
+
+// New returns the judge of a cluster that was just bootstrapped, and none of whose members has started.
+func New(config Config) *Judge {
+	j := &Judge{
+		config: config, env: config.Environment, members: config.Members, observer: config.Observer,
+		views: make([]memberView, len(config.Members)), leaders: map[raft.Term]raft.Member{},
+		base: config.First.Index - 1, committed: []committedEntry{{}, {term: 1}},
+	}
+	j.memberships.committed = []committedMembership{{1, config.First.Membership}}
+	for _, initial := range config.First.Membership.Members {
+		j.views[initial.ID-1].durable = shadow{term: 1, base: config.First.Index, baseTerm: 1}
+	}
+	return j
+}
+
+func (j *Judge) fail(oracle Oracle, format string, arguments ...any) {
+	j.observer.Violated(oracle, fmt.Sprintf(format, arguments...))
+}
+
+// HighestLed returns the highest term that has had a leader.
+func (j *Judge) HighestLed() raft.Term { return j.highestLed }
+
+// LastLed returns the last term that a member has led, and the true time at which it was elected.
+func (j *Judge) LastLed(m Member) (term raft.Term, since time.Duration) {
+	v := j.view(m)
+	return v.ledTerm, v.ledSince
+}
+
+// memberView is what the judge knows about one member.
+type memberView struct {
+	term             raft.Term // of the present process
+	commit           raft.Index
+	applied          raft.Index
+	end              raft.Index // of its log at the last drain
+	role             raft.Role
+	ledTerm          raft.Term     // the last term that it led
+	ledSince         time.Duration // when that began
+	commitAtElection raft.Index    // its commit index then; zero: it has committed an entry since
+	durable          shadow        // what its disk must hold
+	pending          []raft.Record
+	rollback         *rollback                            // nil: its disk lacks nothing because of one
+	rollbacks        int                                  // how often its disk was replaced by an old copy
+	acknowledged     [environment.MaxMembers]acknowledged // by each member
+	damagedLog       *damagedLog                          // what its disk held, and has lost; nil: nothing
+	voteRequests     map[raft.ID]candidateLog             // the candidates that asked for its vote
+	stickiness       stickiness
+	promiseEnds      time.Duration // in true time: the lease that its previous process had promised
+	recordedLease    time.Duration // the longest lease that any of its records has had
+	toldToCampaign   raft.Term     // the last term whose leader told it to campaign
+	lacksSnapshot    bool          // it has lost its snapshot, and got no other one yet
+	removed          raft.Index    // the entry as of which it believes it was removed
+	// snapshotsSent is how much of a snapshot it has sent to each other member.
+	snapshotsSent map[raft.ID]snapshotOffset
+}
+
+// snapshotOffset is a position in a snapshot.
+type snapshotOffset struct {
+	index raft.Index
+	term  raft.Term // of the leader that sends it
+	end   uint64
+}
+
+// last returns the index of the last entry that is known to be committed.
+func (j *Judge) LastCommitted() raft.Index { return j.base + raft.Index(len(j.committed)-1) }
+
+func (j *Judge) at(index raft.Index) committedEntry { return j.committed[index-j.base] }
+
+func (j *Judge) view(m Member) *memberView { return &j.views[place(m)] }
+
+// AfterStep checks a member after each step.
+func (j *Judge) AfterStep(m Member) {
+	node, v := m.Node(), j.view(m)
+	term := node.Term()
+	if term < v.term {
+		j.fail(Monotonic, "the term of server %d falls from %d to %d", m.ID(), v.term, term)
+	}
+	v.term = term
+	if term > j.highestTerm {
+		j.noteTerm(m, term)
+	}
+	if node.Role() != raft.Leader {
+		return
+	}
+	if v.ledTerm != term {
+		v.ledTerm, v.commitAtElection, v.ledSince = term, node.Status().Commit, j.env.Now()
+		j.checkElected(m, term)
+		j.observer.Elected(m)
+	}
+	if v.commitAtElection != 0 && node.Status().Commit > v.commitAtElection {
+		v.commitAtElection = 0
+		j.observer.FirstCommit(m)
+	}
+}
+
+// checkElected judges a new leader: it is the only one of its term, and its log has every committed entry.
+func (j *Judge) checkElected(m Member, term raft.Term) {
+	j.env.Tell("server %d leads term %d", m.ID(), term)
+	self := raft.Member{ID: m.ID(), Incarnation: m.Incarnation()}
+	if other, led := j.leaders[term]; led && other != self {
+		j.fail(Election, "servers %d and %d both lead term %d", other.ID, m.ID(), term)
+	}
+	j.leaders[term] = self
+	j.checkNoOtherLease(m, term)
+	if term < j.highestLed {
+		return // it need not have what a later leader has committed
+	}
+	j.highestLed, j.leadership = term, leadership{m, term}
+	last := j.LastCommitted()
+	status := m.Node().Status()
+	if last < status.First {
+		return
+	}
+	entries := m.Node().Entries(last)
+	if status.Last < last || len(entries) == 0 || entries[0].Term != j.at(last).term {
+		j.fail(Completeness, "server %d leads term %d without entry %d, which is committed", m.ID(), term, last)
+	}
+}
+
+// noteProposed notes entries that are in a member's log.
+func (j *Judge) noteProposed(m Member, entries []raft.Entry) {
+	for i := range entries {
+		e := &entries[i]
+		j.memberships.propose(e)
+		if e.Index > j.LastCommitted() {
+			j.observer.Proposed(m, e)
+		}
+	}
+}
+
+// AfterDrain checks a member after each drain: what it proposes, and what it has applied.
+func (j *Judge) AfterDrain(m Member, record *raft.Record) {
+	node, v := m.Node(), j.view(m)
+	j.noteProposed(m, record.Entries)
+	status := node.Status()
+	if node.Role() == raft.Leader {
+		j.noteProposed(m, node.Entries(v.end+1)) // entries that wait for a batch are in no record yet
+	}
+	v.end = status.Last
+	if status.Commit < v.commit {
+		j.fail(Monotonic, "the commit index of server %d falls from %d to %d", m.ID(), v.commit, status.Commit)
+	}
+	v.commit = status.Commit
+	if status.Rejected != 0 {
+		j.fail(Assertion, "server %d drops what a correct member has sent: %s", m.ID(), status.Rejection)
+	}
+	if role := node.Role(); role != v.role {
+		if v.role == raft.Leader {
+			j.noteLeadershipEnd(m)
+			j.observer.Reached(LeaderDeposed)
+			if status.Stalled {
+				j.observer.Reached(StalledLeaderGone)
+			}
+		}
+		v.role = role
+	}
+	if status.Applied > v.applied {
+		j.checkApplied(m, v.applied+1, status.Applied)
+		v.applied = status.Applied
+		j.observer.Applied(m)
+	}
+	if status.Removed != v.removed {
+		v.removed = status.Removed
+		j.checkRemoved(m, status.Removed)
+	}
+	j.drains++
+	if j.drains%checkLogEvery == 0 {
+		node.Check()
+	}
+}
+
+// checkApplied judges the entries that a member has applied. Entries that came by a snapshot must have been applied
+// elsewhere before.
+func (j *Judge) checkApplied(m Member, from, to raft.Index) {
+	entries := m.Node().Entries(from)
+	for i := range entries {
+		e := &entries[i]
+		if e.Index > to {
+			break
+		}
+		if e.Index > j.LastCommitted()+1 {
+			j.fail(Matching, "server %d has applied entry %d, and no server the entry before", m.ID(), e.Index)
+		}
+		j.checkEntry(m, e)
+	}
+	if to > j.LastCommitted() {
+		j.fail(Matching, "server %d was given a snapshot at %d, but only entries up to %d are committed", m.ID(), to, j.LastCommitted())
+	}
+}
+
+func (j *Judge) checkEntry(m Member, e *raft.Entry) {
+	content := draw.NewDigest().Word(uint64(e.Kind)).Word(uint64(e.Time)).Bytes(e.Data)
+	if e.Index <= j.LastCommitted() {
+		first := j.at(e.Index)
+		if first.term != e.Term || first.content != content {
+			j.fail(Matching, "server %d applies another entry %d than was committed: of term %d, not %d", m.ID(), e.Index, e.Term, first.term)
+		}
+		return
+	}
+	j.checkCommitQuorum(m, e)
+	j.noteMembership(m, e)
+	j.observer.Committed(e)
+	j.committed = append(j.committed, committedEntry{term: e.Term, content: content})
+}
+
+// NoteStopped forgets what only the process knew.
+func (j *Judge) NoteStopped(m Member) {
+	j.noteLeadershipEnd(m)
+	v := j.view(m)
+	if until := v.stickiness.promise.end(); until != 0 {
+		v.promiseEnds = j.env.Now() + until - m.Now()
+	}
+	clear(v.acknowledged[:])
+	v.term, v.commit, v.applied, v.role, v.removed, v.stickiness, v.voteRequests = 0, 0, 0, 0, 0, stickiness{}, nil
+}
+
+// NoteStarted checks what a new process knows of the earlier ones.
+func (j *Judge) NoteStarted(m Member) {
+	j.inheritPromise(m)
+	j.checkRollbackKnown(m)
+}

@@ -1,0 +1,26 @@
+package consensus
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+)
+
+// A term has one leader, and each leader has every committed entry.
+func TestElectionsAreJudged(t *testing.T) {
+	w, leader := clusterWithLeader(t)
+	w.runFor(time.Second)
+	require.Greater(t, w.judge.LastCommitted(), raft.Index(1))
+	term := leader.Node().Term()
+	require.Empty(t, judgeThatFires(func() { w.judge.checkElected(leader, term) }))
+	w.judge.committed[len(w.judge.committed)-1].term = 99
+	require.Equal(t, Completeness, judgeThatFires(func() { w.judge.checkElected(leader, term+1) }))
+	for _, other := range w.members {
+		if other != leader {
+			require.Equal(t, Election, judgeThatFires(func() { w.judge.checkElected(other, term) }))
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package consensus
+
+import (
+	"fmt"
+	"slices"
+
+	"lockd/raft"
+	"lockd/schedule"
+)
+
+// memberships are those that the judge has read from the entries. It asks no member who belongs to the cluster.
+type memberships struct {
+	committed []committedMembership // in order, beginning with the initial one
+	proposed  []committedMembership // those that may still be committed
+}
+
+// committedMembership is a membership and its index in the log.
+type committedMembership struct {
+	index      raft.Index
+	membership raft.Membership
+}
+
+// Membership returns the membership that was committed last.
+func (j *Judge) Membership() raft.Membership { return j.memberships.last().membership }
+
+// last returns the membership that was committed last.
+func (r *memberships) last() *committedMembership { return &r.committed[len(r.committed)-1] }
+
+// propose notes a membership that a member appends to its log.
+func (r *memberships) propose(e *raft.Entry) {
+	if e.Kind != raft.KindMembers || e.Index <= r.last().index {
+		return
+	}
+	r.proposed = append(r.proposed, committedMembership{e.Index, mustRead(e)})
+}
+
+func mustRead(e *raft.Entry) raft.Membership {
+	membership, err := raft.DecodeMembership(e.Data)
+	if err != nil {
+		panic(fmt.Sprintf("sim: %v", err))
+	}
+	return membership
+}
+
+// possibleMemberships returns the memberships by which an entry may have been committed that a member is the first to
+// apply. That depends on the log, not on what is committed: an entry that follows a membership may be committed by the
+// next membership, if that is already in the log. The next one enters the log only after the first is committed, so a
+// membership itself is committed by itself alone.
+func (j *Judge) possibleMemberships(m Member, e *raft.Entry) []raft.Membership {
+	if e.Kind == raft.KindMembers {
+		return []raft.Membership{mustRead(e)}
+	}
+	ruling := []raft.Membership{j.memberships.last().membership}
+	entries := m.Node().Entries(e.Index + 1)
+	if at := slices.IndexFunc(entries, func(e raft.Entry) bool { return e.Kind == raft.KindMembers }); at >= 0 {
+		ruling = append(ruling, mustRead(&entries[at]))
+	}
+	return ruling
+}
+
+// MembershipAt returns the membership as of an entry in a node's log.
+func MembershipAt(node *raft.Node, index raft.Index) raft.Membership {
+	at := node.Latest()
+	membership := at.Membership
+	for _, e := range node.Entries(at.Index + 1) {
+		if e.Kind == raft.KindMembers && e.Index <= index {
+			membership = mustRead(&e)
+		}
+	}
+	return membership
+}
+
+// noteMembership adds a membership that was committed.
+func (j *Judge) noteMembership(m Member, e *raft.Entry) {
+	if e.Kind != raft.KindMembers {
+		return
+	}
+	before, now := j.Membership(), mustRead(e)
+	j.env.CountObserved(schedule.Members)
+	j.disturbedAt = j.env.Now()
+	j.env.Tell("committed: the members are %v, of old %v, learners %v", IDs(now.Members), IDs(now.Former), IDs(now.Learners))
+	for _, learner := range before.Learners {
+		if slices.Contains(now.Members, learner) {
+			j.observer.Reached(LearnerPromoted)
+		}
+	}
+	if m.Node().Role() == raft.Leader && !among(m, now.All()) {
+		j.observer.Reached(LeaderRemoved)
+	}
+	j.memberships.committed = append(j.memberships.committed, committedMembership{e.Index, now})
+	j.memberships.proposed = slices.DeleteFunc(j.memberships.proposed, func(l committedMembership) bool {
+		if l.index == e.Index && !slices.Equal(raft.AppendMembership(nil, l.membership), e.Data) {
+			j.observer.Reached(ChangeTakenBack)
+		}
+		return l.index <= e.Index
+	})
+}
+
+// Belongs reports whether a node is in the last committed membership.
+func (j *Judge) Belongs(m Member) bool {
+	return among(m, j.memberships.last().membership.All())
+}
+
+// MayBelong reports whether a node belongs to the cluster, or would if a proposed membership were committed.
+func (j *Judge) MayBelong(m Member) bool {
+	return j.Belongs(m) || slices.ContainsFunc(j.memberships.proposed, func(l committedMembership) bool { return among(m, l.membership.All()) })
+}
+
+// checkRemoved judges a member that believes it was removed as of some entry; zero: it does not believe so any more.
+func (j *Judge) checkRemoved(m Member, since raft.Index) {
+	if since == 0 {
+		return
+	}
+	j.observer.Reached(RemovalTold)
+	if since > j.LastCommitted() {
+		j.fail(Removal, "server %d believes that it was removed as of entry %d, and entries up to %d are committed", m.ID(), since, j.LastCommitted())
+	}
+	at := j.memberships.committed[0]
+	for _, l := range j.memberships.committed {
+		if l.index <= since {
+			at = l
+		}
+	}
+	if among(m, at.membership.All()) {
+		j.fail(Removal, "server %d believes that it was removed as of entry %d, and belongs to the membership of entry %d", m.ID(), since, at.index)
+	}
+}
+
+// IDs returns the IDs of members.
+func IDs(members []raft.Member) []raft.ID {
+	ids := make([]raft.ID, len(members))
+	for i, m := range members {
+		ids[i] = m.ID
+	}
+	return ids
+}

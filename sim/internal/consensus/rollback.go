@@ -1,0 +1,77 @@
+package consensus
+
+import (
+	"lockd/raft"
+	"lockd/schedule"
+)
+
+// rollback is what a member had on its disk before that was replaced by an old copy.
+type rollback struct {
+	had    shadow
+	unread bool // no process has started from the copy yet
+	marked bool // the member has been told, and has put that on its disk
+}
+
+// NoteRollback notes that a member's disk is about to be replaced by an old copy of the same term and vote.
+func (j *Judge) NoteRollback(m Member) {
+	v := j.view(m)
+	v.rollback = &rollback{had: v.durable.clone(), unread: true}
+	v.rollbacks++
+}
+
+// MayVoteUnnoticed reports whether a message would let a member take part in an election before it knows of its
+// rollback.
+func (j *Judge) MayVoteUnnoticed(from Member, envelope raft.Envelope) bool {
+	unaware := func(m Member) bool { r := j.view(m).rollback; return r != nil && !r.marked }
+	switch envelope.Message.(type) {
+	case *raft.Vote, *raft.PreVote:
+		return unaware(from) || unaware(j.members[envelope.To-1])
+	}
+	return false
+}
+
+// checkRollbackAlarm judges a leader's claim that a member has lost what it acknowledged.
+func (j *Judge) checkRollbackAlarm(leader Member, to raft.ID, claim *raft.RolledBack) {
+	if !j.members[to-1].Damaged() {
+		j.fail(Durability, "server %d says that server %d has lost entry %d, and its disk was never harmed", leader.ID(), to, claim.Index)
+	}
+	j.view(leader).acknowledged[to-1] = acknowledged{}
+}
+
+// acknowledged is the last entry that a member has acknowledged to the present process of a leader.
+type acknowledged struct {
+	term      raft.Term
+	index     raft.Index
+	rollbacks int // of the member until then
+}
+
+// checkRepairAnnounced judges a leader that sends a member entries again which that had acknowledged before a rollback:
+// it has to tell the member first.
+func (j *Judge) checkRepairAnnounced(leader Member, to raft.ID, a *raft.Append) {
+	had, m := j.view(leader).acknowledged[to-1], j.members[to-1]
+	if r := j.view(m).rollback; r != nil && !r.marked && had.term == a.Term && had.rollbacks < j.view(m).rollbacks && a.PrevIndex < had.index {
+		j.fail(Durability, "server %d repairs the log of server %d, which has lost entry %d, and does not tell it", leader.ID(), to, had.index)
+	}
+}
+
+// NoteRollbackMark notes that a member's disk says that it is an old copy.
+func (j *Judge) NoteRollbackMark(m Member) {
+	if r := j.view(m).rollback; r != nil && !r.marked {
+		r.marked = true
+		j.env.CountObserved(schedule.Rollback)
+	}
+}
+
+// checkRollbackKnown judges a process that starts before the log is repaired: it knows what the last one was told.
+func (j *Judge) checkRollbackKnown(m Member) {
+	if r := j.view(m).rollback; r != nil && r.marked && !m.Node().InDoubt() {
+		j.fail(Durability, "server %d was told that its disk is an old copy, and has forgotten that in a restart", m.ID())
+	}
+}
+
+// noteRollbackRepaired notes when the log is as long again as it was.
+func (j *Judge) noteRollbackRepaired(m Member) {
+	if v := j.view(m); v.rollback != nil && !v.rollback.unread && !v.durable.end().Before(v.rollback.had.end()) {
+		v.rollback = nil
+	}
+}

@@ -1,0 +1,100 @@
+package consensus
+
+import (
+	"time"
+
+	"lockd/raft"
+)
+
+// A healthy leader keeps its post. Clients get no answers during an election, so each one needs a reason: there was
+// trouble with the leader, its disk, its clock or its links to a majority. Or the leader hands over to a member that
+// does better, because that member's disk is faster or its way to a majority is shorter. The judge checks this whenever
+// a term begins.
+
+// SettleTime is how long there must have been no trouble before a new term needs a reason. After a fault the members
+// need some time to elect a leader, and to measure how fast they are.
+const SettleTime = 20 * time.Second
+
+// leadership is the newest term that has had a leader.
+type leadership struct {
+	leader Member // nil: it stopped leading, and had a reason
+	term   raft.Term
+}
+
+// NoteDisturbance notes trouble that concerns no single member or link, after which a new term needs no reason.
+func (j *Judge) NoteDisturbance() { j.disturbedAt = j.env.Now() }
+
+// noteTerm judges that a member is the first to enter a term.
+func (j *Judge) noteTerm(m Member, term raft.Term) {
+	// Otherwise that leader was already judged when the last term began.
+	leads := j.leadership.leader != nil && j.leadership.term == j.highestTerm
+	j.highestTerm = term
+	switch {
+	case m.Node().Role() == raft.Follower:
+		j.disturbedAt = j.env.Now() // the member has lost its vote, and leaps over all terms in which it may have voted
+	case leads && j.Healthy(j.leadership.leader):
+		j.CheckReplacement(m, term)
+	}
+}
+
+// noteLeadershipEnd forgets a leader that had a reason to stop leading. If nobody can be elected for a while, that
+// reason is long past when the next term begins.
+func (j *Judge) noteLeadershipEnd(m Member) {
+	if j.leadership.leader == m && !j.Healthy(m) {
+		j.leadership.leader = nil
+	}
+}
+
+// CheckReplacement judges a member that campaigns although the leader is healthy.
+func (j *Judge) CheckReplacement(m Member, term raft.Term) {
+	leader := j.leadership.leader
+	switch told := j.view(m).toldToCampaign == j.leadership.term; {
+	case !told:
+		j.fail(Stability, "server %d campaigns in term %d, and nothing was wrong with server %d, which led term %d, for %v",
+			m.ID(), term, leader.ID(), j.leadership.term, SettleTime)
+	case !j.config.Better(place(m), place(leader), j.working()):
+		j.fail(Stability, "server %d hands over to server %d, which does no better, and nothing was wrong with it for %v", leader.ID(), m.ID(), SettleTime)
+	}
+	j.observer.Reached(BetterMemberLeads)
+}
+
+// working reports for each member whether it has had no trouble lately.
+func (j *Judge) working() []bool {
+	working := make([]bool, len(j.members))
+	for i, m := range j.members {
+		working[i] = j.quietSince(m.LastTrouble(j.env.Now()))
+	}
+	return working
+}
+
+// Healthy reports whether there was no trouble lately with a leader, its links to a majority, and the members at their
+// ends. A leader acts by the newest membership in its log, committed or not: each one that it may have there must have
+// such a majority.
+func (j *Judge) Healthy(leader Member) bool {
+	if !j.quietSince(j.disturbedAt) || !j.quietSince(leader.LastTrouble(j.env.Now())) || !j.reaches(leader, j.memberships.last().membership) {
+		return false
+	}
+	for _, p := range j.memberships.proposed {
+		if !j.reaches(leader, p.membership) {
+			return false
+		}
+	}
+	return true
+}
+
+// quietSince reports whether the last trouble is so long ago that a new term needs a reason.
+func (j *Judge) quietSince(trouble time.Duration) bool { return trouble+SettleTime <= j.env.Now() }
+
+// reaches reports whether there was no trouble lately between a leader and a majority of a membership. While there are
+// two majorities, there is always some.
+func (j *Judge) reaches(leader Member, membership raft.Membership) bool {
+	healthy := 0
+	for _, voter := range membership.Members {
+		other := j.members[voter.ID-1]
+		there, back := j.env.Network.LastTrouble(place(leader), place(other)), j.env.Network.LastTrouble(place(other), place(leader))
+		if other == leader || j.quietSince(max(other.LastTrouble(j.env.Now()), there, back)) {
+			healthy++
+		}
+	}
+	return len(membership.Former) == 0 && 2*healthy > len(membership.Members)
+}
