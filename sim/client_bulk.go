@@ -46,7 +46,7 @@ func (k *knobs) holdInBulk() {
 	k.useProduction()
 	k.bulk = true
 	k.ttlLow, k.ttlHigh = 5*second, 15*second
-	k.snapshotBytes, k.segmentBytes = 1<<20, 64<<10
+	k.snapshotBytes, k.SegmentBytes = 1<<20, 64<<10
 }
 
 func newBulkHolder(c *client) *bulkHolder {

@@ -80,7 +80,7 @@ func (c *client) callDirectly(member int, request server.Request, o linearizabil
 func (w *world) staleLeader() *member {
 	leader := w.leader()
 	for _, m := range w.members {
-		if m != leader && m.up() && m.server.Node().Role() == raft.Leader {
+		if m != leader && m.Running() && m.server.Node().Role() == raft.Leader {
 			return m
 		}
 	}

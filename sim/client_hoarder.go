@@ -52,13 +52,13 @@ func (w *world) startHoarding() {
 func (w *world) fillState() {
 	h, leader := &w.hoarder, w.leader()
 	w.Plan(w.Now()+fillInterval, environment.Event{Kind: hoarderActs})
-	if leader == nil || leader.paused {
+	if leader == nil || leader.Paused() {
 		return
 	}
 	for _, request := range h.next(w) {
-		if leader.up() {
+		if leader.Running() {
 			leader.lastCall++
-			leader.step(server.Call{ID: leader.lastCall, Request: request})
+			leader.Step(server.Call{ID: leader.lastCall, Request: request})
 		}
 	}
 }

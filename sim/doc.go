@@ -16,8 +16,8 @@
 // One agenda holds all future events by true time. Events of the same instant are handled in an
 // order drawn from the seed. Each server and client reads a monotonic clock of its own that starts at any
 // value, runs fast or slow, and may jump, alternate between rates, or stop. A server handles a drawn number of inputs
-// before it is drained (member.go). Its disk works in parallel: a record is durable when an event says so, and a
-// crash may fall between any two disk operations (member_disk.go).
+// before it is drained. Its disk works in parallel: a record is durable when an event says so, and a
+// crash may fall between any two disk operations.
 //
 // Faults come for Config.Duration. Then a drawn majority heals while the other servers stay broken
 // (nemesis_heal.go). From then on every client must be served, and each of its workers must be granted one more lock.
@@ -28,11 +28,12 @@
 //
 //	internal/environment  true time and events, clocks, the network, disks, accidents and partitions
 //	internal/consensus    the oracles for consensus and durability
+//	internal/cluster      Raft members: their processes, their logs, and the faults of both
 //
 // This package is the lock service on top of them:
 //
 //	world…     the run itself: events in order, the verdict, the trace
-//	member…    a server: its process, its disk, the scrubbing of that disk
+//	member…    the lock service on a member: versions, messages and calls
 //	client…    a client: its session, its workers, the history of its calls
 //	knobs…     what a seed draws once for a run: tuning, load, enabled faults; one function for each profile
 //	nemesis…   plans the attacks, and ends them

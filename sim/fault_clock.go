@@ -9,12 +9,7 @@ import (
 	"lockd/sim/internal/environment"
 )
 
-// These methods and SetTimer make members and clients an environment.Process.
-
-func (m *member) Clock() *environment.Clock { return &m.clock }
-func (m *member) Running() bool             { return m.up() }
-func (m *member) Deadline() time.Duration   { return m.server.Deadline() }
-func (m *member) Boot() uint32              { return m.boot }
+// These methods and SetTimer make a client an environment.Process.
 
 func (c *client) Clock() *environment.Clock { return &c.clock }
 func (c *client) Boot() uint32              { return c.boot }
@@ -64,7 +59,7 @@ func (n *nemesis) strobeClock(a *attack) bool {
 func (n *nemesis) freezeClock(a *attack) bool {
 	m := a.member
 	cutsOff, follower, delays := a.draws.Chance(draw.Million/2), a.draws.Below(len(n.world.members)), a.draws.Chance(draw.Million/2)
-	leads := a.Fault == schedule.ClockFreeze && m.up() && m.server.Node().Role() == raft.Leader
+	leads := a.Fault == schedule.ClockFreeze && m.Running() && m.server.Node().Role() == raft.Leader
 	switch {
 	case leads && cutsOff:
 		return n.isolateSlowLeader(a, follower)

@@ -12,12 +12,13 @@ import (
 	"lockd/schedule"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
+	"lockd/sim/internal/cluster"
 )
 
 // atlasMember returns a run with a leader and with these faults alone, and a member of the fault atlas.
 func atlasMember(t *testing.T, faults ...schedule.Fault) (*world, *member) {
 	w, _ := worldWith(t, faults...)
-	return w, w.members[slices.Index(w.atlas(), true)]
+	return w, w.members[slices.Index(w.cluster.Atlas(), true)]
 }
 
 // runFiveSeconds lets the run go on for five seconds.
@@ -25,21 +26,21 @@ func (w *world) runFiveSeconds() { w.runUntil(w.Now()+5*second, func() bool { re
 
 // losePowerAndReturn makes a member lose power, and waits until it has restarted or stays out.
 func (w *world) losePowerAndReturn(m *member) {
-	m.losePower()
-	w.runUntil(w.Now()+60*second, func() bool { return m.up() || m.lostReason != "" })
+	m.LosePower()
+	w.runUntil(w.Now()+60*second, func() bool { return m.Running() || m.LostReason() != "" })
 }
 
 // lastSector returns where the log on a member's disk ends: the newest segment in use, and the sector of its last
 // record.
 func lastSector(m *member) (name string, sector int) {
-	names, err := m.disk.List()
+	names, err := m.Disk().List()
 	must(err)
 	for _, segment := range names {
 		if !strings.HasSuffix(segment, ".segment") {
 			continue
 		}
-		content := make([]byte, m.disk.Size(segment))
-		file, err := m.disk.Open(segment)
+		content := make([]byte, m.Disk().Size(segment))
+		file, err := m.Disk().Open(segment)
 		must(err)
 		_, err = file.ReadAt(content, 0)
 		must(err)
@@ -60,18 +61,18 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 	rotSector(m, name, last-4) // which no snapshot stands for yet
 	chosen := w.consensus.LastCommitted()
 	w.losePowerAndReturn(m)
-	require.True(t, m.up(), m.lostReason)
+	require.True(t, m.Running(), m.LostReason())
 	require.NotZero(t, w.Count(schedule.BitRot).Observed)
 	require.False(t, w.consensus.Intact(m))
-	require.True(t, m.lacksLogPart())
+	require.True(t, m.LacksLogPart())
 	w.runFiveSeconds()
-	require.True(t, m.up())
-	require.False(t, m.lacksLogPart())
+	require.True(t, m.Running())
+	require.False(t, m.LacksLogPart())
 	require.True(t, w.consensus.Intact(m))
 	require.EqualValues(t, 1, w.probes[logRepaired])
 	require.Greater(t, w.consensus.LastCommitted(), chosen)
 	w.losePowerAndReturn(m)
-	require.False(t, m.lacksLogPart(), "and it stays so")
+	require.False(t, m.LacksLogPart(), "and it stays so")
 }
 
 // A member that stays cut off for good, and only then finds its log damaged, can't be repaired, and the run must not
@@ -85,7 +86,7 @@ func TestIsolatedMemberNeedNotBeRepaired(t *testing.T) {
 	rotSector(m, name, last-4)
 	w.losePowerAndReturn(m)
 	w.runFiveSeconds()
-	require.True(t, m.lacksLogPart())
+	require.True(t, m.LacksLogPart())
 	require.False(t, m.lags())
 	m.staysBroken = false
 	require.True(t, m.lags(), "else it would have to be whole by now")
@@ -93,9 +94,8 @@ func TestIsolatedMemberNeedNotBeRepaired(t *testing.T) {
 
 // rotSector flips a bit in a sector of a file on a member's disk. A negative sector is counted from the end.
 func rotSector(m *member, name string, sector int) {
-	sectors := int(m.disk.Size(name)) / disk.SectorSize
-	m.disk.FlipBit(name, int64(8*((sectors+sector)%sectors*disk.SectorSize+20)))
-	m.rottenFiles = append(m.rottenFiles, name)
+	sectors := int(m.Disk().Size(name)) / disk.SectorSize
+	m.Corrupt(name, int64(8*((sectors+sector)%sectors*disk.SectorSize+20)))
 }
 
 // A member that has lost both copies of its identity stays out, and the others go on. One copy is enough.
@@ -104,24 +104,24 @@ func TestMemberWithoutItsIdentityStaysOut(t *testing.T) {
 	chosen := w.consensus.LastCommitted()
 	rotSector(m, "identity", 0)
 	w.losePowerAndReturn(m)
-	require.True(t, m.up())
+	require.True(t, m.Running())
 	rotSector(m, "identity", 0)
 	rotSector(m, "identity", 1)
 	w.losePowerAndReturn(m)
-	require.Contains(t, m.lostReason, "damaged")
+	require.Contains(t, m.LostReason(), "damaged")
 	w.runFiveSeconds()
-	require.False(t, m.up())
+	require.False(t, m.Running())
 	require.Greater(t, w.consensus.LastCommitted(), chosen)
-	require.False(t, m.rot(draw.New(1, "rot")), "it has nothing left to lose")
+	require.False(t, m.Rot(draw.New(1, "rot")), "it has nothing left to lose")
 }
 
 // destroyLog destroys the whole log of a member, which then loses power.
 func (w *world) destroyLog(m *member) {
 	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
-	names, err := m.disk.List()
+	names, err := m.Disk().List()
 	must(err)
 	for _, name := range names {
-		for sector := range int(m.disk.Size(name)) / disk.SectorSize {
+		for sector := range int(m.Disk().Size(name)) / disk.SectorSize {
 			if strings.HasSuffix(name, ".segment") {
 				rotSector(m, name, sector)
 			}
@@ -134,16 +134,16 @@ func (w *world) destroyLog(m *member) {
 func TestMemberThatLostItsVoteAbstains(t *testing.T) {
 	w, m := atlasMember(t)
 	away := w.members[(m.place+1)%len(w.members)]
-	away.pause()
+	away.Pause()
 	w.destroyLog(m)
-	require.True(t, m.abstains())
+	require.True(t, m.Abstains())
 	chosen := w.consensus.LastCommitted()
 	w.runFiveSeconds()
-	require.True(t, m.abstains())
+	require.True(t, m.Abstains())
 	require.Greater(t, w.consensus.LastCommitted(), chosen, "the others go on")
-	away.resume()
+	away.Resume()
 	w.runFiveSeconds()
-	require.False(t, m.lacksLogPart())
+	require.False(t, m.LacksLogPart())
 	require.EqualValues(t, 1, w.probes[voteRegained])
 	require.True(t, w.consensus.Intact(m))
 }
@@ -152,68 +152,69 @@ func TestMemberThatLostItsVoteAbstains(t *testing.T) {
 func TestMemberWithoutASnapshotIsGivenOne(t *testing.T) {
 	w, m := atlasMember(t)
 	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
-	names, err := m.disk.List()
+	names, err := m.Disk().List()
 	must(err)
 	for _, name := range names {
 		if strings.HasPrefix(name, "snapshot-") {
-			m.disk.FlipBit(name, 8*20)
-			m.rottenFiles = append(m.rottenFiles, name)
+			m.Corrupt(name, 8*20)
 		}
 	}
 	w.losePowerAndReturn(m)
-	require.True(t, m.lacksLogPart())
-	require.False(t, m.abstains())
+	require.True(t, m.LacksLogPart())
+	require.False(t, m.Abstains())
 	require.EqualValues(t, 0, m.server.Machine().Revision())
 	w.runFiveSeconds()
-	require.False(t, m.lacksLogPart())
+	require.False(t, m.LacksLogPart())
 	require.EqualValues(t, 1, w.probes[snapshotReplaced])
 }
 
 // A member that refuses an intact disk is a fault of the product.
 func TestSoundMemberMustNotBeKeptOut(t *testing.T) {
 	w, m := atlasMember(t)
-	m.disk.FlipBit("identity", 100)
+	m.Disk().FlipBit("identity", 100)
 	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
 
 	w, m = atlasMember(t)
-	m.disk.Wipe()
+	m.Disk().Wipe()
 	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
 
 	w, m = atlasMember(t)
-	m.disk.SetCapacity(1)
+	m.Disk().SetCapacity(1)
 	require.Equal(t, Recovery, judgeThatFires(w.runFiveSeconds), "nor may it be refused room")
 }
 
 // Rot in one file does not explain damage in another one.
 func TestRotExplainsDamageInItsOwnFileOnly(t *testing.T) {
 	w, m := atlasMember(t)
-	m.rottenFiles = []string{"snapshot-0000000000000001"}
-	m.disk.FlipBit("identity", 100)
+	for range 2 { // the file counts as corrupted, and is intact again, so the member can only find the other damage
+		m.Corrupt("snapshot-0000000000000001", 100)
+	}
+	m.Disk().FlipBit("identity", 100)
 	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
 }
 
 // A misdirected write is noticed after a power loss, not before.
 func TestMisdirectedWriteIsMissed(t *testing.T) {
 	w, m := atlasMember(t)
-	require.True(t, m.misdirect(draw.New(1, "misdirect")))
+	require.True(t, m.Misdirect(draw.New(1, "misdirect")))
 	require.False(t, m.Damaged())
 	w.runUntil(w.Now()+30*second, func() bool { return m.Damaged() })
-	require.True(t, m.up())
+	require.True(t, m.Running())
 	w.losePowerAndReturn(m)
 	require.NotZero(t, w.Count(schedule.Misdirected).Observed)
 	w.runFiveSeconds()
-	require.True(t, m.lostReason != "" || !m.lacksLogPart())
+	require.True(t, m.LostReason() != "" || !m.LacksLogPart())
 }
 
 // A misdirected record is noticed by what is found in its place, so no bit flips there: no log can tell two faults in
 // one place apart.
 func TestRotSparesMisdirectedWrites(t *testing.T) {
 	w, m := atlasMember(t)
-	require.True(t, m.misdirect(draw.New(1, "misdirect")))
+	require.True(t, m.Misdirect(draw.New(1, "misdirect")))
 	w.runUntil(w.Now()+30*second, func() bool { return m.Damaged() })
 	d, spared := draw.New(1, "rot"), 0
 	for range 3000 {
-		if !m.rot(d) {
+		if !m.Rot(d) {
 			spared++
 		}
 	}
@@ -225,14 +226,14 @@ func TestRotSparesMisdirectedWrites(t *testing.T) {
 // again.
 func TestWipedMemberStaysOut(t *testing.T) {
 	w, m := atlasMember(t)
-	before := m.options().Incarnation
-	require.True(t, m.wipe())
-	require.False(t, m.up())
+	before := m.Incarnation()
+	require.True(t, m.Wipe())
+	require.False(t, m.Running())
 	w.runFiveSeconds()
-	require.Contains(t, m.lostReason, "not the one that the cluster was formed with")
-	require.NotEqual(t, before, m.options().Incarnation)
+	require.Contains(t, m.LostReason(), "not the one that the cluster was formed with")
+	require.NotEqual(t, before, m.Incarnation())
 	require.EqualValues(t, 1, w.Count(schedule.Wipe).Observed)
-	require.False(t, m.wipe())
+	require.False(t, m.Wipe())
 }
 
 // Durable data is destroyed on no more members than the cluster can do without.
@@ -242,7 +243,7 @@ func TestFaultAtlasIsAMinority(t *testing.T) {
 		config.Members = members
 		w := newWorld(config)
 		count := func() (count int) {
-			for _, fragile := range w.atlas() {
+			for _, fragile := range w.cluster.Atlas() {
 				if fragile {
 					count++
 				}
@@ -250,32 +251,32 @@ func TestFaultAtlasIsAMinority(t *testing.T) {
 			return count
 		}
 		require.Equal(t, size, count(), "of %d", members)
-		w.knobs.atlas = 9
+		w.knobs.Atlas = 9
 		require.Equal(t, members, count(), "a world beyond what is promised")
 	}
 	w, _ := worldWith(t)
 	d := draw.New(1, "any")
-	for place, fragile := range w.atlas() {
+	for place, fragile := range w.cluster.Atlas() {
 		if m := w.members[place]; !fragile {
-			require.False(t, m.rot(d) || m.misdirect(d) || m.wipe())
+			require.False(t, m.Rot(d) || m.Misdirect(d) || m.Wipe())
 		}
-		require.True(t, slices.Contains(w.members, w.drawAtlasMember(d)) && w.atlas()[w.drawAtlasMember(d).place])
+		require.True(t, slices.Contains(w.members, w.drawAtlasMember(d)) && w.cluster.Atlas()[w.drawAtlasMember(d).place])
 	}
 }
 
 // If all disks are damaged beyond repair, no member starts, and none gives a wrong answer.
 func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 	w, _ := worldWith(t)
-	w.knobs.atlas = 5
+	w.knobs.Atlas = 5
 	d := draw.New(1, "rot")
 	for _, m := range w.members {
 		for range 50 {
-			require.True(t, m.rot(d))
+			require.True(t, m.Rot(d))
 		}
 	}
 	for _, m := range w.members {
 		w.losePowerAndReturn(m)
-		require.NotEmpty(t, m.lostReason)
+		require.NotEmpty(t, m.LostReason())
 	}
 	require.Nil(t, w.leader())
 	w.runFiveSeconds()
@@ -286,21 +287,21 @@ func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 func TestDiskFailureEndsTheProcess(t *testing.T) {
 	t.Parallel()
 	for fault, fail := range map[schedule.Fault]func(*member, draw.Draws) bool{
-		schedule.WriteError: (*member).failWrite, schedule.FailedSync: (*member).failSync,
+		schedule.WriteError: (*member).FailWrite, schedule.FailedSync: (*member).FailSync,
 	} {
 		for seed := range uint64(25) {
 			w, m := worldWith(t)
 			w.runUntil(w.Now()+time.Duration(seed)*100*millisecond, func() bool { return false })
-			boot := m.boot
+			boot := m.Boot()
 			require.True(t, fail(m, draw.New(seed, "failure")))
-			w.runUntil(w.Now()+30*second, func() bool { return m.boot > boot })
-			require.False(t, m.up())
+			w.runUntil(w.Now()+30*second, func() bool { return m.Boot() > boot })
+			require.False(t, m.Running())
 			require.False(t, fail(m, draw.New(seed, "failure")))
 			require.EqualValues(t, 1, w.Count(fault).Observed, fault)
-			w.runUntil(w.Now()+30*second, m.up)
-			require.True(t, m.up())
+			w.runUntil(w.Now()+30*second, m.Running)
+			require.True(t, m.Running())
 			w.losePowerAndReturn(m)
-			require.True(t, m.up())
+			require.True(t, m.Running())
 			w.runFiveSeconds()
 		}
 	}
@@ -309,39 +310,39 @@ func TestDiskFailureEndsTheProcess(t *testing.T) {
 // A server learns that its disk is full, and later that there is room again. What waited is then written.
 func TestFullDiskIsReportedAndRecovers(t *testing.T) {
 	w, m := worldWith(t)
-	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
-	require.False(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
-	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.Now()+19*second, func() bool { return m.full })
-	require.True(t, m.full)
+	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
+	require.False(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
+	m.Disk().SetCapacity(m.Disk().Used())
+	w.runUntil(w.Now()+19*second, func() bool { return m.LogStatus().Full })
+	require.True(t, m.LogStatus().Full)
 	require.EqualValues(t, 1, w.Count(schedule.FullDisk).Observed)
-	w.runUntil(w.Now()+19*second, func() bool { return m.recordLacksRoom })
-	require.True(t, m.recordLacksRoom, "in the end not even what must be kept finds room")
-	waiting := m.queue[0].Sequence
+	w.runUntil(w.Now()+19*second, func() bool { return m.LogStatus().Unappended != 0 })
+	require.True(t, m.LogStatus().Unappended != 0, "in the end not even what must be kept finds room")
+	waiting := m.LogStatus().Unappended
 	w.runUntil(w.Now()+second, func() bool { return false })
 	require.Equal(t, 1, w.consensus.Pending(m), "what is tried again is not another record")
-	w.runUntil(w.Now()+40*second, func() bool { return !m.disk.Filled() && !m.full })
-	require.False(t, m.full)
+	w.runUntil(w.Now()+40*second, func() bool { return !m.Disk().Filled() && !m.LogStatus().Full })
+	require.False(t, m.LogStatus().Full)
 	w.runFiveSeconds()
-	require.Greater(t, m.written, waiting)
+	require.Greater(t, m.LogStatus().Written, waiting)
 	require.EqualValues(t, 1, w.Count(schedule.FullDisk).Observed)
-	require.True(t, m.up())
+	require.True(t, m.Running())
 }
 
 // On a file system that copies on write, a full disk takes no record. The process goes on, and writes the records again
 // later.
 func TestCommitWithoutRoomIsRepeated(t *testing.T) {
 	w, m := worldWith(t)
-	require.True(t, m.fill(schedule.FullCOWDisk, 20*second, draw.New(1, "fill")))
-	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.Now()+19*second, func() bool { return m.commitLacksRoom })
-	require.True(t, m.commitLacksRoom && m.full)
+	require.True(t, m.Fill(schedule.FullCOWDisk, 20*second, draw.New(1, "fill")))
+	m.Disk().SetCapacity(m.Disk().Used())
+	w.runUntil(w.Now()+19*second, func() bool { return m.LogStatus().CommitWaits })
+	require.True(t, m.LogStatus().CommitWaits && m.LogStatus().Full)
 	require.EqualValues(t, 1, w.Count(schedule.FullCOWDisk).Observed)
-	boot, starved := m.boot, m.written
-	require.Greater(t, starved, m.durable)
-	w.runUntil(w.Now()+40*second, func() bool { return !m.disk.Filled() && !m.full })
-	require.GreaterOrEqual(t, m.durable, starved)
-	require.Equal(t, boot, m.boot)
+	boot, starved := m.Boot(), m.LogStatus().Written
+	require.Greater(t, starved, m.LogStatus().Durable)
+	w.runUntil(w.Now()+40*second, func() bool { return !m.Disk().Filled() && !m.LogStatus().Full })
+	require.GreaterOrEqual(t, m.LogStatus().Durable, starved)
+	require.Equal(t, boot, m.Boot())
 	w.losePowerAndReturn(m)
 	w.runFiveSeconds()
 }
@@ -349,26 +350,26 @@ func TestCommitWithoutRoomIsRepeated(t *testing.T) {
 // A full disk is asked for room even if nothing must be written; otherwise commands would be refused for ever.
 func TestFullDiskIsAskedForRoomAgain(t *testing.T) {
 	w, m := worldWith(t)
-	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
-	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.Now()+19*second, func() bool { return m.full && !m.recordLacksRoom })
-	require.True(t, m.full)
-	m.endDiskFaults()
-	w.runUntil(w.Now()+2*roomInterval, func() bool { return !m.full })
-	require.False(t, m.full)
+	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
+	m.Disk().SetCapacity(m.Disk().Used())
+	w.runUntil(w.Now()+19*second, func() bool { return m.LogStatus().Full && m.LogStatus().Unappended == 0 })
+	require.True(t, m.LogStatus().Full)
+	m.EndDiskFaults()
+	w.runUntil(w.Now()+2*cluster.RoomInterval, func() bool { return !m.LogStatus().Full })
+	require.False(t, m.LogStatus().Full)
 }
 
 // A process that finds no room to start ends, and is started again until there is room.
 func TestFullDiskDelaysTheStart(t *testing.T) {
 	w, m := worldWith(t)
-	require.True(t, m.fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
-	m.disk.SetCapacity(m.disk.Used())
-	w.runUntil(w.Now()+19*second, func() bool { return m.recordLacksRoom })
-	boot := m.boot
-	m.kill(millisecond)
-	w.runUntil(w.Now()+40*second, func() bool { return m.up() && !m.disk.Filled() })
-	require.True(t, m.up())
-	require.Greater(t, m.boot, boot+1, "it took more than one")
+	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
+	m.Disk().SetCapacity(m.Disk().Used())
+	w.runUntil(w.Now()+19*second, func() bool { return m.LogStatus().Unappended != 0 })
+	boot := m.Boot()
+	m.Kill(millisecond)
+	w.runUntil(w.Now()+40*second, func() bool { return m.Running() && !m.Disk().Filled() })
+	require.True(t, m.Running())
+	require.Greater(t, m.Boot(), boot+1, "it took more than one")
 }
 
 // A power loss takes only what the enabled faults allow.
@@ -379,9 +380,9 @@ func TestPowerLossHasOnlyEnabledFaults(t *testing.T) {
 		for range 20 {
 			for _, m := range w.members {
 				m.leaveUnsynced()
-				m.crashDisk()
-				m.stopProcess(millisecond)
-				w.runUntil(w.Now()+second, m.up)
+				m.CrashDisk()
+				m.StopProcess(millisecond)
+				w.runUntil(w.Now()+second, m.Running)
 			}
 		}
 		return w
@@ -404,12 +405,12 @@ func TestPowerFailsAgainAfterATornWrite(t *testing.T) {
 		w, m := atlasMember(t, faults...)
 		for range 20 {
 			m.leaveUnsynced()
-			m.crashDisk()
-			operation, boot := m.secondPowerLoss, m.boot
-			m.stopProcess(millisecond)
-			w.runUntil(w.Now()+20*second, func() bool { return m.up() && m.secondPowerLoss == 0 })
-			if operation > 0 {
-				require.Greater(t, m.boot, boot+1, "it was down twice")
+			m.CrashDisk()
+			planned, boot := m.LogStatus().SecondPowerLoss, m.Boot()
+			m.StopProcess(millisecond)
+			w.runUntil(w.Now()+20*second, func() bool { return m.Running() && !m.LogStatus().SecondPowerLoss })
+			if planned {
+				require.Greater(t, m.Boot(), boot+1, "it was down twice")
 				failures++
 			}
 		}
@@ -421,8 +422,8 @@ func TestPowerFailsAgainAfterATornWrite(t *testing.T) {
 
 // leaveUnsynced leaves a new name and a write of several sectors unsynced. The next process removes the file.
 func (m *member) leaveUnsynced() {
-	m.disk.ClearFaults() // a second power loss may be planned
-	file, err := m.disk.Create("leftover.new")
+	m.Disk().ClearFaults() // a second power loss may be planned
+	file, err := m.Disk().Create("leftover.new")
 	must(err)
 	_, err = file.WriteAt(bytes.Repeat([]byte("x"), 4*disk.SectorSize), 0)
 	must(err)

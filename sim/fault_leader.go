@@ -24,10 +24,10 @@ func (n *nemesis) onElected(m *member) {
 	}
 	d, k := m.strikeSite.Draws(), &w.knobs
 	confined := d.Chance(3 * draw.Million / 4)
-	soon := d.Exponential(draw.Pick(d, k.MinDelay+k.MeanDelay, k.syncTime, 4*(k.syncTime+k.MeanDelay), k.heartbeat))
+	soon := d.Exponential(draw.Pick(d, k.MinDelay+k.MeanDelay, k.SyncTime, 4*(k.SyncTime+k.MeanDelay), k.heartbeat))
 	some, others, lasts := d.Uint64(), d.Uint64(), n.drawOutage(d)
 	m.strikeSite.RecordOccurred()
-	w.Plan(w.Now()+soon, environment.Event{Kind: leaderStruck, Place: int32(m.place), Boot: m.boot, Number: d.Uint64()})
+	w.Plan(w.Now()+soon, environment.Event{Kind: leaderStruck, Place: int32(m.place), Boot: m.Boot(), Number: d.Uint64()})
 	if confined {
 		w.Tell("server %d, just elected, is heard by few for %v", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, some|others, lasts) // one member in four hears it
@@ -38,7 +38,7 @@ func (n *nemesis) onElected(m *member) {
 func (n *nemesis) strikeLeader(m *member, choice uint64) {
 	w, d := n.world, draw.Named(draw.Digest(choice))
 	how, lasts := d.Below(4), n.drawOutage(d)
-	if w.Healed() || !m.up() || m.paused {
+	if w.Healed() || !m.Running() || m.Paused() {
 		return
 	}
 	if m.server.Node().Role() == raft.Leader {
@@ -47,17 +47,17 @@ func (n *nemesis) strikeLeader(m *member, choice uint64) {
 	switch how {
 	case 0:
 		w.Tell("server %d is killed, soon after its election", m.id)
-		m.kill(5*millisecond + d.Exponential(w.knobs.election))
+		m.Kill(5*millisecond + d.Exponential(w.knobs.election))
 	case 1:
 		w.Tell("server %d loses power, soon after its election", m.id)
-		m.losePower()
+		m.LosePower()
 	case 2:
 		w.Tell("server %d is cut off for %v, soon after its election", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, ^uint64(0), lasts)
 	case 3:
 		w.Tell("server %d is paused for %v, soon after its election", m.id, lasts)
-		m.pause()
-		w.Plan(w.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.boot})
+		m.Pause()
+		w.Plan(w.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.Boot()})
 	}
 }
 

@@ -45,12 +45,12 @@ func TestLeaderIsMutedAtItsFirstCommit(t *testing.T) {
 // When a process is killed, its machine closes its connections. When the machine loses power, they are not closed.
 func TestOnlyKilledProcessesCloseConnections(t *testing.T) {
 	w, leader := worldWith(t, schedule.PeerExit)
-	leader.losePower()
+	leader.LosePower()
 	require.Zero(t, w.Count(schedule.PeerExit).Injected)
 	w, leader = worldWith(t, schedule.PeerExit)
 	follows := func(m *member) bool { return m.server.Node().Status().Leader == leader.id }
 	w.runUntil(30*second, func() bool { return follows(w.members[0]) && follows(w.members[1]) && follows(w.members[2]) })
-	leader.kill(10 * second)
+	leader.Kill(10 * second)
 	require.EqualValues(t, 4, w.Count(schedule.PeerExit).Injected)
 	w.runUntil(30*second, func() bool { return w.Count(schedule.PeerExit).Observed > 0 && w.leader() != nil })
 	require.NotZero(t, w.Count(schedule.PeerExit).Observed)

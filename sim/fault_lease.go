@@ -56,7 +56,7 @@ func (n *nemesis) killPromisedVoter(a *attack) bool {
 	n.isolate(schedule.Kill, leader, other, true)
 	timeout := w.knobs.timeout(len(w.members))
 	soon := timeout/2 + a.draws.Between(0, 2*timeout/5)
-	w.Plan(w.Now()+soon, environment.Event{Kind: voterKilled, Place: int32(voter.place), From: int32(leader.place), Boot: voter.boot})
+	w.Plan(w.Now()+soon, environment.Event{Kind: voterKilled, Place: int32(voter.place), From: int32(leader.place), Boot: voter.Boot()})
 	return true
 }
 
@@ -73,12 +73,12 @@ func (n *nemesis) thirdMember(leader, voter *member) *member {
 // killVoterNow carries out the second half: the voter is killed, and the leader is cut off.
 func (n *nemesis) killVoterNow(voter, leader *member) {
 	w := n.world
-	if w.Healed() || voter.paused {
+	if w.Healed() || voter.Paused() {
 		return
 	}
 	w.Tell("server %d is killed, just when server %d is cut off from all", voter.id, leader.id)
 	n.isolate(schedule.Kill, leader, nil, true)
-	voter.kill(millisecond)
+	voter.Kill(millisecond)
 }
 
 // dropStaleConnections ends all clients' connections to deposed leaders that don't know it yet. The clients are then
@@ -89,7 +89,7 @@ func (n *nemesis) dropStaleConnections(elected *member) {
 		return
 	}
 	for _, m := range w.members {
-		if m == elected || !m.up() || m.server.Node().Role() != raft.Leader {
+		if m == elected || !m.Running() || m.server.Node().Role() != raft.Leader {
 			continue
 		}
 		for client := range w.clients {

@@ -25,7 +25,7 @@ func (n *nemesis) changeMembers(a *attack) bool {
 	if replaces {
 		outsider.replaceDisk()
 	}
-	if !m.up() || m.paused {
+	if !m.Running() || m.Paused() {
 		return replaces
 	}
 	switch heard {
@@ -35,7 +35,7 @@ func (n *nemesis) changeMembers(a *attack) bool {
 		n.muteMember(schedule.Members, m, some|others, lasts)
 	}
 	n.requestChange(m, d)
-	if twice && m.up() {
+	if twice && m.Running() {
 		n.requestChange(m, d)
 	}
 	return true
@@ -78,7 +78,7 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 	}
 	w.Tell("server %d is asked to add %v, promote %v and remove %v", m.id, consensus.IDs(change.Add), change.Promote, change.Remove)
 	m.lastCall++
-	m.step(server.Call{ID: m.lastCall, Request: server.ChangeMembers{Change: change}})
+	m.Step(server.Call{ID: m.lastCall, Request: server.ChangeMembers{Change: change}})
 }
 
 func has(list []raft.Member, id raft.ID) bool {
@@ -97,11 +97,5 @@ func (m *member) replaceDisk() {
 	w.Tell("server %d, which does not belong to the cluster, gets a new disk", m.id)
 	w.CountObserved(schedule.Members)
 	w.hit(nodeReplaced)
-	m.disk.Wipe()
-	m.rottenFiles = nil
-	m.replacements++
-	if m.up() {
-		m.stopProcess(m.downtime())
-	}
-	w.consensus.NoteDiskReplaced(m)
+	m.ReplaceDisk()
 }

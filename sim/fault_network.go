@@ -47,7 +47,7 @@ func (n *nemesis) resetPeer(a *attack) bool {
 	a.recordMember()
 	for to := range w.members {
 		delay := w.knobs.MinDelay + a.draws.Exponential(w.knobs.MeanDelay)
-		if m.up() && to != m.place && (all || chosen>>to&1 == 1) {
+		if m.Running() && to != m.place && (all || chosen>>to&1 == 1) {
 			closed = w.Network.ClosePeer(m.place, to, schedule.PeerReset, delay) || closed
 		}
 	}

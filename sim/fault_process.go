@@ -10,18 +10,18 @@ import (
 
 func (n *nemesis) powerLoss(a *attack) bool {
 	a.recordMember()
-	if !a.member.up() {
+	if !a.member.Running() {
 		return false
 	}
 	n.world.Tell("server %d loses power", a.member.id)
 	n.world.CountObserved(schedule.PowerLoss)
-	a.member.losePower()
+	a.member.LosePower()
 	return true
 }
 
 func (n *nemesis) kill(a *attack) bool {
 	a.recordMember()
-	if !a.member.up() {
+	if !a.member.Running() {
 		return false
 	}
 	n.world.CountObserved(schedule.Kill)
@@ -29,35 +29,29 @@ func (n *nemesis) kill(a *attack) bool {
 		return true
 	}
 	n.world.Tell("server %d is killed", a.member.id)
-	a.member.kill(a.member.downtime())
+	a.member.Kill(a.member.Downtime())
 	return true
 }
 
 func (n *nemesis) midWrite(a *attack) bool {
 	a.recordMember()
-	if !a.member.up() {
+	if !a.member.Running() {
 		return false
 	}
-	a.member.haltSoon(12)
+	a.member.HaltSoon(12)
 	return true
-}
-
-// losePower stops the member. Its disk may have been interrupted anywhere in its work.
-func (m *member) losePower() {
-	m.crashDisk()
-	m.stopProcess(m.downtime())
 }
 
 func (n *nemesis) pause(a *attack) bool {
 	w, m := n.world, a.member
 	a.recordMember()
 	a.recordDuration()
-	if !m.up() || m.paused {
+	if !m.Running() || m.Paused() {
 		return false
 	}
 	w.Tell("server %d is paused for %v", m.id, a.lasts)
-	m.pause()
-	w.Plan(w.Now()+a.lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.boot})
+	m.Pause()
+	w.Plan(w.Now()+a.lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.Boot()})
 	return true
 }
 
@@ -65,7 +59,7 @@ func (n *nemesis) slowNode(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
 	n.world.Tell("everything at server %d is slow for %v", a.member.id, a.lasts)
-	a.member.slowUntil = n.world.Now() + a.lasts
+	a.member.Slow(n.world.Now() + a.lasts)
 	return true
 }
 
@@ -73,24 +67,24 @@ func (n *nemesis) slowDisk(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
 	n.world.Tell("the disk of server %d is slow for %v", a.member.id, a.lasts)
-	a.member.slowDiskUntil = n.world.Now() + a.lasts
+	a.member.SlowDisk(n.world.Now() + a.lasts)
 	return true
 }
 
 func (n *nemesis) handOver(a *attack) bool {
 	m := a.member
 	a.recordMember()
-	if !m.up() || m.paused {
+	if !m.Running() || m.Paused() {
 		return false
 	}
 	if m.server.Node().Role() == raft.Leader {
 		n.world.CountObserved(schedule.Handover)
 		n.world.Tell("server %d is asked to hand leadership over", m.id)
 	}
-	m.troubledAt = n.world.Now()
+	m.NoteTrouble()
 	n.cutOffOldLeader(a)
 	m.lastCall++
-	m.step(server.Call{ID: m.lastCall, Request: server.Transfer{}})
+	m.Step(server.Call{ID: m.lastCall, Request: server.Transfer{}})
 	return true
 }
 

@@ -60,9 +60,9 @@ func (n *nemesis) installProgram(a *attack) bool {
 			a.Amount = int64(lockfsm.Oldest)
 		}
 	}
-	if version := lockfsm.Version(a.Amount); version != m.supports && m.up() && version <= lockfsm.Newest {
+	if version := lockfsm.Version(a.Amount); version != m.supports && m.Running() && version <= lockfsm.Newest {
 		n.world.Tell("server %d gets a program that supports version %d", m.id, version)
-		m.kill(m.downtime())
+		m.Kill(m.Downtime())
 		m.supports = version
 		return true
 	}
@@ -74,14 +74,14 @@ func (n *nemesis) installProgram(a *attack) bool {
 func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	var struck *member
 	for _, m := range n.world.members {
-		if m.upgradeSite.Occurs() && struck == nil && m != leader && m.up() && m.supports > lockfsm.Oldest {
+		if m.upgradeSite.Occurs() && struck == nil && m != leader && m.Running() && m.supports > lockfsm.Oldest {
 			struck = m
 		}
 	}
 	if struck != nil {
 		struck.upgradeSite.RecordOccurred()
 		n.world.Tell("server %d gets an old program while server %d proposes a version that it can't read", struck.id, leader.id)
-		struck.kill(millisecond + struck.processDraws.Exponential(5*millisecond))
+		struck.Kill(struck.BriefDowntime())
 		struck.supports = lockfsm.Oldest
 	}
 }
@@ -96,7 +96,7 @@ func (p *program) noteSupported(now time.Duration) {
 // noteMixedVersions counts that programs of different versions run.
 func (m *member) noteMixedVersions() {
 	for _, other := range m.world.members {
-		if other.up() && other.supports != m.supports {
+		if other.Running() && other.supports != m.supports {
 			m.world.CountObserved(schedule.Upgrade)
 			m.world.hit(clusterMixed)
 			return
@@ -116,6 +116,6 @@ func (m *member) outdated(err error) {
 	m.world.CountObserved(schedule.Upgrade)
 	m.world.hit(oldProgramRefused)
 	m.world.Tell("server %d stops: %v", m.id, err)
-	m.kill(m.downtime())
+	m.Kill(m.Downtime())
 	m.supports = outdated.Needed
 }

@@ -53,7 +53,7 @@ func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
 		return judgeThatFires(func() { w.judge.checkAllSupport(leader, lockfsm.Newest, w.consensus.Membership()) })
 	}
 	require.Empty(t, agreed())
-	other.kill(second)
+	other.Kill(second)
 	require.Empty(t, agreed(), "it may have answered just before")
 	other.supports = lockfsm.Oldest
 	leader.firstInputAt = w.Now() + w.knobs.longest + second
@@ -88,13 +88,20 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 	require.False(t, w.upgraded())
 	w.config.Duration = -2 * w.livenessTimeout() // it had its time
 	require.Equal(t, Liveness, judgeThatFires(w.awaitUpgrade))
-	w.members[2].replacements++
-	require.True(t, w.upgraded(), "another node has the number of a member")
-	w.members[2].replacements--
-	require.False(t, w.upgraded())
-	w.members[2].kill(second)
+	w.members[2].Kill(second)
 	require.True(t, w.upgraded())
 	require.Empty(t, judgeThatFires(w.awaitUpgrade))
+
+	w, _ = upgradedCluster(t)
+	for _, m := range w.members {
+		m.core = true
+	}
+	w.judge.model.Version = lockfsm.Oldest
+	require.False(t, w.upgraded())
+	w.members[2].ReplaceDisk()
+	w.members[2].Start()
+	require.True(t, w.members[2].Running())
+	require.True(t, w.upgraded(), "another node has the number of a member")
 }
 
 // Members use the latest version that both support, whatever is in force. Messages for a program that was replaced
@@ -102,12 +109,12 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 func TestMessagesBetweenVersions(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
 	w.begin()
-	w.runUntil(second, func() bool { return w.members[0].up() && w.members[1].up() })
+	w.runUntil(second, func() bool { return w.members[0].Running() && w.members[1].Running() })
 	one, other := w.members[0], w.members[1]
 	require.Equal(t, lockfsm.Oldest, one.server.Machine().Version())
 	said := func() environment.Event {
 		envelope := raft.Envelope{From: one.id, To: other.id, Message: &raft.Appended{Term: 1}}
-		one.send(envelope)
+		w.Network.Send(one.place, other.place, one.Encode(envelope))
 		var sent environment.Event
 		arrived := func() bool { return sent.Kind == environment.PeerMessage }
 		require.NoError(t, w.Run(environment.Never, arrived, func(e environment.Event) { sent = e }))
@@ -118,10 +125,10 @@ func TestMessagesBetweenVersions(t *testing.T) {
 	late := said()
 	other.supports = lockfsm.Oldest
 	said()
-	other.handle(late)
-	require.True(t, other.up())
+	other.Handle(late)
+	require.True(t, other.Running())
 	late.Number = uint64(lockfsm.Newest)
-	other.handle(late)
-	require.False(t, other.up())
+	other.Handle(late)
+	require.False(t, other.Running())
 	require.Equal(t, lockfsm.Newest, other.supports)
 }

@@ -57,19 +57,16 @@ func newJudge(w *world) *judge {
 	}
 }
 
-// afterStep checks a member after each step, and measures the cluster time that it has counted.
-func (j *judge) afterStep(m *member) {
+// countClusterTime measures the cluster time that a member has counted in a step.
+func (j *judge) countClusterTime(m *member) {
 	w, node := j.world, m.server.Node()
 	led, _ := w.consensus.LastLed(m)
 	leads := node.Role() == raft.Leader && led == node.Term()
 	j.clusterAhead += j.leaderClocks[m.place].step(w.Now(), m.Now(), w.knobs.heartbeat, w.knobs.drift, leads)
-	w.consensus.AfterStep(m)
 }
 
-// afterDrain checks a member after each drain: what it proposes, and what it has applied.
+// afterDrain checks the invariants of a member's lock machine now and then.
 func (j *judge) afterDrain(m *member) {
-	j.checkUpgradeProposed(m)
-	j.world.consensus.AfterDrain(m, &m.output.Record)
 	if j.drains++; j.drains%checkMachineEvery == 0 {
 		if err := m.server.Machine().Check(); err != nil {
 			j.fail(Assertion, "the machine of server %d: %v", m.id, err)
@@ -103,18 +100,19 @@ func (j *judge) fail(oracle Oracle, format string, arguments ...any) {
 // noteStarted checks a new process, and the machine that it has restored.
 func (j *judge) noteStarted(m *member) {
 	j.leaderClocks[m.place].begin(j.world.Now(), m.Now())
-	j.world.consensus.NoteStarted(m)
 	j.checkMachine(m)
 }
 
 // checkFinalState checks the invariants of every running member at the end of the run.
 func (j *judge) checkFinalState() {
 	for _, m := range j.world.members {
-		if !m.up() {
+		if !m.Running() {
 			continue
 		}
 		m.server.Node().Check()
-		m.checkReplacedInTime()
+		if m.core {
+			m.CheckReplacedInTime()
+		}
 		if err := m.server.Machine().Check(); err != nil {
 			j.fail(Assertion, "the machine of server %d: %v", m.id, err)
 		}

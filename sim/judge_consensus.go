@@ -2,35 +2,23 @@ package sim
 
 import (
 	"lockd/raft"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/consensus"
 )
 
-// newConsensusJudge returns the judge of consensus and durability, for members that begin with the first snapshot.
-// Promises are inherited in the runs that attack leases, because all members have the newest binary there.
-func (w *world) newConsensusJudge(first raft.Snapshot) *consensus.Judge {
-	config := consensus.Config{
-		Environment: w.Environment, First: first, Observer: w.judge,
-		Better: w.knobs.better, InheritsPromises: w.knobs.attacksLeases, ElectionTimeout: w.knobs.election,
-	}
-	for _, m := range w.members {
-		config.Members = append(config.Members, m)
-	}
-	return consensus.New(config)
-}
-
-// The remaining methods implement consensus.Observer.
+// These methods implement consensus.Observer.
 
 func (j *judge) Violated(oracle consensus.Oracle, message string) {
 	j.fail(Oracle(oracle), "%s", message)
 }
 
-func (j *judge) Elected(m consensus.Member) { j.world.nemesis.onElected(m.(*member)) }
+func (j *judge) Elected(m consensus.Member) { j.world.nemesis.onElected(j.member(m)) }
 
-func (j *judge) FirstCommit(m consensus.Member) { j.world.nemesis.onFirstCommit(m.(*member)) }
+func (j *judge) FirstCommit(m consensus.Member) { j.world.nemesis.onFirstCommit(j.member(m)) }
 
 // Proposed notes when an entry was first seen at a member.
 func (j *judge) Proposed(at consensus.Member, e *raft.Entry) {
-	m, id := at.(*member), proposalID{e.Index, e.Term}
+	m, id := j.member(at), proposalID{e.Index, e.Term}
 	if _, known := j.proposals[id]; !known {
 		j.proposals[id] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.world.Now()}
 	}
@@ -44,9 +32,11 @@ func (j *judge) Committed(e *raft.Entry) {
 	j.states = append(j.states, machineState{digest, j.model.Version})
 }
 
-func (j *judge) Applied(m consensus.Member) { j.checkMachine(m.(*member)) }
+func (j *judge) Applied(m consensus.Member) { j.checkMachine(j.member(m)) }
 
 func (j *judge) Reached(s consensus.Situation) { j.world.hit(consensusProbes[s]) }
+
+func (j *judge) member(m consensus.Member) *member { return j.world.members[m.ID()-1] }
 
 var consensusProbes = [consensus.Situations]probe{
 	consensus.RestartedWithLog:       restartedWithLog,
@@ -67,4 +57,11 @@ var consensusProbes = [consensus.Situations]probe{
 	consensus.MissingEntriesSent:     missingEntriesSent,
 	consensus.ChunksRepeated:         chunksRepeated,
 	consensus.BetterMemberLeads:      betterMemberLeads,
+}
+
+var clusterProbes = [cluster.Situations]probe{
+	cluster.SegmentScrubbed:  segmentScrubbed,
+	cluster.SnapshotScrubbed: snapshotScrubbed,
+	cluster.RotReplaced:      rotReplaced,
+	cluster.CommitRepeated:   commitRepeated,
 }

@@ -14,7 +14,7 @@ import (
 func uniformWorld(seed uint64, oneWay, flush time.Duration) *world {
 	w := newWorld(Config{Seed: seed, Profile: Calm, Members: 3, Clients: 8, Duration: time.Minute})
 	w.knobs.think, w.knobs.hold, w.knobs.contention = 10*millisecond, millisecond, 0
-	w.knobs.MinDelay, w.knobs.MeanDelay, w.knobs.ClientDelay, w.knobs.linger = 20*microsecond, 50*microsecond, 100*microsecond, 20*microsecond
+	w.knobs.MinDelay, w.knobs.MeanDelay, w.knobs.ClientDelay, w.knobs.Linger = 20*microsecond, 50*microsecond, 100*microsecond, 20*microsecond
 	for from := range w.config.Members {
 		for to := range from {
 			w.knobs.distance[from][to], w.knobs.distance[to][from] = oneWay, oneWay
@@ -44,9 +44,9 @@ func TestAHealthyLeaderReachesAMajority(t *testing.T) {
 	}
 	w.Skip(consensus.SettleTime)
 	require.True(t, w.consensus.Healthy(leader))
-	leader.pause()
+	leader.Pause()
 	require.False(t, w.consensus.Healthy(leader))
-	leader.resume()
+	leader.Resume()
 	require.False(t, w.consensus.Healthy(leader), "it has only just gone on")
 }
 

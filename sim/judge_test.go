@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/lockfsm"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 )
@@ -29,7 +30,7 @@ func TestClusterTimeIsJudged(t *testing.T) {
 func TestEndlessEventsAtOneInstantFail(t *testing.T) {
 	w, leader := worldWith(t)
 	again := func() bool {
-		w.Plan(w.Now(), environment.Event{Kind: memberDrain, Place: int32(leader.place), Boot: leader.boot + 1})
+		w.Plan(w.Now(), environment.Event{Kind: cluster.MemberDrain, Place: int32(leader.place), Boot: leader.Boot() + 1})
 		return false
 	}
 	require.Equal(t, Liveness, judgeThatFires(func() { w.runUntil(w.Now()+second, again) }))
@@ -41,7 +42,7 @@ func TestOraclesOfConsensusHaveTheReleasedNames(t *testing.T) {
 		consensus.Election: Election, consensus.Completeness: Completeness, consensus.Matching: Matching,
 		consensus.Monotonic: Monotonic, consensus.Loyalty: Loyalty, consensus.Stability: Stability,
 		consensus.Removal: Removal, consensus.Leasing: Leasing, consensus.Durability: Durability,
-		consensus.Recovery: Recovery, consensus.Assertion: Assertion,
+		consensus.Recovery: Recovery, consensus.Assertion: Assertion, cluster.Scrubbing: Scrubbing,
 	} {
 		require.EqualValues(t, released, inner)
 	}

@@ -48,7 +48,7 @@ func (j *judge) checkAllSupport(leader *member, to lockfsm.Version, by raft.Memb
 	}
 	for _, one := range by.All() {
 		other := j.world.members[one.ID-1]
-		if running := other.up() && other.supports >= to; !running && other.supportedUntil[to] < since {
+		if running := other.Running() && other.supports >= to; !running && other.supportedUntil[to] < since {
 			j.fail(InForce, "server %d proposes version %d, which no program of server %d has supported since %v", leader.id, to, other.id, since)
 		}
 	}
@@ -70,7 +70,7 @@ func (w *world) upgraded() bool {
 	common := lockfsm.Newest
 	for _, one := range w.consensus.Membership().All() {
 		m := w.members[one.ID-1]
-		if !m.is(one) || !m.up() || !m.core || m.paused || m.abstains() {
+		if !m.Is(one) || !m.Running() || !m.core || m.Paused() || m.Abstains() {
 			return true
 		}
 		common = min(common, m.supports)

@@ -7,6 +7,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
 )
 
@@ -21,6 +22,7 @@ const (
 // another way.
 type knobs struct {
 	environment.Conditions
+	cluster.Tuning
 	every [schedule.Faults]time.Duration // mean time between two attacks of a kind
 
 	election, heartbeat time.Duration
@@ -32,19 +34,12 @@ type knobs struct {
 	keepBytes           int
 	chunkPause          time.Duration
 	snapshotBytes       int
-	segmentBytes        int64
 	calls               int // most in flight at a server
 	renewalDelay        time.Duration
 	leaderWait          time.Duration
 
 	topology
-	syncTime time.Duration // mean
-	batch    int           // most inputs before a drain
-	linger   time.Duration // longest wait for more inputs
 
-	scrub time.Duration // between two portions of a scrub
-
-	atlas         int   // most disks that may lose durable data; zero: a minority
 	drift         int64 // that the protocol allows, in parts of a million
 	maxDrift      int64 // that the clocks have at most
 	clocksOpposed bool  // all servers' clocks are fast, and all clients' are slow
@@ -87,7 +82,7 @@ func drawKnobs(c Config) knobs {
 	k.drawNetwork(d)
 	k.drawClients(d)
 	k.maxDrift = k.drift
-	k.scrub = draw.Pick(draw.New(c.Seed, "scrub"), second, 2*second, 5*second)
+	k.Scrub = draw.Pick(draw.New(c.Seed, "scrub"), second, 2*second, 5*second)
 	k.chunkPause = draw.Pick(draw.New(c.Seed, "chunk pause"), 0, millisecond, 10*millisecond)
 	k.leastBytes = draw.Pick(draw.New(c.Seed, "bytes in flight"), 4<<10, 64<<10)
 	opposed := d.Chance(draw.Million / 12)
@@ -239,7 +234,7 @@ func (k *knobs) drawMembers(d draw.Draws, nodes int) {
 // grant travel, a majority syncs the release, sometimes behind another sync, and the holder keeps the lock for a
 // moment.
 func (k *knobs) handoverTime(members int) time.Duration {
-	return k.hold + 2*(k.MinDelay+k.ClientDelay) + 2*(k.MinDelay+k.MeanDelay) + 2*k.syncTime + 4*k.farthest(members) + 2*slices.Max(k.flush[:])
+	return k.hold + 2*(k.MinDelay+k.ClientDelay) + 2*(k.MinDelay+k.MeanDelay) + 2*k.SyncTime + 4*k.farthest(members) + 2*slices.Max(k.flush[:])
 }
 
 func (k *knobs) drawServers(d draw.Draws) {
@@ -253,11 +248,11 @@ func (k *knobs) drawServers(d draw.Draws) {
 	k.chunkBytes = draw.Pick(d, 64, 1<<10, 256<<10)
 	k.keepBytes = draw.Pick(d, 0, 1<<10, 128<<10)
 	k.snapshotBytes = draw.Pick(d, 4<<10, 32<<10, 1<<20)
-	k.segmentBytes = draw.Pick(d, int64(8<<10), 16<<10, 64<<10)
+	k.SegmentBytes = draw.Pick(d, int64(8<<10), 16<<10, 64<<10)
 	k.calls = draw.Pick(d, 128, 1000, 10_000)
-	k.batch = draw.Pick(d, 1, 2, 8, 32)
-	k.linger = draw.Pick(d, 20*microsecond, 200*microsecond, 2*millisecond)
-	k.syncTime = draw.Pick(d, 100*microsecond, 500*microsecond, 5*millisecond, 15*millisecond)
+	k.Batch = draw.Pick(d, 1, 2, 8, 32)
+	k.Linger = draw.Pick(d, 20*microsecond, 200*microsecond, 2*millisecond)
+	k.SyncTime = draw.Pick(d, 100*microsecond, 500*microsecond, 5*millisecond, 15*millisecond)
 }
 
 func (k *knobs) drawNetwork(d draw.Draws) {

@@ -40,7 +40,7 @@ func (k *knobs) pauseHolders() {
 // losePowerOften makes power fail again before much was written, while slow disks have several small records pending.
 // Some of these records are kept, and some before them are lost.
 func (k *knobs) losePowerOften() {
-	k.appendBytes, k.inflight, k.batch, k.syncTime = 1, 256, 1, 15*millisecond
+	k.appendBytes, k.inflight, k.Batch, k.SyncTime = 1, 256, 1, 15*millisecond
 	k.Enabled[schedule.PowerLoss], k.every[schedule.PowerLoss] = true, 300*millisecond
 	k.Enabled[schedule.LostWrite], k.Chance[schedule.LostWrite] = true, 500_000
 }

@@ -88,13 +88,6 @@ func drawDisks(d draw.Draws) (flush [environment.MaxMembers]time.Duration) {
 	return flush
 }
 
-// syncSway returns how much slower a disk is at the moment than at its best. It changes every five seconds, since no
-// two disks stay equally fast, and a leader whose disk is slightly the slowest falls behind.
-func (w *world) syncSway(place int, most time.Duration) time.Duration {
-	period := uint64(w.Now() / (5 * second))
-	return most * time.Duration(draw.NewDigest().Word(w.config.Seed).Word(uint64(place)).Word(period).Below(9)) / 8
-}
-
 // tellPlaces traces the distances and the sync times, where they are unusual.
 func (w *world) tellPlaces() {
 	k := &w.knobs

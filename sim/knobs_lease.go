@@ -51,7 +51,7 @@ func (k *knobs) readByLease(d draw.Draws) {
 	k.election, k.heartbeat = draw.Pick(d, 300*millisecond, 600*millisecond), 50*millisecond
 	k.think, k.workers = draw.Pick(d, 300*millisecond, 2*second, 4*second), 1
 	k.ttlLow, k.ttlHigh = 10*second, 15*second
-	k.syncTime, k.MeanDelay, k.MinDelay = min(k.syncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
+	k.SyncTime, k.MeanDelay, k.MinDelay = min(k.SyncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
 	for _, f := range [...]schedule.Fault{schedule.ClockJump, schedule.ClockStrobe, schedule.ClockFreeze} {
 		k.Enabled[f] = false
 	}

@@ -42,14 +42,14 @@ func (k *knobs) retune(d draw.Draws) {
 // the heartbeat allows mostly when that matters: while most of a promise of the previous process is left.
 func (m *member) drawElectionTimeout() time.Duration {
 	w, k := m.world, &m.world.knobs
-	if !k.retunes || m.boot == 0 {
+	if !k.retunes || m.Boot() == 0 {
 		return k.election
 	}
 	chance := 50_000
 	if w.consensus.PromiseEnds(m)-w.Now() > k.election/2 {
 		chance = 900_000
 	}
-	if draw.New(w.config.Seed, Retuned, m.place, int(m.boot)).Chance(chance) {
+	if draw.New(w.config.Seed, Retuned, m.place, int(m.Boot())).Chance(chance) {
 		return 3 * k.heartbeat
 	}
 	return k.election

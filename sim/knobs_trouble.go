@@ -44,7 +44,7 @@ func (k *knobs) damageDisks(d draw.Draws) {
 		k.Enabled[f], k.Chance[f] = true, draw.Million/2
 	}
 	k.snapshotBytes = draw.Pick(d, 4<<10, 32<<10)
-	k.segmentBytes = 8 << 10
+	k.SegmentBytes = 8 << 10
 }
 
 // useProduction sets the defaults of a real lockd, and a steady load: some twenty-five grants a second while nothing is
@@ -100,7 +100,7 @@ func (k *knobs) breakClockBound() {
 
 // destroyDisks enables bit rot, misdirected writes and replaced disks on every server.
 func (k *knobs) destroyDisks(d draw.Draws) {
-	k.atlas = 9
+	k.Atlas = 9
 	for _, f := range [...]schedule.Fault{schedule.BitRot, schedule.Misdirected, schedule.Wipe, schedule.PowerLoss} {
 		k.Enabled[f], k.every[f] = true, draw.Pick(d, 2*second, 5*second, 15*second)
 	}
@@ -115,7 +115,7 @@ func (k *knobs) deposeOften(d draw.Draws) {
 	k.appendBytes, k.inflight = 1, draw.Pick(d, 1, 256)
 	k.Enabled[schedule.LeaderStruck], k.Chance[schedule.LeaderStruck] = true, 700_000
 	k.Enabled[schedule.LeaderMuted], k.Chance[schedule.LeaderMuted] = true, 950_000
-	k.syncTime, k.MeanDelay, k.MinDelay = min(k.syncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
+	k.SyncTime, k.MeanDelay, k.MinDelay = min(k.SyncTime, 500*microsecond), min(k.MeanDelay, 500*microsecond), min(k.MinDelay, 200*microsecond)
 	k.think, k.workers = 500*millisecond, 1
 }
 

@@ -11,61 +11,33 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
-	"lockd/wal"
 	"lockd/wire"
 )
 
-// member is a server: a disk that lasts, and a process that comes and goes.
+// member is a member of the cluster that runs the lock service: it is the cluster.Service of its cluster.Member.
 type member struct {
-	world        *world
-	place        int
-	id           raft.ID
-	disk         *environment.Disk
-	drainDraws   draw.Draws // of the inputs before a drain, and of the wait for them
-	syncDraws    draw.Draws // of the time that syncs take
-	processDraws draw.Draws // of how the present process starts and ends
+	*cluster.Member
+	world *world
+	place int
+	id    raft.ID
 
-	midWriteSite, voteSite, strikeSite, muteSite environment.Site
+	strikeSite, muteSite environment.Site
 
-	lostReason  string // why the member never returns; empty: it may
-	core        bool   // in the majority that heals
-	staysBroken bool   // after the healing
+	core        bool // in the majority that heals
+	staysBroken bool // after the healing
 	program
-	storage // the faults of its disk (fault_disk.go)
 
 	// Of the present process. A member that is down has a nil server.
-	boot     uint32
-	clock    environment.Clock
-	election time.Duration // its configured election timeout
-	log      *wal.Log
-	server   *server.Server
-
-	paused  bool
-	backlog []environment.Event // events that arrived during the pause
-
-	inputs           int           // since the last drain
-	batch            int           // inputs before the next drain
+	server           *server.Server
+	stepped          bool          // it has had an input since the last drain
 	firstInputAt     time.Duration // true time of the first of these inputs
 	clusterAheadThen time.Duration // judge.clusterAhead at that time
-	drainPlanned     bool          // a memberDrain event is on the agenda
-	timerAt          time.Duration // true time of the memberTimer event on the agenda; zero: none
 	output           server.Output
 	replies          []frame
 	calls            map[server.CallID]caller
 	lastCall         server.CallID
-
-	queue         []raft.Record // records that were drained, and not yet appended to the log
-	queuedSince   time.Duration // when the first of them was drained
-	writing       bool
-	written       uint64        // sequence of the last record appended, durable or not
-	vote          raft.ID       // in the last record appended
-	troubledAt    time.Duration // when it last started, resumed, ran out of disk space, or was asked to hand over
-	slowDiskUntil time.Duration // syncs are slow until then
-	slowUntil     time.Duration // everything is slow until then
-
-	snapshot *server.Snapshotting
-	scrubber scrubber
 }
 
 // caller identifies the client's call that a server.CallID stands for.
@@ -83,220 +55,115 @@ type frame struct {
 }
 
 func newMember(w *world, place int) *member {
-	seed := w.config.Seed
 	m := &member{
-		world: w, place: place, id: raft.ID(place + 1),
-		drainDraws: draw.New(seed, "tempo", place), syncDraws: draw.New(seed, "disk time", place), processDraws: draw.New(seed, "luck", place),
-		midWriteSite: w.Site(schedule.MidWrite, place, environment.Nowhere), voteSite: w.Site(schedule.VoteInterrupted, place, environment.Nowhere),
-		strikeSite: w.Site(schedule.LeaderStruck, place, environment.Nowhere), muteSite: w.Site(schedule.LeaderMuted, place, environment.Nowhere),
-		calls: map[server.CallID]caller{},
+		world: w, place: place, id: raft.ID(place + 1), program: w.newProgram(place), calls: map[server.CallID]caller{},
+		strikeSite: w.Site(schedule.LeaderStruck, place, environment.Nowhere),
+		muteSite:   w.Site(schedule.LeaderMuted, place, environment.Nowhere),
 	}
-	m.disk, m.program = w.NewDisk(place), w.newProgram(place)
+	m.Member = w.cluster.Add(m)
 	return m
 }
 
-func (m *member) up() bool { return m.server != nil }
-
-func (m *member) ID() raft.ID                    { return m.id }
-func (m *member) ElectionTimeout() time.Duration { return m.election }
-
-// Node returns the Raft node of the process, or nil if the member is down.
-func (m *member) Node() *raft.Node {
-	if !m.up() {
-		return nil
+// Recover starts a server from what was on the disk.
+func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, time.Duration) {
+	w, election := m.world, m.drawElectionTimeout()
+	config := server.Config{
+		Raft:    w.knobs.raft(m.id, incarnation, election, draw.New(w.config.Seed, "election", m.place, int(m.Boot()))),
+		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: second,
+		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
 	}
-	return m.server.Node()
+	var err error
+	if m.server, err = server.New(config, stored, m.Now()); err != nil {
+		m.outdated(err)
+		return nil, election
+	}
+	w.judge.checkReadable(m, &stored.Snapshot, stored.Entries)
+	w.judge.noteStarted(m)
+	m.noteMixedVersions()
+	return m.server.Node(), election
 }
 
-// LastTrouble returns when something was last wrong with a member. The time may lie in the future if a fault is known
-// to last. A member with an old program counts as troubled, because old programs measure no delays.
-func (m *member) LastTrouble(now time.Duration) time.Duration {
-	if !m.up() || m.paused || m.full || m.supports < lockfsm.Newest {
-		return now
+// Exited forgets what only the process knew.
+func (m *member) Exited() {
+	if m.server != nil {
+		m.noteSupported(m.world.Now())
 	}
-	return max(m.troubledAt, m.slowDiskUntil, m.slowUntil, m.clock.LastTrouble(now))
+	m.server, m.output, m.stepped = nil, server.Output{}, false
+	clear(m.calls)
 }
 
-// deliver hands an event to the process. A paused process finds it when it resumes.
-func (m *member) deliver(e environment.Event) {
-	switch {
-	case !m.up():
-		m.refuseCall(e)
-	case m.paused:
-		m.backlog = append(m.backlog, e)
-	default:
-		m.handle(e)
+// Input steps the server.
+func (m *member) Input(input any) {
+	if !m.stepped {
+		m.stepped, m.firstInputAt, m.clusterAheadThen = true, m.world.Now(), m.world.judge.clusterAhead
 	}
-}
-
-// refuseCall answers a call to a member that is down: its machine refuses the connection.
-func (m *member) refuseCall(e environment.Event) {
-	if e.Kind == environment.CallsArrive && !e.Duplicate && !e.Late {
-		m.world.Network.BreakLink(int(e.From), m.place, m.world.knobs.MinDelay, 0)
-	}
-}
-
-func (m *member) handle(e environment.Event) {
-	switch e.Kind {
-	case environment.PeerMessage:
-		m.receiveMessage(e)
-	case environment.PeerLost:
-		if e.Boot == m.boot {
-			m.step(raft.Unreachable{Member: raft.ID(e.From + 1)})
-		}
-	case environment.PeerClosed:
-		if e.Boot == m.boot {
-			m.receiveClosed(e)
-		}
-	case environment.CallsArrive:
-		m.receiveCalls(e)
-	case environment.LinkBroken:
-		m.dropCalls(e.From, uint32(e.Number))
-	case memberTimer:
-		m.timerFired(e)
-	case memberDrain:
-		if e.Boot == m.boot {
-			m.drainPlanned = false
-			if m.inputs > 0 {
-				m.drain()
-			}
-		}
-	case diskDone:
-		if e.Boot == m.boot {
-			m.synced()
-		}
-	case snapshotDone:
-		if e.Boot == m.boot {
-			m.saveSnapshot()
-		}
-	case scrubDue:
-		if e.Boot == m.boot {
-			m.scrub()
-		}
-	}
-}
-
-func (m *member) Now() time.Duration { return m.clock.Read(m.world.Now()) }
-
-// receiveMessage handles a message of another member. The version in force at the sender comes with it: if this program
-// does not support that version, the connection would have been refused in the greeting.
-func (m *member) receiveMessage(e environment.Event) {
-	if inForce := lockfsm.Version(e.Number); inForce > m.supports {
-		refusal := &lockfsm.VersionError{Needed: inForce, Supported: m.supports}
-		m.outdated(&server.Outdated{What: fmt.Sprintf("the greeting of server %d", e.From+1), VersionError: refusal})
-		return
-	}
-	envelope, err := wire.DecodeEnvelope(e.Bytes, m.supports)
-	if _, old := errors.AsType[*lockfsm.VersionError](err); old {
-		return // the message was meant for an earlier program, and is lost with that connection
-	}
-	must(err)
-	envelope.Incarnation = e.SenderIncarnation
-	if m.world.consensus.MayVoteUnnoticed(m, envelope) {
-		return // it was sent before the rollback
-	}
-	m.world.consensus.NoteReceived(m, envelope)
-	m.step(raft.Receive{Envelope: envelope})
-}
-
-// step hands one input to the server. The server is drained after a drawn number of inputs, or when none has come for a
-// while.
-func (m *member) step(input server.Input) {
-	if m.inputs == 0 {
-		m.firstInputAt, m.clusterAheadThen = m.world.Now(), m.world.judge.clusterAhead
-	}
-	m.inputs++
 	m.server.Step(m.Now(), input)
-	m.world.judge.afterStep(m)
-	slowed := m.world.Now() < m.slowUntil
-	if m.inputs >= m.batch && !slowed {
-		m.drain()
-		return
-	}
-	if !m.drainPlanned {
-		m.drainPlanned = true
-		wait := m.drainDraws.Between(microsecond, m.world.knobs.linger)
-		if slowed {
-			m.world.CountObserved(schedule.SlowNode)
-			wait = environment.Slowed(wait)
-		}
-		m.world.Plan(m.world.Now()+wait, environment.Event{Kind: memberDrain, Place: int32(m.place), Boot: m.boot})
-	}
+	m.world.judge.countClusterTime(m)
 }
 
-// drain carries out what the inputs led to.
-func (m *member) drain() {
-	m.inputs, m.batch = 0, 1+m.drainDraws.Below(m.world.knobs.batch)
+// Output drains the server, which exits if it has met a version that it does not support.
+func (m *member) Output(out *cluster.Output) bool {
+	m.stepped = false
 	m.server.Drain(&m.output)
 	if m.output.Outdated != nil {
 		m.outdated(m.output.Outdated)
-		return
+		return false
 	}
-	m.world.judge.afterDrain(m)
-	m.persist(m.output.Record)
-	if !m.up() {
-		return // the process ended during a write
-	}
-	for _, envelope := range m.output.Send {
-		m.world.consensus.CheckSent(m, envelope)
-		if !m.world.consensus.MayVoteUnnoticed(m, envelope) {
-			m.send(envelope)
+	m.world.judge.checkUpgradeProposed(m)
+	out.Record, out.Send, out.Snapshot = m.output.Record, m.output.Send, nil
+	if ordered := m.output.Snapshot; ordered != nil {
+		out.Snapshot = func() raft.Snapshot {
+			snapshot := ordered.Snapshot
+			snapshot.Data = ordered.Machine.Encode()
+			return snapshot
 		}
 	}
-	m.sendReplies()
-	if m.output.Snapshot != nil {
-		m.snapshot = m.output.Snapshot
-		m.world.Plan(m.world.Now()+m.snapshotTime(), environment.Event{Kind: snapshotDone, Place: int32(m.place), Boot: m.boot})
-	}
-	m.SetTimer()
+	return true
 }
 
-// send encodes an envelope in the version that the two members agreed on in their greeting, and sends it with the
-// version in force. A message that this version does not have is lost.
-func (m *member) send(envelope raft.Envelope) {
-	to := int(envelope.To) - 1
+func (m *member) NextDeadline() time.Duration { return m.server.Deadline() }
+
+func (m *member) Appending(r *raft.Record) { m.world.judge.checkReadable(m, r.Snapshot, r.Entries) }
+
+func (m *member) Rewrite(through raft.Index) { m.Step(server.Rot{Through: through}) }
+
+// Troubled reports whether the member runs an old binary, which measures no delays.
+func (m *member) Troubled() bool { return m.supports < lockfsm.Newest }
+
+// Encode encodes an envelope in the version that the two members agreed on in their greeting, and adds the version in
+// force. A message that the agreed version does not have is lost.
+func (m *member) Encode(envelope raft.Envelope) environment.Message {
 	message := environment.Message{Number: uint64(m.server.Machine().Version()), SenderIncarnation: envelope.Incarnation}
-	if version := min(m.supports, m.world.members[to].supports); wire.Speaks(version, envelope.Message) {
+	if version := min(m.supports, m.world.members[envelope.To-1].supports); wire.Speaks(version, envelope.Message) {
 		message.Bytes = wire.AppendEnvelope(nil, version, envelope)
 	}
-	m.world.Network.Send(m.place, to, message)
+	return message
 }
 
-// SetTimer puts a timer event on the agenda for the server's deadline. An event that is already there and comes earlier
-// is enough: it sets the timer again, since most deadlines move before they come.
-func (m *member) SetTimer() {
-	due := max(m.clock.When(m.server.Deadline()), m.world.Now())
-	if m.timerAt != 0 && m.timerAt <= due {
-		return
+// Decode decodes a message of another member. The version in force at the sender comes with it: if this binary does not
+// support that version, the connection would have been refused in the greeting.
+func (m *member) Decode(e environment.Event) (raft.Envelope, bool) {
+	if inForce := lockfsm.Version(e.Number); inForce > m.supports {
+		refusal := &lockfsm.VersionError{Needed: inForce, Supported: m.supports}
+		m.outdated(&server.Outdated{What: fmt.Sprintf("the greeting of server %d", e.From+1), VersionError: refusal})
+		return raft.Envelope{}, false
 	}
-	m.timerAt = due
-	m.world.Plan(due, environment.Event{Kind: memberTimer, Place: int32(m.place), Boot: m.boot, Number: uint64(due)})
+	envelope, err := wire.DecodeEnvelope(e.Bytes, m.supports)
+	if _, old := errors.AsType[*lockfsm.VersionError](err); old {
+		return envelope, false // the message was meant for an earlier binary, and is lost with that connection
+	}
+	must(err)
+	envelope.Incarnation = e.SenderIncarnation
+	return envelope, true
 }
 
-func (m *member) timerFired(e environment.Event) {
-	if e.Boot != m.boot || e.Number != uint64(m.timerAt) {
-		return
+// Serve handles an event on a client's connection.
+func (m *member) Serve(e environment.Event) {
+	if e.Kind == environment.CallsArrive {
+		m.receiveCalls(e)
+	} else {
+		m.dropCalls(e.From, uint32(e.Number))
 	}
-	m.timerAt = 0
-	if m.Now() >= m.server.Deadline() {
-		m.world.NoteDeadline(&m.clock)
-		m.step(raft.Timeout{})
-		if m.up() && m.inputs > 0 {
-			m.drain()
-		}
-		return
-	}
-	m.SetTimer()
-}
-
-// receiveClosed tells the server that the connection from another member has ended. That matters to the followers of
-// that member.
-func (m *member) receiveClosed(e environment.Event) {
-	closed := raft.ID(e.From + 1)
-	if m.server.Node().Status().Leader == closed {
-		m.world.CountObserved(schedule.Fault(e.Number))
-	}
-	m.step(raft.Closed{Member: closed})
 }
 
 func (m *member) receiveCalls(e environment.Event) {
@@ -310,7 +177,7 @@ func (m *member) receiveCalls(e environment.Event) {
 		panic("sim: a client made a call that can't be carried")
 	}
 	for _, call := range calls {
-		if !m.up() {
+		if !m.Running() {
 			return
 		}
 		if anyConnection && call.ID&directCall != 0 {
@@ -322,7 +189,7 @@ func (m *member) receiveCalls(e environment.Event) {
 		m.lastCall++
 		m.calls[m.lastCall] = caller{client: e.From, generation: uint32(e.Number), id: call.ID}
 		m.noteLeaseRead(call.Request)
-		m.step(server.Call{ID: m.lastCall, Request: call.Request})
+		m.Step(server.Call{ID: m.lastCall, Request: call.Request})
 	}
 }
 
@@ -337,14 +204,15 @@ func (m *member) dropCalls(client int32, generation uint32) {
 	slices.Sort(gone)
 	for _, id := range gone {
 		delete(m.calls, id)
-		if m.up() {
-			m.step(server.Hangup{ID: id})
+		if m.Running() {
+			m.Step(server.Hangup{ID: id})
 		}
 	}
 }
 
-// sendReplies sends each client its replies in one frame.
-func (m *member) sendReplies() {
+// Reply sends each client its replies in one frame.
+func (m *member) Reply() {
+	m.world.judge.afterDrain(m)
 	m.replies = m.replies[:0]
 	for _, reply := range m.output.Replies {
 		c, waiting := m.calls[reply.Call]
@@ -363,59 +231,6 @@ func (m *member) sendReplies() {
 	for _, f := range m.replies {
 		m.world.Network.Reply(m.place, int(f.client), f.generation, wire.EncodeReplies(nil, f.replies))
 	}
-}
-
-// pause stops the process. Events wait in its backlog.
-func (m *member) pause() { m.paused = true }
-
-// resume lets a paused process go on. It handles the backlog in order before it looks at the time.
-func (m *member) resume() {
-	m.paused, m.troubledAt = false, m.world.Now()
-	waiting := m.backlog
-	m.backlog = nil
-	for i, e := range waiting {
-		if m.paused || !m.up() {
-			m.backlog = append(m.backlog, waiting[i:]...)
-			break
-		}
-		if e.Kind != memberTimer {
-			m.handle(e)
-		}
-	}
-	if m.up() && !m.paused {
-		m.timerAt = 0
-		m.SetTimer()
-	}
-}
-
-// kill ends the process alone: what it has written stays readable, and its machine closes its connections.
-func (m *member) kill(back time.Duration) {
-	m.disk.Kill()
-	m.stopProcess(back)
-	m.world.Network.AnnounceExit(m.place)
-}
-
-// stopProcess ends the process, and starts the next one later.
-func (m *member) stopProcess(back time.Duration) {
-	if m.up() {
-		m.noteSupported(m.world.Now())
-	}
-	m.server, m.log, m.output, m.snapshot, m.scrubber = nil, nil, server.Output{}, nil, scrubber{}
-	m.vote = 0
-	m.queue, m.writing, m.written, m.paused, m.drainPlanned, m.inputs, m.timerAt = nil, false, 0, false, false, 0, 0
-	m.backlog = nil
-	clear(m.calls)
-	m.world.consensus.NoteStopped(m)
-	for client := range m.world.clients {
-		silence := m.processDraws.Exponential(500 * millisecond)
-		if m.processDraws.Chance(draw.Million / 2) {
-			silence = m.world.knobs.MinDelay // the machine is up, and refuses the connection
-		}
-		m.world.Network.BreakLink(client, m.place, silence, 0)
-	}
-	m.boot++
-	m.processDraws = draw.New(m.world.config.Seed, "luck", m.place, int(m.boot))
-	m.world.Plan(m.world.Now()+back, environment.Event{Kind: memberStarts, Place: int32(m.place), Boot: m.boot})
 }
 
 // noteLeaseRead counts a read that a leader can answer by its lease.

@@ -17,10 +17,10 @@ func TestLateCallsAreTaken(t *testing.T) {
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: 7, Request: lockfsm.Open{Nonce: 7, TTL: 5 * second}}})
 	gone := environment.Event{Kind: environment.CallsArrive, Place: int32(leader.place), Number: 1000, Bytes: frame}
 	before := leader.lastCall
-	leader.handle(gone)
+	leader.Handle(gone)
 	require.Equal(t, before, leader.lastCall, "what was sent on an earlier connection does not arrive")
 	gone.Late = true
-	leader.handle(gone)
+	leader.Handle(gone)
 	require.Equal(t, before+1, leader.lastCall)
 	require.Zero(t, w.Count(schedule.ClientGhost).Observed)
 }

@@ -43,8 +43,8 @@ func (n *nemesis) heal() {
 // restartDamaged restarts the members whose disks are damaged, since the damage is found when the log is read.
 func (n *nemesis) restartDamaged() {
 	for _, m := range n.world.members {
-		if m.up() && m.Damaged() {
-			m.kill(m.downtime())
+		if m.Running() && m.Damaged() {
+			m.Kill(m.Downtime())
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (n *nemesis) drawCore() {
 	for i := range w.members {
 		m, how := w.members[(first+i)%len(w.members)], permanentFault(d.Below(int(permanentFaults)))
 		switch {
-		case doubt && m.lostReason == "": // an abstaining member needs answers from all others
+		case doubt && m.LostReason() == "": // an abstaining member needs answers from all others
 			m.core = true
 		case m.Damaged():
 		case size > 0:
@@ -90,29 +90,29 @@ func (n *nemesis) breakForGood(m *member, how permanentFault) {
 		}
 	}
 	switch {
-	case how == down && m.up():
-		m.kill(2 * w.livenessTimeout())
-	case how == standing && m.up():
-		m.paused = true
+	case how == down && m.Running():
+		m.Kill(2 * w.livenessTimeout())
+	case how == standing && m.Running():
+		m.Pause()
 	case how == down || how == standing:
-		m.boot++ // it was down already, and does not return
+		m.StayDown() // it was down already
 	}
 }
 
 // mustRecover reports whether a member must work again: it is in the core, or the others repair its log. A member whose
 // damage shows only after the healing may stay cut off for good, and then no other member can repair it.
-func (m *member) mustRecover() bool { return m.core || !m.staysBroken && m.lacksLogPart() }
+func (m *member) mustRecover() bool { return m.core || !m.staysBroken && m.LacksLogPart() }
 
 // endFaults ends the faults of a member that must recover.
 func (m *member) endFaults() {
 	if !m.mustRecover() {
 		return
 	}
-	m.slowDiskUntil, m.slowUntil = 0, 0
-	m.endDiskFaults()
+	m.Slow(0)
+	m.EndDiskFaults()
 	m.world.EndClockFault(m)
-	if m.paused {
-		m.resume()
+	if m.Paused() {
+		m.Resume()
 	}
 }
 

@@ -22,7 +22,7 @@ func TestTheMajorityServesEverybody(t *testing.T) {
 		for _, m := range w.members {
 			if m.core {
 				core++
-				require.False(t, m.paused)
+				require.False(t, m.Paused())
 			}
 		}
 		require.GreaterOrEqual(t, core, 3)
@@ -43,9 +43,9 @@ func (w *world) faultOf(m *member) permanentFault {
 	hears := !w.Network.IsCut(other, m.place)
 	heard := !w.Network.IsCut(m.place, other)
 	switch {
-	case !m.up():
+	case !m.Running():
 		return down
-	case m.paused:
+	case m.Paused():
 		return standing
 	case !hears && !heard:
 		return isolated
@@ -65,24 +65,6 @@ func TestTimeoutCoversAThousandClients(t *testing.T) {
 	w.clients = []*client{{workers: make([]*worker, slow.Clients)}}
 	require.Greater(t, w.livenessTimeout(), 110*second)
 	require.Equal(t, 90*second, newWorld(small(1)).livenessTimeout(), "a few clients have no more time than ever")
-}
-
-// A leader steps down if its disk takes half an election timeout for a record. That is no election forced by others,
-// and a slow disk of a follower does not count.
-func TestSlowDisksOfLeadersAreCounted(t *testing.T) {
-	w, leader := worldWith(t)
-	follower := w.members[(leader.place+1)%len(w.members)]
-	for _, m := range []*member{leader, follower} {
-		m.queuedSince, m.syncEnds = w.Now(), w.Now()+w.knobs.election/4
-		m.noteStall()
-		require.Zero(t, w.leaderStalls)
-	}
-	follower.syncEnds = w.Now() + w.knobs.election/2
-	follower.noteStall()
-	require.Zero(t, w.leaderStalls)
-	leader.syncEnds = w.Now() + w.knobs.election/2
-	leader.noteStall()
-	require.Equal(t, 1, w.leaderStalls)
 }
 
 // A member that has lost its vote leaps over all terms in which it may have voted. That counts as one election, from

@@ -9,6 +9,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 )
@@ -19,6 +20,7 @@ type world struct {
 	config Config
 	knobs  knobs
 
+	cluster        *cluster.Cluster
 	members        []*member
 	clients        []*client
 	hoarder        hoarder
@@ -35,12 +37,11 @@ type world struct {
 	history      linearizability.History
 	historyOrder uint64 // of the last event in the history
 
-	probes       [probes]uint64
-	grants       uint64
-	releases     uint64
-	contended    uint64
-	leaderStalls int    // records that took the leader's disk so long that the leader steps down
-	probeGrants  uint64 // grants of the probe lock, after the healing
+	probes      [probes]uint64
+	grants      uint64
+	releases    uint64
+	contended   uint64
+	probeGrants uint64 // grants of the probe lock, after the healing
 }
 
 // Run runs a world from its seed, and judges it.
@@ -96,6 +97,14 @@ func newWorld(config Config) *world {
 		Conditions: &w.knobs.Conditions, Distance: &w.knobs.distance,
 		Record: config.Record, Trace: config.Tell, BeforeEvent: w.checkCanceled,
 	})
+	w.cluster = cluster.New(cluster.Config{
+		Environment: w.Environment, Tuning: &w.knobs.Tuning, Flush: &w.knobs.flush,
+		NewClock: func(d draw.Draws) environment.Clock {
+			return environment.NewClock(d.Between(0, time.Hour), w.drawDrift(d, 1), w.knobs.drift)
+		},
+		Fail:    func(oracle consensus.Oracle, message string) { fail(Oracle(oracle), "%s", message) },
+		Reached: func(s cluster.Situation) { w.hit(clusterProbes[s]) },
+	})
 	w.resource.registers = map[uint64]*register{}
 	if config.Schedule != nil {
 		must(w.Follow(config.Schedule))
@@ -108,7 +117,7 @@ func newWorld(config Config) *world {
 	return w
 }
 
-// begin forms the cluster and starts all members and clients.
+// begin bootstraps the cluster and starts all members and clients.
 func (w *world) begin() {
 	w.nemesis = newNemesis(w)
 	if w.knobs.Enabled[schedule.Drift] {
@@ -116,24 +125,20 @@ func (w *world) begin() {
 		w.Record(schedule.Strike{Fault: schedule.Drift, Number: 1, Amount: w.knobs.drift})
 		w.CountObserved(schedule.Drift)
 	}
-	first := w.firstSnapshot()
-	for i := range w.founders() {
-		first.Membership.Members = append(first.Membership.Members, raft.Member{ID: raft.ID(i + 1), Incarnation: incarnation(i)})
-	}
 	for i := range w.config.Members {
-		m := newMember(w, i)
-		w.members = append(w.members, m)
-		if i < w.founders() {
-			m.form(first)
-		}
+		w.members = append(w.members, newMember(w, i))
 	}
-	w.consensus = w.newConsensusJudge(first)
+	// Promises are inherited in the runs that attack leases, because all members have the newest binary there.
+	w.consensus = w.cluster.Bootstrap(w.founders(), consensus.Config{
+		First: w.firstSnapshot(), Observer: w.judge,
+		Better: w.knobs.better, InheritsPromises: w.knobs.attacksLeases, ElectionTimeout: w.knobs.election,
+	})
 	w.tellPlaces()
 	for i := range w.config.Clients {
 		w.clients = append(w.clients, newClient(w, i))
 	}
 	for _, m := range w.members {
-		m.start()
+		m.Start()
 	}
 	for _, c := range w.clients {
 		w.Plan(c.processDraws.Exponential(100*millisecond), environment.Event{Kind: clientStarts, Place: c.eventPlace()})
@@ -157,27 +162,25 @@ func (w *world) handle(e environment.Event) {
 	}
 	w.HashEvent(&e)
 	switch e.Kind {
-	case environment.PeerMessage, environment.PeerLost, environment.PeerClosed, environment.CallsArrive, memberTimer, memberDrain, diskDone, snapshotDone, scrubDue:
-		w.members[e.Place].deliver(e)
+	case environment.PeerMessage, environment.PeerLost, environment.PeerClosed, environment.CallsArrive,
+		cluster.MemberTimer, cluster.MemberDrain, cluster.DiskDone, cluster.SnapshotDone, cluster.ScrubDue,
+		cluster.MemberStarts, cluster.VoteWriteLosesPower:
+		w.members[e.Place].Handle(e)
 	case environment.LinkBroken:
 		if int(e.Place) < len(w.members) {
-			w.members[e.Place].deliver(e)
+			w.members[e.Place].Handle(e)
 		} else {
 			w.clients[int(e.Place)-len(w.members)].deliver(e)
 		}
 	case environment.RepliesArrive, clientTimer, clientStarts, workerActs, bulkHolderActs, resourceAnswers:
 		w.clientAt(e).deliver(e)
-	case memberStarts:
-		if m := w.members[e.Place]; m.boot == e.Boot && !m.up() {
-			m.start()
-		}
 	case memberResumes:
-		if m := w.members[e.Place]; m.boot == e.Boot && m.paused && (m.core || !w.Healed()) {
-			if len(m.backlog) > 0 {
+		if m := w.members[e.Place]; m.Boot() == e.Boot && m.Paused() && (m.core || !w.Healed()) {
+			if m.HasBacklog() {
 				w.CountObserved(schedule.Pause)
 			}
 			w.Tell("server %d goes on", m.id)
-			m.resume()
+			m.Resume()
 		}
 	case clientResumes:
 		if c := w.clients[int(e.Place)-len(w.members)]; c.boot == e.Boot && c.paused {
@@ -194,19 +197,12 @@ func (w *world) handle(e environment.Event) {
 	case environment.PartitionSteps, environment.ClockFaultSteps:
 		w.StepFault(e)
 	case leaderStruck:
-		if m := w.members[e.Place]; m.boot == e.Boot {
+		if m := w.members[e.Place]; m.Boot() == e.Boot {
 			w.nemesis.strikeLeader(m, e.Number)
 		}
 	case voterKilled:
-		if m := w.members[e.Place]; m.boot == e.Boot && m.up() {
+		if m := w.members[e.Place]; m.Boot() == e.Boot && m.Running() {
 			w.nemesis.killVoterNow(m, w.members[e.From])
-		}
-	case voteWriteLosesPower:
-		if m := w.members[e.Place]; m.boot == e.Boot && m.up() && m.writing && !w.Healed() {
-			w.Tell("server %d loses power while its vote for %d is written", m.id, m.vote)
-			w.CountObserved(schedule.VoteInterrupted)
-			m.crashDisk()
-			m.stopProcess(millisecond + m.processDraws.Exponential(5*millisecond))
 		}
 	}
 }
@@ -223,7 +219,7 @@ func (w *world) clientAt(e environment.Event) *client {
 func (w *world) leader() *member {
 	var leader *member
 	for _, m := range w.members {
-		if m.up() && m.server.Node().Role() == raft.Leader && (leader == nil || m.server.Node().Term() > leader.server.Node().Term()) {
+		if m.Running() && m.server.Node().Role() == raft.Leader && (leader == nil || m.server.Node().Term() > leader.server.Node().Term()) {
 			leader = m
 		}
 	}

@@ -24,9 +24,9 @@ func (w *world) checkQuiet() {
 	if !w.converged() {
 		return
 	}
-	before, stalls := w.consensus.HighestLed(), w.leaderStalls
+	before, stalls := w.consensus.HighestLed(), w.cluster.LeaderStalls()
 	w.runUntil(w.Now()+quietTime, func() bool { return false })
-	if rise := electionsBetween(before, w.consensus.HighestLed()); rise > 3+w.leaderStalls-stalls {
+	if rise := electionsBetween(before, w.consensus.HighestLed()); rise > 3+w.cluster.LeaderStalls()-stalls {
 		fail(Liveness, "the term rises by %d in the %v after everybody was served", rise, quietTime)
 	}
 }
@@ -66,10 +66,10 @@ func (w *world) converged() bool {
 // lags reports whether a member must still catch up. That includes a member with a damaged log, which the others
 // repair.
 func (m *member) lags() bool {
-	if !m.world.consensus.Belongs(m) || m.lostReason != "" || !m.mustRecover() || m.waitsForAbsent() {
+	if !m.world.consensus.Belongs(m) || m.LostReason() != "" || !m.mustRecover() || m.waitsForAbsent() {
 		return false
 	}
-	return !m.up() || m.server.Node().Status().Applied < raft.Index(m.world.judge.goal)
+	return !m.Running() || m.server.Node().Status().Applied < raft.Index(m.world.judge.goal)
 }
 
 // majorityDestroyed reports whether a majority of the disks is damaged. Such a cluster need not make progress; it must
@@ -87,7 +87,7 @@ func (w *world) majorityDestroyed() bool {
 // checkDamageNoticed fails the run if no server has reported its damaged disk.
 func (w *world) checkDamageNoticed() {
 	for _, m := range w.members {
-		if m.damageNoticed {
+		if m.DamageNoticed() {
 			return
 		}
 	}
@@ -127,7 +127,7 @@ func (w *world) whyNotConverged() string {
 		if !m.lags() {
 			continue
 		}
-		if !m.up() {
+		if !m.Running() {
 			return fmt.Sprintf("server %d is down", m.id)
 		}
 		if applied := m.server.Node().Status().Applied; applied < w.judge.goal {

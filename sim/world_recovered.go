@@ -8,6 +8,7 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
 	"lockd/wal"
 )
@@ -35,8 +36,8 @@ func runPredecessor(config Config) predecessorState {
 	w.runUntil(predecessorTime, func() bool { return false })
 	for {
 		survivor := w.members[luck.Below(len(w.members))]
-		survivor.disk.Crash()
-		survivor.disk.SetCapacity(0) // the mark needs room
+		survivor.Disk().Crash()
+		survivor.Disk().SetCapacity(0) // the mark needs room
 		if epoch, granted, found := recoverFrom(survivor, luck); found {
 			w.Tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
 			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.Hash(), longestTTL: w.judge.model.longestTTL()}
@@ -60,7 +61,7 @@ func recoverFrom(survivor *member, luck draw.Draws) (epoch lockfsm.Epoch, grante
 		if n > 0 {
 			granted = lockfsm.Token(epoch) + lockfsm.Token(luck.Below(1_000_000_000))
 		}
-		salvage, err := wal.OpenSalvage(survivor.disk)
+		salvage, err := wal.OpenSalvage(survivor.Disk())
 		if err != nil {
 			return 0, 0, false
 		}
@@ -68,7 +69,7 @@ func recoverFrom(survivor *member, luck draw.Draws) (epoch lockfsm.Epoch, grante
 		must(err)
 		epoch, err = lockfsm.NextEpoch(max(machine.Last(), lockfsm.Token(salvage.Successor.Index)), luck.Uint64())
 		must(err)
-		must(salvage.Retire(wal.Successor{Cluster: clusterID, Index: raft.Index(epoch)}))
+		must(salvage.Retire(wal.Successor{Cluster: cluster.ID, Index: raft.Index(epoch)}))
 		must(salvage.Close())
 	}
 	return epoch, granted, true

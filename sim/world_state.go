@@ -16,7 +16,7 @@ func (w *world) state() string {
 	columns := []string{"server", "is", "term", "vote", "leader", "commit", "applied", "log", "durable", "machine"}
 	fmt.Fprintln(table, strings.Join(columns, "\t"))
 	for _, m := range w.members {
-		if !m.up() {
+		if !m.Running() {
 			// A row that ends early would end the columns.
 			fmt.Fprintf(table, "%d\t%s%s\n", m.id, m.absence(), strings.Repeat("\t-", len(columns)-2))
 			continue
@@ -45,14 +45,14 @@ func (w *world) state() string {
 }
 
 func (m *member) absence() string {
-	if m.lostReason != "" {
-		return "lost: " + m.lostReason
+	if m.LostReason() != "" {
+		return "lost: " + m.LostReason()
 	}
 	return "down"
 }
 
 func (m *member) doing(role raft.Role) string {
-	if m.paused {
+	if m.Paused() {
 		return fmt.Sprintf("%v, standing still", role)
 	}
 	return fmt.Sprint(role)

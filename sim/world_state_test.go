@@ -12,7 +12,7 @@ func TestStateHasColumns(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
 	w.begin()
 	w.runUntil(second, func() bool { return false })
-	w.members[1].kill(second)
+	w.members[1].Kill(second)
 	rows := strings.Split(w.state(), "\n")[1:5]
 	require.Contains(t, rows[2], "down")
 	machine := strings.Index(rows[0], "machine")

@@ -95,7 +95,9 @@ func (e *Environment) Skip(d time.Duration) { e.now += d }
 func (e *Environment) Plan(at time.Duration, event Event) { e.agenda.Add(at, event) }
 
 // PlanTied is like Plan, but tie decides the order at that instant, and nothing is drawn.
-func (e *Environment) PlanTied(at time.Duration, tie uint32, event Event) { e.agenda.AddTied(at, tie, event) }
+func (e *Environment) PlanTied(at time.Duration, tie uint32, event Event) {
+	e.agenda.AddTied(at, tie, event)
+}
 
 // maxEventsAtOnce bounds the events of one instant. More of them mean an endless loop in which no time passes.
 const maxEventsAtOnce = 1_000_000
@@ -194,3 +196,12 @@ func (e *Environment) Tell(format string, arguments ...any) {
 		e.config.Trace(e.now, fmt.Sprintf(format, arguments...))
 	}
 }
+
+// Seed returns the seed, from which the layers above draw, too.
+func (e *Environment) Seed() uint64 { return e.config.Seed }
+
+// Size returns the numbers of members and of clients.
+func (e *Environment) Size() (members, clients int) { return e.config.Members, e.config.Clients }
+
+// MinDelay returns the shortest time that a message takes.
+func (e *Environment) MinDelay() time.Duration { return e.config.Conditions.MinDelay }

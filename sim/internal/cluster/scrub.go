@@ -1,4 +1,4 @@
-package sim
+package cluster
 
 import (
 	"errors"
@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"lockd/server"
 	"lockd/sim/internal/environment"
 	"lockd/wal"
 )
@@ -20,7 +19,7 @@ import (
 const scrubPortion = 64 << 10
 
 // replaceTime is how long a healed member may take to replace a damaged file, once it has applied all entries in it.
-const replaceTime = 10 * second
+const replaceTime = 10 * time.Second
 
 // scrubber is a process's search for rot.
 type scrubber struct {
@@ -39,34 +38,34 @@ type rottenFile struct {
 	number uint64
 }
 
-func (m *member) rottenFile(name string) rottenFile { return rottenFile{name, m.disk.Number(name)} }
+func (m *Member) rottenFile(name string) rottenFile { return rottenFile{name, m.disk.Number(name)} }
 
 // stillRotten reports whether the file is still there and still rotten.
-func (m *member) stillRotten(p rottenFile) bool {
+func (m *Member) stillRotten(p rottenFile) bool {
 	return m.rottenFile(p.name) == p && m.disk.Rotten(p.name)
 }
 
 // noteOldSegments notes which segments exist when a process starts on a damaged disk: the log may begin anew after
 // them.
-func (m *member) noteOldSegments() {
-	for _, number := range m.segments() {
+func (m *Member) noteOldSegments() {
+	for _, number := range m.Segments() {
 		if m.Damaged() {
 			m.lastOldSegment = max(m.lastOldSegment, number)
 		}
 	}
 }
 
-func (m *member) beginScrub() {
+func (m *Member) beginScrub() {
 	m.scrubber = scrubber{scrub: m.log.Scrub()}
 	m.scrubLater()
 }
 
-func (m *member) scrubLater() {
-	m.world.Plan(m.world.Now()+m.world.knobs.scrub, environment.Event{Kind: scrubDue, Place: int32(m.place), Boot: m.boot})
+func (m *Member) scrubLater() {
+	m.env.Plan(m.env.Now()+m.tuning.Scrub, environment.Event{Kind: ScrubDue, Place: int32(m.place), Boot: m.boot})
 }
 
 // scrub reads the next files, and lets the server replace damaged ones, as a real node does (daemon/scrubber.go).
-func (m *member) scrub() {
+func (m *Member) scrub() {
 	s := &m.scrubber
 	for read := int64(0); read < scrubPortion; {
 		left := s.scrub.Left()
@@ -85,50 +84,50 @@ func (m *member) scrub() {
 		}
 	}
 	if s.stepsLeft--; s.stepsLeft < 0 {
-		fail(Scrubbing, "a scrub of server %d does not come to an end: %d bytes are left", m.id, s.scrub.Left())
+		m.cluster.fail(Scrubbing, "a scrub of server %d does not come to an end: %d bytes are left", m.id, s.scrub.Left())
 	}
 	m.checkReplaced()
 	m.scrubLater()
 	if cure := m.log.Cure(); cure != 0 {
-		m.step(server.Rot{Through: cure})
+		m.service.Rewrite(cure)
 	}
 }
 
 // checkScrubReport judges what a scrub says about a file.
-func (m *member) checkScrubReport(err error) {
+func (m *Member) checkScrubReport(err error) {
 	if err == nil {
 		return
 	}
 	var damage *wal.DamageError
 	if !errors.As(err, &damage) {
-		fail(Scrubbing, "a scrub of server %d can't read its disk: %v", m.id, err)
+		m.cluster.fail(Scrubbing, "a scrub of server %d can't read its disk: %v", m.id, err)
 	}
 	if !m.explainsDamage(damage.File) {
-		fail(Scrubbing, "a scrub of server %d finds damage where nothing was destroyed: %v", m.id, damage)
+		m.cluster.fail(Scrubbing, "a scrub of server %d finds damage where nothing was destroyed: %v", m.id, damage)
 	}
-	m.world.Tell("a scrub of server %d finds that %v", m.id, damage)
+	m.env.Tell("a scrub of server %d finds that %v", m.id, damage)
 	found := m.rottenFile(damage.File)
 	m.scrubber.found, m.scrubber.unreplaced = append(m.scrubber.found, found), append(m.scrubber.unreplaced, found)
-	m.scrubber.foundAt = m.world.Now()
+	m.scrubber.foundAt = m.env.Now()
 	if isSegment(damage.File) {
-		m.world.hit(segmentScrubbed)
+		m.cluster.config.Reached(SegmentScrubbed)
 	} else {
-		m.world.hit(snapshotScrubbed)
+		m.cluster.config.Reached(SnapshotScrubbed)
 	}
 }
 
 // checkPass judges a finished pass: it must have found every file in mustFind.
-func (m *member) checkPass() {
+func (m *Member) checkPass() {
 	for _, p := range m.scrubber.mustFind {
 		if m.stillRotten(p) && !slices.Contains(m.scrubber.found, p) {
-			fail(Scrubbing, "a scrub of server %d has read %s, and not found what has rotted in it", m.id, p.name)
+			m.cluster.fail(Scrubbing, "a scrub of server %d has read %s, and not found what has rotted in it", m.id, p.name)
 		}
 	}
 	m.scrubber.mustFind = nil
 }
 
 // checkReplaced judges files that the log calls replaced: they must be gone.
-func (m *member) checkReplaced() {
+func (m *Member) checkReplaced() {
 	s := &m.scrubber
 	if _, healed := m.log.Rot(); healed == s.replaced || m.log.Cure() != 0 {
 		return
@@ -136,33 +135,34 @@ func (m *member) checkReplaced() {
 	_, s.replaced = m.log.Rot()
 	for _, p := range s.unreplaced {
 		if m.stillRotten(p) {
-			fail(Scrubbing, "server %d calls %s replaced, and it is as rotten as it was", m.id, p.name)
+			m.cluster.fail(Scrubbing, "server %d calls %s replaced, and it is as rotten as it was", m.id, p.name)
 		}
 		m.rottenFiles = slices.DeleteFunc(m.rottenFiles, func(name string) bool { return name == p.name && !m.disk.Rotten(name) })
-		m.world.hit(rotReplaced)
-		m.world.Tell("server %d has replaced %s", m.id, p.name)
+		m.cluster.config.Reached(RotReplaced)
+		m.env.Tell("server %d has replaced %s", m.id, p.name)
 	}
 	s.unreplaced = nil
 }
 
-// checkReplacedInTime judges that a file found long ago is replaced in the end, if the member has no other trouble.
-func (m *member) checkReplacedInTime() {
-	cure, applied := m.log.Cure(), m.server.Node().Status().Applied
-	if m.lacksLogPart() || m.abstains() {
+// CheckReplacedInTime judges that a file found long ago is replaced in the end, if the member has no other trouble.
+// It is called at the end of a run, for the members that have healed.
+func (m *Member) CheckReplacedInTime() {
+	cure, applied := m.log.Cure(), m.node.Status().Applied
+	if m.LacksLogPart() || m.Abstains() {
 		return // files from before the damage go first, and only when the log is repaired
 	}
-	if m.core && m.snapshot == nil && cure != 0 && cure <= applied && m.world.Now()-m.scrubber.foundAt > replaceTime {
-		fail(Scrubbing, "server %d found rot at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.world.Now(), applied)
+	if m.snapshot == nil && cure != 0 && cure <= applied && m.env.Now()-m.scrubber.foundAt > replaceTime {
+		m.cluster.fail(Scrubbing, "server %d found rot at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.env.Now(), applied)
 	}
 }
 
 // rottenAtRest returns the files with a flipped bit that are certainly at rest: snapshots, and all segments but the
 // last two, one of which is in use while the other is prepared.
-func (m *member) rottenAtRest() (files []rottenFile) {
+func (m *Member) rottenAtRest() (files []rottenFile) {
 	if len(m.rottenFiles) == 0 {
 		return nil
 	}
-	segments := m.segments()
+	segments := m.Segments()
 	for _, name := range m.rottenFiles {
 		number, is := segmentNumber(name)
 		rests := is && number <= segments[len(segments)-1]-2 && number > m.lastOldSegment
@@ -173,8 +173,8 @@ func (m *member) rottenAtRest() (files []rottenFile) {
 	return files
 }
 
-// segments returns the numbers of the segments on the disk, in rising order.
-func (m *member) segments() (numbers []int) {
+// Segments returns the numbers of the segments on the disk, in rising order.
+func (m *Member) Segments() (numbers []int) {
 	names, err := m.disk.List()
 	must(err)
 	for _, name := range names {

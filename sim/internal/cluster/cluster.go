@@ -1,0 +1,157 @@
+// Package cluster runs Raft members in an environment, under the oracles of package consensus. It knows nothing about
+// their state machine or their clients, which each member reaches through a Service.
+//
+// A member is a disk that lasts, and a process that comes and goes. The process handles a drawn number of inputs before
+// it is drained (member.go). Its disk works in parallel: a record is durable when an event says so, and a crash may
+// fall between any two operations of the real log (log.go). The methods of Member carry out the faults of processes
+// and disks. The oracles for recovery and for scrubs are here, because they need to know what was destroyed.
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/environment"
+)
+
+// These are the kinds of events that Member.Handle takes beside those of the network. Their numbers enter the hash of a
+// run, so they never change.
+const (
+	MemberTimer         environment.Kind = 7  // a member's deadline may have passed
+	MemberDrain         environment.Kind = 8  // a member has waited long enough for more inputs
+	DiskDone            environment.Kind = 9  // a member's fsync has returned
+	SnapshotDone        environment.Kind = 10 // a member's snapshot is encoded and saved
+	MemberStarts        environment.Kind = 11
+	VoteWriteLosesPower environment.Kind = 22
+	ScrubDue            environment.Kind = 25 // a member scrubs the next part of its disk
+)
+
+// Service is what a member's process runs: a Raft node, a state machine, and whatever serves the clients.
+type Service interface {
+	// Recover begins a process from what was on the disk. It returns the node and its configured election timeout, or
+	// nil if the process has refused to run and called Member.Kill.
+	Recover(stored raft.Stored, incarnation uint64) (*raft.Node, time.Duration)
+	Exited() // the process is gone
+
+	// Input takes a raft.Input, or whatever the service itself has given to Member.Step.
+	Input(input any)
+	// Output drains the node and applies what is committed. It returns false if the process has called Member.Kill.
+	Output(*Output) bool
+	NextDeadline() time.Duration // on the member's clock
+
+	Encode(raft.Envelope) environment.Message
+	Decode(environment.Event) (envelope raft.Envelope, ok bool)
+	Serve(environment.Event) // handles the kinds CallsArrive and LinkBroken
+	Reply()                  // sends the replies of the last Output
+
+	Appending(*raft.Record)     // a record is about to be written
+	Rewrite(through raft.Index) // a scrub has found damage, which a snapshot at or after this entry replaces
+	Troubled() bool             // the service has a reason of its own not to lead well
+}
+
+// Output is what a drain asks of the disk and the network.
+type Output struct {
+	Record raft.Record
+	Send   []raft.Envelope
+	// Snapshot, when not nil, orders a snapshot. It is called later, and returns the state as of this drain.
+	Snapshot func() raft.Snapshot
+}
+
+// Tuning says how the members work. They read it whenever they need it.
+type Tuning struct {
+	Batch        int           // maximum number of inputs before a drain
+	Linger       time.Duration // longest wait for more inputs
+	SyncTime     time.Duration // mean time of an fsync
+	SegmentBytes int64
+	Scrub        time.Duration // between two portions of a scrub
+	Atlas        int           // maximum number of disks that may lose durable data; zero: a minority
+}
+
+// Config describes a cluster.
+type Config struct {
+	Environment *environment.Environment
+	Tuning      *Tuning
+	// Flush is about how long an fsync takes at each place. Where it is zero, Tuning.SyncTime holds.
+	Flush    *[environment.MaxMembers]time.Duration
+	NewClock func(draw.Draws) environment.Clock // for each new process
+
+	Fail    func(oracle consensus.Oracle, message string) // ends the run, and does not return
+	Reached func(Situation)
+}
+
+// Scrubbing is the oracle for scrubs. Package sim states what it demands.
+const Scrubbing consensus.Oracle = "scrub"
+
+// Situation is something that must come up in some run; otherwise the runs say nothing about it.
+type Situation uint8
+
+// The situations. The names of the probes in package sim describe them.
+const (
+	SegmentScrubbed Situation = iota
+	SnapshotScrubbed
+	RotReplaced
+	CommitRepeated
+	Situations // the number of situations
+)
+
+// Cluster is the members of one run, including those that join later or were removed.
+type Cluster struct {
+	config       Config
+	env          *environment.Environment
+	members      []*Member
+	judge        *consensus.Judge
+	initial      int // the number of initial members
+	leaderStalls int
+}
+
+// New returns a cluster without members. Its user calls Add for each place, then Bootstrap, then Member.Start.
+func New(config Config) *Cluster { return &Cluster{config: config, env: config.Environment} }
+
+// Add returns the member at the next place, with an empty disk.
+func (c *Cluster) Add(service Service) *Member {
+	env, seed, place := c.env, c.env.Seed(), len(c.members)
+	m := &Member{
+		cluster: c, env: env, tuning: c.config.Tuning, service: service, place: place, id: raft.ID(place + 1),
+		disk:       env.NewDisk(place),
+		drainDraws: draw.New(seed, "tempo", place), syncDraws: draw.New(seed, "disk time", place), processDraws: draw.New(seed, "luck", place),
+		midWriteSite: env.Site(schedule.MidWrite, place, environment.Nowhere),
+		voteSite:     env.Site(schedule.VoteInterrupted, place, environment.Nowhere),
+	}
+	c.members = append(c.members, m)
+	return m
+}
+
+// Bootstrap makes the members at the first places the initial ones, and writes oracles.First to their disks. It fills
+// in the environment, the members and the first membership of oracles, and returns the judge that watches the cluster.
+func (c *Cluster) Bootstrap(initial int, oracles consensus.Config) *consensus.Judge {
+	c.initial, oracles.Environment = initial, c.env
+	first := &oracles.First
+	for _, m := range c.members[:initial] {
+		first.Membership.Members = append(first.Membership.Members, raft.Member{ID: m.id, Incarnation: m.Incarnation()})
+	}
+	for _, m := range c.members {
+		oracles.Members = append(oracles.Members, m)
+		if m.place < initial {
+			m.form(*first)
+		}
+	}
+	c.judge = consensus.New(oracles)
+	return c.judge
+}
+
+// LeaderStalls counts the records that took a leader's disk so long that the leader steps down.
+func (c *Cluster) LeaderStalls() int { return c.leaderStalls }
+
+func (c *Cluster) fail(oracle consensus.Oracle, format string, arguments ...any) {
+	c.config.Fail(oracle, fmt.Sprintf(format, arguments...))
+}
+
+func must(err error) {
+	if err != nil {
+		panic(fmt.Sprintf("sim: %v", err))
+	}
+}

@@ -1,0 +1,94 @@
+package cluster
+
+import (
+	"lockd/schedule"
+	"lockd/sim/disk"
+	"lockd/sim/internal/consensus"
+	"lockd/wal"
+)
+
+// diskFailed ends a process whose disk has failed. Nothing is retried; the next process begins with what it can read.
+func (m *Member) diskFailed(fault *disk.FaultError) {
+	kind := schedule.WriteError
+	if fault.Operation == "sync" {
+		kind = schedule.FailedSync
+	}
+	m.env.CountObserved(kind)
+	m.env.Tell("server %d ends: %v", m.id, fault)
+	m.Kill(m.Downtime())
+}
+
+// identityLost keeps a member out for good whose identity is destroyed. The damage must be real: refusing an intact
+// disk is as wrong as accepting a damaged one.
+func (m *Member) identityLost(damage *wal.DamageError) {
+	if !m.explainsDamage(damage.File) {
+		m.cluster.fail(consensus.Recovery, "server %d can't read its own disk, and nothing on it was destroyed: %v", m.id, damage)
+	}
+	if damage.File != "identity" {
+		m.cluster.fail(consensus.Recovery, "server %d refuses to start, though its identity is intact: %v", m.id, damage)
+	}
+	m.stayOut(damage.Error())
+}
+
+// directoryWiped keeps a member out for good whose directory belongs to no cluster. The others know that it is not the
+// node that made the promises.
+func (m *Member) directoryWiped() {
+	if m.wipes == 0 {
+		m.cluster.fail(consensus.Recovery, "server %d finds no identity in its directory, and its disk was never wiped", m.id)
+	}
+	m.env.CountObserved(schedule.Wipe)
+	m.damageNoticed = true
+	m.stayOut("its directory is empty, and is not the one that the cluster was formed with")
+}
+
+func (m *Member) stayOut(why string) {
+	m.lostReason = why
+	m.disk.Kill()
+	m.env.Tell("server %d stays out: %s", m.id, why)
+}
+
+// checkDamage judges a process that goes on although something on its disk is damaged.
+func (m *Member) checkDamage(recovered *wal.Recovered) {
+	damage := recovered.Damaged
+	if !m.explainsDamage(damage.File) {
+		m.cluster.fail(consensus.Recovery, "server %d finds its disk damaged, and nothing on it was destroyed: %v", m.id, damage)
+	}
+	if recovered.Stored.Damage == nil {
+		m.env.Tell("server %d goes on without what is damaged: %v", m.id, damage)
+		return
+	}
+	if recovered.Stored.Damage.Doubt {
+		m.env.Tell("server %d abstains, its last record is lost: %v", m.id, damage)
+		return
+	}
+	end := recovered.Stored.Damage.End
+	m.env.Tell("server %d can't read all of its log, which ended no later than entry %d of term %d: %v", m.id, end.Index, end.Term, damage)
+}
+
+// LacksLogPart reports whether the process lacks a part of its log.
+func (m *Member) LacksLogPart() bool { return m.Running() && m.node.Hole().First != 0 }
+
+// explainsDamage reports whether a damage that was found is real, and counts that it was noticed. The file in which it
+// is found first need not be the one that was hit: the records after a misdirected write don't fit, nor does the next
+// segment.
+func (m *Member) explainsDamage(file string) bool {
+	misdirected := m.disk.MisdirectedFiles()
+	if len(misdirected) > 0 {
+		m.env.CountObserved(schedule.Misdirected)
+	}
+	for _, name := range m.rottenFiles {
+		if name == file {
+			m.env.CountObserved(schedule.BitRot)
+			m.damageNoticed = true
+			return true
+		}
+	}
+	m.damageNoticed = m.damageNoticed || len(misdirected) > 0
+	return len(misdirected) > 0
+}
+
+// LostReason returns why the member never returns, or "" if it may.
+func (m *Member) LostReason() string { return m.lostReason }
+
+// DamageNoticed reports whether a process has reported the damage on the member's disk.
+func (m *Member) DamageNoticed() bool { return m.damageNoticed }

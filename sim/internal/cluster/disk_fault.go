@@ -1,0 +1,229 @@
+package cluster
+
+import (
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
+	"lockd/wal"
+)
+
+// There are three sorts of disk faults. A power loss may take what was never synced; that happens to every member. A
+// write or a sync may fail, or find the disk full; then the process ends or waits, and nothing durable is lost. But bit
+// rot, a misdirected write and a replaced disk destroy durable data. A cluster survives that on a minority of its
+// members, as long as none of them returns without what it had promised. So a run draws beforehand which members it may
+// happen to (the fault atlas). A member whose damage can't be repaired from the others stays out for the rest of the
+// run.
+
+// storage is the history of a member's disk, and what the present process knows about it.
+type storage struct {
+	rottenFiles     []string  // files with a flipped bit
+	damageNoticed   bool      // a process has reported the damage
+	lastOldSegment  int       // segments up to this one may be left from before a damaged log began anew
+	wipes           int       // counts the disks that were destroyed
+	diskCopy        *diskCopy // that a rollback may put back; nil: none
+	rollbacks       int
+	replacements    int // counts the disks replaced while the node did not belong to the cluster
+	secondPowerLoss int // the disk operation after the next recovery at which power fails again; zero: none
+
+	// Of the present process.
+	full             bool          // the server was told that the disk is full
+	recordLacksRoom  bool          // for the first record in the queue
+	commitLacksRoom  bool          // for records that the log has taken: it writes them again later
+	durable          uint64        // sequence of the last durable record
+	syncEnds         time.Duration // when the running sync ends
+	retryRoomAt      time.Duration // when a full disk is asked for room again; zero: it has room
+	appendedSequence uint64        // sequence of the last record given to the log
+	released         raft.Index    // the log may drop entries up to here
+	releasing        raft.Index    // the same, for the running batch
+}
+
+// reset forgets what only the last process knew.
+func (s *storage) reset() {
+	s.full, s.recordLacksRoom, s.commitLacksRoom = false, false, false
+	s.durable, s.appendedSequence, s.syncEnds, s.retryRoomAt, s.released, s.releasing = 0, 0, 0, 0, 0, 0
+}
+
+// Atlas reports for each member whether its disk may lose durable data.
+func (c *Cluster) Atlas() []bool {
+	members, _ := c.env.Size()
+	d := draw.New(c.env.Seed(), "atlas")
+	fragile, places := make([]bool, members), make([]int, members)
+	for place := range places {
+		places[place] = place
+	}
+	for i := range c.config.Tuning.atlasSize(members) {
+		other := i + d.Below(len(places)-i)
+		places[i], places[other] = places[other], places[i]
+		fragile[places[i]] = true
+	}
+	return fragile
+}
+
+// atlasSize returns how many members are in the atlas.
+func (t *Tuning) atlasSize(members int) int {
+	if t.Atlas != 0 {
+		return min(t.Atlas, members)
+	}
+	return (members - 1) / 2
+}
+
+// Damaged reports whether durable data was destroyed here, noticed or not. Nothing may depend on such a member.
+func (m *Member) Damaged() bool {
+	return m.wipes > 0 || m.rollbacks > 0 || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
+}
+
+// destructible reports whether durable data may be destroyed here.
+func (m *Member) destructible() bool { return m.lostReason == "" && m.cluster.Atlas()[m.place] }
+
+// Rot flips one bit on the disk, but not where a misdirected write went. A last record that was misdirected is noticed
+// by what is found in its place. If that were destroyed, too, no log could tell that there was a record.
+func (m *Member) Rot(d draw.Draws) bool {
+	names, err := m.disk.List()
+	must(err)
+	if !m.destructible() || len(names) == 0 {
+		return false
+	}
+	name := names[d.Below(len(names))]
+	size := int(m.disk.Size(name))
+	if size == 0 {
+		return false
+	}
+	bit := d.Below(8 * size)
+	if m.disk.Misplaced(name, int64(bit)) {
+		return false
+	}
+	m.Corrupt(name, int64(bit))
+	m.env.Tell("bit %d of byte %d of %s on the disk of server %d flips", bit%8, bit/8, name, m.id)
+	return true
+}
+
+// Corrupt flips a bit of a file, and notes that this file may be found damaged.
+func (m *Member) Corrupt(name string, bit int64) {
+	m.disk.FlipBit(name, bit)
+	m.rottenFiles = append(m.rottenFiles, name)
+}
+
+// Misdirect sends one of the next writes to another place of its file.
+func (m *Member) Misdirect(d draw.Draws) bool {
+	if !m.Running() || !m.destructible() {
+		return false
+	}
+	m.disk.Misdirect(rand.New(d))
+	m.env.Tell("the next write of server %d goes to another place of its file", m.id)
+	return true
+}
+
+// Wipe replaces the disk by an empty one.
+func (m *Member) Wipe() bool {
+	if !m.destructible() {
+		return false
+	}
+	m.env.Tell("the disk of server %d is replaced by an empty one", m.id)
+	m.disk.Wipe()
+	m.rottenFiles = nil
+	m.wipes++
+	m.lastOldSegment = 0
+	if m.Running() {
+		m.StopProcess(m.Downtime())
+	}
+	return true
+}
+
+// FailWrite makes one of the next writes fail.
+func (m *Member) FailWrite(d draw.Draws) bool {
+	if !m.Running() {
+		return false
+	}
+	m.disk.FailWrite(1 + d.Below(8))
+	return true
+}
+
+// FailSync makes one of the next syncs fail.
+func (m *Member) FailSync(d draw.Draws) bool {
+	if !m.Running() {
+		return false
+	}
+	m.disk.FailSync(1 + d.Below(4))
+	return true
+}
+
+// Fill leaves the disk little room, or none, for a while.
+func (m *Member) Fill(f schedule.Fault, lasts time.Duration, d draw.Draws) bool {
+	segment := int(m.tuning.SegmentBytes)
+	room := draw.Pick(d, 0, d.Below(segment), d.Below(4*segment))
+	if m.lostReason != "" || m.disk.Filled() {
+		return false
+	}
+	m.env.Tell("the disk of server %d has %d bytes left, for %v", m.id, room, lasts)
+	m.disk.Fill(f, int64(room), lasts)
+	return true
+}
+
+// EndDiskFaults ends all faults of the disk, except for what was destroyed.
+func (m *Member) EndDiskFaults() {
+	m.slowDiskUntil = 0
+	m.disk.EndFaults()
+}
+
+// lacksRoom reports whether an error says that the disk is full. It may say so only while that is true.
+func (m *Member) lacksRoom(err error) bool {
+	if !errors.Is(err, wal.ErrDiskFull) {
+		return false
+	}
+	if !m.disk.Filled() {
+		m.cluster.fail(consensus.Recovery, "the disk of server %d has room, and the log says that it is full: %v", m.id, err)
+	}
+	m.disk.NoteFull()
+	return true
+}
+
+// CrashDisk does to the disk what a power loss does.
+func (m *Member) CrashDisk() {
+	if m.Running() && m.writing {
+		m.haltBatch()
+	}
+	m.secondPowerLoss = m.disk.CutPower()
+}
+
+// haltBatch stops the disk in the middle of a batch: before its write, or most often between the write and the sync, or
+// when everything is durable and no process knows it.
+func (m *Member) haltBatch() {
+	m.disk.HaltAt(m.disk.Operations() + draw.Pick(m.processDraws, 1, 2, 2, 2, 3))
+	_ = m.log.Sync() // it always fails, with disk.ErrHalted
+}
+
+// ReplaceDisk gives a new, empty disk to a node that does not belong to the cluster, so that it can join as another one.
+func (m *Member) ReplaceDisk() {
+	m.disk.Wipe()
+	m.rottenFiles = nil
+	m.replacements++
+	if m.Running() {
+		m.StopProcess(m.Downtime())
+	}
+	m.cluster.judge.NoteDiskReplaced(m)
+}
+
+// LogStatus is how far a process has come with writing its log.
+type LogStatus struct {
+	Written, Durable uint64 // the sequences of the last record that was appended, and of the last durable one
+	Full             bool   // the service was told that the disk is full
+	Unappended       uint64 // the sequence of a record that has found no free space; zero: there is none
+	CommitWaits      bool   // appended records have found no free space, and are written again later
+	SecondPowerLoss  bool   // power will fail again soon after the next recovery
+}
+
+// LogStatus returns the status of the member's log.
+func (m *Member) LogStatus() LogStatus {
+	status := LogStatus{
+		Written: m.written, Durable: m.durable, Full: m.full, CommitWaits: m.commitLacksRoom, SecondPowerLoss: m.secondPowerLoss > 0,
+	}
+	if m.recordLacksRoom && len(m.queue) > 0 {
+		status.Unappended = m.queue[0].Sequence
+	}
+	return status
+}

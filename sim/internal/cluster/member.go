@@ -1,0 +1,335 @@
+package cluster
+
+import (
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
+	"lockd/wal"
+)
+
+// Member is a disk that lasts, and a process that comes and goes. It is an environment.Process and a consensus.Member.
+type Member struct {
+	cluster *Cluster
+	env     *environment.Environment
+	tuning  *Tuning
+	service Service
+	place   int
+	id      raft.ID
+	disk    *environment.Disk
+
+	drainDraws   draw.Draws // of the inputs before a drain, and of the wait for them
+	syncDraws    draw.Draws // of the time that fsyncs take
+	processDraws draw.Draws // of how the present process starts and exits
+
+	midWriteSite, voteSite environment.Site
+
+	lostReason string // why the member never returns; empty: it may
+	storage
+
+	// Of the present process. A member that is down has a nil node.
+	boot     uint32
+	clock    environment.Clock
+	election time.Duration // its configured election timeout
+	log      *wal.Log
+	node     *raft.Node
+
+	paused  bool
+	backlog []environment.Event // events that arrived during the pause
+
+	inputs       int           // since the last drain
+	batch        int           // inputs before the next drain
+	drainPlanned bool          // a MemberDrain event is on the agenda
+	timerAt      time.Duration // true time of the MemberTimer event on the agenda; zero: none
+	output       Output
+
+	queue         []raft.Record // records that were drained, and not yet appended to the log
+	queuedSince   time.Duration // when the first of them was drained
+	writing       bool
+	written       uint64        // sequence of the last record appended, durable or not
+	vote          raft.ID       // in the last record appended
+	troubledAt    time.Duration // when it last started, resumed, ran out of disk space, or NoteTrouble was called
+	slowDiskUntil time.Duration // fsyncs are slow until then
+	slowUntil     time.Duration // everything is slow until then
+
+	snapshot func() raft.Snapshot // that was ordered, and is not saved yet
+	scrubber scrubber
+}
+
+func (m *Member) ID() raft.ID                    { return m.id }
+func (m *Member) Running() bool                  { return m.node != nil }
+func (m *Member) Boot() uint32                   { return m.boot }
+func (m *Member) Node() *raft.Node               { return m.node }
+func (m *Member) Clock() *environment.Clock      { return &m.clock }
+func (m *Member) Deadline() time.Duration        { return m.service.NextDeadline() }
+func (m *Member) ElectionTimeout() time.Duration { return m.election }
+func (m *Member) Disk() *environment.Disk        { return m.disk }
+
+// Is reports whether the identity is that of this node with its present disk.
+func (m *Member) Is(one raft.Member) bool {
+	return one.ID == m.id && one.Incarnation == m.Incarnation()
+}
+
+// Abstains reports whether the member has lost its vote, and takes no part in elections.
+func (m *Member) Abstains() bool { return m.Running() && m.node.InDoubt() }
+
+// LastTrouble returns when something was last wrong with the member. The time lies in the future if a fault is known
+// to last.
+func (m *Member) LastTrouble(now time.Duration) time.Duration {
+	if !m.Running() || m.paused || m.full || m.service.Troubled() {
+		return now
+	}
+	return max(m.troubledAt, m.slowDiskUntil, m.slowUntil, m.clock.LastTrouble(now))
+}
+
+// NoteTrouble notes that the member has a reason to stop leading, such as an operator's request.
+func (m *Member) NoteTrouble() { m.troubledAt = m.env.Now() }
+
+// Handle handles an event of the network, or of a kind of this package, at this member.
+func (m *Member) Handle(e environment.Event) {
+	switch e.Kind {
+	case MemberStarts:
+		if m.boot == e.Boot && !m.Running() {
+			m.Start()
+		}
+	case VoteWriteLosesPower:
+		if m.boot == e.Boot && m.Running() && m.writing && !m.env.Healed() {
+			m.env.Tell("server %d loses power while its vote for %d is written", m.id, m.vote)
+			m.env.CountObserved(schedule.VoteInterrupted)
+			m.CrashDisk()
+			m.StopProcess(m.BriefDowntime())
+		}
+	default:
+		m.deliver(e)
+	}
+}
+
+// deliver hands an event to the process. A paused process finds it when it resumes.
+func (m *Member) deliver(e environment.Event) {
+	switch {
+	case !m.Running():
+		m.refuseCall(e)
+	case m.paused:
+		m.backlog = append(m.backlog, e)
+	default:
+		m.handle(e)
+	}
+}
+
+// refuseCall answers a call to a member that is down: its machine refuses the connection.
+func (m *Member) refuseCall(e environment.Event) {
+	if e.Kind == environment.CallsArrive && !e.Duplicate && !e.Late {
+		m.env.Network.BreakLink(int(e.From), m.place, m.env.MinDelay(), 0)
+	}
+}
+
+func (m *Member) handle(e environment.Event) {
+	switch e.Kind {
+	case environment.PeerMessage:
+		m.receiveMessage(e)
+	case environment.PeerLost:
+		if e.Boot == m.boot {
+			m.Step(raft.Unreachable{Member: raft.ID(e.From + 1)})
+		}
+	case environment.PeerClosed:
+		if e.Boot == m.boot {
+			m.receiveClosed(e)
+		}
+	case environment.CallsArrive, environment.LinkBroken:
+		m.service.Serve(e)
+	case MemberTimer:
+		m.timerFired(e)
+	case MemberDrain:
+		if e.Boot == m.boot {
+			m.drainPlanned = false
+			if m.inputs > 0 {
+				m.drain()
+			}
+		}
+	case DiskDone:
+		if e.Boot == m.boot {
+			m.synced()
+		}
+	case SnapshotDone:
+		if e.Boot == m.boot {
+			m.saveSnapshot()
+		}
+	case ScrubDue:
+		if e.Boot == m.boot {
+			m.scrub()
+		}
+	}
+}
+
+func (m *Member) Now() time.Duration { return m.clock.Read(m.env.Now()) }
+
+// receiveMessage handles a message of another member, unless it was sent before a rollback that must be noticed first.
+func (m *Member) receiveMessage(e environment.Event) {
+	if envelope, ok := m.service.Decode(e); ok && !m.cluster.judge.MayVoteUnnoticed(m, envelope) {
+		m.cluster.judge.NoteReceived(m, envelope)
+		m.Step(raft.Receive{Envelope: envelope})
+	}
+}
+
+// Step hands one input to the service. The service is drained after a drawn number of inputs, or when none has come for a
+// while.
+func (m *Member) Step(input any) {
+	m.inputs++
+	m.service.Input(input)
+	m.cluster.judge.AfterStep(m)
+	slowed := m.env.Now() < m.slowUntil
+	if m.inputs >= m.batch && !slowed {
+		m.drain()
+		return
+	}
+	if !m.drainPlanned {
+		m.drainPlanned = true
+		wait := m.drainDraws.Between(time.Microsecond, m.tuning.Linger)
+		if slowed {
+			m.env.CountObserved(schedule.SlowNode)
+			wait = environment.Slowed(wait)
+		}
+		m.env.Plan(m.env.Now()+wait, environment.Event{Kind: MemberDrain, Place: int32(m.place), Boot: m.boot})
+	}
+}
+
+// drain carries out what the inputs led to.
+func (m *Member) drain() {
+	m.inputs, m.batch = 0, 1+m.drainDraws.Below(m.tuning.Batch)
+	if !m.service.Output(&m.output) {
+		return
+	}
+	m.cluster.judge.AfterDrain(m, &m.output.Record)
+	m.persist(m.output.Record)
+	if !m.Running() {
+		return // the process ended during a write
+	}
+	for _, envelope := range m.output.Send {
+		m.cluster.judge.CheckSent(m, envelope)
+		if !m.cluster.judge.MayVoteUnnoticed(m, envelope) {
+			m.env.Network.Send(m.place, int(envelope.To)-1, m.service.Encode(envelope))
+		}
+	}
+	m.service.Reply()
+	if m.output.Snapshot != nil {
+		m.snapshot = m.output.Snapshot
+		m.env.Plan(m.env.Now()+m.snapshotTime(), environment.Event{Kind: SnapshotDone, Place: int32(m.place), Boot: m.boot})
+	}
+	m.SetTimer()
+}
+
+// SetTimer puts a timer event on the agenda for the server's deadline. An event that is already there and comes earlier
+// is enough: it sets the timer again, since most deadlines move before they come.
+func (m *Member) SetTimer() {
+	due := max(m.clock.When(m.Deadline()), m.env.Now())
+	if m.timerAt != 0 && m.timerAt <= due {
+		return
+	}
+	m.timerAt = due
+	m.env.Plan(due, environment.Event{Kind: MemberTimer, Place: int32(m.place), Boot: m.boot, Number: uint64(due)})
+}
+
+func (m *Member) timerFired(e environment.Event) {
+	if e.Boot != m.boot || e.Number != uint64(m.timerAt) {
+		return
+	}
+	m.timerAt = 0
+	if m.Now() >= m.Deadline() {
+		m.env.NoteDeadline(&m.clock)
+		m.Step(raft.Timeout{})
+		if m.Running() && m.inputs > 0 {
+			m.drain()
+		}
+		return
+	}
+	m.SetTimer()
+}
+
+// receiveClosed tells the server that the connection from another member has ended. That matters to the followers of
+// that member.
+func (m *Member) receiveClosed(e environment.Event) {
+	closed := raft.ID(e.From + 1)
+	if m.node.Status().Leader == closed {
+		m.env.CountObserved(schedule.Fault(e.Number))
+	}
+	m.Step(raft.Closed{Member: closed})
+}
+
+// Pause stops the process. Events wait in its backlog.
+func (m *Member) Pause() { m.paused = true }
+
+// Paused reports whether the process is paused.
+func (m *Member) Paused() bool { return m.paused }
+
+// HasBacklog reports whether events wait for the paused process.
+func (m *Member) HasBacklog() bool { return len(m.backlog) > 0 }
+
+// Resume lets a paused process go on. It handles the backlog in order before it looks at the time.
+func (m *Member) Resume() {
+	m.paused, m.troubledAt = false, m.env.Now()
+	waiting := m.backlog
+	m.backlog = nil
+	for i, e := range waiting {
+		if m.paused || !m.Running() {
+			m.backlog = append(m.backlog, waiting[i:]...)
+			break
+		}
+		if e.Kind != MemberTimer {
+			m.handle(e)
+		}
+	}
+	if m.Running() && !m.paused {
+		m.timerAt = 0
+		m.SetTimer()
+	}
+}
+
+// Kill ends the process alone: what it has written stays readable, and its machine closes its connections.
+func (m *Member) Kill(back time.Duration) {
+	m.disk.Kill()
+	m.StopProcess(back)
+	m.env.Network.AnnounceExit(m.place)
+}
+
+// StopProcess ends the process, and starts the next one later.
+func (m *Member) StopProcess(back time.Duration) {
+	m.service.Exited()
+	m.node, m.log, m.output, m.snapshot, m.scrubber = nil, nil, Output{}, nil, scrubber{}
+	m.vote = 0
+	m.queue, m.writing, m.written, m.paused, m.drainPlanned, m.inputs, m.timerAt = nil, false, 0, false, false, 0, 0
+	m.backlog = nil
+	m.cluster.judge.NoteStopped(m)
+	_, clients := m.env.Size()
+	for client := range clients {
+		silence := m.processDraws.Exponential(500 * time.Millisecond)
+		if m.processDraws.Chance(draw.Million / 2) {
+			silence = m.env.MinDelay() // the machine is up, and refuses the connection
+		}
+		m.env.Network.BreakLink(client, m.place, silence, 0)
+	}
+	m.boot++
+	m.processDraws = draw.New(m.env.Seed(), "luck", m.place, int(m.boot))
+	m.env.Plan(m.env.Now()+back, environment.Event{Kind: MemberStarts, Place: int32(m.place), Boot: m.boot})
+}
+
+// LosePower stops the member. Its disk may have been interrupted anywhere in its work.
+func (m *Member) LosePower() {
+	m.CrashDisk()
+	m.StopProcess(m.Downtime())
+}
+
+// BriefDowntime draws how long a member stays down that is restarted at once.
+func (m *Member) BriefDowntime() time.Duration {
+	return time.Millisecond + m.processDraws.Exponential(5*time.Millisecond)
+}
+
+// StayDown cancels the planned start of a member that is down.
+func (m *Member) StayDown() { m.boot++ }
+
+// Slow delays each drain until a true time.
+func (m *Member) Slow(until time.Duration) { m.slowUntil = until }
+
+// SlowDisk slows each fsync until a true time.
+func (m *Member) SlowDisk(until time.Duration) { m.slowDiskUntil = until }

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"lockd/raft"
+)
+
+// A member's disk is copied, and later replaced by that copy, as by the snapshot of a virtual machine. No protocol
+// survives that if the member votes before another one can tell. So the run keeps such a member out of elections until
+// it has marked its disk or has the lost entries again. From then on the product alone has to keep the cluster safe.
+
+// MayRollBack reports whether the member is a running follower whose durable data may be destroyed.
+func (m *Member) MayRollBack() bool {
+	return m.destructible() && m.Running() && m.node.Role() == raft.Follower
+}
+
+// RollBack copies the member's disk. The next call puts the copy back, if the member is still in the same term: a
+// forgotten term would let it accept a deposed leader, which no member can detect. It reports whether it did either.
+func (m *Member) RollBack() bool {
+	term, vote := m.cluster.judge.Durable(m)
+	if !m.cluster.judge.Intact(m) || m.node.Term() != term || m.node.Status().Vote != vote {
+		return false
+	}
+	if old := m.diskCopy; old == nil || old.term != term || old.vote != vote {
+		m.diskCopy = &diskCopy{files: m.readFiles(), term: term, vote: vote}
+		return true
+	}
+	m.env.Tell("the disk of server %d is replaced by an old copy", m.id)
+	m.cluster.judge.NoteRollback(m)
+	m.Kill(m.Downtime())
+	m.restoreCopy()
+	return true
+}
+
+// diskCopy is a copy of a member's disk.
+type diskCopy struct {
+	files map[string][]byte
+	term  raft.Term
+	vote  raft.ID
+}
+
+func (m *Member) readFiles() map[string][]byte {
+	names, err := m.disk.List()
+	must(err)
+	files := map[string][]byte{}
+	for _, name := range names {
+		file, err := m.disk.Open(name)
+		must(err)
+		files[name] = make([]byte, m.disk.Size(name))
+		if len(files[name]) > 0 {
+			_, err = file.ReadAt(files[name], 0)
+		}
+		must(errors.Join(err, file.Close()))
+	}
+	return files
+}
+
+func (m *Member) restoreCopy() {
+	m.disk.Wipe()
+	m.disk.ClearFaults()
+	m.disk.SetCapacity(0)
+	for _, name := range slices.Sorted(maps.Keys(m.diskCopy.files)) {
+		file, err := m.disk.Create(name)
+		must(err)
+		_, err = file.WriteAt(m.diskCopy.files[name], 0)
+		must(errors.Join(err, file.Sync(), file.Close()))
+	}
+	must(m.disk.SyncDir())
+	m.diskCopy = nil
+	m.rollbacks++
+}
