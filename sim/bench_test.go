@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkWorld runs each profile as chaos does, seed after seed, with all its judges.
+// BenchmarkWorld runs each profile as chaos does, seed after seed, with all its oracles.
 func BenchmarkWorld(b *testing.B) {
 	for _, profile := range Profiles() {
 		if profile.Name == BeyondLeases {
-			continue // its worlds are meant to fail
+			continue // its runs are meant to fail
 		}
 		b.Run(profile.Name, func(b *testing.B) {
 			b.ReportAllocs()

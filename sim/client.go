@@ -219,7 +219,7 @@ func (c *client) holdsLock() bool {
 	return slices.ContainsFunc(c.workers, func(w *worker) bool { return w.stage == holding })
 }
 
-// checkLeaseExtended judges a lease that was just extended: a lease that had run out must not come back, since others
+// checkLeaseExtended checks a lease that was just extended: a lease that had run out must not come back, since others
 // may hold the locks by now.
 func (c *client) checkLeaseExtended() {
 	if c.leaseUntil == 0 || c.now() < c.leaseUntil {

@@ -14,7 +14,7 @@ import (
 // bulkHolder is the application of a client that holds more locks in one session than the request window has numbers.
 // It takes the place of that client's workers. In each round it takes the locks, queues for one of them, and gives all
 // others back while that Acquire waits. It frees the awaited lock last, so a Release or Cancel that waits for the
-// Acquire never gets through, and the run is stuck. Its locks are not in the history: the lock model judges them.
+// Acquire never gets through, and the run is stuck. Its locks are not in the history: the lock model checks them.
 type bulkHolder struct {
 	client *client
 	draws  draw.Draws
@@ -186,7 +186,7 @@ func (b *bulkHolder) told(event session.Event) bool {
 	return true
 }
 
-// checkOnlyGateLeft judges that the log has all the Releases and Cancels whose outcomes the client was told.
+// checkOnlyGateLeft checks that the log has all the Releases and Cancels whose outcomes the client was told.
 func (b *bulkHolder) checkOnlyGateLeft() {
 	c, j := b.client, b.client.world.judge
 	for _, h := range j.model.Holders {

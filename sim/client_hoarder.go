@@ -14,12 +14,12 @@ import (
 
 // hoarder is a client that runs into the limits. It takes lock after lock with large values, acknowledges no answer
 // until it is refused, repeats old requests, and closes its session with all that it holds. It calls the leader
-// directly and reads no answer: the lock model judges each of its entries.
+// directly and reads no answer: the lock model checks each of its entries.
 type hoarder struct {
 	draws    draw.Draws
 	nonce    uint64
 	sequence lockfsm.Sequence
-	refused  []lockfsm.Acquire // requests that were sent beyond the session's room
+	refused  []lockfsm.Acquire // requests that were sent beyond the session's limit
 }
 
 const (
@@ -93,7 +93,7 @@ func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
 	return requests
 }
 
-// repeatRefused cancels in the full session, makes room there, and then sends a late copy of a refused request.
+// repeatRefused cancels in the full session, frees a request there, and then sends a late copy of a refused request.
 func (h *hoarder) repeatRefused(session lockfsm.SessionID) []lockfsm.Command {
 	h.sequence += 2
 	return []lockfsm.Command{

@@ -9,7 +9,7 @@ import (
 	"lockd/schedule"
 )
 
-// Config describes the world to run. Two runs of equal Configs are the same run.
+// Config describes a run. Two runs of equal Configs are the same run.
 type Config struct {
 	Seed     uint64
 	Profile  string        // one of Profiles
@@ -17,8 +17,8 @@ type Config struct {
 	Clients  int           // at least 1
 	Duration time.Duration // of the phase with faults; after it a majority heals, and must make progress
 
-	// Judge, when not empty, is the only judge that may fail the run, beside the product's own assertions. It shows
-	// what that judge finds by itself.
+	// Judge, when not empty, is the only oracle that may fail the run, beside the product's own assertions. It shows
+	// what that oracle finds by itself.
 	Judge Oracle
 
 	// Schedule, when not nil, has all faults of the run. The seed draws everything else.
@@ -30,7 +30,7 @@ type Config struct {
 	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
 	Tell func(at time.Duration, sentence string)
 	// Cancel, when not nil, is called before each event with its true time. If it returns true, the run ends as
-	// Unknown, by Cancelled. With History, the history so far is judged first.
+	// Unknown, by Cancelled. With History, the history so far is checked first.
 	Cancel func(at time.Duration) bool
 }
 
@@ -56,13 +56,14 @@ func (c Config) check() error {
 // Verdict is how a run ended.
 type Verdict uint8
 
-// Only Pass is a pass. A run that exercised nothing proves nothing, and a judge that ran out of steps has not judged.
+// Only Pass is a pass. A run that exercised nothing proves nothing, and an oracle that ran out of steps has not
+// checked.
 const (
 	Pass    Verdict = iota + 1
 	Unsafe          // a safety check failed
 	Stuck           // the healed cluster made no progress
 	Vacuous         // no lock was granted, or the expected damage did not come about
-	Unknown         // a judge ran out of steps, or the run was cancelled
+	Unknown         // an oracle ran out of steps, or the run was cancelled
 	Broken          // the simulator itself failed
 )
 

@@ -51,14 +51,14 @@
 // The faults stay within what the protocol promises to survive. Durable data is destroyed on a minority of the servers
 // at most. The error of a clock is measured, and relaxes two checks by exactly that much (judge_clock_bounds.go). The
 // profiles whose names begin with "beyond" exceed the promises. There the service must refuse to serve rather than
-// answer wrongly. Only reads by lease, which rest on clocks alone, may be stale there, and the judges must notice.
+// answer wrongly. Only reads by lease, which rest on clocks alone, may be stale there, and the oracles must notice.
 //
 // # Profiles
 //
 // Some profiles change more than rates and chances. In "recovered" another cluster ran first and lost all its servers
 // but one; this run continues from what that server's disk tells (world_recovered.go). In "reinstalled" another cluster
 // ran first and was wiped, while its clients keep their sessions (world_reinstalled.go). In "versions" the members run
-// programs of different versions, which are replaced during the run, also by older ones (fault_upgrade.go). In "far"
+// binaries of different versions, which are replaced during the run, also by older ones (fault_upgrade.go). In "far"
 // the members are in different regions and their disks are slow without being broken (knobs_distance.go): nothing is
 // wrong there, so a leader that does as well as any other member must keep its post (internal/consensus).
 // In "limits" a client fills the state (client_hoarder.go), and in "rollbacks" a disk is replaced by an old copy
@@ -66,14 +66,14 @@
 // back more locks than its request window has numbers (client_bulk.go). In "retuned" members restart with other
 // election timeouts (knobs_timeouts.go).
 //
-// # Judges
+// # Oracles
 //
 // Each oracle (judge_oracles.go) is one sentence that must hold in every run. They are checked from several sides:
 //
 //   - Package internal/consensus observes the members from outside, and tracks what each disk must hold.
-//   - The reference model (internal/harness/lockmodel) is a second lock service, written as plainly as possible. It executes each
-//     committed entry, and its result is compared with that of the lock machine (judge_model.go).
-//   - Clients are judged by what they believe at instants of true time, the resource by the order of its tokens, and
+//   - The reference model (internal/harness/lockmodel) is a second lock service, written as plainly as possible. It
+//     executes each committed entry, and its result is compared with that of the lock machine (judge_model.go).
+//   - Clients are checked by what they believe at instants of true time, the resource by the order of its tokens, and
 //     sessions by the true time that they were given.
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows
 //     nothing about servers.

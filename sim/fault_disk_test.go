@@ -183,7 +183,7 @@ func TestSoundMemberMustNotBeKeptOut(t *testing.T) {
 	require.Equal(t, Recovery, judgeThatFires(w.runFiveSeconds), "nor may it be refused room")
 }
 
-// Rot in one file does not explain damage in another one.
+// Corruption in one file does not explain damage in another one.
 func TestRotExplainsDamageInItsOwnFileOnly(t *testing.T) {
 	w, m := atlasMember(t)
 	for range 2 { // the file counts as corrupted, and is intact again, so the member can only find the other damage
@@ -282,7 +282,7 @@ func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 	w.runFiveSeconds()
 }
 
-// A failed write or sync ends the process. What the next process reads is on the disk before it sends a message, so a
+// A failed write or fsync stops the process. What the next process reads is on the disk before it sends a message, so a
 // power loss then takes nothing.
 func TestDiskFailureEndsTheProcess(t *testing.T) {
 	t.Parallel()
@@ -307,7 +307,7 @@ func TestDiskFailureEndsTheProcess(t *testing.T) {
 	}
 }
 
-// A server learns that its disk is full, and later that there is room again. What waited is then written.
+// A server learns that its disk is full, and later that there is free space again. What waited is then written.
 func TestFullDiskIsReportedAndRecovers(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
@@ -347,7 +347,7 @@ func TestCommitWithoutRoomIsRepeated(t *testing.T) {
 	w.runFiveSeconds()
 }
 
-// A full disk is asked for room even if nothing must be written; otherwise commands would be refused for ever.
+// A full disk is asked for free space even if nothing must be written; otherwise commands would be refused for ever.
 func TestFullDiskIsAskedForRoomAgain(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))
@@ -359,7 +359,7 @@ func TestFullDiskIsAskedForRoomAgain(t *testing.T) {
 	require.False(t, m.LogStatus().Full)
 }
 
-// A process that finds no room to start ends, and is started again until there is room.
+// A process that finds no free space to start exits, and is started again until there is free space.
 func TestFullDiskDelaysTheStart(t *testing.T) {
 	w, m := worldWith(t)
 	require.True(t, m.Fill(schedule.FullDisk, 20*second, draw.New(1, "fill")))

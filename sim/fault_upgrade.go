@@ -11,15 +11,15 @@ import (
 	"lockd/sim/internal/environment"
 )
 
-// Rolling upgrades. In some runs the members begin with programs of different versions, and an operator installs other
+// Rolling upgrades. In some runs the members begin with binaries of different versions, and an operator installs other
 // versions, one member at a time, mostly later ones. Going back is allowed until the new version is in force. After
-// that, an old program refuses to run, and says which version it needs. The version in force only rises, and no log
-// holds what its member's program can't read.
+// that, an old binary refuses to run, and says which version it needs. The version in force only rises, and no log
+// holds what its member's binary can't read.
 
 // program is the lockd that is installed at a member.
 type program struct {
 	supports    lockfsm.Version
-	upgradeSite environment.Site // first: is the installed program old? Then: is it replaced by an old one during an Upgrade?
+	upgradeSite environment.Site // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
 	// supportedUntil is, for each version, when a process last ran here that supported it.
 	supportedUntil [lockfsm.Newest + 1]time.Duration
 }
@@ -42,14 +42,14 @@ func (k *knobs) drawUpgrades(c Config) {
 	switch c.Profile {
 	case Default, Swarm, MembersChange, Hold:
 		k.Enabled[schedule.Upgrade] = some && k.Enabled != [schedule.Faults]bool{}
-	case Far: // old programs measure no delays, and can't elect a leader over long links
+	case Far: // old binaries measure no delays, and can't elect a leader over long links
 		k.Enabled[schedule.Upgrade] = some && k.farthest(environment.MaxMembers) <= 40*millisecond
 	case Versions:
 		k.Enabled[schedule.Upgrade] = true
 	}
 }
 
-// installProgram replaces a member's program, and starts it again.
+// installProgram replaces a member's binary, and starts it again.
 func (n *nemesis) installProgram(a *attack) bool {
 	m, d := a.member, a.draws
 	back := d.Chance(draw.Million / 6)
@@ -69,7 +69,7 @@ func (n *nemesis) installProgram(a *attack) bool {
 	return false
 }
 
-// downgradeAtUpgrade gives a member an old program at the moment at which a leader proposes a version that the member
+// downgradeAtUpgrade gives a member an old binary at the moment at which a leader proposes a version that the member
 // has just said it supports.
 func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	var struck *member
@@ -86,14 +86,14 @@ func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	}
 }
 
-// noteSupported notes which versions the process that ends now has supported.
+// noteSupported notes which versions the process that exits now has supported.
 func (p *program) noteSupported(now time.Duration) {
 	for v := lockfsm.Oldest; v <= p.supports; v++ {
 		p.supportedUntil[v] = now
 	}
 }
 
-// noteMixedVersions counts that programs of different versions run.
+// noteMixedVersions counts that binaries of different versions run.
 func (m *member) noteMixedVersions() {
 	for _, other := range m.world.members {
 		if other.Running() && other.supports != m.supports {
@@ -104,7 +104,7 @@ func (m *member) noteMixedVersions() {
 	}
 }
 
-// outdated ends a process whose program is too old for the cluster. The operator installs the version that it asks for.
+// outdated stops a process whose binary is too old for the cluster. The operator installs the version that it asks for.
 func (m *member) outdated(err error) {
 	var outdated *server.Outdated
 	if !errors.As(err, &outdated) {

@@ -41,7 +41,7 @@ func upgradedCluster(t *testing.T) (*world, *member) {
 	return w, w.leader()
 }
 
-// An Upgrade needs a program at every member, learners included, that supports the version. The program runs, or ran no
+// An Upgrade needs a binary at every member, learners included, that supports the version. The binary runs, or ran no
 // longer ago than an answer may be old.
 func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
 	w, leader := upgradedCluster(t)
@@ -62,7 +62,7 @@ func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
 	require.Equal(t, InForce, agreed(), "it is down, and nobody can say what comes back")
 }
 
-// No log holds an entry or a snapshot that its member's program can't read.
+// No log holds an entry or a snapshot that its member's binary can't read.
 func TestLogIsReadableByItsProgram(t *testing.T) {
 	w, leader := upgradedCluster(t)
 	entries := []raft.Entry{*entry(2, 0, lockfsm.Upgrade{To: lockfsm.Newest})}
@@ -104,8 +104,8 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 	require.True(t, w.upgraded(), "another node has the number of a member")
 }
 
-// Members use the latest version that both support, whatever is in force. Messages for a program that was replaced
-// since are lost. A program that does not support the version in force is refused, and stops.
+// Members use the latest version that both support, whatever is in force. Messages for a binary that was replaced
+// since are lost. A binary that does not support the version in force is refused, and stops.
 func TestMessagesBetweenVersions(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
 	w.begin()

@@ -90,7 +90,7 @@ func (j *judge) checkMachine(m *member) {
 	}
 }
 
-// fail ends the run with a violation. If Config.Judge names one judge, the others are not heard.
+// fail ends the run with a violation. If Config.Judge names one oracle, the others are not heard.
 func (j *judge) fail(oracle Oracle, format string, arguments ...any) {
 	if alone := j.world.config.Judge; alone == "" || alone == oracle {
 		fail(oracle, format, arguments...)

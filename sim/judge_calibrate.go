@@ -12,9 +12,9 @@ import (
 	"lockd/sim/internal/consensus"
 )
 
-// A judge that sees nothing passes everything. So before any run, the judges of locks, sessions, holders and histories
-// are shown correct cases, and the same cases with one thing wrong, and must tell them apart. The judges of consensus
-// and disks have tests.
+// An oracle that sees nothing passes everything. So before any run, the oracles of locks, sessions, holders and
+// histories are shown correct cases, and the same cases with one thing wrong, and must tell them apart. The oracles of
+// consensus and disks have tests.
 
 // calibrationCase is what happens, and the oracle that must fire.
 type calibrationCase struct {
@@ -23,7 +23,7 @@ type calibrationCase struct {
 	do     func()
 }
 
-// Calibrate tests the judges, and returns the first mistake of one of them.
+// Calibrate tests the oracles, and returns the first mistake of one of them.
 func Calibrate() error {
 	for _, e := range calibrationCases() {
 		if fired := judgeThatFires(e.do); fired != e.oracle {

@@ -7,7 +7,7 @@ import (
 	"lockd/schedule"
 )
 
-// checkToldGrant judges a grant at the moment at which the client learns of it.
+// checkToldGrant checks a grant at the moment at which the client learns of it.
 func (j *judge) checkToldGrant(w *worker, current lockfsm.Token) {
 	client := w.client
 	if current != w.token {
@@ -41,7 +41,7 @@ func (j *judge) noteWallClock(w *worker) {
 	j.wallClockGrants[w.name] = by
 }
 
-// checkSoleHolder judges that no other worker believes that it holds the worker's lock.
+// checkSoleHolder checks that no other worker believes that it holds the worker's lock.
 func (j *judge) checkSoleHolder(w *worker) {
 	client := w.client
 	for _, other := range j.world.clients {
@@ -70,7 +70,7 @@ func (c *client) mayBelieve(w *worker, ahead time.Duration) bool {
 	return left > 0 && left <= c.leaseTotals.since(ahead, c.clock.Behind(c.world.Now()), c.world.knobs.drift)
 }
 
-// checkReleaseNoticed judges whether a holder learns that somebody else has released its lock. The answer to the next
+// checkReleaseNoticed checks whether a holder learns that somebody else has released its lock. The answer to the next
 // renewal shows it. The calls that the session then makes may be lost or delayed, but not for a whole TTL in which the
 // session is renewed.
 func (j *judge) checkReleaseNoticed(c *client, renewal lockfsm.Result) {
@@ -89,7 +89,7 @@ func (j *judge) checkReleaseNoticed(c *client, renewal lockfsm.Result) {
 	}
 }
 
-// checkExpired judges the expiry of a session: its client must not believe any more that it holds locks.
+// checkExpired checks the expiry of a session: its client must not believe any more that it holds locks.
 func (j *judge) checkExpired(session lockfsm.SessionID) {
 	for _, c := range j.world.clients {
 		if c.session == nil || c.session.ID() != session {
@@ -103,7 +103,7 @@ func (j *judge) checkExpired(session lockfsm.SessionID) {
 	}
 }
 
-// checkWrite judges a write that the resource is about to accept.
+// checkWrite checks a write that the resource is about to accept.
 func (j *judge) checkWrite(r *register, d resourceCall) {
 	if d.token < r.mark {
 		j.fail(Fencing, "the resource takes token %d after token %d", d.token, r.mark)
@@ -113,7 +113,7 @@ func (j *judge) checkWrite(r *register, d resourceCall) {
 	}
 }
 
-// checkRenewed judges an answer that extends a client's lease: an entry in the log must say so, which was proposed
+// checkRenewed checks an answer that extends a client's lease: an entry in the log must say so, which was proposed
 // after the client asked.
 func (j *judge) checkRenewed(c *client, sent time.Duration) {
 	if id := c.session.ID(); j.model.notRenewedSince(id, sent) {

@@ -12,7 +12,7 @@ import (
 //
 //   - ahead: how much more cluster time the leaders have counted than the fastest clock allowed would have let them,
 //     summed over all members and steps (leaderClock.step);
-//   - behind: how far a client's clock has fallen behind the slowest clock allowed (clock.behind).
+//   - behind: how far a client's clock has fallen behind the slowest clock allowed (Clock.Behind).
 //
 // Both totals never fall, so their growth between two instants bounds what happened in any part of that time.
 

@@ -10,7 +10,7 @@ import (
 // every machine.
 const steps = 20_000_000
 
-// checkHistory judges the clients' history as a whole.
+// checkHistory checks the clients' history as a whole.
 func (j *judge) checkHistory(h *linearizability.History) {
 	if !slices.Contains([]Oracle{"", Linearizable, Sweep, Tokens, Fencing}, j.world.config.Judge) {
 		return

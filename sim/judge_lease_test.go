@@ -29,7 +29,7 @@ func TestLeasesHoldWithinTheBound(t *testing.T) {
 	require.Greater(t, hits[readAtFollower], uint64(200))
 }
 
-// With clocks beyond the limit reads by lease are stale, and the judge of the history notices.
+// With clocks beyond the limit reads by lease are stale, and the oracle of the history notices.
 func TestLeasesBreakBeyondTheBound(t *testing.T) {
 	t.Parallel()
 	config := leaseWorld(0, BeyondLeases)

@@ -96,7 +96,7 @@ func (l *lockJudge) compareRenewals(c lockfsm.Renew) {
 	}
 }
 
-// checkLimits judges the machine after an entry: the entry has done a bounded amount of work, and the state fits into
+// checkLimits checks the machine after an entry: the entry has done a bounded amount of work, and the state fits into
 // the memory of the members.
 func (l *lockJudge) checkLimits(step int) {
 	// An entry takes a step of waits, two of minimum times, and one each of an ended session's locks and answers.

@@ -5,7 +5,7 @@ import "fmt"
 // Oracle names a check. Each stands for one sentence that must hold in every run.
 type Oracle string
 
-// The judges.
+// The oracles.
 const (
 	Election     Oracle = "election-safety"     // a term has at most one leader
 	Completeness Oracle = "leader-completeness" // a new leader has every entry that was committed before
@@ -21,7 +21,7 @@ const (
 	Leasing    Oracle = "lease-safety" // promises of leases are kept, and nobody is elected while another leader has a lease
 	Durability Oracle = "durability"   // what was reported durable is there after a restart
 	Recovery   Oracle = "recovery"     // after any crash a member can read its own disk
-	// A scrub finds each rotten file that it reads, and the file is replaced.
+	// A scrub finds each corrupted file that it reads, and the file is replaced.
 	Scrubbing   Oracle = "scrub"
 	Assertion   Oracle = "assertion"        // the invariants that the product itself asserts hold
 	Tokens      Oracle = "token-order"      // tokens rise over all grants, in the log and as clients see them
@@ -38,7 +38,7 @@ const (
 	Bounded Oracle = "bounded"
 	Belief  Oracle = "belief" // no client believes in a lock that the servers have taken from it
 	Reply   Oracle = "reply"  // clients are told what the log decided, and nothing else
-	// The version in force never falls, and no log holds what its member's program can't read.
+	// The version in force never falls, and no log holds what its member's binary can't read.
 	InForce Oracle = "version-in-force"
 	// The resource accepts no lower token after a higher one, and no update is lost.
 	Fencing Oracle = "fenced-resource"

@@ -11,7 +11,7 @@ import (
 	"lockd/sim/internal/environment"
 )
 
-// The judges must pass correct cases, and name what is wrong in the others.
+// The oracles must pass correct cases, and name what is wrong in the others.
 func TestCalibration(t *testing.T) {
 	for _, e := range calibrationCases() {
 		require.Equal(t, e.oracle, judgeThatFires(e.do), e.what)

@@ -52,7 +52,7 @@ func (j *judge) contradiction(t *ticketClient, answer server.Holding) string {
 	return ""
 }
 
-// checkHoldRefused judges a refusal, after which a real client would give up.
+// checkHoldRefused checks a refusal, after which a real client would give up.
 func (j *judge) checkHoldRefused(t *ticketClient, answer server.Answer) {
 	result, decided := answer.(lockfsm.Result)
 	if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Invalid || decided && result.Status != lockfsm.Unsupported {
@@ -60,7 +60,7 @@ func (j *judge) checkHoldRefused(t *ticketClient, answer server.Answer) {
 	}
 }
 
-// checkTicketGrant judges a grant in the log: a ticket brings one at most.
+// checkTicketGrant checks a grant in the log: a ticket brings one at most.
 func (j *judge) checkTicketGrant(h *lockmodel.Holder) {
 	if !strings.HasPrefix(h.Owner, ticketOwner) {
 		return
@@ -71,7 +71,7 @@ func (j *judge) checkTicketGrant(h *lockmodel.Holder) {
 	j.tickets.grants[h.Session] = h.Token
 }
 
-// checkTicketGrantEnded judges that no client believes in a grant that the log has ended, unless somebody else has
+// checkTicketGrantEnded checks that no client believes in a grant that the log has ended, unless somebody else has
 // released it, or clock faults explain all that is left of the lease.
 func (j *judge) checkTicketGrantEnded(token lockfsm.Token) {
 	if !j.world.knobs.tickets || j.releasedElsewhere[token] != 0 {

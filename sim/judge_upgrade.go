@@ -7,7 +7,7 @@ import (
 	"lockd/sim/internal/consensus"
 )
 
-// checkReadable judges what is in a member's log, or about to be: its program can read it.
+// checkReadable checks what is in a member's log, or about to be: its binary can read it.
 func (j *judge) checkReadable(m *member, snapshot *raft.Snapshot, entries []raft.Entry) {
 	if snapshot != nil && lockfsm.SnapshotNeeds(snapshot.Data) > m.supports {
 		j.fail(InForce, "server %d, whose program supports version %d, has a snapshot at entry %d that needs version %d",
@@ -21,7 +21,7 @@ func (j *judge) checkReadable(m *member, snapshot *raft.Snapshot, entries []raft
 	}
 }
 
-// checkUpgradeProposed judges an Upgrade that a leader appends to its log: every member must lately have run a program
+// checkUpgradeProposed checks an Upgrade that a leader appends to its log: every member must lately have run a binary
 // that supports the version.
 func (j *judge) checkUpgradeProposed(m *member) {
 	node, record := m.server.Node(), &m.output.Record
@@ -39,7 +39,7 @@ func (j *judge) checkUpgradeProposed(m *member) {
 	}
 }
 
-// checkAllSupport judges that all members support a version, or did so no longer ago than a leader may rely on their
+// checkAllSupport checks that all members support a version, or did so no longer ago than a leader may rely on their
 // answers.
 func (j *judge) checkAllSupport(leader *member, to lockfsm.Version, by raft.Membership) {
 	_, since := j.world.consensus.LastLed(leader)

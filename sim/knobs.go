@@ -34,7 +34,7 @@ type knobs struct {
 	keepBytes           int
 	chunkPause          time.Duration
 	snapshotBytes       int
-	calls               int // most in flight at a server
+	calls               int // maximum in flight at a server
 	renewalDelay        time.Duration
 	leaderWait          time.Duration
 
@@ -70,7 +70,7 @@ type knobs struct {
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
 	step, drainWork int   // of the lock machine and of a server; zero: the default
-	budget          int64 // bytes of state that the smallest member has room for; zero: no limit
+	budget          int64 // bytes of state that the smallest member has memory for; zero: no limit
 }
 
 // drawKnobs draws what the profile leaves open.
@@ -231,7 +231,7 @@ func (k *knobs) drawMembers(d draw.Draws, nodes int) {
 }
 
 // handoverTime returns the mean time until a lock has passed from one client to the next: the release and the next
-// grant travel, a majority syncs the release, sometimes behind another sync, and the holder keeps the lock for a
+// grant travel, a majority syncs the release, sometimes after another fsync, and the holder keeps the lock for a
 // moment.
 func (k *knobs) handoverTime(members int) time.Duration {
 	return k.hold + 2*(k.MinDelay+k.ClientDelay) + 2*(k.MinDelay+k.MeanDelay) + 2*k.SyncTime + 4*k.farthest(members) + 2*slices.Max(k.flush[:])

@@ -10,14 +10,14 @@ import (
 )
 
 // Distant members and slow disks. In most runs the members are near each other and their disks are fast, except for
-// faults. Here a message between two regions always takes up to 300 ms, and each sync up to 200 ms. Nothing is wrong
+// faults. Here a message between two regions always takes up to 300 ms, and each fsync up to 200 ms. Nothing is wrong
 // with such a cluster, and it must work.
 
 // topology holds the fixed delays between members, and of their disks. Zero: no fixed delay between members, and a disk
 // as in most runs.
 type topology struct {
 	distance environment.Distances
-	flush    [environment.MaxMembers]time.Duration // about how long a sync takes
+	flush    [environment.MaxMembers]time.Duration // about how long an fsync takes
 }
 
 // spreadRegions draws where the members are, and how fast their disks are. In half of the runs the disks are always
@@ -76,7 +76,7 @@ func drawDistances(d draw.Draws) (distance environment.Distances) {
 	return distance
 }
 
-// drawDisks draws how long syncs take: the same on all members, or much longer on one of them.
+// drawDisks draws how long fsyncs take: the same on all members, or much longer on one of them.
 func drawDisks(d draw.Draws) (flush [environment.MaxMembers]time.Duration) {
 	usual, slow, alone := draw.Pick[time.Duration](d, 5, 20, 50, 75, 100, 200)*millisecond, draw.Pick[time.Duration](d, 50, 100, 200)*millisecond, d.Below(9)
 	for i := range flush {
@@ -88,7 +88,7 @@ func drawDisks(d draw.Draws) (flush [environment.MaxMembers]time.Duration) {
 	return flush
 }
 
-// tellPlaces traces the distances and the sync times, where they are unusual.
+// tellPlaces traces the distances and the fsync times, where they are unusual.
 func (w *world) tellPlaces() {
 	k := &w.knobs
 	for _, m := range w.members {

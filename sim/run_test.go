@@ -27,7 +27,7 @@ func TestWorldsPass(t *testing.T) {
 	t.Parallel()
 	var grants uint64
 	var faults [schedule.Faults]Count
-	// A write is torn in one world of two hundred.
+	// A write is torn in one run of two hundred.
 	for seed := uint64(0); seed < 500 || seed < 3000 && len(unseen(faults)) > 0; seed++ {
 		config := small(seed)
 		if seed%10 == 9 {

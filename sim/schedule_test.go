@@ -60,7 +60,7 @@ func TestRemovingAFaultMovesNoOther(t *testing.T) {
 	require.NotZero(t, compared)
 }
 
-// A change of the membership may be written into a world whose seed has none. The members that are left must heal.
+// A change of the membership may be written into a run whose seed has none. The members that are left must heal.
 func TestAnAddedChangeOfMembersHeals(t *testing.T) {
 	change := schedule.Strike{Fault: schedule.Members, Number: 1, At: schedule.Duration(1500 * millisecond)}
 	for seed := range uint64(4) {

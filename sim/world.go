@@ -44,7 +44,7 @@ type world struct {
 	probeGrants uint64 // grants of the probe lock, after the healing
 }
 
-// Run runs a world from its seed, and judges it.
+// Run carries out the run that a Config describes, and checks it.
 func Run(config Config) (report Report) {
 	report.Seed = config.Seed
 	if err := config.check(); err != nil {

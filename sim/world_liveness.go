@@ -9,7 +9,7 @@ import (
 
 // livenessTimeout is the time within which every client must be served after the healing. It covers the longest lease,
 // an election, and two turns at a lock for each worker: a worker may first have to get the lock that it queued for
-// before the healing, and then the probe lock. Only a thousand clients in a slow world need more than 90 seconds.
+// before the healing, and then the probe lock. Only a thousand clients in a slow run need more than 90 seconds.
 func (w *world) livenessTimeout() time.Duration {
 	turns := time.Duration(2 * w.workers())
 	return max(90*second, time.Minute+(turns*w.knobs.handoverTime(len(w.members))).Round(second))

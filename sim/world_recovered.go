@@ -27,8 +27,8 @@ type predecessorState struct {
 // runs.
 const predecessorTime = 4 * second
 
-// runPredecessor runs another cluster, with faults and judges of its own, until all its servers but one are lost. It is
-// a function of the seed alone, so that shrinking a schedule does not change it.
+// runPredecessor runs another cluster, with faults and oracles of its own, until all its servers but one are lost. It
+// is a function of the seed alone, so that shrinking a schedule does not change it.
 func runPredecessor(config Config) predecessorState {
 	luck := draw.New(config.Seed, "succession")
 	w := newPredecessor(config, luck.Uint64())
@@ -37,7 +37,7 @@ func runPredecessor(config Config) predecessorState {
 	for {
 		survivor := w.members[luck.Below(len(w.members))]
 		survivor.Disk().Crash()
-		survivor.Disk().SetCapacity(0) // the mark needs room
+		survivor.Disk().SetCapacity(0) // the mark needs free space
 		if epoch, granted, found := recoverFrom(survivor, luck); found {
 			w.Tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
 			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.Hash(), longestTTL: w.judge.model.longestTTL()}
@@ -100,7 +100,7 @@ func (l *lockJudge) longestTTL() (longest time.Duration) {
 	return longest
 }
 
-// checkOldLeasesOver judges a grant of a cluster that holds its grants back: no lease of the lost one runs any more.
+// checkOldLeasesOver checks a grant of a cluster that holds its grants back: no lease of the lost one runs any more.
 func (j *judge) checkOldLeasesOver(token lockfsm.Token) {
 	if w := j.world; w.formerLease > 0 && w.Now() < earliestExpiry(0, w.formerLease, j.clusterAhead, w.knobs.drift) {
 		j.fail(Belief, "token %d is granted %v after the recovery, and a lease of the lost cluster lasts %v", token, w.Now(), w.formerLease)

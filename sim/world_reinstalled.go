@@ -43,7 +43,7 @@ func (w *world) firstMachine() *lockfsm.Machine {
 	return machine
 }
 
-// checkOpened judges the number of a new session.
+// checkOpened checks the number of a new session.
 func (j *judge) checkOpened(id lockfsm.SessionID) {
 	if slices.Contains(j.world.formerSessions, id) {
 		j.fail(Belief, "session %d is opened, and a client of the wiped cluster still renews a session of that number", id)

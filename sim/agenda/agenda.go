@@ -1,4 +1,4 @@
-// Package agenda holds what is still to happen in a simulated world, soonest first.
+// Package agenda holds what is still to happen in a simulation, soonest first.
 package agenda
 
 import (

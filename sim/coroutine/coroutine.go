@@ -1,4 +1,4 @@
-// Package coroutine runs sequential code in a simulated world. The world and its coroutines take turns, so Go's
+// Package coroutine runs sequential code in a simulation. The simulation and its coroutines take turns, so Go's
 // scheduler decides nothing.
 package coroutine
 
@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 )
 
-// Coroutine is a program that runs only while its world waits for it.
+// Coroutine is a program that runs only while its simulation waits for it.
 type Coroutine struct {
 	next  func() (struct{}, bool)
 	stop  func()
@@ -19,7 +19,7 @@ type Coroutine struct {
 // stopped is the panic that unwinds a program after Stop.
 type stopped struct{}
 
-// New returns a coroutine that has not begun. A panic of the program reaches the world as a text with its stack.
+// New returns a coroutine that has not begun. A panic of the program reaches the simulation as a text with its stack.
 func New(program func()) *Coroutine {
 	c := &Coroutine{}
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
@@ -37,7 +37,7 @@ func New(program func()) *Coroutine {
 // Start runs the program up to its first Wait.
 func (c *Coroutine) Start() { c.next() }
 
-// Wait is called by the program. Plan hands wake to future events of the world, and the program goes on inside the
+// Wait is called by the program. Plan hands wake to future events of the simulation, and the program goes on inside the
 // first one that calls it. Later calls of wake do nothing.
 func (c *Coroutine) Wait(plan func(wake func())) {
 	turn := c.turn
@@ -52,5 +52,5 @@ func (c *Coroutine) Wait(plan func(wake func())) {
 	}
 }
 
-// Stop ends the program where it waits. The world must stop each coroutine that has not ended by itself.
+// Stop ends the program where it waits. The simulation must stop each coroutine that has not ended by itself.
 func (c *Coroutine) Stop() { c.stop() }

@@ -42,7 +42,7 @@ type Disk struct {
 	process     int  // counts processes: the handles of earlier ones are closed
 	locked      bool // by the running process
 	capacity    int64
-	copyOnWrite bool // overwriting takes room, too
+	copyOnWrite bool // overwriting takes space, too
 
 	created     uint64
 	operations  int
@@ -51,7 +51,7 @@ type Disk struct {
 	haltAtTear  bool
 	haltAtName  bool
 	failWrite   int        // how many writes until one fails; zero: none does
-	failSync    int        // the same for syncs
+	failSync    int        // the same for fsyncs
 	misdirect   *rand.Rand // decides which write goes where; nil: no write is misdirected
 	misdirected []string   // files with a misdirected write
 }
@@ -73,21 +73,21 @@ func (d *Disk) Operations() int { return d.operations }
 // FailAt makes the operation of that number (the first is 1) fail with ErrFault.
 func (d *Disk) FailAt(operation int) { d.failAt = operation }
 
-// HaltAt makes the operation of that number and all later ones fail, as if the process had ended just before it. Kill
+// HaltAt makes the operation of that number and all later ones fail, as if the process had exited just before it. Kill
 // or Crash follows.
 func (d *Disk) HaltAt(operation int) { d.haltAt = operation }
 
-// HaltAtTear halts before the next sync of a write that changes several sectors, since a power loss may tear it.
+// HaltAtTear halts before the next fsync of a write that changes several sectors, since a power loss may tear it.
 func (d *Disk) HaltAtTear() { d.haltAtTear = true }
 
-// HaltAtName halts before the next sync of a directory that has changed, since a power loss may undo the changes.
+// HaltAtName halts before the next fsync of a directory that has changed, since a power loss may undo the changes.
 func (d *Disk) HaltAtName() { d.haltAtName = true }
 
 // SetCapacity limits the total size of all files, in bytes; zero: no limit.
 func (d *Disk) SetCapacity(bytes int64) { d.capacity = bytes }
 
 // CopyOnWrite sets whether the file system copies on write. If it does, reserved space can't be relied on: while the
-// disk is full, any write, sync or removal may fail.
+// disk is full, any write, fsync or removal may fail.
 func (d *Disk) CopyOnWrite(copies bool) { d.copyOnWrite = copies }
 
 // Used returns the total size of all files, in bytes.
@@ -99,7 +99,7 @@ func (d *Disk) Used() int64 {
 	return used
 }
 
-// Kill ends the process. Everything that it wrote stays readable, synced or not.
+// Kill stops the process. Everything that it wrote stays readable, synced or not.
 func (d *Disk) Kill() {
 	d.process++
 	d.locked = false
@@ -130,7 +130,7 @@ func (d *Disk) begin(operation, name string) error {
 	return nil
 }
 
-// fails counts a write or a sync, and reports whether it is the one that must fail.
+// fails counts a write or an fsync, and reports whether it is the one that must fail.
 func (d *Disk) fails(operation string) bool {
 	left := &d.failWrite
 	switch operation {

@@ -18,7 +18,7 @@ const sectors = 6
 
 func newDisk(seed uint64) *disk.Disk { return disk.New(rand.New(rand.NewPCG(seed, 0))) }
 
-// fill returns so many sectors of one letter.
+// fill returns whole sectors of one letter.
 func fill(letter string, count int) []byte {
 	return bytes.Repeat([]byte(letter), count*disk.SectorSize)
 }

@@ -13,21 +13,21 @@
 // content in between. A file that grew may have its old length. Each change of the directory that was not synced may
 // or may not have happened. LosePower is told which of these faults may come about, and returns what was lost.
 //
-// Kill ends the process alone. The cache stays, so the next process can read everything that was written, synced or
+// Kill stops the process alone. The cache stays, so the next process can read everything that was written, synced or
 // not.
 //
 // # What can fail
 //
 // Operations that change or sync something are counted. FailAt makes one of them fail; FailWrite and FailSync do so
-// with a write or a sync. HaltAt stops the process just before an operation. A failed write may have changed a part of
-// its range. A failed sync may have written any of the sectors, and marks all of them as clean: reads still see the new
-// content, but a later successful sync does not write it. SetCapacity makes the disk full. With CopyOnWrite a full disk
-// also rejects writes to space that was reserved.
+// with a write or an fsync. HaltAt stops the process just before an operation. A failed write may have changed a part
+// of its range. A failed fsync may have written any of the sectors, and marks all of them as clean: reads still see the
+// new content, but a later successful fsync does not write it. SetCapacity makes the disk full. With CopyOnWrite a full
+// disk also rejects writes to space that was reserved.
 //
 // # What can be destroyed
 //
 // FlipBit and Blank simulate bit rot: they change the platter and the cache. Misdirect sends a write to another place
-// of its file: the sync succeeds and reads are answered from the cache, but the platter is wrong in both places. Wipe
+// of its file: the fsync succeeds and reads are answered from the cache, but the platter is wrong in both places. Wipe
 // leaves an empty disk.
 //
 // # What is absent

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// FailWrite makes a write fail: number 1 is the next one. If the process ends first, no write fails.
+// FailWrite makes a write fail: number 1 is the next one. If the process exits first, no write fails.
 func (d *Disk) FailWrite(number int) { d.failWrite = number }
 
-// FailSync makes a sync fail, of a file or the directory, as FailWrite does with a write.
+// FailSync makes an fsync fail, of a file or the directory, as FailWrite does with a write.
 func (d *Disk) FailSync(number int) { d.failSync = number }
 
-// Misdirect makes the drive put one of the next writes to another place of its file when it is synced. The sync
+// Misdirect makes the drive put one of the next writes to another place of its file when it is synced. The fsync
 // succeeds, and reads see the right content until power is lost: only the platter is wrong, in both places. The source
 // decides which write goes where.
 func (d *Disk) Misdirect(source *rand.Rand) { d.misdirect = source }
@@ -93,7 +93,7 @@ func (d *Disk) Blank(name string, sector int64) {
 	d.names[name].rot(sector*SectorSize, func(b []byte) { clear(b[:min(SectorSize, len(b))]) })
 }
 
-// Wipe ends the process, and replaces the disk by an empty one.
+// Wipe stops the process, and replaces the disk by an empty one.
 func (d *Disk) Wipe() {
 	d.Kill()
 	d.names, d.stable, d.changes, d.misdirected = map[string]*content{}, map[string]*content{}, nil, nil

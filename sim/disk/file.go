@@ -19,13 +19,13 @@ type content struct {
 	number uint64 // unique to the file
 	cache  []byte // what reads see
 	stable []byte // what is on the platter; never longer than cache
-	// dirty are the sectors written since the last sync, in the order of the first write.
+	// dirty are the sectors written since the last fsync, in the order of the first write.
 	dirty     []int64
-	writer    []uint32 // by sector: the last write to it, counted since the last sync; zero: the sector is not dirty
-	writes    uint32   // since the last sync
+	writer    []uint32 // by sector: the last write to it, counted since the last fsync; zero: the sector is not dirty
+	writes    uint32   // since the last fsync
 	flips     []int64  // flipped bits that were not overwritten since, oldest first
 	misplaced []int64  // sectors to which a misdirected write went
-	open      int      // handles that were not closed, also of processes that have ended
+	open      int      // handles that were not closed, also of processes that have exited
 }
 
 // grow makes the cached file at least that long.
@@ -214,8 +214,8 @@ func (d *Disk) checkRoom(bytes int64) error {
 	return nil
 }
 
-// checkCopyRoom returns ErrDiskFull, half of the time, if the file system copies on write and has no room for a copy of
-// that many bytes.
+// checkCopyRoom returns ErrDiskFull, half of the time, if the file system copies on write and has no free space for a
+// copy of that many bytes.
 func (d *Disk) checkCopyRoom(bytes int64) error {
 	if d.copyOnWrite && d.checkRoom(bytes) != nil && d.chance() {
 		return wal.ErrDiskFull
@@ -236,7 +236,7 @@ func (h *handle) Allocate(size int64) error {
 	return nil
 }
 
-// Uncache makes reads see the platter. That shows misdirected writes, and what a failed sync did not keep.
+// Uncache makes reads see the platter. That shows misdirected writes, and what a failed fsync did not keep.
 func (h *handle) Uncache(offset, length int64) error {
 	if err := h.usable(); err != nil {
 		return err

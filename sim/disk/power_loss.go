@@ -24,10 +24,10 @@ type PowerDamage struct {
 	Names   int // that differ from what the process had left
 }
 
-// Crash ends the process by a power loss with AllPowerFaults.
+// Crash stops the process by a power loss with AllPowerFaults.
 func (d *Disk) Crash() { d.LosePower(AllPowerFaults) }
 
-// LosePower ends the process by a power loss.
+// LosePower stops the process by a power loss.
 func (d *Disk) LosePower(may PowerFaults) (damage PowerDamage) {
 	d.Kill()
 	for _, change := range d.changes {

@@ -38,7 +38,7 @@ func (d Draws) Between(low, high time.Duration) time.Duration {
 	return low + time.Duration(d.Below(int(high-low)+1))
 }
 
-// Chance is true in so many of a million draws.
+// Chance returns true with the given probability, in parts of a Million.
 func (d Draws) Chance(parts int) bool { return d.Below(Million) < parts }
 
 // Exponential draws a duration with about this mean: most are shorter, and a few are many times as long.

@@ -144,7 +144,7 @@ func (l *quorumLock) giveBack(p *process, mine record) {
 	}
 }
 
-// blockedLock is the judge. It knows which replicas accepted which record. If a quorum accepted the claim of the
+// blockedLock is the oracle. It knows which replicas accepted which record. If a quorum accepted the claim of the
 // machine that died, the lock has a dead holder, which is not counted here. If fewer did, no worker ever held the lock.
 type blockedLock struct {
 	taken map[record][]string

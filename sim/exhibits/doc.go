@@ -2,7 +2,7 @@
 //
 // All of these designs are in use, look right, and work while nothing goes wrong. Each is implemented here as well as
 // its idea allows: clients count their leases from before they asked, check the clock once more before they write, and
-// take back what they left half done. Without its fault a design passed its judge with every seed that was tried. With
+// take back what they left half done. Without its fault a design passed its oracle with every seed that was tried. With
 // the fault it fails for some seeds; Exhibit.Breaks says for how many of a thousand. For the other seeds the fault does
 // no harm, which is why such designs stay in use.
 //
@@ -24,7 +24,7 @@
 // a guard it compares fencing tokens. The bucket (stage_bucket.go) compares none, like S3: video-queue and s3-document
 // are run a second time with the production code of fence/objectfence in front of it.
 //
-// The judges know what no machine on the stage does: the true time, which worker believes that it holds the lock, and
+// The oracles know what no machine on the stage does: the true time, which worker believes that it holds the lock, and
 // which version a write was made from. They detect the harm where it happens:
 //
 //	lost update               a write replaced a version that its writer had never read
@@ -36,7 +36,7 @@
 // # The twins
 //
 // Each exhibit is compared with lockd under the same faults (twin.go): the real servers, logs and clients, in the
-// simulation of package sim with all its judges. lockd must pass, and the twin proves that the faults (twin_faults.go)
+// simulation of package sim with all its oracles. lockd must pass, and the twin proves that the faults (twin_faults.go)
 // made a difference: holders were paused until they lost their lock, leaders failed, old tokens were refused. A run has
 // hundreds of grants, of which the story (twin_story.go) keeps those that the faults concern.
 //

@@ -2,7 +2,7 @@ package exhibits
 
 import "time"
 
-// Harm is the kind of damage that a judge of an exhibit finds.
+// Harm is the kind of damage that an oracle of an exhibit finds.
 type Harm string
 
 // The kinds of harm.

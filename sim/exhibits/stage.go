@@ -12,7 +12,7 @@ import (
 type Tell func(at time.Duration, sentence string)
 
 // stage is the simulation of one run: machines, the messages between them, and future events. It is a function of the
-// seed. Only the stage and its judges know the true time; machines have clocks of their own.
+// seed. Only the stage and its oracles know the true time; machines have clocks of their own.
 type stage struct {
 	seed   uint64
 	faults bool // whether the fault of the exhibit comes about
@@ -38,7 +38,7 @@ func newStage(seed uint64, faults, mended bool, tell Tell) *stage {
 // after plans an event that belongs to no machine.
 func (s *stage) after(wait time.Duration, happens func()) { s.agenda.Add(s.now+wait, happens) }
 
-// perform handles events up to an instant, or until a judge has seen harm.
+// perform handles events up to an instant, or until an oracle has seen harm.
 func (s *stage) perform(end time.Duration) {
 	for s.outcome.Harm == None {
 		at, more := s.agenda.Next()
@@ -65,7 +65,7 @@ func (s *stage) say(format string, arguments ...any) {
 	}
 }
 
-// harm records what a judge has found. Only the first finding counts.
+// harm records what an oracle has found. Only the first finding counts.
 func (s *stage) harm(h Harm, format string, arguments ...any) {
 	if s.outcome.Harm != None {
 		return
@@ -80,7 +80,7 @@ type heldLock struct {
 	until time.Duration
 }
 
-// checkSoleHolder judges mutual exclusion: no worker may begin to hold a lock that another one still holds.
+// checkSoleHolder checks mutual exclusion: no worker may begin to hold a lock that another one still holds.
 func (s *stage) checkSoleHolder(who string, lasts time.Duration) {
 	if b := s.belief; b.who != "" && b.who != who && s.now < b.until {
 		s.harm(TwoHolders, "%s is granted the lock while %s holds it, who has not given it back, and whose time is not over",

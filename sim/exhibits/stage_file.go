@@ -27,7 +27,7 @@ func (f *file) admits(token uint64) bool {
 	return true
 }
 
-// write replaces the file. The judge of lost updates checks that the writer has read the version that is replaced.
+// write replaces the file. The oracle of lost updates checks that the writer has read the version that is replaced.
 func (f *file) write(who string, d draft) {
 	f.say("the file takes what %s made of version %d: that is version %d now", who, d.base, f.version+1)
 	if d.base != f.version {

@@ -1,7 +1,7 @@
 // Package objectstore runs the production code of fence/objectfence against a simulated store like S3. It is the
 // profile "objects" of chaos, with the Config, the Report and the schedules of package sim.
 //
-// # The world
+// # A run
 //
 // Clients (client.go) take a lock, and call a guard (client_calls.go): they read, write and delete small and large
 // documents, clean up blobs, and create results. They never look at their lease, and now and then two of them use one
@@ -22,7 +22,7 @@
 //
 // When the last request has arrived, one more holder must be able to read and write each object.
 //
-// # Judges
+// # Oracles
 //
 // The judge (judge.go) sees each call of a guard begin and return, and the document after each request that the store
 // carries out. It knows which call sent the request, and nothing of marks or nonces. It also sees when each request is

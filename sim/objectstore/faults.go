@@ -11,7 +11,7 @@ import (
 	"lockd/sim/draw"
 )
 
-// The faults of this world. Accidents hit messages, and attacks hit clients.
+// The faults of this simulation. Accidents hit messages, and attacks hit clients.
 var (
 	accidents = []schedule.Fault{schedule.Loss, schedule.Straggler, schedule.LateDemand}
 	attacks   = []schedule.Fault{schedule.ClientPause, schedule.ClientCrash}

@@ -69,7 +69,7 @@ type history struct {
 
 // judge checks the guarantees of package objectfence. It keeps the first violation.
 type judge struct {
-	only    sim.Oracle // if not empty, none of the other judges fires
+	only    sim.Oracle // if not empty, none of the other oracles fires
 	clock   int        // counts the beginnings and returns of calls
 	objects map[string]*history
 

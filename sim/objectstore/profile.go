@@ -10,14 +10,14 @@ import (
 	"lockd/sim"
 )
 
-// Profile names this world among the profiles of chaos.
+// Profile names this simulation among the profiles of chaos.
 var Profile = sim.Profile{
 	Name:    "objects",
 	Summary: "no cluster: the guard of fence/objectfence, on a store whose requests are lost, throttled, overtaken, or late by minutes",
 	Members: 1, Clients: 4, Duration: 3 * time.Minute,
 }
 
-// Check returns an error if a Config asks for something that only the worlds of package sim have.
+// Check returns an error if a Config asks for something that only the runs of package sim have.
 func Check(c sim.Config) error {
 	switch {
 	case c.Members != 1:

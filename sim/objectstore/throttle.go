@@ -16,7 +16,7 @@ var (
 
 // throttle limits the requests that the store serves. Its traits follow from the seed, and are no faults of a schedule.
 type throttle struct {
-	// keyInterval is the least time between two writes of a key, as on Cloudflare R2. It holds after the faults, and
+	// keyInterval is the minimum time between two writes of a key, as on Cloudflare R2. It holds after the faults, and
 	// for a third of their time: together with them it lets so few writes through that a run could have none.
 	keyInterval         time.Duration
 	limitFrom, duration time.Duration

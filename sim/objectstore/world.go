@@ -31,7 +31,7 @@ type world struct {
 	scheduled map[accident]bool
 }
 
-// Run runs a world from its seed, and judges it. It panics if the Config does not pass Check.
+// Run carries out the run that a Config describes, and checks it. It panics if the Config does not pass Check.
 func Run(config sim.Config) (report sim.Report) {
 	if err := Check(config); err != nil {
 		panic(err)
@@ -73,7 +73,7 @@ func newWorld(config sim.Config) *world {
 // instant, and those after that end. More of them mean a call that repeats its requests for ever.
 const maxIdleEvents = 20_000
 
-// drain handles events until there are none. It returns false if a judge or the Config ends the run before.
+// drain handles events until there are none. It returns false if an oracle or the Config ends the run before.
 func (w *world) drain() bool {
 	idle := 0
 	for w.judge.fired == "" && (w.config.Until == 0 || w.report.Events < w.config.Until) {

@@ -7,7 +7,7 @@ import (
 	"lockd/wal"
 )
 
-// diskFailed ends a process whose disk has failed. Nothing is retried; the next process begins with what it can read.
+// diskFailed stops a process whose disk has failed. Nothing is retried; the next process begins with what it can read.
 func (m *Member) diskFailed(fault *disk.FaultError) {
 	kind := schedule.WriteError
 	if fault.Operation == "sync" {
@@ -47,7 +47,7 @@ func (m *Member) stayOut(why string) {
 	m.env.Tell("server %d stays out: %s", m.id, why)
 }
 
-// checkDamage judges a process that goes on although something on its disk is damaged.
+// checkDamage checks a process that goes on although something on its disk is damaged.
 func (m *Member) checkDamage(recovered *wal.Recovered) {
 	damage := recovered.Damaged
 	if !m.explainsDamage(damage.File) {

@@ -13,8 +13,8 @@ import (
 )
 
 // There are three sorts of disk faults. A power loss may take what was never synced; that happens to every member. A
-// write or a sync may fail, or find the disk full; then the process ends or waits, and nothing durable is lost. But bit
-// rot, a misdirected write and a replaced disk destroy durable data. A cluster survives that on a minority of its
+// write or an fsync may fail, or find the disk full; then the process exits or waits, and nothing durable is lost. But
+// bit rot, a misdirected write and a replaced disk destroy durable data. A cluster survives that on a minority of its
 // members, as long as none of them returns without what it had promised. So a run draws beforehand which members it may
 // happen to (the fault atlas). A member whose damage can't be repaired from the others stays out for the rest of the
 // run.
@@ -35,8 +35,8 @@ type storage struct {
 	recordLacksRoom  bool          // for the first record in the queue
 	commitLacksRoom  bool          // for records that the log has taken: it writes them again later
 	durable          uint64        // sequence of the last durable record
-	syncEnds         time.Duration // when the running sync ends
-	retryRoomAt      time.Duration // when a full disk is asked for room again; zero: it has room
+	syncEnds         time.Duration // when the running fsync ends
+	retryRoomAt      time.Duration // when a full disk is asked for free space again; zero: it has free space
 	appendedSequence uint64        // sequence of the last record given to the log
 	released         raft.Index    // the log may drop entries up to here
 	releasing        raft.Index    // the same, for the running batch
@@ -143,7 +143,7 @@ func (m *Member) FailWrite(d draw.Draws) bool {
 	return true
 }
 
-// FailSync makes one of the next syncs fail.
+// FailSync makes one of the next fsyncs fail.
 func (m *Member) FailSync(d draw.Draws) bool {
 	if !m.Running() {
 		return false
@@ -152,7 +152,7 @@ func (m *Member) FailSync(d draw.Draws) bool {
 	return true
 }
 
-// Fill leaves the disk little room, or none, for a while.
+// Fill leaves the disk little free space, or none, for a while.
 func (m *Member) Fill(f schedule.Fault, lasts time.Duration, d draw.Draws) bool {
 	segment := int(m.tuning.SegmentBytes)
 	room := draw.Pick(d, 0, d.Below(segment), d.Below(4*segment))
@@ -190,14 +190,15 @@ func (m *Member) CrashDisk() {
 	m.secondPowerLoss = m.disk.CutPower()
 }
 
-// haltBatch stops the disk in the middle of a batch: before its write, or most often between the write and the sync, or
-// when everything is durable and no process knows it.
+// haltBatch stops the disk in the middle of a batch: before its write, or most often between the write and the fsync,
+// or when everything is durable and no process knows it.
 func (m *Member) haltBatch() {
 	m.disk.HaltAt(m.disk.Operations() + draw.Pick(m.processDraws, 1, 2, 2, 2, 3))
 	_ = m.log.Sync() // it always fails, with disk.ErrHalted
 }
 
-// ReplaceDisk gives a new, empty disk to a node that does not belong to the cluster, so that it can join as another one.
+// ReplaceDisk gives a new, empty disk to a node that does not belong to the cluster, so that it can join as another
+// one.
 func (m *Member) ReplaceDisk() {
 	m.disk.Wipe()
 	m.rottenFiles = nil

@@ -38,7 +38,7 @@ func (m *Member) form(first raft.Snapshot) {
 	must(log.Close())
 }
 
-// joinsLater reports whether the member's disk was not there when the cluster was formed.
+// joinsLater reports whether the member's disk was not there when the cluster was bootstrapped.
 func (m *Member) joinsLater() bool { return m.place >= m.cluster.initial || m.replacements > 0 }
 
 // Start begins a process, which recovers what the last one left on the disk.
@@ -83,7 +83,7 @@ func (m *Member) Start() {
 	m.SetTimer()
 }
 
-// openFailed ends a process that could not open its log.
+// openFailed stops a process that could not open its log.
 func (m *Member) openFailed(err error) {
 	var damage *wal.DamageError
 	switch {
@@ -97,7 +97,7 @@ func (m *Member) openFailed(err error) {
 	}
 }
 
-// usualSync returns the shortest time of a sync, and the mean of what is added to it.
+// usualSync returns the shortest time of an fsync, and the mean of what is added to it.
 func (m *Member) usualSync() (least, longer time.Duration) {
 	if flush := m.cluster.config.Flush[m.place]; flush != 0 {
 		return flush + m.syncSway(flush/8), flush / 50
@@ -143,8 +143,8 @@ func (m *Member) persist(record raft.Record) {
 	}
 }
 
-// write appends all queued records for which there is room. One sync makes them durable together. The log is driven in
-// the same order as in a real node (daemon/disk.go).
+// write appends all queued records for which there is free space. One fsync makes them durable together. The log is
+// driven in the same order as in a real node (daemon/disk.go).
 func (m *Member) write() {
 	if m.commitLacksRoom {
 		return
@@ -214,7 +214,7 @@ func (m *Member) append() (votes bool) {
 	return votes
 }
 
-// synced handles the event at which the disk has synced, or at which a full disk is asked for room again.
+// synced handles the event at which the disk has synced, or at which a full disk is asked for free space again.
 func (m *Member) synced() {
 	m.disk.RestoreSpace()
 	if m.writing && m.env.Now() >= m.syncEnds {
@@ -270,10 +270,10 @@ func (m *Member) endBatch() {
 	}
 }
 
-// RoomInterval is how often a full disk is asked for room again, as in a real node.
+// RoomInterval is how often a full disk is asked for free space again, as in a real node.
 const RoomInterval = 100 * time.Millisecond
 
-// noteRoom tells the server when its disk becomes full, and when there is room again.
+// noteRoom tells the server when its disk becomes full, and when there is free space again.
 func (m *Member) noteRoom(full bool) {
 	if full && m.retryRoomAt == 0 {
 		m.retryRoomAt = m.env.Now() + RoomInterval
@@ -292,7 +292,7 @@ func (m *Member) noteRoom(full bool) {
 	m.Step(raft.Room{Full: full})
 }
 
-// retryRoom asks a full disk for room.
+// retryRoom asks a full disk for free space.
 func (m *Member) retryRoom() {
 	m.retryRoomAt = 0
 	if m.commitLacksRoom {
@@ -346,7 +346,7 @@ func (m *Member) survives(err error) bool {
 }
 
 // HaltSoon makes the disk stop the process before one of its next operations, or between a write that may be torn and
-// its sync.
+// its fsync.
 func (m *Member) HaltSoon(within int) {
 	switch at := m.processDraws.Below(within); m.processDraws.Below(4) {
 	case 0:
@@ -358,8 +358,8 @@ func (m *Member) HaltSoon(within int) {
 	}
 }
 
-// haltedInWrite ends a process that its disk has stopped during an operation. Half of these ends are power losses, and
-// all of them if a second power loss was planned.
+// haltedInWrite stops a process that its disk has stopped during an operation. Half of these stops are power losses,
+// and all of them if a second power loss was planned.
 func (m *Member) haltedInWrite() {
 	if m.secondPowerLoss > 0 {
 		m.env.Tell("server %d loses power again, soon after it came back", m.id)

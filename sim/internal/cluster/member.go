@@ -173,8 +173,8 @@ func (m *Member) receiveMessage(e environment.Event) {
 	}
 }
 
-// Step hands one input to the service. The service is drained after a drawn number of inputs, or when none has come for a
-// while.
+// Step hands one input to the service. The service is drained after a drawn number of inputs, or when none has come for
+// a while.
 func (m *Member) Step(input any) {
 	m.inputs++
 	m.service.Input(input)
@@ -204,7 +204,7 @@ func (m *Member) drain() {
 	m.cluster.judge.AfterDrain(m, &m.output.Record)
 	m.persist(m.output.Record)
 	if !m.Running() {
-		return // the process ended during a write
+		return // the process exited during a write
 	}
 	for _, envelope := range m.output.Send {
 		m.cluster.judge.CheckSent(m, envelope)
@@ -286,14 +286,14 @@ func (m *Member) Resume() {
 	}
 }
 
-// Kill ends the process alone: what it has written stays readable, and its machine closes its connections.
+// Kill stops the process alone: what it has written stays readable, and its machine closes its connections.
 func (m *Member) Kill(back time.Duration) {
 	m.disk.Kill()
 	m.StopProcess(back)
 	m.env.Network.AnnounceExit(m.place)
 }
 
-// StopProcess ends the process, and starts the next one later.
+// StopProcess stops the process, and starts the next one later.
 func (m *Member) StopProcess(back time.Duration) {
 	m.service.Exited()
 	m.node, m.log, m.output, m.snapshot, m.scrubber = nil, nil, Output{}, nil, scrubber{}

@@ -11,9 +11,10 @@ import (
 	"lockd/wal"
 )
 
-// A running member reads its files at rest again (wal.Scrub), and replaces rotten ones before a restart reads them. The
-// simulated disk knows which bits were flipped, so three things can be checked: no intact file is called damaged; a
-// file that was rotten when a pass began is found by its end, or gone; and a file that is called replaced was replaced.
+// A running member reads its files at rest again (wal.Scrub), and replaces corrupted ones before a restart reads them.
+// The simulated disk knows which bits were flipped, so three things can be checked: no intact file is called damaged; a
+// file that was corrupted when a pass began is found by its end, or gone; and a file that is called replaced was
+// replaced.
 
 // scrubPortion is how many bytes are read at an instant, at least.
 const scrubPortion = 64 << 10
@@ -21,18 +22,18 @@ const scrubPortion = 64 << 10
 // replaceTime is how long a healed member may take to replace a damaged file, once it has applied all entries in it.
 const replaceTime = 10 * time.Second
 
-// scrubber is a process's search for rot.
+// scrubber is a process's search for corruption at rest.
 type scrubber struct {
 	scrub      *wal.Scrub
-	mustFind   []rottenFile // files at rest that were rotten when the pass began
+	mustFind   []rottenFile // files at rest that were corrupted when the pass began
 	stepsLeft  int          // that the pass may still take
 	found      []rottenFile // since the process started
 	unreplaced []rottenFile // those found, and not replaced yet
 	replaced   uint64
-	foundAt    time.Duration // when the last rotten file was found
+	foundAt    time.Duration // when the last corrupted file was found
 }
 
-// rottenFile identifies a file. Another file may take its name, and rot in its turn.
+// rottenFile identifies a file. Another file may take its name, and be corrupted in its turn.
 type rottenFile struct {
 	name   string
 	number uint64
@@ -40,7 +41,7 @@ type rottenFile struct {
 
 func (m *Member) rottenFile(name string) rottenFile { return rottenFile{name, m.disk.Number(name)} }
 
-// stillRotten reports whether the file is still there and still rotten.
+// stillRotten reports whether the file is still there and still corrupted.
 func (m *Member) stillRotten(p rottenFile) bool {
 	return m.rottenFile(p.name) == p && m.disk.Rotten(p.name)
 }
@@ -93,7 +94,7 @@ func (m *Member) scrub() {
 	}
 }
 
-// checkScrubReport judges what a scrub says about a file.
+// checkScrubReport checks what a scrub says about a file.
 func (m *Member) checkScrubReport(err error) {
 	if err == nil {
 		return
@@ -116,7 +117,7 @@ func (m *Member) checkScrubReport(err error) {
 	}
 }
 
-// checkPass judges a finished pass: it must have found every file in mustFind.
+// checkPass checks a finished pass: it must have found every file in mustFind.
 func (m *Member) checkPass() {
 	for _, p := range m.scrubber.mustFind {
 		if m.stillRotten(p) && !slices.Contains(m.scrubber.found, p) {
@@ -126,7 +127,7 @@ func (m *Member) checkPass() {
 	m.scrubber.mustFind = nil
 }
 
-// checkReplaced judges files that the log calls replaced: they must be gone.
+// checkReplaced checks files that the log calls replaced: they must be gone.
 func (m *Member) checkReplaced() {
 	s := &m.scrubber
 	if _, healed := m.log.Rot(); healed == s.replaced || m.log.Cure() != 0 {
@@ -144,7 +145,7 @@ func (m *Member) checkReplaced() {
 	s.unreplaced = nil
 }
 
-// CheckReplacedInTime judges that a file found long ago is replaced in the end, if the member has no other trouble.
+// CheckReplacedInTime checks that a file found long ago is replaced in the end, if the member has no other trouble.
 // It is called at the end of a run, for the members that have healed.
 func (m *Member) CheckReplacedInTime() {
 	cure, applied := m.log.Cure(), m.node.Status().Applied

@@ -10,8 +10,8 @@ import (
 	"lockd/wal"
 )
 
-// The judge knows which files are rotten. It accepts no report about an intact file, demands that a pass finds the
-// rotten ones, and checks that a replaced file is gone.
+// The judge knows which files are corrupted. It accepts no report about an intact file, demands that a pass finds the
+// corrupted ones, and checks that a replaced file is gone.
 func TestScrubsAreJudged(t *testing.T) {
 	m := newRun().adders[0].Member
 	name := "snapshot-0000000000000001"

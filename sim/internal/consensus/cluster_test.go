@@ -13,7 +13,7 @@ import (
 	"lockd/sim/internal/environment"
 )
 
-// cluster is five bare Raft nodes without a state machine, in an environment and under a judge.
+// cluster is five bare Raft nodes without a state machine, in an environment and under a Judge.
 type cluster struct {
 	*environment.Environment
 	conditions environment.Conditions

@@ -12,7 +12,7 @@ type damagedLog struct {
 }
 
 // CheckRecovered compares what a member finds on its disk with what it was told is durable. Fresh means that the damage
-// was found just now; a process that ended early may have found it before.
+// was found just now; a process that exited early may have found it before.
 func (j *Judge) CheckRecovered(m Member, stored *raft.Stored, fresh bool) {
 	v := j.view(m)
 	doubts := stored.Damage != nil && stored.Damage.Doubt
@@ -38,7 +38,7 @@ func (j *Judge) CheckRecovered(m Member, stored *raft.Stored, fresh bool) {
 	v.term, v.commit, v.applied = stored.Term, stored.Snapshot.Index, stored.Snapshot.Index
 }
 
-// checkIntactDisk judges what was read from a disk on which nothing was destroyed since it was last read.
+// checkIntactDisk checks what was read from a disk on which nothing was destroyed since it was last read.
 func (j *Judge) checkIntactDisk(m Member, stored *raft.Stored) {
 	v := j.view(m)
 	if lost := v.durable.missing(stored, v.pending); lost != "" {
@@ -50,14 +50,14 @@ func (j *Judge) checkIntactDisk(m Member, stored *raft.Stored) {
 	}
 }
 
-// checkPromiseKept judges a damaged member that knows its term and its vote.
+// checkPromiseKept checks a damaged member that knows its term and its vote.
 func (j *Judge) checkPromiseKept(m Member, stored *raft.Stored) {
 	if lost := j.view(m).durable.brokenPromise(stored); lost != "" {
 		j.fail(Durability, "server %d has a damaged log, and has also lost a promise: %s", m.ID(), lost)
 	}
 }
 
-// checkDamagedDisk judges that a member counts for no less than it did, and notes what it has lost.
+// checkDamagedDisk checks that a member counts for no less than it did, and notes what it has lost.
 func (j *Judge) checkDamagedDisk(m Member, stored *raft.Stored, fresh bool) {
 	v := j.view(m)
 	had, claims := v.damagedLog, claimOf(stored)
@@ -150,7 +150,7 @@ func (j *Judge) noteVoteRequest(m Member, from raft.ID, request *raft.Vote) {
 	v.voteRequests[from] = candidateLog{request.Term, raft.Position{Index: request.LastIndex, Term: request.LastTerm}}
 }
 
-// checkVote judges a vote: a member with a damaged log votes for no candidate whose log ends before its own did.
+// checkVote checks a vote: a member with a damaged log votes for no candidate whose log ends before its own did.
 func (j *Judge) checkVote(m Member, to raft.ID, term raft.Term) {
 	v := j.view(m)
 	if asked := v.voteRequests[to]; v.damagedLog != nil && asked.term == term && asked.end.Before(v.damagedLog.end) {

@@ -31,7 +31,7 @@ func (j *Judge) NotePersisted(m Member, sequence uint64) {
 	j.noteRollbackRepaired(m)
 }
 
-// checkPromise judges a record that has become durable: the term never falls, and the vote of a term never changes.
+// checkPromise checks a record that has become durable: the term never falls, and the vote of a term never changes.
 func (j *Judge) checkPromise(m Member, r *raft.Record) {
 	disk := &j.view(m).durable
 	if r.Term < disk.term || r.Term == disk.term && disk.vote != 0 && r.Vote != disk.vote {

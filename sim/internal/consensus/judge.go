@@ -131,7 +131,7 @@ func (j *Judge) AfterStep(m Member) {
 	}
 }
 
-// checkElected judges a new leader: it is the only one of its term, and its log has every committed entry.
+// checkElected checks a new leader: it is the only one of its term, and its log has every committed entry.
 func (j *Judge) checkElected(m Member, term raft.Term) {
 	j.env.Tell("server %d leads term %d", m.ID(), term)
 	self := raft.Member{ID: m.ID(), Incarnation: m.Incarnation()}
@@ -207,7 +207,7 @@ func (j *Judge) AfterDrain(m Member, record *raft.Record) {
 	}
 }
 
-// checkApplied judges the entries that a member has applied. Entries that came by a snapshot must have been applied
+// checkApplied checks the entries that a member has applied. Entries that came by a snapshot must have been applied
 // elsewhere before.
 func (j *Judge) checkApplied(m Member, from, to raft.Index) {
 	entries := m.Node().Entries(from)

@@ -7,7 +7,7 @@ import (
 	"lockd/raft"
 )
 
-// checkNoOtherLease judges a new leader: no earlier leader may still answer reads by lease. The last vote of an
+// checkNoOtherLease checks a new leader: no earlier leader may still answer reads by lease. The last vote of an
 // election may also arrive when a later term already has a leader with a lease. That is harmless: the majority that
 // elected the later leader commits nothing in the old term.
 func (j *Judge) checkNoOtherLease(m Member, term raft.Term) {
@@ -46,7 +46,7 @@ func (p *leasePromise) noteRequest(lease *raft.Lease, now time.Duration) {
 	}
 }
 
-// checkLeasePromised judges a promise as it leaves. A restarted member keeps still for its configured election timeout,
+// checkLeasePromised checks a promise as it leaves. A restarted member keeps still for its configured election timeout,
 // or for as long as a record says, so a longer promise needs such a record.
 func (j *Judge) checkLeasePromised(m Member, reply *raft.LeaseReply) {
 	v := j.view(m)

@@ -70,7 +70,7 @@ func (j *Judge) Voters() []raft.Member {
 	return slices.Concat(last.Members, last.Former)
 }
 
-// checkVoteRegained judges the first record of a new term, with which a member stops abstaining. The term must be above
+// checkVoteRegained checks the first record of a new term, with which a member stops abstaining. The term must be above
 // all that the member and the other voters had promised. A member that loses this very record may come to the same term
 // once more if no other member has heard of it: it has promised nothing there but the term itself.
 func (j *Judge) checkVoteRegained(m Member, term raft.Term) {
@@ -96,7 +96,7 @@ func (j *Judge) checkVoteRegained(m Member, term raft.Term) {
 	j.env.Tell("server %d had lost its vote, and votes again from term %d on: all other voters have told it their terms", m.ID(), term)
 }
 
-// checkSilent judges a message of an abstaining member, which may send only messages that count for nothing in
+// checkSilent checks a message of an abstaining member, which may send only messages that count for nothing in
 // elections and commits.
 func (j *Judge) checkSilent(m Member, message raft.Message) {
 	if d := j.view(m).damagedLog; d == nil || d.lostVote == nil {

@@ -106,7 +106,7 @@ func (j *Judge) MayBelong(m Member) bool {
 	return j.Belongs(m) || slices.ContainsFunc(j.memberships.proposed, func(l committedMembership) bool { return among(m, l.membership.All()) })
 }
 
-// checkRemoved judges a member that believes it was removed as of some entry; zero: it does not believe so any more.
+// checkRemoved checks a member that believes it was removed as of some entry; zero: it does not believe so any more.
 func (j *Judge) checkRemoved(m Member, since raft.Index) {
 	if since == 0 {
 		return

@@ -9,7 +9,7 @@ import (
 
 // These checks look at each message as it is sent or received. What a message promises must be on the sender's disk.
 
-// CheckSent judges a message as it leaves: whatever it promises is on its sender's disk.
+// CheckSent checks a message as it leaves: whatever it promises is on its sender's disk.
 func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 	disk := &j.view(m).durable
 	j.checkSilent(m, envelope.Message)
@@ -151,7 +151,7 @@ func (j *Judge) checkPreVoteGranted(m Member, asked preVoteRequest) {
 	}
 }
 
-// checkCommitQuorum judges an entry that a member is the first to apply: the entry is on the disks of a majority of the
+// checkCommitQuorum checks an entry that a member is the first to apply: the entry is on the disks of a majority of the
 // voters, in a joint membership of a majority of either half.
 func (j *Judge) checkCommitQuorum(m Member, e *raft.Entry) {
 	missing := ""

@@ -30,7 +30,7 @@ func (j *Judge) MayVoteUnnoticed(from Member, envelope raft.Envelope) bool {
 	return false
 }
 
-// checkRollbackAlarm judges a leader's claim that a member has lost what it acknowledged.
+// checkRollbackAlarm checks a leader's claim that a member has lost what it acknowledged.
 func (j *Judge) checkRollbackAlarm(leader Member, to raft.ID, claim *raft.RolledBack) {
 	if !j.members[to-1].Damaged() {
 		j.fail(Durability, "server %d says that server %d has lost entry %d, and its disk was never harmed", leader.ID(), to, claim.Index)
@@ -45,7 +45,7 @@ type acknowledged struct {
 	rollbacks int // of the member until then
 }
 
-// checkRepairAnnounced judges a leader that sends a member entries again which that had acknowledged before a rollback:
+// checkRepairAnnounced checks a leader that sends a member entries again which that had acknowledged before a rollback:
 // it has to tell the member first.
 func (j *Judge) checkRepairAnnounced(leader Member, to raft.ID, a *raft.Append) {
 	had, m := j.view(leader).acknowledged[to-1], j.members[to-1]
@@ -62,7 +62,7 @@ func (j *Judge) NoteRollbackMark(m Member) {
 	}
 }
 
-// checkRollbackKnown judges a process that starts before the log is repaired: it knows what the last one was told.
+// checkRollbackKnown checks a process that starts before the log is repaired: it knows what the last one was told.
 func (j *Judge) checkRollbackKnown(m Member) {
 	if r := j.view(m).rollback; r != nil && r.marked && !m.Node().InDoubt() {
 		j.fail(Durability, "server %d was told that its disk is an old copy, and has forgotten that in a restart", m.ID())

@@ -99,7 +99,7 @@ func (s *shadow) matches(stored *raft.Stored) bool {
 }
 
 // explains reports whether the recovered state is what the disk held plus a prefix of the pending records. Anything
-// else is an error: an entry that had been cut, a record from an earlier life, a record behind a missing one. A
+// else is an error: an entry that had been cut, a record from an earlier life, a record after a missing one. A
 // received snapshot reaches the disk before the record that it comes with, and before all records that are still
 // pending.
 func (s *shadow) explains(stored *raft.Stored, pending []raft.Record) bool {

@@ -24,9 +24,9 @@ type leadership struct {
 // NoteDisturbance notes trouble that concerns no single member or link, after which a new term needs no reason.
 func (j *Judge) NoteDisturbance() { j.disturbedAt = j.env.Now() }
 
-// noteTerm judges that a member is the first to enter a term.
+// noteTerm checks that a member is the first to enter a term.
 func (j *Judge) noteTerm(m Member, term raft.Term) {
-	// Otherwise that leader was already judged when the last term began.
+	// Otherwise that leader was already checked when the last term began.
 	leads := j.leadership.leader != nil && j.leadership.term == j.highestTerm
 	j.highestTerm = term
 	switch {
@@ -45,7 +45,7 @@ func (j *Judge) noteLeadershipEnd(m Member) {
 	}
 }
 
-// CheckReplacement judges a member that campaigns although the leader is healthy.
+// CheckReplacement checks a member that campaigns although the leader is healthy.
 func (j *Judge) CheckReplacement(m Member, term raft.Term) {
 	leader := j.leadership.leader
 	switch told := j.view(m).toldToCampaign == j.leadership.term; {

@@ -98,7 +98,7 @@ func (c *Clock) SetRate(now time.Duration, rate uint64) {
 	c.rate = rate
 }
 
-// Freeze stops the clock. It never makes up for the time that passes until thaw.
+// Freeze stops the clock. It never makes up for the time that passes until Thaw.
 func (c *Clock) Freeze(now time.Duration) { c.SetRate(now, 0) }
 
 // Thaw lets the clock run at its own rate again.
@@ -108,7 +108,7 @@ func (c *Clock) Thaw(now time.Duration) { c.SetRate(now, c.ownRate) }
 // never falls: what the clock gains at other times is not set off against it. So between any a and b the clock has
 // counted at least
 //
-//	(b-a)·(1-ρ) - (behind(b)-behind(a))
+//	(b-a)·(1-ρ) - (Behind(b)-Behind(a))
 //
 // but for the nanosecond that two readings may lose.
 func (c *Clock) Behind(now time.Duration) time.Duration {

@@ -53,7 +53,7 @@ type Distances [MaxMembers][MaxMembers]time.Duration
 // Process is a member or a client as the environment sees it.
 type Process interface {
 	Running() bool
-	Boot() uint32 // counts the processes that have ended at this place
+	Boot() uint32 // counts the processes that have exited at this place
 	Clock() *Clock
 	Deadline() time.Duration // when the running process is due next, on its clock
 	SetTimer()               // plans the event for that deadline again, after the clock has changed
