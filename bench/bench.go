@@ -37,7 +37,7 @@ func runBenchmark(ctx context.Context, o *options, name, title string, work func
 	b := &bench{options: o, folder: folder, report: r}
 	err = work(ctx, b)
 	if err == nil && ctx.Err() != nil {
-		err = fmt.Errorf("not all was measured: %w", ctx.Err())
+		err = fmt.Errorf("the run was interrupted, and its last round is incomplete: %w", ctx.Err())
 	}
 	if err != nil {
 		b.note("%v", err)

@@ -44,7 +44,7 @@ func (c *Client) ask(ctx context.Context, operation, subject string, request pro
 	return u.run(ctx)
 }
 
-// run follows leaders and retries the call until ctx ends, as long as it was not executed or is idempotent. A refusal
+// run follows leaders and retries the call until ctx ends, even after an unknown outcome, which it records. A refusal
 // that will not change with time is returned as a *RefusedError.
 func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 	for {

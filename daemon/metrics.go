@@ -116,7 +116,7 @@ var gauges = []gauge{
 	measured("log_missing_last", "The last entry that may be missing from the log, 0 when none is missing.", func(v *view) uint64 { return uint64(v.status.Hole.Last) }),
 	measured("version", "The version in force, in which the cluster writes its data.", func(v *view) uint64 { return uint64(v.version) }),
 	measured("version_supported", "The latest version that this node's binary can read.", func(*view) uint64 { return uint64(supported) }),
-	measured("in_doubt", "1 while the node abstains from votes, because its last record is lost and not all other voters have told their terms.", func(v *view) uint64 {
+	measured("in_doubt", "1 while the node abstains from votes, because it may have forgotten one. This ends when it has heard from all other voters.", func(v *view) uint64 {
 		if v.status.Doubt {
 			return 1
 		}
@@ -143,7 +143,7 @@ var gauges = []gauge{
 	measured("sessions", "Open sessions.", func(v *view) uint64 { return uint64(v.counts.Sessions) }),
 	measured("locks", "Locks that are held.", func(v *view) uint64 { return uint64(v.counts.Locks) }),
 	measured("waiters", "Waiters in all queues.", func(v *view) uint64 { return uint64(v.counts.Waiters) }),
-	measured("requests", "Answers that are kept in case their requests are repeated.", func(v *view) uint64 { return uint64(v.counts.Requests) }),
+	measured("requests", "Executed requests whose answers are stored, in case the requests are retried.", func(v *view) uint64 { return uint64(v.counts.Requests) }),
 	measured("calls_open", "Calls in flight.", func(v *view) uint64 { return uint64(v.callers) }),
 	measured("proposals_open", "Proposals in flight.", func(v *view) uint64 { return uint64(v.depths.Proposed) }),
 	measured("queries_open", "Queries in flight.", func(v *view) uint64 { return uint64(v.depths.Reading) }),
@@ -152,19 +152,19 @@ var gauges = []gauge{
 var (
 	refusedDesc = prometheus.NewDesc("lockd_refusals_total", "Calls refused, by reason.", []string{"reason"}, nil)
 
-	inboxDesc     = prometheus.NewDesc("lockd_inbox_events", "Events that wait for the loop.", nil, nil)
+	inboxDesc     = prometheus.NewDesc("lockd_inbox_events", "Calls and messages that the member has received and not processed yet.", nil, nil)
 	diskDesc      = prometheus.NewDesc("lockd_disk_records", "Records that wait for the disk.", nil, nil)
 	rotFoundDesc  = prometheus.NewDesc("lockd_rot_found_total", "Log files and snapshots that were found damaged while the node ran.", nil, nil)
 	rotHealedDesc = prometheus.NewDesc("lockd_rot_healed_total", "Damaged log files and snapshots that have been replaced.", nil, nil)
 
 	logDroppedDesc = prometheus.NewDesc("lockd_log_lines_dropped_total", "Log lines that were dropped because the log was not read, or could not be written.", nil, nil)
 
-	electionTimeoutDesc = prometheus.NewDesc("lockd_election_timeout_seconds", "How long a leader may be silent at the moment.", nil, nil)
-	electionTimeDesc    = prometheus.NewDesc("lockd_election_time_seconds", "How long an election may take at the moment.", nil, nil)
-	diskSyncDesc        = prometheus.NewDesc("lockd_disk_sync_seconds", fmt.Sprintf("The usual time of a record on "+
+	electionTimeoutDesc = prometheus.NewDesc("lockd_election_timeout_seconds", "The current election timeout: how long a leader may be silent before an election starts.", nil, nil)
+	electionTimeDesc    = prometheus.NewDesc("lockd_election_time_seconds", "How long an election may currently take, once it has started.", nil, nil)
+	diskSyncDesc        = prometheus.NewDesc("lockd_disk_sync_seconds", fmt.Sprintf("The median time of a recent durable write to "+
 		"this disk. From %v on, it delays locks: use a faster disk, or one that nothing else writes to. Elections may "+
 		"fail if two records take longer than lockd_election_time_seconds.", server.SlowThreshold.Seconds()), nil, nil)
-	peerRoundTripDesc = prometheus.NewDesc("lockd_peer_round_trip_seconds", "The usual round trip to the member. "+
+	peerRoundTripDesc = prometheus.NewDesc("lockd_peer_round_trip_seconds", "The median of the recent round trips to the member. "+
 		"Elections may fail if two round trips take longer than lockd_election_timeout_seconds: all members then need a "+
 		"longer --election-timeout.", []string{"peer"}, nil)
 

@@ -90,7 +90,8 @@ func (s *Server) leaderHint() raft.ID {
 }
 
 // handleCommand validates a client's command and proposes it.
-func (s *Server) handleCommand(id CallID, command lockfsm.Command) {
+func (s *Server) handleCommand(call Call, command lockfsm.Command) {
+	id := call.ID
 	if renew, is := command.(lockfsm.Renew); is {
 		s.renew(id, renew)
 		return
@@ -100,7 +101,7 @@ func (s *Server) handleCommand(id CallID, command lockfsm.Command) {
 		return
 	}
 	if !s.supports(command) {
-		s.handleUnsupported(id, command)
+		s.handleUnsupported(call)
 		return
 	}
 	if s.diskFull {

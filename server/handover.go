@@ -21,7 +21,8 @@ func (s *Server) handOver(to raft.ID) error {
 }
 
 // transfer starts a leadership transfer. The call is answered when the transfer is complete or was given up.
-func (s *Server) transfer(id CallID, t Transfer) {
+func (s *Server) transfer(call Call, t Transfer) {
+	id := call.ID
 	switch err := s.handOver(t.To); {
 	case err == raft.ErrNotMember && t.To == s.config.Raft.ID:
 		s.refuse(id, Invalid, "that member leads already")

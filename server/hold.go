@@ -89,13 +89,14 @@ func (s *Server) expectsLeader() bool {
 }
 
 // handleHold starts a Hold at the leader.
-func (s *Server) handleHold(id CallID, h Hold) {
+func (s *Server) handleHold(call Call, h Hold) {
+	id := call.ID
 	if status := lockfsm.Validate(h.acquire()); status != lockfsm.OK {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
 	if !s.supports(h) {
-		s.handleUnsupported(id, h)
+		s.handleUnsupported(call)
 		return
 	}
 	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {
@@ -112,7 +113,7 @@ func (s *Server) handleHold(id CallID, h Hold) {
 	}
 	s.holds[id] = &holdCall{Hold: h, began: s.now}
 	if h.Ticket == 0 {
-		s.handleCommand(id, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
+		s.handleCommand(call, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
 		return
 	}
 	if s.proposesAcquire(h) && !s.diskFull {
@@ -147,13 +148,14 @@ func (s *Server) limitReached(h Hold) lockfsm.Status {
 	return lockfsm.OK
 }
 
-func (s *Server) handleUnhold(id CallID, u Unhold) {
+func (s *Server) handleUnhold(call Call, u Unhold) {
+	id := call.ID
 	if u.Ticket == 0 {
 		s.refuse(id, Invalid, "the ticket is missing")
 		return
 	}
 	s.holds[id] = &holdCall{Hold: Hold{Ticket: u.Ticket}, ending: true}
-	s.handleCommand(id, lockfsm.Close{Session: u.Ticket})
+	s.handleCommand(call, lockfsm.Close{Session: u.Ticket})
 }
 
 // continueHold turns the answer of a command into that of its call. Nil: the call waits for its lock now.

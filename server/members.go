@@ -13,7 +13,8 @@ import (
 const maxAddress = 255
 
 // changeMembers starts a membership change. The call is answered when the change is complete.
-func (s *Server) changeMembers(id CallID, c ChangeMembers) {
+func (s *Server) changeMembers(call Call, c ChangeMembers) {
+	id := call.ID
 	s.noteChange() // the previous change may have been completed since the last Drain
 	detail := invalidChange(c.Change)
 	if detail == "" {

@@ -69,7 +69,11 @@ func TestANewClusterHoldsACallUntilItsVersionIsKnown(t *testing.T) {
 	c.settle()
 	require.NotContains(t, c.answers, held)
 	require.Equal(t, 2, leader.server.inFlight())
-	leader.inbox = append(leader.inbox, Hangup{ID: hungUp})
+	far := Call{ID: 1 << 40, Request: acquireFor(session, 3, time.Minute), From: Origin{Address: "192.0.2.1:4000"}}
+	leader.inbox = append(leader.inbox, far)
+	c.settle()
+	require.Contains(t, leader.server.versionUpgrade.held, far, "it keeps its caller")
+	leader.inbox = append(leader.inbox, Hangup{ID: hungUp}, Hangup{ID: far.ID})
 	c.until(func() bool { return c.inForce(lockfsm.Newest) })
 	c.settle()
 	require.Equal(t, lockfsm.OK, c.answers[held].(lockfsm.Result).Status)

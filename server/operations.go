@@ -65,7 +65,7 @@ func versionOf(a lockfsm.Acquire) lockfsm.Version {
 
 // handler is what executes the requests of one type.
 type handler struct {
-	start func(*Server, CallID, Request)
+	start func(*Server, Call)
 	read  func(*Server, Request) Answer // of a query, once it is confirmed
 }
 
@@ -73,9 +73,9 @@ type handler struct {
 var handlers = map[reflect.Type]handler{}
 
 // define adds an operation with a function of its own, which must see to it that the call is answered.
-func define[R any](start func(*Server, CallID, R), traitsOf func(R) traits) {
+func define[R any](start func(*Server, Call, R), traitsOf func(R) traits) {
 	operation.Define(traitsOf)
-	handlers[reflect.TypeFor[R]()] = handler{start: func(s *Server, id CallID, r Request) { start(s, id, r.(R)) }}
+	handlers[reflect.TypeFor[R]()] = handler{start: func(s *Server, c Call) { start(s, c, c.Request.(R)) }}
 }
 
 // command adds an operation whose request is proposed as it is.
@@ -85,7 +85,7 @@ func command[C lockfsm.Command](traitsOf func(C) traits) {
 		t.Path = operation.Log
 		return t
 	})
-	handlers[reflect.TypeFor[C]()] = handler{start: func(s *Server, id CallID, r Request) { s.handleCommand(id, r.(lockfsm.Command)) }}
+	handlers[reflect.TypeFor[C]()] = handler{start: func(s *Server, c Call) { s.handleCommand(c, c.Request.(lockfsm.Command)) }}
 }
 
 // query adds an operation that only reads the lock machine.
@@ -101,7 +101,7 @@ func query[Q, A any](read func(*Server, Q) A, traitsOf func(Q) traits) {
 // start begins a call that the node has accepted.
 func (s *Server) start(c Call) {
 	if h, known := handlers[reflect.TypeOf(c.Request)]; known {
-		h.start(s, c.ID, c.Request)
+		h.start(s, c)
 	} else if _, is := c.Request.(lockfsm.Command); is {
 		s.refuse(c.ID, Invalid, fmt.Sprintf("%T is not for clients", c.Request))
 	} else {

@@ -8,7 +8,8 @@ import (
 
 // handleQuery starts a query. Any member can answer: consensus confirms how far this node must have applied the log,
 // and the answer follows when it has.
-func (s *Server) handleQuery(id CallID, request Request) {
+func (s *Server) handleQuery(call Call) {
+	id, request := call.ID, call.Request
 	t := operation.Of(request)
 	if t.HasLock && lockfsm.Validate(lockfsm.Release{Name: t.Lock, Token: 1}) == lockfsm.InvalidName {
 		s.refuse(id, Invalid, "the name is empty, too long, not UTF-8, or has a control character")
@@ -91,7 +92,7 @@ func (s *Server) backUp(Backup) BackedUp {
 	return BackedUp{Snapshot: s.node.SnapshotAt(raft.Index(s.machine.Revision())), Machine: s.machine.Snapshot()}
 }
 
-func (s *Server) handleInspect(id CallID, _ Inspect) { s.reply(id, s.inspect()) }
+func (s *Server) handleInspect(call Call, _ Inspect) { s.reply(call.ID, s.inspect()) }
 
 // inspect is this node's own view, which no other member has confirmed.
 func (s *Server) inspect() Inspected {

@@ -89,10 +89,10 @@ func (s *Server) withdrawResumed(id CallID, r Resume) {
 }
 
 // handleResume confirms that this node still leads, as a query does. Then resume continues the wait.
-func (s *Server) handleResume(id CallID, r Resume) {
+func (s *Server) handleResume(call Call, _ Resume) {
 	if !s.leads() {
-		s.refuse(id, NotLeader, "")
+		s.refuse(call.ID, NotLeader, "")
 		return
 	}
-	s.handleQuery(id, r)
+	s.handleQuery(call)
 }

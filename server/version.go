@@ -59,12 +59,12 @@ func (s *Server) proposeUpgrade() {
 //
 // While a later version may be in force or about to come, the command is held. A refusal could contradict an earlier
 // leader, which has executed the same command.
-func (s *Server) handleUnsupported(id CallID, command Request) {
+func (s *Server) handleUnsupported(call Call) {
 	if s.awaitsVersion() {
-		s.versionUpgrade.held = append(s.versionUpgrade.held, Call{ID: id, Request: command})
+		s.versionUpgrade.held = append(s.versionUpgrade.held, call)
 		return
 	}
-	s.reply(id, lockfsm.Result{Status: lockfsm.Unsupported})
+	s.reply(call.ID, lockfsm.Result{Status: lockfsm.Unsupported})
 }
 
 // awaitsVersion tells whether this leader may soon know of a later version in force. There is none after the latest

@@ -110,6 +110,7 @@ func (m *member) Output(out *cluster.Output) bool {
 		return false
 	}
 	m.world.judge.checkUpgradeProposed(m)
+	m.world.judge.afterDrain(m)
 	out.Record, out.Send, out.Snapshot = m.output.Record, m.output.Send, nil
 	if ordered := m.output.Snapshot; ordered != nil {
 		out.Snapshot = func() raft.Snapshot {
@@ -212,7 +213,6 @@ func (m *member) dropCalls(client int32, generation uint32) {
 
 // Reply sends each client its replies in one frame.
 func (m *member) Reply() {
-	m.world.judge.afterDrain(m)
 	m.replies = m.replies[:0]
 	for _, reply := range m.output.Replies {
 		c, waiting := m.calls[reply.Call]

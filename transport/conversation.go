@@ -271,7 +271,7 @@ func (t *conversation) claimGrants(replies []wire.Reply) (grants []grant, connec
 }
 
 func (t *conversation) release(g grant) {
-	go t.clients.releaseUndelivered(context.Background(), g.name, uint64(g.token))
+	go t.clients.releaseUndelivered(withOrigin(context.Background(), t.from), g.name, uint64(g.token))
 }
 
 // releaseUnsent releases the locks whose grants can't be sent any more.

@@ -102,7 +102,7 @@ func (c *clientGroup) announceHealed() error {
 	return err
 }
 
-// stop terminates the process, and waits until all its messages are read.
+// stop kills the process, and waits until all its messages are read.
 func (c *clientGroup) stop() {
 	c.Kill()
 	if c.allRead != nil {

@@ -256,7 +256,7 @@ func (s *runningTrial) deaths() []string {
 	return sentences
 }
 
-// end terminates all processes, and waits until all their messages are read. It is idempotent.
+// end kills all processes, and waits until all their messages are read. It is idempotent.
 func (s *runningTrial) end() {
 	s.unwatch()
 	for _, c := range s.groups {

@@ -66,29 +66,31 @@ func firstNotText(message protoreflect.Message) protoreflect.Name {
 		if field.Kind() != protoreflect.StringKind && field.Kind() != protoreflect.MessageKind || !message.Has(field) {
 			continue
 		}
-		for _, value := range valuesOf(message, field) {
-			if field.Kind() == protoreflect.StringKind && !utf8.ValidString(value.String()) {
-				return field.Name()
-			}
-			if field.Kind() == protoreflect.MessageKind {
-				if name := firstNotText(value.Message()); name != "" {
-					return name
-				}
-			}
+		if name := notTextIn(field, message.Get(field)); name != "" {
+			return name
 		}
 	}
 	return ""
 }
 
-// valuesOf returns the items of a repeated field, or the value of another.
-func valuesOf(message protoreflect.Message, field protoreflect.FieldDescriptor) (values []protoreflect.Value) {
+// notTextIn is firstNotText for the value of a field that has text or messages. No request has a map.
+func notTextIn(field protoreflect.FieldDescriptor, value protoreflect.Value) (name protoreflect.Name) {
+	check := func(item protoreflect.Value) protoreflect.Name {
+		if field.Kind() == protoreflect.MessageKind {
+			return firstNotText(item.Message())
+		}
+		if !utf8.ValidString(item.String()) {
+			return field.Name()
+		}
+		return ""
+	}
 	if !field.IsList() {
-		return []protoreflect.Value{message.Get(field)}
+		return check(value)
 	}
-	for i, list := 0, message.Get(field).List(); i < list.Len(); i++ {
-		values = append(values, list.Get(i))
+	for i := 0; i < value.List().Len() && name == ""; i++ {
+		name = check(value.List().Get(i))
 	}
-	return values
+	return name
 }
 
 // duration leaves out a zero, which saves space: most durations are zero.

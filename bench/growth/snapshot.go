@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"lockd/bench/report"
 	"lockd/bench/service"
 	"lockd/bench/workload"
+	"lockd/internal/harness/testbed/load"
 )
 
 const (
@@ -54,28 +54,22 @@ func Snapshot(ctx context.Context, c *service.Cluster) (workload.Figures, error)
 // work lets the first session probe and the others write, until ctx ends. The result waits for them and returns the
 // probe's latencies.
 func work(ctx context.Context, group *service.SessionGroup) (wait func() ([]time.Duration, error)) {
-	var working sync.WaitGroup
 	var latencies []time.Duration
-	errs := make([]error, len(group.Sessions))
+	working := load.New(ctx)
 	for i, session := range group.Sessions {
 		mutex := session.Mutex(fmt.Sprintf("busy/%d", i))
-		working.Go(func() {
-			for ctx.Err() == nil && errs[i] == nil {
-				began := time.Now()
-				err := lockOnce(ctx, mutex)
-				switch {
-				case ctx.Err() != nil: // the operation was cut short
-				case err != nil:
-					errs[i] = err
-				case i == 0:
-					latencies = append(latencies, time.Since(began))
-				}
+		working.Go(func(ctx context.Context) error {
+			began := time.Now()
+			err := lockOnce(ctx, mutex)
+			if i == 0 && err == nil && ctx.Err() == nil {
+				latencies = append(latencies, time.Since(began))
 			}
+			return err
 		})
 	}
 	return func() ([]time.Duration, error) {
-		working.Wait()
-		return latencies, errors.Join(errs...)
+		err := working.Wait()
+		return latencies, err
 	}
 }
 

@@ -2,12 +2,15 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/bench/service"
+	"lockd/internal/harness/testbed/load"
 )
 
 // Names of the metrics of a failover.
@@ -39,16 +42,16 @@ func Failover(ctx context.Context, c *service.Cluster) (Figures, error) {
 	if err != nil {
 		return nil, err
 	}
-	stage := &failover{gone: make(chan struct{}), over: make(chan struct{})}
+	stage := &failover{}
+	clients := load.New(ctx)
 	stage.unserved.Add(failoverClients)
 	for i, session := range group.Sessions {
-		stage.clients.Go(func() { stage.client(ctx, i, session) })
+		clients.Go(stage.client(ctx, i, session))
 	}
 	time.Sleep(warmUp)
 	figures, err := stage.kill(ctx, leader)
-	close(stage.over)
-	stage.clients.Wait()
-	if err != nil {
+	clients.Stop()
+	if err := errors.Join(err, clients.Wait()); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.System.Name, err)
 	}
 	return figures, nil
@@ -56,9 +59,7 @@ func Failover(ctx context.Context, c *service.Cluster) (Figures, error) {
 
 // failover is the state that the clients share.
 type failover struct {
-	gone     chan struct{} // closed when the leader was killed
-	over     chan struct{}
-	clients  sync.WaitGroup
+	gone     atomic.Bool // the leader was killed
 	unserved sync.WaitGroup
 
 	mutex  sync.Mutex
@@ -68,7 +69,7 @@ type failover struct {
 func (f *failover) kill(ctx context.Context, leader *service.Process) (Figures, error) {
 	killed := time.Now()
 	leader.Kill()
-	close(f.gone)
+	f.gone.Store(true)
 	served := make(chan struct{})
 	go func() {
 		f.unserved.Wait()
@@ -87,13 +88,13 @@ func (f *failover) kill(ctx context.Context, leader *service.Process) (Figures, 
 	}, nil
 }
 
-// client acquires and releases a lock of its own again and again. After a failed attempt it may still hold the lock, or
-// be granted it later. So it goes on with another lock, and never waits for itself.
-func (f *failover) client(ctx context.Context, number int, session service.Session) {
+// client returns the operation of a client: it acquires and releases a lock of its own. After a failed attempt it may
+// still hold the lock, or be granted it later. So it goes on with another lock, and never waits for itself.
+func (f *failover) client(ctx context.Context, number int, session service.Session) func(context.Context) error {
 	served, attempts := false, 0
 	mutex := session.Mutex(fmt.Sprintf("failing-%d", number))
-	for ctx.Err() == nil && !closed(f.over) {
-		counts := closed(f.gone)
+	return func(context.Context) error {
+		counts := f.gone.Load()
 		granted, err := grab(ctx, mutex)
 		if err != nil {
 			attempts++
@@ -103,6 +104,7 @@ func (f *failover) client(ctx context.Context, number int, session service.Sessi
 			f.note(granted)
 			served = true
 		}
+		return nil
 	}
 }
 
@@ -124,13 +126,4 @@ func grab(ctx context.Context, mutex service.Mutex) (granted time.Time, err erro
 	releasing, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	return granted, mutex.Unlock(releasing)
-}
-
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

@@ -18,7 +18,17 @@ func addVersion(root *cobra.Command) {
 				"build or run with -buildvcs=true in a clone without changes\n", build.Commit)
 		}
 	}
-	commandline.AddVersion(root, "v").PostRun = warnIfInexact
+	version := commandline.AddVersion(root, "v")
+	for _, command := range []*cobra.Command{root, version} {
+		printVersion := command.RunE
+		command.RunE = func(command *cobra.Command, arguments []string) error {
+			if err := printVersion(command, arguments); err != nil {
+				return harnessError{err} // and not a usage error
+			}
+			return nil
+		}
+	}
+	version.PostRun = warnIfInexact
 	root.PostRun = func(_ *cobra.Command, arguments []string) {
 		if root.Flags().Changed(commandline.VersionFlag) {
 			warnIfInexact(root, arguments)

@@ -70,7 +70,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	flags := command.Flags()
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
 	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member; required")
-	flags.Uint64Var(&s.above, "above", 0, "bootstrap the cluster with tokens above this `token`; needed only after an earlier recovery of the old cluster")
+	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if this data or backup was recovered or restored before")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
 	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
 	printer := newPrinter(command)
@@ -216,7 +216,7 @@ func (r recoveryReport) text(out io.Writer) {
 	if r.Member == 0 {
 		fmt.Fprintf(out, "%s is a saved snapshot (%s), as of entry %d.\n", r.From, r.Identity, r.Index)
 	} else {
-		fmt.Fprintf(out, "%s is member %d's of the cluster %s, and can be read up to entry %d.\n", r.From, r.Member, r.Identity, r.Index)
+		fmt.Fprintf(out, "%s is the data of member %d of the cluster %s, and can be read up to entry %d.\n", r.From, r.Member, r.Identity, r.Index)
 	}
 	for _, damage := range r.Damage {
 		fmt.Fprintf(out, "Not all of it can be read: %s.\n", damage)
@@ -230,8 +230,8 @@ func (r recoveryReport) text(out io.Writer) {
 	}
 	if r.New == nil {
 		fmt.Fprintf(out, `WILL BE LOST: %s, and everything that was committed after that entry.
-The new tokens will be higher than all old ones, the last of which is %d here.
-If the old cluster was recovered before from other data, give --above the highest token since.
+The new tokens will be higher than all old ones. The highest token in this data is %d.
+If the old cluster was already recovered once from other data, pass a token of that recovered cluster as --above.
 %s
 `, r.losses(), r.Token, r.leaseWarning())
 		return

@@ -158,8 +158,8 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 	}
 	about.text(&out)
 	for _, said := range []string{
-		"/var/lib/lockd is member 3's of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
-		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "the last of which is 311", "--above",
+		"/var/lib/lockd is the data of member 3 of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
+		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "The highest token in this data is 311", "--above",
 		"No address is known of the members 1, 4.", "--members 1=HOST:PORT", "wait for the longest TTL", "known here is 90s",
 	} {
 		require.Contains(t, out.String(), said)

@@ -36,12 +36,13 @@ var exitCodes = []commandline.ExitCode{
 		"lock --conflict-exit-code changes this code), or the token is not the lock's current one (check)."},
 	{Code: exitUsage, Meaning: "A flag, variable, configuration key or argument is invalid. " +
 		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
-	{Code: exitRefused, Meaning: "The servers refused the request: the token is stale, the session has expired " +
+	{Code: exitRefused, Meaning: "The servers refused the request: the token is not the holder's, the session has expired " +
 		"or was closed, or a member's version is too old for --at-least."},
-	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost."},
+	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost. In the latter case the " +
+		"request may have taken effect."},
 	{Code: exitSystem, Meaning: "An error on this machine, such as a port or a data directory that is in use, " +
 		"or a file that can't be read or written."},
-	{Code: exitLost, Meaning: "For lock: the lock was lost, and the command was terminated."},
+	{Code: exitLost, Meaning: "For lock: the lock was lost while the command ran, and the command was stopped."},
 	{Code: exitLater, Meaning: "The servers refused the request for now, because a limit is reached " +
 		"or a disk is full. Try again later."},
 	{Code: exitNotRunnable, Meaning: "For lock: the command can't be executed."},

@@ -98,7 +98,7 @@ func (a *aboveFlag) Set(text string) error {
 func addAboveFlag(flags *pflag.FlagSet) *lockfsm.Token {
 	var token lockfsm.Token
 	flags.Var((*aboveFlag)(&token), "above",
-		"bootstrap the cluster with tokens above this `token`, the highest that resources have seen from an earlier cluster")
+		"bootstrap the cluster with tokens above all those of an earlier cluster; `token` is any token that the earlier cluster granted")
 	return &token
 }
 

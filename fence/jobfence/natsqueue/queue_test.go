@@ -146,11 +146,11 @@ func TestJobIsGivenUp(t *testing.T) {
 // givingUp is the example of docs/jobs.md.
 func givingUp(results *objectfence.Guard, encode func(context.Context, []byte) ([]byte, error)) jobfence.Handler {
 	handler := jobfence.Objects(results, func(ctx context.Context, job jobfence.Job) ([]byte, error) {
-		if job.Attempt > 100 { // it may panic, or kill its worker
+		if job.Attempt > 100 { // the work keeps panicking or killing its worker, so don't start it again
 			return []byte("given up"), nil
 		}
 		result, err := encode(ctx, job.Data)
-		if err != nil && ctx.Err() == nil && job.Attempt >= 5 {
+		if err != nil && ctx.Err() == nil && job.Attempt >= 5 { // the work was tried, and has returned an error
 			return []byte("failed: " + err.Error()), nil
 		}
 		return result, err

@@ -52,7 +52,7 @@ func (j *Judge) Durable(m Member) (raft.Term, raft.ID) {
 	return disk.term, disk.vote
 }
 
-// Pending returns how many records of a member are appended and not yet durable.
+// Pending returns how many records of a member are appended and not yet durable. Tests of package sim wait on it.
 func (j *Judge) Pending(m Member) int { return len(j.view(m).pending) }
 
 // Intact reports whether a member's log lacks nothing that it has lost by damage or by a rollback.

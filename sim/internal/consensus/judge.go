@@ -99,7 +99,7 @@ type snapshotOffset struct {
 	end   uint64
 }
 
-// last returns the index of the last entry that is known to be committed.
+// LastCommitted returns the index of the last entry that is known to be committed.
 func (j *Judge) LastCommitted() raft.Index { return j.base + raft.Index(len(j.committed)-1) }
 
 func (j *Judge) at(index raft.Index) committedEntry { return j.committed[index-j.base] }

@@ -98,7 +98,7 @@ func (c *Clock) SetRate(now time.Duration, rate uint64) {
 	c.rate = rate
 }
 
-// Freeze stops the clock. It never makes up for the time that passes until Thaw.
+// Freeze stops the clock, for tests. It never makes up for the time that passes until Thaw.
 func (c *Clock) Freeze(now time.Duration) { c.SetRate(now, 0) }
 
 // Thaw lets the clock run at its own rate again.

@@ -129,7 +129,7 @@ func (n *Network) DelayPeer(from, to int, until, delay time.Duration) {
 	l.delayedUntil, l.delay = until, delay
 }
 
-// PeerDelay returns the delay that DelayPeer has last set.
+// PeerDelay returns the delay that DelayPeer has last set, for the tests of package sim.
 func (n *Network) PeerDelay(from, to int) time.Duration { return n.peer(from, to).delay }
 
 // LastTrouble returns when a message from one member to another one was last lost or delayed. The time lies in the

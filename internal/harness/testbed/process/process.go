@@ -15,7 +15,8 @@ import (
 )
 
 // Command returns a command that is killed when ctx is done, and when this process exits. It is for a program that runs
-// to its end, such as curl. Use a Process for one that gets signals.
+// to its end, such as curl. Use a Process for one that gets signals. On Linux the command is also killed when the
+// thread that started it exits, so no goroutine of the caller may return while it is locked to its thread.
 func Command(ctx context.Context, name string, arguments ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, name, arguments...)
 	command.SysProcAttr = childAttributes(false)

@@ -148,9 +148,9 @@ func (c *proxiedConnection) connect(address string) {
 		return
 	default:
 	}
-	go c.pass(to, from, c.proxy.config.Back)
+	go c.pass(to, from, false)
 	if sleepUnless(c.closed, time.Until(connected)) {
-		c.pass(from, to, c.proxy.config.Out)
+		c.pass(from, to, true)
 	}
 }
 
@@ -166,9 +166,13 @@ const maxInFlight = 4096
 
 // pass copies one direction, and its end. The end takes the link, too: one host does not learn of it while nothing gets
 // through from the other.
-func (c *proxiedConnection) pass(from, to net.Conn, link *Link) {
+func (c *proxiedConnection) pass(from, to net.Conn, toServer bool) {
+	link := c.proxy.config.Back
+	if toServer {
+		link = c.proxy.config.Out
+	}
 	sent := make(chan *chunk, maxInFlight)
-	go c.send(from, link, sent)
+	go c.send(from, link, toServer, sent)
 	for {
 		var p *chunk
 		select {
@@ -191,12 +195,12 @@ func (c *proxiedConnection) pass(from, to net.Conn, link *Link) {
 }
 
 // send reads what leaves one end. Nothing leaves while the link is blocked, and nothing overtakes what left before it.
-func (c *proxiedConnection) send(from net.Conn, link *Link, sent chan<- *chunk) {
+func (c *proxiedConnection) send(from net.Conn, link *Link, toServer bool, sent chan<- *chunk) {
 	buffer := make([]byte, 32<<10)
 	var latest time.Time
 	for first := true; ; first = false {
 		count, err := from.Read(buffer)
-		data, last, toServer := bytes.Clone(buffer[:count]), err != nil, link == c.proxy.config.Out
+		data, last := bytes.Clone(buffer[:count]), err != nil
 		if first && toServer && count > 0 {
 			c.opening.Store(new(data))
 		}

@@ -217,3 +217,20 @@ func TestTheEndOfAConnectionTakesAsLongAsData(t *testing.T) {
 	require.Error(t, err)
 	require.GreaterOrEqual(t, time.Since(closed), delay)
 }
+
+func TestAFilterTellsTheDirectionsOfOneLinkApart(t *testing.T) {
+	address, heard := echo(t)
+	link := NewLink()
+	p, err := Start(Config{To: []string{address}, Out: link, Back: link, NewFilter: func() Filter {
+		return func(toServer bool, _ []byte) bool { return toServer }
+	}})
+	require.NoError(t, err)
+	defer p.Close()
+	connection, err := net.Dial("tcp", p.Address())
+	require.NoError(t, err)
+	defer connection.Close()
+	say(t, connection, "one\n")
+	require.Equal(t, "one\n", <-heard)
+	_, err = connection.Read(make([]byte, 1))
+	require.ErrorIs(t, err, io.EOF, "the answer is dropped")
+}
