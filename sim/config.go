@@ -46,7 +46,7 @@ func (c Config) check() error {
 	case c.Profile != "" && !slices.ContainsFunc(Profiles(), func(p Profile) bool { return p.Name == c.Profile }):
 		return fmt.Errorf("there is no profile %q", c.Profile)
 	case c.Judge != "" && !slices.Contains(Judges, c.Judge):
-		return fmt.Errorf("there is no judge %q", c.Judge)
+		return fmt.Errorf("there is no oracle %q", c.Judge)
 	case c.Duration <= 0 || c.Duration > time.Hour:
 		return fmt.Errorf("a world lasts up to an hour, not %v", c.Duration)
 	}

@@ -21,7 +21,7 @@ func (j *judge) checkHistory(h *linearizability.History) {
 	case verdict.Result == linearizability.Fail:
 		j.fail(Oracle(verdict.Violation.Oracle), "%s", verdict.Violation.Message)
 	case verdict.Result == linearizability.Undecided:
-		fail(Undecided, "the judges of the history gave up after %d steps", steps)
+		fail(Undecided, "the checkers of the history gave up after %d steps", steps)
 	}
 	if verdict.Skipped > 0 {
 		j.world.hit(historyLeftToSweep)

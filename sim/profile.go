@@ -47,7 +47,7 @@ func Profiles() []Profile {
 		{BeyondClocks, "clocks are off by a half, and a thousandth is promised: leases mean nothing, and tokens must suffice", 5, 8, time.Minute},
 		{BeyondDisks, "the disks of all servers may be destroyed: a server that notices must refuse to serve", 5, 8, time.Minute},
 		{Recovered, "the default, after recovery from a lost majority: the old holders return, and must be refused", 5, 8, time.Minute},
-		{BeyondLeases, "reads by lease with clocks off by a half, where a thousandth is promised: some are stale, and the judges must notice", 3, 8, time.Minute},
+		{BeyondLeases, "reads by lease with clocks off by a half, where a thousandth is promised: some are stale, and the oracles must notice", 3, 8, time.Minute},
 		{CatchUp, "everything is drawn; members are away until they need a snapshot, and are interrupted while they receive it", 5, 8, time.Minute},
 		{Slow, "everything is drawn; links, disks and nodes are slow, full or paused", 5, 8, time.Minute},
 		{Disks, "everything is drawn; a minority of the disks have bit rot and misdirected writes, and all of them lose power and fail", 5, 8, time.Minute},

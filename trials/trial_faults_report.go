@@ -53,7 +53,7 @@ func (r *Report) Inconclusive() (reasons []string) {
 		sentence string
 	}{
 		{r.Cancelled, "the trial was cancelled: the verdict is on the history so far"},
-		{r.Judged.Result == linearizability.Undecided, "the judges came to no verdict"},
+		{r.Judged.Result == linearizability.Undecided, "the checkers came to no verdict"},
 		{r.injected() == 0, "no fault was injected"},
 		{r.Grants == 0, "nothing was granted: this run says nothing"},
 		{r.Grants > 0 && r.OneSided(), "all grants came by one of the two protocols: this run says nothing about the other"},

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/reference"
 	"lockd/internal/product/commandline"
 )
@@ -97,4 +98,9 @@ func TestAFlagHasTheSameTypeInEveryCommand(t *testing.T) {
 			require.Equal(t, types[flag.Name], kind, path)
 		})
 	}
+}
+
+func TestAnUnknownHelpTopicIsAUsageError(t *testing.T) {
+	require.Equal(t, exitcode.Usage, execute([]string{"help", "nope"}))
+	require.Equal(t, exitcode.Usage, execute([]string{"help", "cluster", "nope"}))
 }

@@ -53,6 +53,7 @@ func rootCommand() *cobra.Command {
 		runCommand(), replayCommand(), shrinkCommand(), profilesCommand(), exhibitCommand())
 	commandline.AddGroup(root, "Commands for real systems", clusterCommand(), checkCommand())
 	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand())
+	commandline.RefuseUnknownHelpTopics(root, fmt.Errorf)
 	return root
 }
 

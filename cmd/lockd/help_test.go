@@ -44,3 +44,13 @@ func TestEverySpellingOfVersionPrintsTheSame(t *testing.T) {
 	}
 	require.Contains(t, lockd([]string{"LOCKD_V=true"}, "version").errors, "LOCKD_V is not known", "-v is not a setting")
 }
+
+func TestAnUnknownHelpTopicIsAUsageError(t *testing.T) {
+	require.Equal(t, outcome{code: exitUsage, errors: "lockd: there is no help topic \"nope\"; lockd member --help lists the commands\n"},
+		lockd(nil, "help", "member", "nope"))
+	require.Equal(t, exitUsage, lockd(nil, "help", "nope").code)
+	for _, topic := range [][]string{{}, {"exit-codes"}, {"member", "add"}, {"lock", "x"}} {
+		require.Zero(t, lockd(nil, append([]string{"help"}, topic...)...).code, topic)
+	}
+	require.Contains(t, lockd(nil, "member", "nope").errors, "lockd help member lists them")
+}

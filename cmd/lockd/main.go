@@ -69,6 +69,7 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 	commandline.AddGroup(root, "Commands for operators",
 		newServe(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover())
 	root.AddCommand(newExitCodes())
+	commandline.RefuseUnknownHelpTopics(root, usageError)
 	return root
 }
 
@@ -88,7 +89,8 @@ func refuseUnknownCommand(command *cobra.Command, arguments []string) error {
 			name = child.Name()
 		}
 	}
-	return usageError("there is no command %q%s; lockd help lists them", arguments[0], suggestion("", name, names))
+	return usageError("there is no command %q%s; %s lists them", arguments[0], suggestion("", name, names),
+		strings.Replace(command.CommandPath(), "lockd", "lockd help", 1))
 }
 
 // explainFlag rewords an error of pflag in the style of lockd's own errors.
@@ -106,6 +108,9 @@ func explainFlag(command *cobra.Command, err error) error {
 		})
 		name := unknown.GetSpecifiedName()
 		return usageError("%s has no flag --%s%s", command.CommandPath(), name, suggestion("--", name, names))
+	}
+	if !command.HasParent() {
+		return usageError("%w", err) // every message begins with the name of the program
 	}
 	return usageError("%s: %w", command.CommandPath(), err)
 }

@@ -23,7 +23,7 @@ func CheckWorld(world sim.Config) error {
 		return objectstore.Check(world)
 	}
 	if world.Judge != "" && !slices.Contains(sim.Judges, world.Judge) {
-		return fmt.Errorf("there is no judge %q in the profile %s, only %v", world.Judge, world.Profile, sim.Judges)
+		return fmt.Errorf("there is no oracle %q in the profile %s, only %v", world.Judge, world.Profile, sim.Judges)
 	}
 	return nil
 }

@@ -19,6 +19,20 @@ func AddGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
 	parent.AddCommand(commands...)
 }
 
+// RefuseUnknownHelpTopics makes "help" fail for a command that does not exist, with an error from usageError. cobra
+// would print another help text and succeed. Call it when root has its commands.
+func RefuseUnknownHelpTopics(root *cobra.Command, usageError func(format string, arguments ...any) error) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	root.RemoveCommand(help) // Execute adds it again
+	help.Args = func(_ *cobra.Command, topic []string) error {
+		if found, rest, _ := root.Find(topic); len(rest) > 0 && found.HasSubCommands() {
+			return usageError("there is no help topic %q; %s --help lists the commands", rest[0], found.CommandPath())
+		}
+		return nil
+	}
+}
+
 // UsePlainSwitches makes the help of root and its subcommands print a boolean flag without the suffix [=true|false].
 // The flags still accept a value.
 func UsePlainSwitches(root *cobra.Command) {

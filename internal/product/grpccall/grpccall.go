@@ -5,6 +5,7 @@ package grpccall
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -32,7 +33,8 @@ var Methods = sync.OnceValue(func() map[protoreflect.FullName]Method {
 			if _, shared := all[m.Input().FullName()]; shared || err != nil {
 				panic(fmt.Sprintf("grpccall: %s needs a request message of its own, and a known response (%v)", m.FullName(), err))
 			}
-			all[m.Input().FullName()] = Method{fmt.Sprintf("/%s/%s", m.Parent().FullName(), m.Name()), response, m.IsStreamingServer()}
+			streams := m.IsStreamingServer() || m.IsStreamingClient()
+			all[m.Input().FullName()] = Method{fmt.Sprintf("/%s/%s", m.Parent().FullName(), m.Name()), response, streams}
 		}
 	}
 	return all
@@ -45,7 +47,7 @@ func Invoke(ctx context.Context, to grpc.ClientConnInterface, request proto.Mess
 		panic(fmt.Sprintf("grpccall: there is no unary call for a %T", request))
 	}
 	response := method.Response.New().Interface()
-	if err := to.Invoke(ctx, method.Name, request, response, append(options, grpc.StaticMethod())...); err != nil {
+	if err := to.Invoke(ctx, method.Name, request, response, append(slices.Clip(options), grpc.StaticMethod())...); err != nil {
 		return nil, err
 	}
 	return response, nil
