@@ -70,7 +70,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	flags := command.Flags()
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
 	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member; required")
-	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if this data or backup was recovered or restored before")
+	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the old cluster was already recovered from other data, or restored from a backup")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
 	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
 	printer := newPrinter(command)

@@ -132,7 +132,7 @@ func aliases(command *cobra.Command, current *pflag.Flag) (names []string) {
 		if flag.Shorthand != "" {
 			names = append(names, "-"+flag.Shorthand)
 		}
-		if flag.Name != flag.Shorthand {
+		if flag.Name != "-"+flag.Shorthand {
 			names = append(names, "--"+flag.Name)
 		}
 	})

@@ -43,7 +43,7 @@ func BuiltVersion() Version {
 func AddVersion(root *cobra.Command, shorthand string) *cobra.Command {
 	asked := root.Flags().BoolP(VersionFlag, shorthand, false, "print the version")
 	other := strings.Replace("vV", shorthand, "", 1)
-	AddAlias(root.Flags(), VersionFlag, "other-shorthand-of-version", other) // pflag has no flag without a long name
+	AddAlias(root.Flags(), VersionFlag, "-"+other, other) // pflag needs a long name, and never parses this one
 	root.RunE = func(*cobra.Command, []string) error {
 		if *asked {
 			return printVersion(root)
