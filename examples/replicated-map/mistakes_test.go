@@ -31,7 +31,7 @@ var mistakes = map[string]mistake{
 	"initial members out of order":         {founders: []raft.Member{{ID: 3, Incarnation: 13}, {ID: 1, Incarnation: 11}, {ID: 2, Incarnation: 12}}},
 	"an initial member twice":              {founders: []raft.Member{{ID: 1, Incarnation: 11}, {ID: 2, Incarnation: 12}, {ID: 2, Incarnation: 12}}, message: "member 2 stands there twice"},
 	"an initial member without a number":   {founders: []raft.Member{{ID: 1, Incarnation: 11}, {Incarnation: 12}}, message: "zero is no member's ID"},
-	"Stored{} for initial members":         {stored: func(s *raft.Stored) { *s = raft.Stored{} }, message: "give a founder what Bootstrap returns"},
+	"Stored{} for initial members":         {stored: func(s *raft.Stored) { *s = raft.Stored{} }, message: "give an initial member what Bootstrap returns"},
 	"no incarnation":                       {config: func(c *raft.Config) { c.Incarnation = 0 }, message: "but Config.Incarnation is 0"},
 	"another incarnation":                  {config: func(c *raft.Config) { c.Incarnation = 7 }, message: "but Config.Incarnation is 7"},
 	"no source of randomness":              {config: func(c *raft.Config) { c.Random = nil }, message: "Config.Random is missing"},

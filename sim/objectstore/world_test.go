@@ -104,7 +104,7 @@ func TestWhatThisWorldLacksIsRefused(t *testing.T) {
 	}
 	for wanted, config := range map[string]sim.Config{
 		"1 node":         {Members: 3},
-		"no judge":       {Members: 1, Judge: sim.Election},
+		"no oracle":      {Members: 1, Judge: sim.Election},
 		"no history":     {Members: 1, History: true},
 		"no bit-rot":     with(schedule.Strike{Fault: schedule.BitRot}),
 		"hits a request": with(schedule.Strike{Fault: schedule.LateDemand, Place: "s1>c1"}),
