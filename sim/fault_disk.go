@@ -15,6 +15,9 @@ func (n *nemesis) harmDisk(a *attack) bool {
 	a.recordMember()
 	switch a.Fault {
 	case schedule.BitRot:
+		if n.world.knobs.aimsRot {
+			return n.rotWhatIsNeeded(a)
+		}
 		return m.Rot(a.draws) && n.restartRotten(a)
 	case schedule.Misdirected:
 		return m.Misdirect(a.draws)
@@ -44,13 +47,35 @@ func (n *nemesis) restartRotten(a *attack) bool {
 	for range draw.Pick(d, 0, 1, 3, 8) { // several gaps, or no snapshot that can be read
 		m.Rot(d)
 	}
+	n.restartWithoutLeader(a)
+	return true
+}
+
+// rotWhatIsNeeded damages all snapshots of a member or some of its segments, and restarts it.
+func (n *nemesis) rotWhatIsNeeded(a *attack) bool {
+	m, d := a.member, a.draws
+	if !m.Running() || m.LacksLogPart() || m.Abstains() {
+		return false
+	}
+	hit := d.Chance(draw.Million/2) && m.RotSnapshots(d)
+	for range draw.Pick(d, 0, 1, 1, 3) {
+		hit = m.RotSegment(d) || hit
+	}
+	if hit {
+		n.restartWithoutLeader(a)
+	}
+	return hit
+}
+
+// restartWithoutLeader kills a member, which mostly hears no leader when it is back.
+func (n *nemesis) restartWithoutLeader(a *attack) {
+	w, m, d := n.world, a.member, a.draws
 	w.Tell("server %d is killed", m.id)
 	m.Kill(m.BriefDowntime())
 	if leader := w.leader(); leader != nil && d.Chance(2*draw.Million/3) {
 		w.Tell("server %d does not hear server %d, which leads", m.id, leader.id)
 		n.muteMember(schedule.BitRot, leader, 1<<m.place, 4*n.drawOutage(d))
 	}
-	return true
 }
 
 // destroys lists the faults that destroy durable data.

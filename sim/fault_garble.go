@@ -110,6 +110,30 @@ func (j *judge) checkEntryDecoder(e *raft.Entry) {
 				return err
 			})
 		}
+		j.checkMembershipDecoder(e.Data)
+	}
+}
+
+// checkMembershipDecoder checks that the decoder refuses memberships that are well encoded and impossible.
+func (j *judge) checkMembershipDecoder(valid []byte) {
+	m, err := raft.DecodeMembership(valid)
+	must(err)
+	voter, later := m.Members[0], m.Members[0]
+	later.ID++
+	twin := voter
+	twin.Incarnation++
+	for _, impossible := range []raft.Membership{
+		{Members: []raft.Member{{}}},
+		{Members: []raft.Member{voter, voter}},
+		{Members: []raft.Member{later, voter}},
+		{Members: []raft.Member{voter}, Former: []raft.Member{twin}},
+		{Members: []raft.Member{voter}, Learners: []raft.Member{voter}},
+		{Members: []raft.Member{later}, Former: []raft.Member{voter}, Learners: []raft.Member{voter}},
+		{Learners: []raft.Member{voter}},
+	} {
+		if _, err := raft.DecodeMembership(raft.AppendMembership(nil, impossible)); err == nil {
+			j.fail(Encoding, "the membership %+v is accepted", impossible)
+		}
 	}
 }
 

@@ -39,6 +39,8 @@ func (j *judge) checkAccepted(m *member, c *call, answer server.Answer) {
 	switch path := c.traits.Path; {
 	case c.refused != nil && c.refused != result.Status:
 		j.fail(Reply, "server %d answers %T%+v with %+v, and must refuse it with %v", m.id, c.request, c.request, answer, c.refused)
+	case c.crowdedOut && result.Revision != 0:
+		j.fail(Bounded, "server %d takes %T, and keeps no room for renewals and releases", m.id, c.request)
 	case c.stopping && path != operation.Local:
 		j.fail(Reply, "server %d is stopping, and takes a call: %T", m.id, c.request)
 	}

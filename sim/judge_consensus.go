@@ -76,6 +76,7 @@ var conductProbes = [conduct.Situations]probe{
 	conduct.ElectionTimed: electionTimed,
 	conduct.TransferTimed: transferTimed,
 	conduct.CatchUpTimed:  catchUpTimed,
+	conduct.PartTaken:     partTaken,
 }
 
 var clusterProbes = [cluster.Situations]probe{

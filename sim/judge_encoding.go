@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"bytes"
+	"errors"
 	"reflect"
 	"slices"
 
@@ -16,7 +18,7 @@ import (
 const encodingSample = 16
 
 // checkEnvelopeEncoding checks the bytes of a message in the version that two members have agreed on.
-func (j *judge) checkEnvelopeEncoding(sent raft.Envelope, version lockfsm.Version, bytes []byte) {
+func (j *judge) checkEnvelopeEncoding(sent raft.Envelope, version lockfsm.Version, encoded []byte) {
 	if !j.world.knobs.Scrutiny {
 		return
 	}
@@ -26,7 +28,7 @@ func (j *judge) checkEnvelopeEncoding(sent raft.Envelope, version lockfsm.Versio
 			return
 		}
 	}
-	decoded, err := wire.DecodeEnvelope(bytes, version)
+	decoded, err := wire.DecodeEnvelope(encoded, version)
 	sent.Incarnation = 0 // the connection tells it
 	if err != nil || !hasNewerFields(sent.Message, version) && !sameValue(reflect.ValueOf(sent), reflect.ValueOf(decoded)) {
 		j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", sent.Message, sent.Message, version, decoded.Message, err)
@@ -56,6 +58,18 @@ func (j *judge) checkCommandEncoding(m *member, request server.Request) {
 	}
 }
 
+// checkStateEncoding checks that a machine which is restored from a snapshot encodes to the same bytes. A field that is
+// not restored would otherwise show only if something reads it before it is replaced.
+func (j *judge) checkStateEncoding(snapshot []byte) {
+	const largest = 64 << 10 // larger ones are sampled
+	if j.encoded++; !j.world.knobs.Scrutiny || len(snapshot) > largest && j.encoded%encodingSample != 0 {
+		return
+	}
+	if restored, err := lockfsm.Restore(snapshot); err != nil || !bytes.Equal(restored.Snapshot().Encode(), snapshot) {
+		j.fail(Encoding, "a snapshot of %d bytes is restored to another state: %v", len(snapshot), err)
+	}
+}
+
 // checkHelloEncoding checks a greeting, as it is sent and as a relay would send it.
 func (j *judge) checkHelloEncoding(hello wire.Hello) {
 	if j.encoded++; j.encoded%encodingSample != 0 {
@@ -79,8 +93,9 @@ func (j *judge) checkDecoder(what string, valid []byte, decode func([]byte) erro
 	if cut := d.Below(len(valid)); decode(valid[:cut:cut]) == nil && cut > 0 {
 		j.fail(Encoding, "%s is accepted, though only %d of its %d bytes are there", what, cut, len(valid))
 	}
-	if decode(append(slices.Clone(valid), 0)) == nil {
-		j.fail(Encoding, "%s is accepted with a byte after its end", what)
+	err := decode(append(slices.Clone(valid), 0))
+	if malformed, is := errors.AsType[*wire.Malformed](err); err == nil || is && malformed.At != len(valid) {
+		j.fail(Encoding, "%s has one byte too many, at offset %d, and the error is: %v", what, len(valid), err)
 	}
 	for range 4 {
 		changed := slices.Clone(valid)

@@ -37,7 +37,9 @@ func (j *judge) checkOutcome(w *worker, handle session.Handle, outcome session.E
 func (j *judge) mayEndSo(w *worker, outcome session.Event) bool {
 	takenAway := j.dismissed[w.client.session.ID()] || w.client.world.knobs.Enabled[schedule.Stray] || j.model.Sessions[w.client.session.ID()] == nil
 	switch o := outcome.(type) {
-	case session.Released, session.Canceled:
+	case session.Released:
+		return w.stage == leaving && o.Result.Revision != 0
+	case session.Canceled:
 		return w.stage == leaving
 	case session.Rejected:
 		return w.stage == leaving && errors.Is(o.Err, session.ErrCanceled) || errors.Is(o.Err, session.ErrTooManyRequests) && w.client.session.Room() <= 0

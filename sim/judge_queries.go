@@ -24,7 +24,7 @@ func pageSize(limit int) int {
 // the query arrived. Its content is compared if the model has not gone on meanwhile, which is the usual case.
 func (j *judge) wrongQueryAnswer(m *member, c *call, answer server.Answer) string {
 	revision := revisionOf(m, answer)
-	if revision < uint64(c.committed) && !c.traits.ByLease {
+	if revision < uint64(c.ownCommit) || revision < uint64(c.committed) && !c.traits.ByLease {
 		return "a later entry was committed before the query"
 	}
 	if backup, is := answer.(server.BackedUp); is {
@@ -77,6 +77,7 @@ func (l *lockJudge) answerTo(request server.Request) server.Answer {
 // wrongBackup restores a backup, and a damaged copy of it.
 func (j *judge) wrongBackup(m *member, backup server.BackedUp) string {
 	data := backup.Machine.Encode()
+	j.checkStateEncoding(data)
 	restored, err := lockfsm.Restore(data)
 	if err != nil {
 		return err.Error()

@@ -142,6 +142,24 @@ func isPossible(change raft.Change, m *raft.Membership) bool {
 		!slices.ContainsFunc(change.Add, func(added raft.Member) bool { return has(all, added.ID) })
 }
 
+// isCrowdedOut reports whether a leader must refuse a request for a session or a lock that arrives now, because the
+// last eighth of its calls is kept for renewals and releases.
+func (m *member) isCrowdedOut(request server.Request) bool {
+	_, opens := request.(lockfsm.Open)
+	_, acquires := request.(lockfsm.Acquire)
+	most := m.world.knobs.calls
+	if !opens && !acquires || 8*len(m.calls) < 7*most || m.stepped || m.serving.leader != m.id || m.server.Machine().Version() < lockfsm.Newest {
+		return false
+	}
+	others := -1
+	for _, c := range m.calls {
+		if _, is := c.request.(lockfsm.Command); is {
+			others++
+		}
+	}
+	return 8*others >= 7*most
+}
+
 // checkCallLimits checks that a member has no more calls in flight than it may, in all and of each sort.
 func (j *judge) checkCallLimits(m *member) {
 	most := j.world.knobs.calls

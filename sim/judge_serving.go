@@ -36,9 +36,11 @@ type serving struct {
 	transfers   bool          // at the last drain
 	idle        bool          // it had applied its whole log at the last drain
 
-	since    raft.Index // of its membership at the last drain
-	revision uint64     // of its machine at the last drain
-	counted  counters
+	since     raft.Index // of its membership at the last drain
+	revision  uint64     // of its machine at the last drain
+	counted   counters
+	handovers handovers
+	timedOut  bool // its last input was a Timeout
 }
 
 // arrival is how things stood when a call arrived.
@@ -46,10 +48,12 @@ type arrival struct {
 	traits     operation.Traits
 	at         moment
 	committed  raft.Index    // by any member
+	ownCommit  raft.Index    // as this member knew
 	lag        int           // entries and calls that were ahead of it
 	mustWait   time.Duration // it must not be refused for want of a leader before then
 	idleAt     time.Duration // when the member was first idle afterwards; zero: not yet
 	stopping   bool
+	crowdedOut bool // there was no room for it
 	sameLeader bool // the member has known one leader until its answer
 	// A query at a leader must begin promptRound at once; zero: it need not. It waits for round at most.
 	promptRound, round uint64
@@ -60,7 +64,7 @@ func (m *member) noteArrival(c *call) {
 	w, s := m.world, &m.serving
 	c.arrival = arrival{
 		traits: operation.Of(c.request), at: moment{w.Now(), m.Now()}, committed: w.consensus.LastCommitted(), lag: len(m.calls) + s.abandoned,
-		mustWait: s.holdsUntil, stopping: m.stopping,
+		ownCommit: m.Status().Commit, mustWait: s.holdsUntil, stopping: m.stopping, crowdedOut: m.isCrowdedOut(c.request),
 	}
 	if s.leader != 0 {
 		leader := w.members[s.leader-1].Status()
@@ -72,6 +76,9 @@ func (m *member) noteArrival(c *call) {
 	}
 	if traits := c.traits; traits.Path == operation.Read && s.leader == m.id && c.refused == nil {
 		m.noteQuery(c, traits)
+	}
+	if _, is := c.request.(server.Transfer); is {
+		s.handovers.asked = true
 	}
 	s.counted.Calls++
 	w.judge.checkCommandEncoding(m, c.request)
@@ -162,6 +169,7 @@ func (j *judge) checkServer(m *member) {
 // that look at every call and session are spread out where there are many.
 func (j *judge) scrutinizeServer(m *member) {
 	j.checkCounters(m)
+	j.checkHandovers(m)
 	j.checkSnapshotTaken(m)
 	if m.drains++; m.drains%16 == 0 {
 		j.checkBehind(m)

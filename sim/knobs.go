@@ -69,6 +69,7 @@ type knobs struct {
 	recovered     bool // the run continues from a lost cluster
 	tickets       bool // each client also takes locks by the call Hold
 	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
+	aimsRot       bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
 	retunes       bool // members restart with other election timeouts
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
@@ -137,6 +138,8 @@ func (k *knobs) drawProfile(c Config, d draw.Draws) {
 		k.slowEverything(draw.New(c.Seed, Slow))
 	case Disks:
 		k.damageDisks(draw.New(c.Seed, Disks))
+	case Repair:
+		k.repairOften(draw.New(c.Seed, Repair))
 	case Limits:
 		k.reachLimits(draw.New(c.Seed, Limits))
 	case Bulk:

@@ -44,7 +44,7 @@ func (k *knobs) drawVariety(c Config) {
 	} else {
 		k.erratic = draw.Pick(d, 0, 0, 300*millisecond, second)
 	}
-	if slices.Contains([]string{Swarm, CatchUp, Slow}, c.Profile) && d.Chance(draw.Million/3) {
+	if slices.Contains([]string{Swarm, CatchUp, Slow, Leases}, c.Profile) && d.Chance(draw.Million/3) {
 		k.drainWork = draw.Pick(d, 1, 4) // members lag in applying, and more so while they are slow
 		k.Enabled[schedule.SlowNode], k.every[schedule.SlowNode] = k.Enabled != [schedule.Faults]bool{}, 2*second
 	}

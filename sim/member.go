@@ -106,6 +106,7 @@ func (m *member) Input(input any) {
 		m.server.Step(m.Now(), input)
 	}
 	m.noteStep()
+	m.world.judge.checkFullDiskNoted(m, input)
 	m.world.judge.countClusterTime(m)
 }
 
@@ -114,6 +115,9 @@ func (m *member) Output(out *cluster.Output) bool {
 	m.stepped, m.knowsDeadline = false, false
 	m.server.Drain(&m.output)
 	if m.output.Outdated != nil {
+		if o := &m.output; o.Record.Sequence != 0 || len(o.Send)+len(o.Replies)+len(o.Queued) > 0 || o.Snapshot != nil {
+			m.world.judge.fail(InForce, "server %d has met a version that it does not support, and goes on: %+v", m.id, m.output)
+		}
 		m.outdated(m.output.Outdated)
 		return false
 	}
@@ -127,6 +131,7 @@ func (m *member) Output(out *cluster.Output) bool {
 		out.Snapshot = func() raft.Snapshot {
 			snapshot := ordered.Snapshot
 			snapshot.Data = ordered.Machine.Encode()
+			m.world.judge.checkStateEncoding(snapshot.Data)
 			return snapshot
 		}
 	}

@@ -73,6 +73,7 @@ const (
 	queryCompared
 	damagedBytesDecoded
 	mistakeRefused
+	partTaken
 	probes
 )
 
@@ -147,6 +148,7 @@ var probeNames = [probes]string{
 	queryCompared:          "a query's answer is compared with the model",
 	damagedBytesDecoded:    "a decoder is given damaged bytes",
 	mistakeRefused:         "an application's mistake is refused",
+	partTaken:              "a member without a leader is given a part of another member's snapshot",
 }
 
 func (w *world) hit(p probe) { w.probes[p]++ }

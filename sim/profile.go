@@ -36,6 +36,7 @@ const (
 	Quiet        = "quiet"
 	Crowded      = "crowded"
 	Long         = "long"
+	Repair       = "repair"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
 )
@@ -69,5 +70,6 @@ func Profiles() []Profile {
 		{Quiet, "everything is drawn; one fault comes at a time, so that each recovery is held to its time bounds; some runs spare the leader", 3, 4, time.Minute},
 		{Crowded, "everything is drawn; the members' limits are so small that calls, queues and windows are full", 3, 8, 20 * time.Second},
 		{Long, "faults last for minutes, one at a time, in a cluster that is mostly idle", 3, 3, 10 * time.Minute},
+		{Repair, "everything is drawn; members restart with damaged logs and snapshots while they hear no leader, and repair each other", 5, 3, 15 * time.Second},
 	}
 }

@@ -45,6 +45,9 @@ var (
 	}
 )
 
+// repairProbes show that members repair each other without a leader.
+var repairProbes = []string{"a member without a leader is given a part of another member's snapshot", "a damaged log is whole again"}
+
 // upgradeProbes are the essential ones of worlds whose members are upgraded.
 var upgradeProbes = []string{
 	"members run programs of different versions", "the version in force rises in a cluster that was mixed", "a program is too old for what is in force",
@@ -108,6 +111,8 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = timedProbes
 	case p.Name == sim.Crowded:
 		needed = crowdedProbes
+	case p.Name == sim.Repair:
+		needed = repairProbes
 	case p.Name == objectstore.Profile.Name:
 		needed = objectstore.EssentialProbes
 	case slices.Contains(thoroughProfiles, p.Name):

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"lockd/raft"
@@ -84,12 +85,31 @@ func (m *Member) destructible() bool { return m.lostReason == "" && m.cluster.At
 // Rot flips one bit on the disk, but not where a misdirected write went. A last record that was misdirected is noticed
 // by what is found in its place. If that were destroyed, too, no log could tell that there was a record.
 func (m *Member) Rot(d draw.Draws) bool {
+	names := m.fileNames(func(string) bool { return true })
+	return m.destructible() && len(names) > 0 && m.rotFile(names[d.Below(len(names))], d)
+}
+
+// RotSegment flips one bit in a segment of the log.
+func (m *Member) RotSegment(d draw.Draws) bool {
+	names := m.fileNames(isSegment)
+	return m.destructible() && len(names) > 0 && m.rotFile(names[d.Below(len(names))], d)
+}
+
+// RotSnapshots flips one bit in each snapshot.
+func (m *Member) RotSnapshots(d draw.Draws) (hit bool) {
+	for _, name := range m.fileNames(isSnapshot) {
+		hit = m.destructible() && m.rotFile(name, d) || hit
+	}
+	return hit
+}
+
+func (m *Member) fileNames(wanted func(name string) bool) []string {
 	names, err := m.disk.List()
 	must(err)
-	if !m.destructible() || len(names) == 0 {
-		return false
-	}
-	name := names[d.Below(len(names))]
+	return slices.DeleteFunc(names, func(name string) bool { return !wanted(name) })
+}
+
+func (m *Member) rotFile(name string, d draw.Draws) bool {
 	size := int(m.disk.Size(name))
 	if size == 0 {
 		return false

@@ -16,14 +16,15 @@ type leadership struct {
 	first raft.Index // the first entry of its term
 	term  raft.Term
 	// settledAt is the true time of its election, or of its last change of the membership or attempt to hand over.
-	settledAt      time.Duration
-	clock, clockAt time.Duration // cluster time after the last input of its node, and when that came
-	round          uint64        // the highest one that it has sent
-	transferTo     raft.ID       // at the last drain
-	triedTransfer  bool
-	hungSince      time.Duration // since when its disk is a reason to hand over; zero: it is none
-	longestTimeout time.Duration // of the election timeouts that it has had
-	followers      [environment.MaxMembers]follower
+	settledAt       time.Duration
+	clock, clockAt  time.Duration // cluster time after the last input of its node, and when that came
+	round           uint64        // the highest one that it has sent
+	transferTo      raft.ID       // at the last drain
+	triedTransfer   bool
+	orderedElection bool          // it has told a follower to campaign, whom no promise holds back
+	hungSince       time.Duration // since when its disk is a reason to hand over; zero: it is none
+	longestTimeout  time.Duration // of the election timeouts that it has had
+	followers       [environment.MaxMembers]follower
 }
 
 // follower is what a leader was told by another member, and has sent to it.
@@ -157,6 +158,7 @@ func (c *Monitor) checkLeader(v *view) {
 	}
 	c.checkQuorumHeard(v)
 	c.checkCommitted(v)
+	c.checkLease(v)
 	c.watchTransfer(v)
 	if !v.votesIn(m) && v.status.Since <= v.status.Commit && v.status.Transfer == 0 {
 		c.fail(TimeBound, "server %d is no voter any more, and leads on without handing over", v.ID())
@@ -196,6 +198,15 @@ func (c *Monitor) checkQuorumHeard(v *view) {
 		return voter.ID == v.ID() || !v.overdue(max(f.heardAt, f.addedAt)+longest)
 	}) {
 		c.fail(TimeBound, "server %d goes on leading, and no quorum has answered it for %v", v.ID(), longest)
+	}
+}
+
+// checkLease checks that a leader counts on no lease while it may not know all that is committed, or while another
+// member may win an election in spite of the promises. Such a lease gives a stale answer only if a read falls into a
+// very short window.
+func (c *Monitor) checkLease(v *view) {
+	if (v.lead.orderedElection || v.status.Commit < v.lead.first) && v.Node().Leased(v.Now()) {
+		c.fail(Status, "server %d has a lease before its first commit, or after it has told a follower to campaign", v.ID())
 	}
 }
 

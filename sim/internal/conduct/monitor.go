@@ -28,6 +28,7 @@ const (
 	ElectionTimed Situation = iota
 	TransferTimed
 	CatchUpTimed
+	PartTaken
 	Situations // the number of situations
 )
 
@@ -85,6 +86,7 @@ type view struct {
 	ballot    ballot
 	requests  requests
 	fetch     *raft.Fetch // the last one that it has sent
+	parts     parts
 	measured  measurements
 	lead      *leadership // nil: it does not lead
 }
@@ -176,6 +178,7 @@ func (c *Monitor) AfterStep(m Member) {
 		v.damagedAt = c.env.Now()
 	}
 	v.voidRequests()
+	v.notePart()
 	c.checkVoting(v)
 	c.checkTerm(v)
 	c.checkMeasured(v)
@@ -214,6 +217,8 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 	}
 	c.checkAnswered(v)
 	c.checkRepair(v, &before, send)
+	c.checkPartTaken(v, send)
+	c.checkRemovalTold(v, send)
 	c.checkPings(v, send)
 	c.checkStatus(v)
 	if v.lead != nil {
@@ -233,6 +238,14 @@ func (c *Monitor) checkSent(v *view, to raft.ID, message raft.Message) {
 		v.fetch = m
 	case *raft.Pong:
 		c.checkPong(v, m)
+	case *raft.RolledBack:
+		if m.Index == 0 || m.Index > v.status.Last || !c.view(to).Damaged() {
+			c.fail(Reason, "server %d tells server %d that it has forgotten entry %d", v.ID(), to, m.Index)
+		}
+	case *raft.TimeoutNow:
+		if v.lead != nil && m.Term == v.lead.term {
+			v.lead.orderedElection = true
+		}
 	case *raft.Append:
 		if v.lead != nil && m.Term == v.lead.term {
 			c.checkAppend(v, v.lead.follower(to), m)

@@ -71,6 +71,28 @@ func (c *Monitor) checkSearch(v *view, f *follower, m *raft.Mismatch) {
 	}
 }
 
+// checkProbe checks that the leader's search goes no further back than a refusal demands: to the end of the follower's
+// log, or to the last entry that both have of the term in conflict, or else to the entry before that term. Going back
+// further is safe, but may send a whole log or a snapshot for one missing entry.
+func (c *Monitor) checkProbe(v *view, f *follower, probe *raft.Append) {
+	m, is := v.step.message.(*raft.Mismatch)
+	if !is || v.steps != 1 || v.step.from.ID != f.id || m.Term != v.lead.term || m.PrevIndex != f.probe || c.view(f.id).Damaged() {
+		return
+	}
+	lowest := m.Last
+	if m.ConflictTerm != 0 {
+		lowest = m.ConflictIndex - 1
+		for _, e := range v.Node().Entries(v.status.First) {
+			if e.Term == m.ConflictTerm && e.Index <= m.PrevIndex {
+				lowest = e.Index
+			}
+		}
+	}
+	if lowest = min(lowest, m.PrevIndex-1); probe.PrevIndex < lowest {
+		c.fail(Reason, "server %d goes back to entry %d for server %d, whose log may match up to entry %d", v.ID(), probe.PrevIndex, f.id, lowest)
+	}
+}
+
 // checkProgress checks that a follower which lacks entries has got on lately.
 func (c *Monitor) checkProgress(v *view, f *follower) {
 	now := c.env.Now()

@@ -1,10 +1,6 @@
 package conduct
 
-import (
-	"slices"
-
-	"lockd/raft"
-)
+import "lockd/raft"
 
 // A leader repairs any damaged log in the end, so the repair without a leader shows only where there is none. These
 // checks demand each of its steps: a damaged member asks for what it lacks, the others give what they have, and what
@@ -19,9 +15,7 @@ func (c *Monitor) checkRepair(v *view, before *raft.Status, send []raft.Envelope
 	case *raft.Fetch:
 		c.checkFetchAnswered(v, m, send)
 	case *raft.SnapshotRequest:
-		if v.status.Snapshot != 0 && v.disk.idle() && !sends[*raft.SnapshotPart](send) {
-			c.fail(TimeBound, "server %d has a snapshot, and gives server %d no part of it", v.ID(), v.step.from.ID)
-		}
+		c.checkPartGiven(v, m, send)
 	case *raft.Fetched:
 		fits := len(m.Entries) > 0 && m.Index == before.Hole.Last+1 && v.fetch != nil && v.fetch.Index == m.Index && v.fetch.EntryTerm == m.EntryTerm
 		if fits && !v.step.abstains && v.status.Hole == before.Hole && before.Hole.First < before.Hole.Last {
@@ -36,7 +30,18 @@ func (c *Monitor) checkRepair(v *view, before *raft.Status, send []raft.Envelope
 }
 
 func sends[M raft.Message](send []raft.Envelope) bool {
-	return slices.ContainsFunc(send, func(e raft.Envelope) bool { _, is := e.Message.(M); return is })
+	_, is := firstSent[M](send)
+	return is
+}
+
+// firstSent returns the first message of a type.
+func firstSent[M raft.Message](send []raft.Envelope) (message M, is bool) {
+	for _, e := range send {
+		if message, is = e.Message.(M); is {
+			break
+		}
+	}
+	return message, is
 }
 
 // checkFetchAnswered checks that a member which has the entry that a Fetch names gives the entries before it.

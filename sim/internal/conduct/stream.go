@@ -60,6 +60,7 @@ func (c *Monitor) checkAppend(v *view, f *follower, m *raft.Append) {
 		c.fail(TimeBound, "server %d has committed entry %d, and tells server %d of entry %d", v.ID(), v.status.Commit, f.id, m.Commit)
 	}
 	if !f.flowing {
+		c.checkProbe(v, f, m)
 		f.probed, f.probe = true, m.PrevIndex
 	}
 	if len(m.Entries) == 0 {

@@ -28,6 +28,9 @@ func (c *Monitor) watchTransfer(v *view) {
 		c.checkHungDisk(v)
 		return
 	}
+	if to != 0 && slices.ContainsFunc(v.status.Membership.Learners, c.view(to).Is) {
+		c.fail(Reason, "server %d hands over to server %d, which has no vote", v.ID(), to)
+	}
 	small := int(v.status.Last-v.status.Commit) <= c.config.Raft.MaxInflight &&
 		dataBytes(v.Node().Entries(v.status.Commit+1)) < c.config.Raft.MinInflightBytes
 	if to != 0 && small && v.status.Since <= v.status.Commit && !v.status.Membership.Joint() && c.InStepSince(c.view(to), v) < now {

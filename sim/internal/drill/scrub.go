@@ -43,7 +43,7 @@ func (d *drill) rotAtRest() {
 	want, cure := d.damageAtRest()
 	reports := append(d.pass(), d.pass()...)
 	d.watch.unreadable = ""
-	if len(reports) != 1 || reports[0].File != want.File || reports[0].Offset > want.Offset || reports[0].Last != want.Last ||
+	if len(reports) != 1 || reports[0].File != want.File || reports[0].Offset > want.Offset || reports[0].Last != want.Last || reports[0].Reason == "" ||
 		reports[0].First > max(want.Last, 1) || want.First != 0 && reports[0].Offset != want.Offset {
 		violated("two passes of a scrub report %v, and the damage is at byte %d of %s, up to entry %d", reports, want.Offset, want.File, want.Last)
 	}
@@ -58,7 +58,9 @@ func (d *drill) pass() (reports []*wal.DamageError) {
 	d.calls = append(d.calls, "Scrub")
 	for steps := 0; ; steps++ {
 		left := d.scrub.Left()
+		d.watch.scrubbing = true
 		over, err := d.scrub.Step()
+		d.watch.scrubbing = false
 		if damage, is := errors.AsType[*wal.DamageError](err); is {
 			reports = append(reports, damage)
 		} else {

@@ -26,6 +26,7 @@ type watch struct {
 	disk        *disk.Disk
 	series      *Series
 	faulty      bool
+	scrubbing   bool   // what is read must come from the device
 	unreadable  string // a file of which the device can read nothing
 	segmentSize int64
 
@@ -172,11 +173,12 @@ func (w *watch) SyncDir() error {
 // file is an open file of a watch.
 type file struct {
 	wal.File
-	watch           *watch
-	name            string
-	unused          bool  // it is a new segment, and has taken no record
-	written, synced int64 // from its beginning, without a gap
-	allocated       int64
+	watch                    *watch
+	name                     string
+	unused                   bool  // it is a new segment, and has taken no record
+	written, synced          int64 // from its beginning, without a gap
+	allocated                int64
+	uncachedFrom, uncachedTo int64 // the range that was last dropped from the page cache
 }
 
 func (f *file) Close() error { return f.watch.close(f.File, f.name) }
@@ -192,6 +194,7 @@ func (f *file) Uncache(offset, length int64) error {
 	if err := f.watch.inject("uncache", f.name, false); err != nil {
 		return err
 	}
+	f.uncachedFrom, f.uncachedTo = offset, offset+length
 	return f.File.Uncache(offset, length)
 }
 
@@ -205,6 +208,9 @@ func (f *file) Allocate(size int64) error {
 
 func (f *file) ReadAt(into []byte, offset int64) (int, error) {
 	f.watch.work += int64(len(into))
+	if f.watch.scrubbing && (offset < f.uncachedFrom || offset+int64(len(into)) > f.uncachedTo) {
+		violated("a scrub reads %d bytes at byte %d of %s from the page cache", len(into), offset, f.name)
+	}
 	if f.name == f.watch.unreadable {
 		return 0, fmt.Errorf("read %s: %w", f.name, syscall.EIO)
 	}

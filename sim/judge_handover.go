@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"lockd/raft"
+)
+
+// A leader takes no commands while it hands over, nor while its disk is full. So it must give up a transfer whose target
+// does not take over, and must begin one when its disk is full and that of a follower is not. Otherwise all sessions
+// end under a leader that looks healthy.
+
+// handovers is what the judge has seen of a leader's transfers. Its times are on that process's clock.
+type handovers struct {
+	to        raft.ID       // at the last drain
+	endsBy    time.Duration // when that transfer is given up at the latest
+	asked     bool          // a call for a transfer has arrived since the last drain
+	wantedFor time.Duration // since when its full disk is a reason to hand over; zero: it is none
+}
+
+// checkHandovers checks a member after each drain.
+func (j *judge) checkHandovers(m *member) {
+	h, status, heartbeat := &m.serving.handovers, m.Status(), j.world.knobs.heartbeat
+	// A leader that has a reason of its own may end one transfer and begin the next in a single step.
+	mayBeNew := status.Transfer != h.to || h.asked || m.stopping || status.Full || status.Stable < status.Last || status.Since != m.serving.since
+	switch {
+	case status.Transfer == 0:
+	case mayBeNew:
+		h.endsBy = m.Now() + max(m.ElectionTimeout(), j.world.knobs.longest, status.ElectionTime) + heartbeat
+		if j.world.knobs.measure == 0 {
+			h.endsBy = m.Now() + status.ElectionTime + heartbeat
+		}
+	case m.Now() > h.endsBy && m.Deadline() > m.Now():
+		j.fail(TimeBound, "server %d goes on handing over to server %d, and should have given up %v ago", m.id, h.to, m.Now()-h.endsBy)
+	}
+	h.to, h.asked = status.Transfer, false
+
+	switch {
+	case !status.Full || !m.serving.idle || status.Transfer != 0 || m.stopping || !m.hasFollowerWithRoom():
+		h.wantedFor = 0
+	case h.wantedFor == 0:
+		h.wantedFor = m.Now()
+	case m.Now() > h.wantedFor+clockInterval+2*heartbeat && m.Deadline() > m.Now() && m.inputs == 1 && m.serving.timedOut:
+		j.fail(TimeBound, "the disk of server %d has been full for %v, a follower has room, and it does not hand over", m.id, m.Now()-h.wantedFor)
+	}
+}
+
+// checkFullDiskNoted checks that a leader hands over in the very step in which it learns that its disk is full.
+func (j *judge) checkFullDiskNoted(m *member, input any) {
+	_, m.serving.timedOut = input.(raft.Timeout)
+	if room, is := input.(raft.Room); is && room.Full && m.hasFollowerWithRoom() && m.server.Node().Status().Transfer == 0 {
+		j.fail(TimeBound, "the disk of server %d is full, a follower has room, and it does not hand over", m.id)
+	}
+}
+
+// hasFollowerWithRoom reports whether the member leads, and a voter that stays and answers has free space.
+func (m *member) hasFollowerWithRoom() bool {
+	node := m.server.Node()
+	return node.Role() == raft.Leader && slices.ContainsFunc(node.Followers(), func(f raft.FollowerStatus) bool {
+		return f.Active && !f.Full && has(node.Status().Membership.Members, f.ID)
+	})
+}
