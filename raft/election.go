@@ -97,9 +97,10 @@ func (n *Node) onPreVote(from ID, m *PreVote) {
 
 // yields tells whether this member gives up its own pre-vote for that of another one. Over long links two members often
 // campaign before one has heard of the other, and each would vote for itself. So the higher ID goes on. Where no link
-// is measured, as in explorations, all members are alike.
+// is measured, as in explorations, all members are alike. The other one must have answered a ping lately: a member that
+// hears nobody asks again and again, and would interrupt every pre-vote that takes longer than its timeout.
 func (n *Node) yields(to ID) bool {
-	return n.role == PreCandidate && to > n.id && n.measured.roundTrip > 0 && n.members().voter(to)
+	return n.role == PreCandidate && to > n.id && n.measured.roundTrip > 0 && n.members().voter(to) && n.linkTo(to) != nil
 }
 
 func (n *Node) onPreVoteReply(from ID, m *PreVoteReply) {

@@ -279,3 +279,23 @@ func TestALinkWithoutAnAnswerIsNotKnown(t *testing.T) {
 	require.Empty(t, s.Status().Links)
 	require.Empty(t, one[*Pong](t, s.hear(3, &Ping{}), 3).RoundTrips)
 }
+
+// A member that hears nobody asks for pre-votes again and again, and sooner than a far member gets its answers. If the
+// others gave way to it each time, nobody would ever be elected.
+func TestAPreCandidateGivesWayOnlyToAMemberThatHearsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		answers ID
+		role    Role
+	}{"it answers pings": {3, Follower}, "it is deaf": {2, PreCandidate}} {
+		t.Run(name, func(t *testing.T) {
+			s := newSolo(t, foundation(3), func(c *Config) { c.MeasureInterval, c.MaxElectionTimeout = time.Second, 3*time.Second })
+			s.clock += time.Minute
+			s.hear(c.answers, &Pong{Term: s.Term(), Sent: s.clock - 100*ms})
+			s.step(Timeout{})
+			require.Equal(t, PreCandidate, s.Role())
+			reply := one[*PreVoteReply](t, s.hear(3, &PreVote{Term: s.Term(), LastIndex: 1, LastTerm: 1, Attempt: 1}), 3)
+			require.True(t, reply.Granted)
+			require.Equal(t, c.role, s.Role())
+		})
+	}
+}

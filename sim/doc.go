@@ -70,6 +70,7 @@
 // election timeouts (knobs_timeouts.go). In "orchestrated" the members begin with empty disks, and bootstrap or join
 // the cluster by the product's own handshakes (member_formation.go), while their disks are emptied (orchestrator.go).
 // In "quiet" and "long" one fault comes at a time, and in "crowded" the members' limits are tiny (knobs_varied.go).
+// In "repair" members restart with damaged files while they hear no leader (knobs_repair.go).
 //
 // # Oracles
 //

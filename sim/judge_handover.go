@@ -7,16 +7,17 @@ import (
 	"lockd/raft"
 )
 
-// A leader takes no commands while it hands over, nor while its disk is full. So it must give up a transfer whose target
-// does not take over, and must begin one when its disk is full and that of a follower is not. Otherwise all sessions
-// end under a leader that looks healthy.
+// A leader takes no commands while it hands over, nor while its disk is full. So it must give up a transfer whose
+// target does not take over, and must begin one when its disk is full and that of a follower is not. Otherwise all
+// sessions end under a leader that looks healthy.
 
 // handovers is what the judge has seen of a leader's transfers. Its times are on that process's clock.
 type handovers struct {
-	to        raft.ID       // at the last drain
-	endsBy    time.Duration // when that transfer is given up at the latest
-	asked     bool          // a call for a transfer has arrived since the last drain
-	wantedFor time.Duration // since when its full disk is a reason to hand over; zero: it is none
+	to           raft.ID       // at the last drain
+	electionTime time.Duration // at the last drain
+	endsBy       time.Duration // when that transfer is given up at the latest
+	asked        bool          // a call for a transfer has arrived since the last drain
+	wantedFor    time.Duration // since when its full disk is a reason to hand over; zero: it is none
 }
 
 // checkHandovers checks a member after each drain.
@@ -26,15 +27,13 @@ func (j *judge) checkHandovers(m *member) {
 	mayBeNew := status.Transfer != h.to || h.asked || m.stopping || status.Full || status.Stable < status.Last || status.Since != m.serving.since
 	switch {
 	case status.Transfer == 0:
+		h.endsBy = 0
 	case mayBeNew:
-		h.endsBy = m.Now() + max(m.ElectionTimeout(), j.world.knobs.longest, status.ElectionTime) + heartbeat
-		if j.world.knobs.measure == 0 {
-			h.endsBy = m.Now() + status.ElectionTime + heartbeat
-		}
+		h.endsBy = max(h.endsBy, m.Now()+max(h.electionTime, status.ElectionTime)+heartbeat)
 	case m.Now() > h.endsBy && m.Deadline() > m.Now():
 		j.fail(TimeBound, "server %d goes on handing over to server %d, and should have given up %v ago", m.id, h.to, m.Now()-h.endsBy)
 	}
-	h.to, h.asked = status.Transfer, false
+	h.to, h.electionTime, h.asked = status.Transfer, status.ElectionTime, false
 
 	switch {
 	case !status.Full || !m.serving.idle || status.Transfer != 0 || m.stopping || !m.hasFollowerWithRoom():

@@ -184,19 +184,22 @@ func (j *judge) checkCallLimits(m *member) {
 	if all > most || pages > (most+7)/8 || waits > (3*most+3)/4+j.world.knobs.scripts {
 		j.fail(Bounded, "server %d has %d calls in flight, %d of them listings and %d waits, and may have %d in all", m.id, all, pages, waits, most)
 	}
-	if m.Status().Role == raft.Leader && m.Status().Commit >= m.serving.firstEntry {
-		j.checkUncommitted(m)
-	}
 }
 
-func (j *judge) checkUncommitted(m *member) {
-	bytes, entries := 0, m.server.Node().Entries(m.Status().Commit+1)
+// checkUnsettled checks that a leader keeps no more entries than it may that wait for a commit or for its own disk.
+func (j *judge) checkUnsettled(m *member) {
+	status := m.Status()
+	settled := min(status.Commit, status.Stable)
+	if status.Role != raft.Leader || settled < m.serving.firstEntry {
+		return
+	}
+	bytes, entries := 0, m.server.Node().Entries(settled+1)
 	for _, e := range entries {
 		if e.Kind == raft.KindCommand {
 			bytes += entryBytes + len(e.Data)
 		}
 	}
 	if most := j.world.knobs.uncommittedBytes; len(entries) > 1 && bytes > most+entryBytes {
-		j.fail(Bounded, "server %d has proposed %d bytes that are not committed, and may have %d", m.id, bytes, most)
+		j.fail(Bounded, "server %d has proposed %d bytes that are not committed or not durable, and may have %d", m.id, bytes, most)
 	}
 }

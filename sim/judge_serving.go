@@ -179,6 +179,7 @@ func (j *judge) scrutinizeServer(m *member) {
 	}
 	j.checkCallsWait(m)
 	j.checkCallLimits(m)
+	j.checkUnsettled(m)
 	if m.serving.idle && m.server.Machine().Revision() == j.model.Revision && m.Status().Transfer == 0 && m.isCalmFor(2*j.world.knobs.heartbeat) {
 		j.checkNothingOverdue(m)
 		j.checkOrphans(m)

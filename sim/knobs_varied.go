@@ -149,6 +149,7 @@ func (k *knobs) crowd(d draw.Draws) {
 	k.calls, k.uncommittedBytes = draw.Pick(d, 12, 24, 48), draw.Pick(d, 1<<10, 4<<10, defaultUncommitted)
 	k.drainWork, k.inflight = draw.Pick(d, 0, 2), draw.Pick(d, 2, 16)
 	k.appendBytes = max(k.appendBytes, 200)
+	k.Enabled[schedule.SlowDisk], k.every[schedule.SlowDisk] = k.Enabled != [schedule.Faults]bool{}, 3*second
 	k.workers, k.think, k.sharedLocks, k.contention = 3, 200*millisecond, draw.Pick(d, 1, 2), 3*draw.Million/4
 	k.scripts, k.queries, k.tickets = 3, 500*millisecond, d.Chance(draw.Million/2)
 }

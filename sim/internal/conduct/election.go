@@ -58,6 +58,18 @@ func (c *Monitor) checkVoting(v *view) {
 	}
 	if s.role == raft.PreCandidate && node.Role() == raft.Follower && node.Leader() == 0 {
 		c.campaigns++ // it has yielded to another candidate
+		c.checkGaveWay(v)
+	}
+}
+
+// checkGaveWay checks that a member gives up its pre-vote only for a member that can hear it. One that can't will never
+// be elected, and never stop asking.
+func (c *Monitor) checkGaveWay(v *view) {
+	if _, asked := v.step.message.(*raft.PreVote); !asked {
+		return
+	}
+	if l := &v.measured.links[v.step.from.ID-1]; l.last == nil || !c.isRecent(v, l.answeredAt) {
+		c.fail(Reason, "server %d gives up its pre-vote for server %d, which has not answered it lately", v.ID(), v.step.from.ID)
 	}
 }
 

@@ -206,7 +206,7 @@ func (c *Monitor) checkQuorumHeard(v *view) {
 // very short window.
 func (c *Monitor) checkLease(v *view) {
 	if (v.lead.orderedElection || v.status.Commit < v.lead.first) && v.Node().Leased(v.Now()) {
-		c.fail(Status, "server %d has a lease before its first commit, or after it has told a follower to campaign", v.ID())
+		c.fail(Leases, "server %d has a lease before its first commit, or after it has told a follower to campaign", v.ID())
 	}
 }
 

@@ -18,6 +18,7 @@ const (
 	Reason    Oracle = "reason"
 	Bounded   Oracle = "bounded"
 	Status    Oracle = "status"
+	Leases    Oracle = "lease-safety"
 )
 
 // Situation is a bound that was applied. If that happens in no run, the runs say nothing about it.

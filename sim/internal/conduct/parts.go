@@ -1,54 +1,60 @@
 package conduct
 
 import (
+	"time"
+
 	"lockd/raft"
 )
 
-// A member that has lost its snapshot and hears no leader asks another member for it, in parts. The sender gives the part
-// that was asked for. The receiver takes each part that fits, and always has a request out for the next one, but no
-// more requests than its window allows.
+// A member that has lost its snapshot and hears no leader asks another member for it, in parts. The sender gives the
+// part that was asked for. The receiver takes each part that fits, and always has a request out for the next one, but
+// no more requests than its window allows.
 
 // parts is how far a member has received a snapshot from another member that does not lead. The monitor follows only an
-// undisturbed series from one sender, and gives up at anything else.
+// undisturbed series of parts from one sender, and gives up at anything else.
 type parts struct {
-	disturbed bool // the member may have a part of a snapshot that the monitor does not know
-	fits      bool // the last input was the next part
+	highest raft.Index // of all snapshots of which the process has been sent anything
+	fits    bool       // the last input was the next part
 
+	index    raft.Index // of the snapshot; zero: no series is followed
 	from     raft.ID
-	index    raft.Index // of the snapshot; zero: no part has arrived
-	size     uint64     // of each part but the last
-	received uint64     // bytes
-	asked    uint64     // the highest offset that was asked for
+	size     uint64        // of each part but the last
+	received uint64        // bytes
+	at       time.Duration // when the last part arrived
+	asked    uint64        // the highest offset that was asked for
 }
 
 // notePart notes an input after the member has handled it.
 func (v *view) notePart() {
 	p, s := &v.parts, &v.step
 	p.fits = false
+	if p.index != 0 && (s.at >= p.at+v.ElectionTimeout() || v.Node().Leader() != 0 || !s.damaged) {
+		p.index = 0
+	}
 	switch m := s.message.(type) {
 	case *raft.Chunk:
-		p.disturbed = true
+		p.highest, p.index = max(p.highest, m.Index), 0
 	case *raft.SnapshotPart:
+		end := m.Offset + uint64(len(m.Data))
+		wanted := s.damaged && s.leader == 0 && !s.abstains && (end == m.Total || m.Index > v.Node().Status().Last)
 		switch {
-		case p.disturbed, !s.damaged:
-		case s.leader != 0 || s.abstains || m.Index <= v.status.Last || v.steps > 1 && m.Offset == 0:
-			p.disturbed = true
-		case m.Index > p.index && m.Offset == 0: // the latest snapshot wins
-			*p = parts{fits: true, from: s.from.ID, index: m.Index, size: uint64(len(m.Data)), received: uint64(len(m.Data))}
+		case !wanted:
+			p.index = 0
+		case m.Index > p.highest && m.Offset == 0: // the latest snapshot wins
+			*p = parts{fits: true, index: m.Index, from: s.from.ID, size: end, received: end, at: s.at}
 		case m.Index == p.index && m.Offset == p.received && s.from.ID == p.from:
-			p.fits, p.received = true, p.received+uint64(len(m.Data))
+			p.fits, p.received, p.at = true, end, s.at
 		case m.Index > p.index || m.Index == p.index && m.Offset >= p.received:
-			p.disturbed = true
+			p.index = 0
 		}
-	default:
-		p.disturbed = p.disturbed || p.index != 0 && (s.timedOut() || v.Node().Leader() != 0 || v.Node().Status().Last >= p.index)
+		p.highest = max(p.highest, m.Index)
 	}
 }
 
 // checkPartTaken checks after a drain that a part which fits has led to the next request, or to the whole snapshot.
 func (c *Monitor) checkPartTaken(v *view, send []raft.Envelope) {
 	p := &v.parts
-	if p.index == 0 || p.disturbed {
+	if p.index == 0 {
 		return
 	}
 	for _, e := range send {
@@ -64,7 +70,7 @@ func (c *Monitor) checkPartTaken(v *view, send []raft.Envelope) {
 	case p.received == total && v.status.Last < p.index:
 		c.fail(TimeBound, "server %d has been given all of snapshot %d, and its log ends at entry %d", v.ID(), p.index, v.status.Last)
 	case p.received == total:
-		p.disturbed = true
+		p.index = 0
 	case p.asked < p.received:
 		c.fail(TimeBound, "server %d has %d of the %d bytes of snapshot %d, and does not ask for more", v.ID(), p.received, total, p.index)
 	case p.asked >= p.received+most*p.size:
