@@ -105,7 +105,9 @@ func (j *judge) wrongInspection(m *member, seen server.Inspected) string {
 		return ""
 	}
 	var should []server.Progress
-	for _, f := range m.server.Node().Followers() {
+	for i, f := range m.server.Node().Followers() {
+		// The drain may have told the node the time, and a follower's last answer may have become too old by that.
+		f.Active = f.Active || i < len(seen.Members) && seen.Members[i].Active
 		lag := uint64(status.Last - f.Match)
 		if f.Match == 0 {
 			lag = uint64(status.Last - status.First + 1)
