@@ -26,15 +26,16 @@ type serving struct {
 	unsettled raft.Index      // entries from here on may have waited for a commit or the disk since then
 
 	// Of its present leadership.
-	electedAt   time.Duration
-	firstEntry  raft.Index
-	orphansDue  time.Duration
-	retriesAt   time.Duration // a proposal of its own may have been refused, and it waits until then
-	resumed     []lockfsm.Place
-	leaseReadAt time.Duration // in true time: when a query last wanted its lease
-	handedOver  bool          // it has tried to
-	transfers   bool          // at the last drain
-	idle        bool          // it had applied its whole log at the last drain
+	electedAt         time.Duration
+	firstEntry        raft.Index
+	upgradesCheckedTo raft.Index
+	orphansDue        time.Duration
+	retriesAt         time.Duration // a proposal of its own may have been refused, and it waits until then
+	resumed           []lockfsm.Place
+	leaseReadAt       time.Duration // in true time: when a query last wanted its lease
+	handedOver        bool          // it has tried to
+	transfers         bool          // at the last drain
+	idle              bool          // it had applied its whole log at the last drain
 
 	since     raft.Index // of its membership at the last drain
 	revision  uint64     // of its machine at the last drain
@@ -126,7 +127,7 @@ func (m *member) noteStep() {
 	s.leader, s.term, s.acceptsAfter, s.sameLeaderAfter = node.Leader(), node.Term(), m.lastCall, m.lastCall
 	if s.leader == m.id {
 		s.electedAt, s.firstEntry, s.orphansDue, s.resumed, s.idle = m.Now(), node.Status().Last, environment.Never, nil, false
-		s.leaseReadAt, s.handedOver = 0, false
+		s.leaseReadAt, s.handedOver, s.upgradesCheckedTo = 0, false, 0
 		s.counted.Elected++
 	}
 }

@@ -21,22 +21,35 @@ func (j *judge) checkReadable(m *member, snapshot *raft.Snapshot, entries []raft
 	}
 }
 
-// checkUpgradeProposed checks an Upgrade that a leader appends to its log: every member must lately have run a binary
-// that supports the version.
+// checkUpgradeProposed checks an Upgrade that a leader has appended to its log since the last drain: every member must
+// lately have run a binary that supports the version. The entry may wait for a slow disk before it is in a record.
 func (j *judge) checkUpgradeProposed(m *member) {
-	node, record := m.server.Node(), &m.output.Record
+	node, s := m.server.Node(), &m.serving
 	if node.Role() != raft.Leader {
 		return
 	}
-	for i := range record.Entries {
-		e := &record.Entries[i]
-		if command, err := lockfsm.Decode(e.Data); e.Kind == raft.KindCommand && e.Term == node.Term() && err == nil {
-			if upgrade, is := command.(lockfsm.Upgrade); is {
-				j.checkAllSupport(m, upgrade.To, consensus.MembershipAt(node, e.Index))
+	proposed := node.Entries(max(s.firstEntry, s.upgradesCheckedTo) + 1)
+	for i := range proposed {
+		if upgrade, is := upgradeIn(&proposed[i]); is {
+			j.checkAllSupport(m, upgrade.To, consensus.MembershipAt(node, proposed[i].Index))
+		}
+		s.upgradesCheckedTo = proposed[i].Index
+	}
+	for i := range m.output.Record.Entries {
+		if e := &m.output.Record.Entries[i]; e.Term == node.Term() {
+			if _, is := upgradeIn(e); is {
 				j.world.nemesis.downgradeAtUpgrade(m)
 			}
 		}
 	}
+}
+
+func upgradeIn(e *raft.Entry) (upgrade lockfsm.Upgrade, is bool) {
+	if e.Kind == raft.KindCommand {
+		command, _ := lockfsm.Decode(e.Data)
+		upgrade, is = command.(lockfsm.Upgrade)
+	}
+	return upgrade, is
 }
 
 // checkAllSupport checks that all members support a version, or did so no longer ago than a leader may rely on their

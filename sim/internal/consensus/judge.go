@@ -76,6 +76,7 @@ type memberView struct {
 	role             raft.Role
 	ledTerm          raft.Term     // the last term that it led
 	ledSince         time.Duration // when that began
+	stoppedAt        time.Duration // when its last process ended; zero: none has
 	commitAtElection raft.Index    // its commit index then; zero: it has committed an entry since
 	durable          shadow        // what its disk must hold
 	pending          []raft.Record
@@ -260,6 +261,7 @@ func (j *Judge) NoteForged(m Member) { j.view(m).forged++ }
 func (j *Judge) NoteStopped(m Member) {
 	j.noteLeadershipEnd(m)
 	v := j.view(m)
+	v.stoppedAt = j.env.Now()
 	if until := v.stickiness.promise.end(); until != 0 {
 		v.promiseEnds = j.env.Now() + until - m.Now()
 	}

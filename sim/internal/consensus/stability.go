@@ -49,31 +49,46 @@ func (j *Judge) noteLeadershipEnd(m Member) {
 func (j *Judge) CheckReplacement(m Member, term raft.Term) {
 	leader := j.leadership.leader
 	switch told := j.view(m).toldToCampaign == j.leadership.term; {
+	case !told && j.missedElection(m, leader):
+		return
 	case !told:
 		j.fail(Stability, "server %d campaigns in term %d, and nothing was wrong with server %d, which led term %d, for %v",
 			m.ID(), term, leader.ID(), j.leadership.term, SettleTime)
-	case !j.config.Better(place(m), place(leader), j.working()) && !j.config.Better(place(m), place(leader), j.running()):
+	case !j.doesBetter(m, leader):
 		j.fail(Stability, "server %d hands over to server %d, which does no better, and nothing was wrong with it for %v", leader.ID(), m.ID(), SettleTime)
 	}
 	j.observer.Reached(BetterMemberLeads)
 }
 
-// working reports for each member whether it has had no trouble lately.
-func (j *Judge) working() []bool {
-	working := make([]bool, len(j.members))
-	for i, m := range j.members {
-		working[i] = j.quietSince(m.LastTrouble(j.env.Now()))
-	}
-	return working
+// missedElection reports whether a member has restarted lately, and the leader is so new that a majority may not have
+// heard it yet. Such a member has measured no links, and does not wait as long as the others do.
+func (j *Judge) missedElection(m, leader Member) bool {
+	const longestRoundTrip = time.Second
+	return j.stoppedLately(m) && j.env.Now() < j.view(leader).ledSince+longestRoundTrip
 }
 
-// running reports for each member whether it has a process. One with mild trouble may still make another one faster.
-func (j *Judge) running() []bool {
-	running := make([]bool, len(j.members))
-	for i, m := range j.members {
-		running[i] = m.Node() != nil
+func (j *Judge) stoppedLately(m Member) bool {
+	stopped := j.view(m).stoppedAt
+	return stopped != 0 && !j.quietSince(stopped)
+}
+
+// doesBetter reports whether a member is a faster leader with the members that the leader may have counted on. One with
+// mild trouble may still make another one faster, and the measurements of one that has just stopped are still in use.
+func (j *Judge) doesBetter(m, leader Member) bool {
+	for _, counts := range [...]func(Member) bool{
+		func(other Member) bool { return j.quietSince(other.LastTrouble(j.env.Now())) },
+		func(other Member) bool { return other.Node() != nil },
+		func(other Member) bool { return other.Node() != nil || j.stoppedLately(other) },
+	} {
+		counted := make([]bool, len(j.members))
+		for i, other := range j.members {
+			counted[i] = counts(other)
+		}
+		if j.config.Better(place(m), place(leader), counted) {
+			return true
+		}
 	}
-	return running
+	return false
 }
 
 // Healthy reports whether there was no trouble lately with a leader, its links to a majority, and the members at their
