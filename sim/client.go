@@ -16,19 +16,20 @@ import (
 
 // client is a machine with an application: a session, and workers that use its locks.
 type client struct {
-	world          *world
-	place          int
-	workloadDraws  draw.Draws       // of what its workers do
-	processDraws   draw.Draws       // of its crashes and restarts
-	straySite      environment.Site // a second release, when the lock is released
-	earlyStraySite environment.Site // a release by somebody else, when the lock is granted
-	lateDemandSite environment.Site // a call to the resource is delayed
-	keptToken      lockfsm.Token    // its holder does not release it, and must learn of the other release
-	leaseDraws     draw.Draws       // of which token checks may be answered by lease
-	mistakeDraws   draw.Draws
-	misconfigured  bool // its present session can't be opened
-	mistakesMade   session.Handle
-	minimumDraws   draw.Draws // of the locks' minimum times
+	world              *world
+	place              int
+	workloadDraws      draw.Draws       // of what its workers do
+	processDraws       draw.Draws       // of its crashes and restarts
+	straySite          environment.Site // a second release, when the lock is released
+	earlyStraySite     environment.Site // a release by somebody else, when the lock is granted
+	lateDemandSite     environment.Site // a call to the resource is delayed
+	keptToken          lockfsm.Token    // its holder does not release it, and must learn of the other release
+	leaseDraws         draw.Draws       // of which token checks may be answered by lease
+	mistakeDraws       draw.Draws
+	misconfigured      bool // its present session can't be opened
+	lastMistakeRefused session.Handle
+	mistakesMade       session.Handle
+	minimumDraws       draw.Draws // of the locks' minimum times
 
 	balancer *balancer     // nil: the client knows all members
 	tickets  *ticketClient // nil: the client makes no Holds

@@ -37,6 +37,9 @@ func (c *client) makeMistake() {
 		asksForInvalidName:    session.Acquire{Handle: handle, Name: strings.Repeat("a", lockfsm.MaxName+1)},
 		asksForUnreadableName: session.Acquire{Handle: handle, Name: "\xff"},
 	}[kind])
+	if kind == releasesUnknownHandle && c.lastMistakeRefused != handle && c.session != nil {
+		c.world.judge.fail(Reply, "client %d gives back a lock that it has never asked for, and is not told so", c.place+1)
+	}
 }
 
 // drawSettings returns the TTL and the owner of the next session, which are sometimes invalid.
@@ -63,6 +66,7 @@ func (c *client) checkNotOpened(err error) {
 
 // checkMistakeRefused checks the outcome of a mistake.
 func (c *client) checkMistakeRefused(handle session.Handle, outcome session.Event) {
+	c.lastMistakeRefused = handle
 	rejected, _ := outcome.(session.Rejected)
 	refused, _ := outcome.(session.Refused)
 	_, invalid := errors.AsType[*session.InvalidError](rejected.Err)

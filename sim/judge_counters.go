@@ -13,6 +13,7 @@ type counters struct {
 	before        server.Statistics // at the last drain
 	countsFrom    raft.Index        // the cluster's totals count for the entries after this one; zero: not known yet
 	snapshotAt    raft.Index        // of the last snapshot that it has ordered, started from or received
+	hole          raft.Hole         // at the last drain
 	replacesFiles bool              // a scrub has asked for a snapshot, and may need several
 }
 
@@ -35,7 +36,10 @@ func (j *judge) checkCounters(m *member) {
 	if depths := m.server.Depths(); m.serving.idle && (depths.Proposed != 0 || depths.Waiting+depths.Reading > len(m.calls)+m.serving.abandoned) {
 		j.fail(Status, "server %d has applied its whole log and has %d calls, and reports %+v", m.id, len(m.calls), depths)
 	}
-	c.before = got
+	if missing := c.hole.First; missing != 0 && m.inputs == 1 && (m.Status().Last >= missing) != (got.Repaired > c.before.Repaired) {
+		j.fail(Status, "server %d lacked entry %d, has entry %d, and counts %d more as repaired", m.id, missing, m.Status().Last, got.Repaired-c.before.Repaired)
+	}
+	c.before, c.hole = got, m.Status().Hole
 }
 
 // checkBehind checks how many entries a member says that it lacks: no fewer than it knows of, and no more than exist.

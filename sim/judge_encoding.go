@@ -76,6 +76,7 @@ func (j *judge) checkHelloEncoding(hello wire.Hello) {
 		return
 	}
 	hello.Relay = j.damageDraws.Chance(draw.Million / 2)
+	hello.Client, hello.HTTP = draw.Pick(j.damageDraws, "", "member:7070"), draw.Pick(j.damageDraws, "", "member:7080")
 	encoded := wire.AppendHello(nil, hello)
 	if decoded, err := wire.DecodeHello(encoded); err != nil || !sameValue(reflect.ValueOf(hello), reflect.ValueOf(decoded)) {
 		j.fail(Encoding, "the greeting %+v is decoded as %+v: %v", hello, decoded, err)
@@ -94,7 +95,7 @@ func (j *judge) checkDecoder(what string, valid []byte, decode func([]byte) erro
 		j.fail(Encoding, "%s is accepted, though only %d of its %d bytes are there", what, cut, len(valid))
 	}
 	err := decode(append(slices.Clone(valid), 0))
-	if malformed, is := errors.AsType[*wire.Malformed](err); err == nil || is && malformed.At != len(valid) {
+	if err == nil || !pointsAt(err, len(valid)) {
 		j.fail(Encoding, "%s has one byte too many, at offset %d, and the error is: %v", what, len(valid), err)
 	}
 	for range 4 {
@@ -104,6 +105,17 @@ func (j *judge) checkDecoder(what string, valid []byte, decode func([]byte) erro
 		_ = decode(changed)
 	}
 	j.world.hit(damagedBytesDecoded)
+}
+
+// pointsAt reports whether a decoder's error names what was decoded and the offset, if it is of a type that can.
+func pointsAt(err error, offset int) bool {
+	if malformed, is := errors.AsType[*wire.Malformed](err); is {
+		return malformed.What != "" && malformed.At == offset
+	}
+	if format, is := errors.AsType[*lockfsm.FormatError](err); is {
+		return format.What != "" && format.Offset >= 0 && format.Offset <= offset+1
+	}
+	return true
 }
 
 // sameValue is reflect.DeepEqual, except that an empty slice equals nil.

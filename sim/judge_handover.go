@@ -16,6 +16,8 @@ type handovers struct {
 	to           raft.ID       // at the last drain
 	electionTime time.Duration // at the last drain
 	endsBy       time.Duration // when that transfer is given up at the latest
+	lastsUntil   time.Duration // before then it is not given up
+	term         raft.Term     // when it last handed over to nobody
 	asked        bool          // a call for a transfer has arrived since the last drain
 	wantedFor    time.Duration // since when its full disk is a reason to hand over; zero: it is none
 }
@@ -27,7 +29,10 @@ func (j *judge) checkHandovers(m *member) {
 	mayBeNew := status.Transfer != h.to || h.asked || m.stopping || status.Full || status.Stable < status.Last || status.Since != m.serving.since
 	switch {
 	case status.Transfer == 0:
-		h.endsBy = 0
+		if h.to != 0 && status.Role == raft.Leader && status.Term == h.term && status.Since == m.serving.since && m.Now() < h.lastsUntil {
+			j.fail(Reason, "server %d gives up handing over to server %d, %v too early", m.id, h.to, h.lastsUntil-m.Now())
+		}
+		h.endsBy, h.lastsUntil, h.term = 0, m.Now()+m.ElectionTimeout(), status.Term
 	case mayBeNew:
 		h.endsBy = max(h.endsBy, m.Now()+max(h.electionTime, status.ElectionTime)+heartbeat)
 	case m.Now() > h.endsBy && m.Deadline() > m.Now():

@@ -68,13 +68,14 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if written := lockfsm.Version(e.Data[0]); written > l.Version {
 		l.world.judge.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, l.Version)
 	}
-	step := l.Step(command)
+	step, bytesBefore := l.Step(command), l.replica.Bytes()
 	expected := l.Apply(index, e.Time, command)
 	if err := l.replica.Apply(index, e.Time, e.Data, &l.applied); err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
 	l.compare(expected, command)
 	l.checkLimits(step)
+	l.checkAdmitted(command, bytesBefore)
 	if closed, is := command.(lockfsm.Close); is && slices.Contains(expected.Ended, closed.Session) {
 		l.world.judge.noteClosed(closed.Session)
 	}

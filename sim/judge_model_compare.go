@@ -116,3 +116,14 @@ func (l *lockJudge) checkLimits(step int) {
 		l.world.judge.fail(Bounded, "after entry %d the state takes %d bytes, and the members have room for %d", l.Revision, l.replica.Bytes(), budget)
 	}
 }
+
+// checkAdmitted checks that a new session or lock fits into the largest budget. Only what gives something back may
+// exceed it.
+func (l *lockJudge) checkAdmitted(command lockfsm.Command, bytesBefore int64) {
+	switch command.(type) {
+	case lockfsm.Open, lockfsm.Acquire:
+		if bytes, budget := l.replica.Bytes(), l.world.knobs.budgetOf(0); budget > 0 && bytes > max(bytesBefore, budget) {
+			l.world.judge.fail(Bounded, "entry %d lets the state grow to %d bytes, and the members have room for %d", l.Revision, bytes, budget)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
@@ -14,7 +15,7 @@ import (
 // refusal names, unless a fault has touched the member since the call arrived.
 
 func (j *judge) checkRefusal(m *member, id server.CallID, c *call, r server.Refusal) {
-	if m.calmSince(c) && !j.hasReason(m, id, c, r) || r.Detail == "" {
+	if m.calmSince(c) && !j.hasReason(m, id, c, r) || len(strings.Fields(r.Detail)) < 2 {
 		j.fail(Reason, "server %d refuses %T%+v without a reason: %+v", m.id, c.request, c.request, r)
 	}
 	if id > m.serving.sameLeaderAfter && m.calmSince(c) && r.Leader != m.serving.leader && r.Reason != server.Invalid {

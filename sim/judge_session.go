@@ -17,7 +17,8 @@ import (
 // sessionWatch is what the judge has seen of a client's present session.
 type sessionWatch struct {
 	ttl, lease time.Duration
-	open       []*sentRequest // that have no final answer yet
+	asked      []session.Acquire // by the application, and not sent yet
+	open       []*sentRequest    // that have no final answer yet
 	// disturbedAt is when the session last had a reason to change its route or to pause: a refusal, a broken
 	// connection or a timeout.
 	disturbedAt     time.Duration
@@ -37,9 +38,11 @@ type sentRequest struct {
 	first        moment // when it was first sent
 	last         time.Duration
 	inFlight     bool
-	refused      bool // an attempt was
-	backsOff     bool // its last attempt was refused for lack of room
-	verifies     bool // it repeats an Acquire that was granted
+	refused      bool          // an attempt was
+	backsOff     bool          // its last attempt was refused for lack of room
+	leaderlessAt time.Duration // when a member that knew no leader has last refused it
+	withoutPause int           // attempts in a row that have followed such a refusal at once
+	verifies     bool          // it repeats an Acquire that was granted
 }
 
 // attemptBits is the part of a correlation that counts the attempts of a request.
@@ -72,6 +75,7 @@ func (c *client) noteInput(input session.Input) {
 			s.disturbedAt = now // the attempt may have timed out
 		}
 	}
+	s.noteAsked(input)
 	switch in := input.(type) {
 	case session.Answer:
 		c.noteAnswer(in)
@@ -79,6 +83,9 @@ func (c *client) noteInput(input session.Input) {
 		if at := s.find(in.Correlation); at >= 0 && s.open[at].Correlation == in.Correlation {
 			r := s.open[at]
 			r.refused = true
+			if in.Reason == session.NotLeader && in.Leader == session.Nowhere {
+				r.leaderlessAt = now
+			}
 			r.inFlight, r.backsOff = false, s.disturbedAt < r.last && (in.Reason == session.Overloaded || in.Reason == session.DiskFull)
 			if in.Reason == session.Invalid {
 				s.open = slices.Delete(s.open, at, at+1)
@@ -134,6 +141,7 @@ func (c *client) checkSend(send session.Send) {
 	if r.backsOff && now < r.last+session.DefaultPause/2 {
 		c.world.judge.fail(Reason, "client %d was refused for lack of room, and asks again after %v", c.place+1, now-r.last)
 	}
+	c.checkBackoff(r)
 	r.Send, r.last, r.inFlight, r.backsOff = send, now, true, false
 }
 
@@ -149,6 +157,9 @@ func (c *client) checkFirstSend(send session.Send) {
 	case lockfsm.Acquire:
 		r.verifies = command.Sequence <= s.sequence
 		s.sequence = max(s.sequence, command.Sequence)
+		if !r.verifies {
+			c.checkAsked(command)
+		}
 		if !r.verifies && len(s.open) == 0 && s.disturbedAt == 0 && command.Acknowledged != command.Sequence-1 {
 			c.world.judge.fail(Bounded, "client %d has all answers before number %d, and acknowledges %d", c.place+1, command.Sequence, command.Acknowledged)
 		}
@@ -169,6 +180,7 @@ func (c *client) checkSession() {
 	for _, send := range c.output.Sends {
 		c.checkSend(send)
 	}
+	c.checkCloseComesLast()
 	s, now, state := &c.watch, c.now(), c.session.State()
 	if s.mayBeRenewed {
 		s.until, s.mayBeRenewed = max(s.until, c.session.Until()), false
@@ -262,6 +274,9 @@ func (c *client) checkStateChange(state session.State) {
 		return
 	}
 	s.closingEnds = c.now() + s.lease
+	if state == session.Closed && (was == session.Safe || was == session.Jeopardy) {
+		c.checkCloseSent()
+	}
 	switch early := c.now() < s.until; {
 	case state == session.Closed || was == session.Opening:
 	case early != c.session.Dismissed(), early && j.model.Sessions[c.session.ID()] != nil:

@@ -1,6 +1,8 @@
 package conduct
 
 import (
+	"slices"
+
 	"lockd/raft"
 )
 
@@ -24,6 +26,7 @@ func (c *Monitor) checkStatus(v *view) {
 		{"full disk", s.Full == d.full},
 		{"stalled disk", s.Stalled == (!d.idle() && busy.least >= stall) || s.Stalled == (!d.idle() && busy.most >= stall)},
 		{"damage", s.Hole == node.Hole() && s.Doubt == node.InDoubt() && (s.Hole.First == 0 || s.Hole.First == s.Last+1 && s.Hole.Last > s.Last)},
+		{"awaited voters", !slices.Contains(s.Awaits, s.ID) && (s.Doubt || len(s.Awaits) == 0)},
 		{"rollback", s.RolledBack == d.wasRolledBack},
 		{"removal", s.Removed == node.Removed()},
 		{"timeouts", s.ElectionTimeout == node.ElectionTimeout() && s.ElectionTime == node.ElectionTime() &&

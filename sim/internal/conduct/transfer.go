@@ -31,6 +31,9 @@ func (c *Monitor) watchTransfer(v *view) {
 	if to != 0 && slices.ContainsFunc(v.status.Membership.Learners, c.view(to).Is) {
 		c.fail(Reason, "server %d hands over to server %d, which has no vote", v.ID(), to)
 	}
+	if to != 0 && l.transferTo == 0 {
+		c.checkTransferReason(v)
+	}
 	small := int(v.status.Last-v.status.Commit) <= c.config.Raft.MaxInflight &&
 		dataBytes(v.Node().Entries(v.status.Commit+1)) < c.config.Raft.MinInflightBytes
 	if to != 0 && small && v.status.Since <= v.status.Commit && !v.status.Membership.Joint() && c.InStepSince(c.view(to), v) < now {
@@ -40,6 +43,17 @@ func (c *Monitor) watchTransfer(v *view) {
 	l.transferTo, l.triedTransfer = to, true
 	if to == 0 {
 		l.settledAt = now
+	}
+}
+
+// checkTransferReason checks a transfer that a Timeout has begun at a leader that stays a voter: its disk is full, or a
+// record has taken half an election timeout.
+func (c *Monitor) checkTransferReason(v *view) {
+	if _, is := v.step.input.(raft.Timeout); !is || v.steps != 1 || v.disk.full || !slices.ContainsFunc(v.status.Membership.Members, v.Is) {
+		return
+	}
+	if v.disk.idle() || v.nodeClock.since(v.disk.busySince).most < v.ElectionTimeout()/2 {
+		c.fail(Reason, "server %d hands over unasked, and its disk is neither full nor hanging", v.ID())
 	}
 }
 

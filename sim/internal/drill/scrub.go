@@ -43,7 +43,7 @@ func (d *drill) rotAtRest() {
 	want, cure := d.damageAtRest()
 	reports := append(d.pass(), d.pass()...)
 	d.watch.unreadable = ""
-	if len(reports) != 1 || reports[0].File != want.File || reports[0].Offset > want.Offset || reports[0].Last != want.Last || reports[0].Reason == "" ||
+	if len(reports) != 1 || reports[0].File != want.File || reports[0].Offset > want.Offset || reports[0].Offset < 0 || reports[0].Last != want.Last || reports[0].Reason == "" ||
 		reports[0].First > max(want.Last, 1) || want.First != 0 && reports[0].Offset != want.Offset {
 		violated("two passes of a scrub report %v, and the damage is at byte %d of %s, up to entry %d", reports, want.Offset, want.File, want.Last)
 	}
