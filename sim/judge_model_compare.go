@@ -118,12 +118,13 @@ func (l *lockJudge) checkLimits(step int) {
 }
 
 // checkAdmitted checks that a new session or lock fits into the largest budget. Only what gives something back may
-// exceed it.
+// exceed it. A small request passes if it acknowledges as many answers, which one in flight may free first.
 func (l *lockJudge) checkAdmitted(command lockfsm.Command, bytesBefore int64) {
+	const smallRequest = 1 << 10
 	switch command.(type) {
 	case lockfsm.Open, lockfsm.Acquire:
-		if bytes, budget := l.replica.Bytes(), l.world.knobs.budgetOf(0); budget > 0 && bytes > max(bytesBefore, budget) {
-			l.world.judge.fail(Bounded, "entry %d lets the state grow to %d bytes, and the members have room for %d", l.Revision, bytes, budget)
+		if bytes, budget := l.replica.Bytes(), l.world.knobs.budgetOf(0); budget > 0 && bytes > max(bytesBefore+smallRequest, budget) {
+			l.world.judge.fail(Bounded, "entry %d lets the state grow from %d to %d bytes, and the members have room for %d", l.Revision, bytesBefore, bytes, budget)
 		}
 	}
 }
