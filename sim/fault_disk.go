@@ -51,7 +51,7 @@ func (n *nemesis) restartRotten(a *attack) bool {
 	return true
 }
 
-// rotWhatIsNeeded damages all snapshots of a member or some of its segments, and restarts it.
+// rotWhatIsNeeded damages all snapshots of a member, some of its segments, or both, and restarts it.
 func (n *nemesis) rotWhatIsNeeded(a *attack) bool {
 	m, d := a.member, a.draws
 	if !m.Running() || m.LacksLogPart() || m.Abstains() {

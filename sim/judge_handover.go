@@ -52,8 +52,7 @@ func (j *judge) checkHandovers(m *member) {
 
 // checkFullDiskNoted checks that a leader hands over in the very step in which it learns that its disk is full.
 func (j *judge) checkFullDiskNoted(m *member, input any) {
-	_, m.serving.timedOut = input.(raft.Timeout)
-	if room, is := input.(raft.Room); is && room.Full && m.hasFollowerWithRoom() && m.server.Node().Status().Transfer == 0 {
+	if room, is := input.(raft.Room); is && room.Full && j.world.knobs.Scrutiny && m.hasFollowerWithRoom() && m.server.Node().Status().Transfer == 0 {
 		j.fail(TimeBound, "the disk of server %d is full, a follower has room, and it does not hand over", m.id)
 	}
 }

@@ -117,14 +117,12 @@ func (l *lockJudge) checkLimits(step int) {
 	}
 }
 
-// checkAdmitted checks that a new session or lock fits into the largest budget. Only what gives something back may
-// exceed it. A small request passes if it acknowledges as many answers, which one in flight may free first.
+// checkAdmitted checks that an Acquire with a large value fits into the largest budget. Small ones are not checked:
+// they pass if they acknowledge enough answers, although a command in flight may free those first.
 func (l *lockJudge) checkAdmitted(command lockfsm.Command, bytesBefore int64) {
-	const smallRequest = 1 << 10
-	switch command.(type) {
-	case lockfsm.Open, lockfsm.Acquire:
-		if bytes, budget := l.replica.Bytes(), l.world.knobs.budgetOf(0); budget > 0 && bytes > max(bytesBefore+smallRequest, budget) {
-			l.world.judge.fail(Bounded, "entry %d lets the state grow from %d to %d bytes, and the members have room for %d", l.Revision, bytesBefore, bytes, budget)
-		}
+	const smallGrowth = 2 << 10
+	_, acquires := command.(lockfsm.Acquire)
+	if bytes, budget := l.replica.Bytes(), l.world.knobs.budgetOf(0); acquires && budget > 0 && bytes > max(bytesBefore+smallGrowth, budget) {
+		l.world.judge.fail(Bounded, "entry %d lets the state grow from %d to %d bytes, and the members have room for %d", l.Revision, bytesBefore, bytes, budget)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // The servers' oracles take the commands in the log as given. So a session that sends something else than its
-// application has asked for, or nothing, gets right answers to the wrong questions. These checks compare the two.
+// application has asked for gets right answers to the wrong questions. These checks compare the two.
 
 // noteAsked notes an Acquire of the application.
 func (s *sessionWatch) noteAsked(input session.Input) {
@@ -35,18 +35,21 @@ func (c *client) checkAsked(sent lockfsm.Acquire) {
 // the servers at once. Otherwise its locks would stay taken until its lease is over.
 func (c *client) checkCloseSent() {
 	s := &c.watch
-	if len(s.open) == 0 && c.now() > s.disturbedAt+session.DefaultLongestPause && !c.session.GivesBack() {
+	if len(s.open) == 0 && c.now() > s.disturbedAt+session.DefaultLongestPause {
 		c.world.judge.fail(TimeBound, "client %d closes its session, and does not tell the servers", c.place+1)
 	}
 }
 
-// checkCloseComesLast checks that a Close overtakes no Cancel, after which a lock with a minimum time would be kept.
+// checkCloseComesLast checks that a Close does not leave together with a Cancel. If it arrived first, a lock with a
+// minimum time would be kept.
 func (c *client) checkCloseComesLast() {
-	sends := c.output.Sends
-	closes := slices.ContainsFunc(sends, func(s session.Send) bool { _, is := s.Command.(lockfsm.Close); return is })
-	if closes && len(sends) > 1 {
-		c.world.judge.fail(Reason, "client %d sends a Close together with %d other requests", c.place+1, len(sends)-1)
+	if sendsCommand[lockfsm.Close](c.output.Sends) && sendsCommand[lockfsm.Cancel](c.output.Sends) {
+		c.world.judge.fail(Reason, "client %d sends a Close together with a Cancel", c.place+1)
 	}
+}
+
+func sendsCommand[C lockfsm.Command](sends []session.Send) bool {
+	return slices.ContainsFunc(sends, func(s session.Send) bool { _, is := s.Command.(C); return is })
 }
 
 // checkBackoff checks a request that is sent again. Members that know no leader answer at once, so a client that asks

@@ -35,6 +35,7 @@ func (j *judge) checkUpgradeProposed(m *member) {
 		}
 		s.upgradesCheckedTo = proposed[i].Index
 	}
+	// A fault may downgrade a member just when the entry is written and sent.
 	for i := range m.output.Record.Entries {
 		if e := &m.output.Record.Entries[i]; e.Term == node.Term() {
 			if _, is := upgradeIn(e); is {

@@ -25,6 +25,6 @@ func (k *knobs) drawScrutiny(c Config) (drawn bool) {
 		k.AuditBytes = 16 << 10
 	}
 	drawn = c.Profile != Default || d.Below(scrutinizedDefaults) == 0
-	k.Scrutiny = drawn && c.Judge == "" || slices.Contains(early, c.Judge) || c.Judge == Reply || c.Judge == Bounded
+	k.Scrutiny = drawn && c.Judge == "" || slices.Contains(early, c.Judge) || slices.Contains([]Oracle{Reply, Bounded, Leasing}, c.Judge)
 	return drawn
 }

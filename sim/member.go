@@ -105,6 +105,7 @@ func (m *member) Input(input any) {
 	} else {
 		m.server.Step(m.Now(), input)
 	}
+	_, m.serving.timedOut = input.(raft.Timeout)
 	m.noteStep()
 	m.world.judge.checkFullDiskNoted(m, input)
 	m.world.judge.countClusterTime(m)

@@ -45,7 +45,7 @@ func (w *world) verdict(cause any, report *Report) {
 	report.Verdict = Pass
 	switch c := cause.(type) {
 	case nil:
-		long := w.config.Duration-w.formerLease >= time.Minute && w.config.Until == 0 // no grant comes before the old leases end
+		long := w.config.Duration >= time.Minute && w.config.Until == 0
 		if vacuous := w.grants == 0 || long && w.grants == w.probeGrants; vacuous && !w.majorityDestroyed() {
 			report.Verdict, report.Oracle, report.Message = Vacuous, Exercise, "nobody was granted anything while there were faults"
 		}
