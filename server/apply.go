@@ -109,8 +109,21 @@ func (s *Server) answer(index raft.Index) {
 	s.answerProposal(p)
 }
 
-func (s *Server) answerProposal(p proposal) {
+// ownResult returns the result of the last applied command. An Acquire may be granted in the very entry that queues it,
+// if more minimum times were over than the step before the command could end.
+func (s *Server) ownResult() lockfsm.Result {
 	result := s.applied.Result
+	if result.Status != lockfsm.Waiting {
+		return result
+	}
+	if at := slices.IndexFunc(s.applied.Settled, func(w lockfsm.Settled) bool { return w.Place == result.Place }); at >= 0 {
+		return s.applied.Settled[at].Result
+	}
+	return result
+}
+
+func (s *Server) answerProposal(p proposal) {
+	result := s.ownResult()
 	acquire, _ := p.command.(lockfsm.Acquire)
 	_, closes := p.command.(lockfsm.Close)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 )
 
 func acquireFor(session lockfsm.SessionID, sequence lockfsm.Sequence, minimum time.Duration) lockfsm.Acquire {
@@ -170,4 +171,31 @@ func TestAMinimumTimeEndsUnderChangingLeaders(t *testing.T) {
 		c.send(c.leader(), Transfer{})
 		c.pass(1500 * time.Millisecond)
 	}
+}
+
+// An entry ends one step of minimum times before its command, and another one after it. So an Acquire may find its lock
+// kept, join the queue, and be granted the lock in that same entry.
+func TestAnAcquireThatIsGrantedInItsOwnEntryIsAnswered(t *testing.T) {
+	c := newCluster(t, 1)
+	c.configure(lockfsm.Settings{Step: 1})
+	ann, bob := c.open(time.Hour), c.open(time.Hour)
+	for _, name := range []string{"first", "second"} {
+		command := acquire(ann, 0, name)
+		command.AtLeast = time.Second
+		token := c.result(command).Token
+		require.Equal(t, lockfsm.OK, c.result(lockfsm.Release{Request: lockfsm.Request{Session: ann}, Name: name, Token: token}).Status)
+	}
+	leader := c.leader()
+	end, _ := leader.server.machine.NextEnd()
+	for leader.server.node.Clock() < end+time.Second { // time passes, and the leader's timer is late
+		c.now += leader.server.config.Raft.Heartbeat
+		leader.server.Step(c.now, raft.Unreachable{})
+	}
+	id := c.send(leader, acquire(bob, 1, "second"))
+	c.settle()
+	granted := leader.server.machine.Lock("second")
+	require.Equal(t, bob, granted.Session)
+	require.Contains(t, c.answers, id)
+	require.Equal(t, granted.Token, c.answers[id].(lockfsm.Result).Token)
+	require.Zero(t, leader.server.Depths().Waiting)
 }

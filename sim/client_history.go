@@ -64,7 +64,7 @@ func (c *client) recordAnswered(correlation session.Correlation, result lockfsm.
 	}
 	o := c.world.recordReturn(number, outcome)
 	if o.Kind == linearizability.Renew && outcome == linearizability.Done {
-		c.world.judge.checkRenewed(c, o.Called)
+		c.world.judge.checkRenewed(c, lockfsm.SessionID(o.Session), o.Called)
 		c.world.judge.checkReleaseNoticed(c, result)
 	}
 	if o.Kind == linearizability.Open && outcome == linearizability.Done {

@@ -116,8 +116,8 @@ func (j *judge) checkWrite(r *register, d resourceCall) {
 
 // checkRenewed checks an answer that extends a client's lease: an entry in the log must say so, which was proposed
 // after the client asked.
-func (j *judge) checkRenewed(c *client, sent time.Duration) {
-	if id := c.session.ID(); j.model.notRenewedSince(id, sent) {
+func (j *judge) checkRenewed(c *client, id lockfsm.SessionID, sent time.Duration) {
+	if j.model.notRenewedSince(id, sent) {
 		j.fail(Reply, "client %d is told that its session %d is renewed, and no entry of the log says so", c.place+1, id)
 	}
 }

@@ -29,7 +29,7 @@ type auditor struct {
 	draws        draw.Draws
 	credit       int64              // bytes that the next audits may read
 	largest      int                // entries in one record, at most
-	highest      raft.Index         // of the entries that any record has had
+	highest      raft.Index         // of the entries and snapshots that any record has had
 	segmentBound map[int]raft.Index // no entry in a sealed segment has a higher index
 }
 
@@ -41,6 +41,9 @@ func (m *Member) noteRecord(r *raft.Record) {
 		m.drill()
 	}
 	a.largest = max(a.largest, len(r.Entries))
+	if r.Snapshot != nil {
+		a.highest = max(a.highest, r.Snapshot.Index)
+	}
 	if len(r.Entries) > 0 {
 		a.highest = max(a.highest, r.Entries[len(r.Entries)-1].Index)
 	}

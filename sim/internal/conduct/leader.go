@@ -68,7 +68,7 @@ func (c *Monitor) noteLeaderInput(v *view) {
 	c.checkClusterTime(v)
 	if lost, is := s.input.(raft.Unreachable); is {
 		f := l.follower(lost.Member)
-		f.lostAt, f.reportedLostAt = s.at, c.env.Now()
+		f.lostAt, f.reportedLostAt, f.probe = s.at, c.env.Now(), 0
 		f.interrupt()
 	}
 	if term, round, is := replicationAnswer(s.message); is && term == l.term && belongs(&v.status.Membership, s.from) {

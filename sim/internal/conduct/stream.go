@@ -87,7 +87,7 @@ func (c *Monitor) checkWindowUsed(v *view, f *follower) {
 	if len(f.inFlight) > 0 {
 		answered = min(answered, f.inFlight[0].prev) // an Append counts whole until its last entry is acknowledged
 	}
-	paused := f.lostAt != 0 && v.Now() < f.lostAt+2*limits.Heartbeat
+	paused := f.lostAt != 0 && v.nodeClock.least < f.lostAt+2*limits.Heartbeat
 	if !f.flowing || paused || next > v.disk.sendable || answered+1 < v.status.First || c.view(f.id).Damaged() {
 		return
 	}
