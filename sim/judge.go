@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"lockd/lockfsm"
@@ -112,7 +111,7 @@ func (j *judge) checkState(m *member, machine *lockfsm.Machine) {
 
 // fail ends the run with a violation. If Config.Judge names one oracle, the others are not heard.
 func (j *judge) fail(oracle Oracle, format string, arguments ...any) {
-	if alone := j.world.config.Judge; alone == "" || alone == oracle || alone == Guarantees && !slices.Contains(early, oracle) {
+	if j.world.config.hears(oracle) {
 		fail(oracle, format, arguments...)
 	}
 }

@@ -55,24 +55,25 @@ const (
 	Status Oracle = "status" // what members and sessions report about themselves is true
 	// What is encoded is decoded unchanged, and what no correct member can have sent is refused.
 	Encoding  Oracle = "encoding"
+	Protocol  Oracle = "protocol"    // each step of a Raft node is that of its specification
 	Undecided Oracle = "undecided"   // the checks of the history ended within their steps
 	Liveness  Oracle = "liveness"    // after the healing every client is served
 	Exercise  Oracle = "not-vacuous" // locks were granted
 	Harness   Oracle = "harness"     // the simulator itself works
 )
 
-// Guarantees stands in Config.Judge for all oracles but those of time, reasons, status and encoding, and leaves out the
-// audits and drills of the disk. These notice most bugs first, and so hide whether a bug breaks a guarantee.
+// Guarantees stands in Config.Judge for all oracles but those of time, reasons, status, encoding and the protocol, and
+// leaves out the audits and drills of the disk. These notice most bugs first, and so hide whether a bug breaks a guarantee.
 const Guarantees Oracle = "guarantees"
 
 // early are the oracles that Guarantees leaves out.
-var early = []Oracle{TimeBound, Reason, Status, Encoding}
+var early = []Oracle{TimeBound, Reason, Status, Encoding, Protocol}
 
 // Judges are the oracles that Config.Judge may name.
 var Judges = []Oracle{
 	Election, Completeness, Matching, StateMachine, Monotonic, Loyalty, Stability, Removal, Leasing, Durability,
 	Tokens, Exclusion, FirstCome, DeadSession, ExactlyOnce, EarlyExpiry, MinimumTime, Bounded, Belief, Reply, InForce, Fencing, Linearizable, Sweep,
-	Admission, TimeBound, Reason, Status, Encoding, Guarantees,
+	Admission, TimeBound, Reason, Status, Encoding, Protocol, Guarantees,
 }
 
 // violation is the panic of a check that failed. It ends the run.

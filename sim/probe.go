@@ -153,10 +153,13 @@ var probeNames = [probes]string{
 
 func (w *world) hit(p probe) { w.probes[p]++ }
 
-func (w *world) reportProbes() []Probe {
+// probeHits counts how often each probe was reached.
+type probeHits [probes]uint64
+
+func (h *probeHits) report() []Probe {
 	reached := make([]Probe, probes)
 	for p := range probes {
-		reached[p] = Probe{Name: probeNames[p], Hits: w.probes[p]}
+		reached[p] = Probe{Name: probeNames[p], Hits: h[p]}
 	}
 	return reached
 }

@@ -6,6 +6,7 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/schedule"
+	"lockd/sim/internal/bare"
 )
 
 // century bounds the times in a schedule: 64 bits of nanoseconds overflow after 292 years.
@@ -15,7 +16,11 @@ const century = 100 * 365 * 24 * time.Hour
 func CheckSchedule(s schedule.Schedule) error {
 	var jumped time.Duration
 	for i, strike := range s.Faults {
-		if err := checkStrike(strike, jumped); err != nil {
+		err := checkStrike(strike, jumped)
+		if s.Profile == Raft && !bare.Has(strike.Fault) {
+			err = fmt.Errorf("the profile %s has no such fault", Raft)
+		}
+		if err != nil {
 			return &schedule.Error{Fault: i + 1, Err: fmt.Errorf("%v: %w", strike.Fault, err)}
 		}
 		jumped += jumpOf(strike)

@@ -43,7 +43,7 @@ type world struct {
 	history      linearizability.History
 	historyOrder uint64 // of the last event in the history
 
-	probes      [probes]uint64
+	probes      probeHits
 	grants      uint64
 	releases    uint64
 	contended   uint64
@@ -55,6 +55,9 @@ func Run(config Config) (report Report) {
 	report.Seed = config.Seed
 	if err := config.check(); err != nil {
 		panic(err)
+	}
+	if config.Profile == Raft {
+		return runBare(config)
 	}
 	w := newWorld(config)
 	defer func() {

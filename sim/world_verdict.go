@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/schedule"
+	"lockd/sim/internal/environment"
 )
 
 // runStopped is the panic that ends a run at Config.Until.
@@ -25,13 +26,18 @@ func (w *world) checkCanceled(at time.Duration) {
 	fail(Cancelled, "no oracle has fired so far")
 }
 
-func (w *world) report(r *Report) {
-	r.Hash, r.Events, r.Operations, r.Simulated = uint64(w.Hash()), w.Events(), uint64(len(w.history.Operations)), w.Now()
-	r.Grants, r.Releases, r.Contended = w.grants, w.releases, w.contended
-	r.Probes, r.Strikes = w.reportProbes(), w.Strikes()
+// setEvents fills in what the environment of a run has seen.
+func (r *Report) setEvents(e *environment.Environment) {
+	r.Hash, r.Events, r.Simulated, r.Strikes = uint64(e.Hash()), e.Events(), e.Now(), e.Strikes()
 	for f := range schedule.Faults {
-		r.Faults[f] = Count(w.Count(f))
+		r.Faults[f] = Count(e.Count(f))
 	}
+}
+
+func (w *world) report(r *Report) {
+	r.setEvents(w.Environment)
+	r.Operations, r.Probes = uint64(len(w.history.Operations)), w.probes.report()
+	r.Grants, r.Releases, r.Contended = w.grants, w.releases, w.contended
 	if w.config.History {
 		r.History = w.history
 	}
@@ -40,35 +46,39 @@ func (w *world) report(r *Report) {
 	}
 }
 
-// verdict sets the report's verdict from the panic that ended the run, nil if there was none.
+// verdict is like Report.setVerdict. A run without grants does not pass.
 func (w *world) verdict(cause any, report *Report) {
-	report.Verdict = Pass
+	long := w.config.Duration >= time.Minute && w.config.Until == 0
+	if cause == nil && (w.grants == 0 || long && w.grants == w.probeGrants) && !w.majorityDestroyed() {
+		cause = violation{Exercise, "nobody was granted anything while there were faults"}
+	}
+	report.setVerdict(w.Environment, cause)
+}
+
+// setVerdict sets the verdict from the panic that ended a run, nil if there was none, and adds it to the trace.
+func (r *Report) setVerdict(e *environment.Environment, cause any) {
+	r.Verdict = Pass
 	switch c := cause.(type) {
-	case nil:
-		long := w.config.Duration >= time.Minute && w.config.Until == 0
-		if vacuous := w.grants == 0 || long && w.grants == w.probeGrants; vacuous && !w.majorityDestroyed() {
-			report.Verdict, report.Oracle, report.Message = Vacuous, Exercise, "nobody was granted anything while there were faults"
-		}
-	case runStopped:
+	case nil, runStopped:
 	case violation:
-		report.Verdict, report.Oracle, report.Message = Unsafe, c.oracle, c.message
+		r.Verdict, r.Oracle, r.Message = Unsafe, c.oracle, c.message
 		switch c.oracle {
 		case Liveness:
-			report.Verdict = Stuck
+			r.Verdict = Stuck
 		case Undecided, Cancelled:
-			report.Verdict = Unknown
+			r.Verdict = Unknown
 		case Exercise:
-			report.Verdict = Vacuous
+			r.Verdict = Vacuous
 		}
 	default:
 		message := fmt.Sprint(c)
-		report.Verdict, report.Oracle, report.Message = Broken, Harness, message+"\n"+string(debug.Stack())
+		r.Verdict, r.Oracle, r.Message = Broken, Harness, message+"\n"+string(debug.Stack())
 		if panicsInProduct(message, string(debug.Stack())) {
-			report.Verdict, report.Oracle, report.Message = Unsafe, Assertion, message
+			r.Verdict, r.Oracle, r.Message = Unsafe, Assertion, message
 		}
 	}
-	if report.Message != "" {
-		w.Tell("%s: %s", report.Oracle, report.Message)
+	if r.Message != "" {
+		e.Tell("%s: %s", r.Oracle, r.Message)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/mutation"
+	"lockd/internal/harness/seedblock"
 	"lockd/internal/product/atomicfile"
 )
 
@@ -23,7 +24,7 @@ const generatedCPU = 30 * time.Second
 // The flags of `chaos mutants` that select generated mutants, that need them, and that need patches.
 var (
 	generatingFlags = []string{"generate", "survivors", "report"}
-	generatedFlags  = []string{"sample", "skip-tests", "json", "equivalent", "min"}
+	generatedFlags  = []string{"sample", "profile", "skip-tests", "json", "equivalent", "min"}
 	patchFlags      = []string{"dir", "bases", "time-limit", "turn", "shrink", "markdown", "pace"}
 )
 
@@ -37,6 +38,7 @@ type generatedSearch struct {
 func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 30s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
+	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants only in this comma-separated `list` of profiles")
 	flags.BoolVar(&g.SkipTests, "skip-tests", false, "don't run the package tests on generated mutants that survive the simulator")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")
 	flags.StringVar(&g.EarlierFile, "survivors", "", "search again for the mutants in this `file` of --json that the simulator has not killed")
@@ -62,7 +64,7 @@ func wantsGenerated(flags *pflag.FlagSet) (bool, error) {
 		excluded = append(excluded, "only", "sample")
 	}
 	if modes[0] == "report" {
-		excluded = append(excluded, "json", "skip-tests", "cpu", "from")
+		excluded = append(excluded, "json", "profile", "skip-tests", "cpu", "from")
 	}
 	if conflicts := given(excluded); len(conflicts) > 1 {
 		return false, fmt.Errorf("--%s can't be combined with --%s", conflicts[0], conflicts[1])
@@ -83,6 +85,9 @@ func (g *generatedSearch) adopt(x *mutantSearch, flags *pflag.FlagSet) {
 
 func (g *generatedSearch) run(ctx context.Context, out io.Writer) (err error) {
 	if err := checkMinimum(g.minimum); err != nil {
+		return err
+	}
+	if err := seedblock.CheckNames(g.Profiles); err != nil {
 		return err
 	}
 	var equivalent mutation.Equivalents

@@ -18,6 +18,7 @@ type Experiment struct {
 	Count     int
 	Seed      string
 	Only      []string // IDs or patterns to draw from; nil: all mutants
+	Profiles  string   // a comma-separated list of those to run; empty: all
 	From      uint64   // the first seed, counted from the start of each profile's range
 	CPULimit  time.Duration
 	Jobs      int

@@ -17,7 +17,7 @@ var ErrNoMutant = errors.New("no generated mutant is selected")
 
 // draw chooses the mutants, and begins the findings.
 func (x *experiment) draw() error {
-	x.findings = &Findings{Sample: x.Seed, Only: x.Only, SurvivorsOf: x.EarlierFile, CPULimit: x.CPULimit.Seconds()}
+	x.findings = &Findings{Sample: x.Seed, Only: x.Only, Profiles: x.Profiles, SurvivorsOf: x.EarlierFile, CPULimit: x.CPULimit.Seconds()}
 	if x.Earlier != nil {
 		return x.drawSurvivors()
 	}

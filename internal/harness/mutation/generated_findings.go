@@ -29,6 +29,7 @@ type Findings struct {
 	Commit          string    `json:"commit"` // of the checkout that was measured
 	Sample          string    `json:"sample"`
 	Only            []string  `json:"only,omitempty"`
+	Profiles        string    `json:"profiles,omitempty"`
 	SurvivorsOf     string    `json:"survivors_of,omitempty"` // the file of earlier findings
 	Missing         []string  `json:"missing,omitempty"`      // the IDs of its survivors that the checkout does not have
 	Candidates      int       `json:"candidates"`             // the mutants that the sample was drawn from

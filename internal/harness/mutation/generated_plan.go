@@ -17,6 +17,8 @@ import (
 const (
 	// blockSeeds is small so that a mutant can skip many blocks, and large enough to make up for starting a process.
 	blockSeeds = 3
+	// partBlockSeeds is the same for the cheap runs of one part of the product.
+	partBlockSeeds = 25
 	// stallLimit is the CPU time without progress after which a run counts as hanging.
 	stallLimit = "5s"
 )
@@ -46,8 +48,11 @@ func nextShare(shares []*share) *share {
 }
 
 func (s *share) nextBlock(from uint64) seedblock.Block {
-	if s.profile.Crowd {
+	switch {
+	case s.profile.Crowd:
 		return s.profile.Block(from+s.seeds, 1)
+	case s.profile.Part:
+		return s.profile.Block(from+s.seeds, partBlockSeeds)
 	}
 	return s.profile.Block(from+s.seeds, blockSeeds)
 }
@@ -72,7 +77,7 @@ func (x *experiment) simulateAll(ctx context.Context) error {
 // plan runs blocks without a mutant until the budget is spent. The block that exceeds it is left out, unless it is the
 // first.
 func (x *experiment) plan(ctx context.Context, marked program) (plan []step, err error) {
-	profiles, err := seedblock.Profiles(ctx, marked.path, "")
+	profiles, err := seedblock.Profiles(ctx, marked.path, x.Profiles)
 	if err != nil {
 		return nil, err
 	}

@@ -191,6 +191,9 @@ func (f *Findings) printSelection(out io.Writer) {
 	if f.SurvivorsOf != "" {
 		fmt.Fprintf(out, "not a fresh sample: only the survivors of %s, of which %d are missing\n", f.SurvivorsOf, len(f.Missing))
 	}
+	if f.Profiles != "" {
+		fmt.Fprintf(out, "not the whole simulator: --profile %s\n", f.Profiles)
+	}
 	if len(f.Only) > 0 {
 		fmt.Fprintf(out, "not a sample of all mutants: --only %s\n", strings.Join(f.Only, ","))
 	}

@@ -32,10 +32,12 @@ type Profile struct {
 	Name   string
 	Weight int  // its share of the work, relative to the others
 	Crowd  bool // it has very many clients
+	Part   bool // it runs one part of the product by itself, which costs little
 }
 
 // Profiles asks a binary for its profiles. If names is not empty, it is a comma-separated list of those to return.
-// Swarm weighs half as much as all others together, because it draws the widest range of runs.
+// Swarm weighs a quarter as much as all others together, because it draws the widest range of runs. So does raft, which
+// stands for all profiles as far as consensus goes.
 func Profiles(ctx context.Context, binary, names string) ([]Profile, error) {
 	table, err := process.Command(ctx, binary, "profiles").Output()
 	if err != nil {
@@ -53,12 +55,14 @@ func readProfiles(table, names string) ([]Profile, error) {
 			return nil, fmt.Errorf("chaos profiles has printed %q: %w", row, err)
 		}
 		if isMeasured(name) {
-			profiles = append(profiles, Profile{Name: name, Weight: 1, Crowd: clients > crowdClients})
+			profiles = append(profiles, Profile{Name: name, Weight: 1, Crowd: clients > crowdClients, Part: name == sim.Raft})
 		}
 	}
 	profiles, err := choose(profiles, names)
-	if i := index(profiles, sim.Swarm); i >= 0 {
-		profiles[i].Weight = max(1, (len(profiles)-1)/2)
+	for _, name := range [...]string{sim.Swarm, sim.Raft} {
+		if i := index(profiles, name); i >= 0 {
+			profiles[i].Weight = max(1, (len(profiles)-1)/4)
+		}
 	}
 	return profiles, err
 }

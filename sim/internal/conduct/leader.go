@@ -57,7 +57,7 @@ func (c *Monitor) noteMembershipChanged(v *view) {
 	v.lead.settledAt = c.env.Now()
 	for place := range c.views {
 		f := &v.lead.followers[place]
-		f.addedAt, f.sentAt, f.round, f.stream, f.progress = v.Now(), v.Now(), 0, stream{sent: f.sent, lostAt: f.lostAt}, progress{}
+		f.addedAt, f.sentAt, f.round, f.stream, f.progress = v.Now(), v.Now(), 0, stream{sent: f.sent, mayBeInFlight: f.mayBeInFlight, lostAt: f.lostAt}, progress{}
 	}
 }
 

@@ -213,7 +213,7 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 	for i := range send {
 		c.checkSent(v, send[i].To, send[i].Message)
 	}
-	if v.step.timedOut() && m.Node().Deadline() == v.step.deadline {
+	if v.step.timedOut() && m.Node().Deadline() == v.step.deadline && status.ElectionTimeout == before.ElectionTimeout {
 		c.fail(TimeBound, "server %d is given the Timeout that it has asked for, and asks for it again", v.ID())
 	}
 	c.checkAnswered(v)

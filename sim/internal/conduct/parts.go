@@ -1,6 +1,7 @@
 package conduct
 
 import (
+	"hash/crc32"
 	"time"
 
 	"lockd/raft"
@@ -20,6 +21,7 @@ type parts struct {
 	from     raft.ID
 	size     uint64        // of each part but the last
 	received uint64        // bytes
+	sum      uint32        // of these bytes
 	at       time.Duration // when the last part arrived
 	asked    uint64        // the highest offset that was asked for
 }
@@ -46,6 +48,12 @@ func (v *view) notePart() {
 			p.fits, p.received, p.at = true, end, s.at
 		case m.Index > p.index || m.Index == p.index && m.Offset >= p.received:
 			p.index = 0
+		}
+		if p.fits {
+			p.sum = crc32.Update(p.sum, crc32.MakeTable(crc32.Castagnoli), m.Data)
+		}
+		if end == m.Total && uint64(p.sum) != m.Sum {
+			p.index = 0 // it has to begin again
 		}
 		p.highest = max(p.highest, m.Index)
 	}

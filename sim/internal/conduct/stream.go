@@ -1,6 +1,7 @@
 package conduct
 
 import (
+	"slices"
 	"time"
 
 	"lockd/raft"
@@ -11,15 +12,16 @@ import (
 
 // stream is what a leader has sent to a follower, and what that has acknowledged.
 type stream struct {
-	flowing      bool       // the logs are known to match, and nothing was lost since
-	probed       bool       // an Append has left since the last interruption
-	resumes      bool       // it flows, and no entries have left since it began to: those of the probe may be sent again
-	probe        raft.Index // the entry after which the last Append began
-	sent         raft.Index // the end of the last entries that were sent
-	acknowledged raft.Index
-	inFlight     []sentEntries // the Appends with entries that certainly have no answer yet
-	lostAt       time.Duration // when the leader was last told that messages were lost
-	chunk        sentChunk
+	flowing       bool       // the logs are known to match, and nothing was lost since
+	probed        bool       // an Append has left since the last interruption
+	resumes       bool       // it flows, and no entries have left since it began to: those of the probe may be sent again
+	probe         raft.Index // the entry after which the last Append began
+	sent          raft.Index // the end of the last entries that were sent
+	acknowledged  raft.Index
+	inFlight      []sentEntries // the Appends with entries that certainly have no answer yet
+	mayBeInFlight []sentEntries // the same for those that may have none, as the leader ignores some interruptions
+	lostAt        time.Duration // when the leader was last told that messages were lost
+	chunk         sentChunk
 }
 
 // sentEntries are those of one Append.
@@ -43,11 +45,8 @@ func (f *follower) noteAnswer(message raft.Message) {
 	}
 	f.full, f.acknowledged = m.Full, max(f.acknowledged, m.Match)
 	f.versions |= 1 << m.Version
-	done := 0
-	for done < len(f.inFlight) && f.inFlight[done].last <= m.Match {
-		done++
-	}
-	f.inFlight = append(f.inFlight[:0], f.inFlight[done:]...)
+	answered := func(s sentEntries) bool { return s.last <= m.Match }
+	f.inFlight, f.mayBeInFlight = slices.DeleteFunc(f.inFlight, answered), slices.DeleteFunc(f.mayBeInFlight, answered)
 	if !f.flowing && f.probed && m.Match >= f.probe {
 		f.flowing, f.inFlight, f.resumes = true, f.inFlight[:0], true
 	}
@@ -70,6 +69,9 @@ func (c *Monitor) checkAppend(v *view, f *follower, m *raft.Append) {
 		c.fail(Reason, "server %d sends entry %d to server %d again, and nothing was lost", v.ID(), m.PrevIndex+1, f.id)
 	}
 	f.sent = m.PrevIndex + raft.Index(len(m.Entries))
+	if sent := (sentEntries{m.PrevIndex, f.sent}); !slices.Contains(f.mayBeInFlight, sent) {
+		f.mayBeInFlight = append(f.mayBeInFlight, sent)
+	}
 	if !f.flowing {
 		return
 	}
@@ -84,8 +86,8 @@ func (c *Monitor) checkAppend(v *view, f *follower, m *raft.Append) {
 func (c *Monitor) checkWindowUsed(v *view, f *follower) {
 	next, limits := max(f.sent, f.acknowledged)+1, &c.config.Raft
 	answered := f.acknowledged
-	if len(f.inFlight) > 0 {
-		answered = min(answered, f.inFlight[0].prev) // an Append counts whole until its last entry is acknowledged
+	for _, s := range f.mayBeInFlight {
+		answered = min(answered, s.prev) // an Append counts whole until its last entry is acknowledged
 	}
 	paused := f.lostAt != 0 && v.nodeClock.least < f.lostAt+2*limits.Heartbeat
 	if !f.flowing || paused || next > v.disk.sendable || answered+1 < v.status.First || c.view(f.id).Damaged() {
@@ -107,7 +109,7 @@ func dataBytes(entries []raft.Entry) (bytes int) {
 // checkChunk checks a part of a snapshot as it leaves.
 func (c *Monitor) checkChunk(v *view, f *follower, m *raft.Chunk) {
 	first := f.chunk.index != m.Index
-	if first && f.flowing && f.acknowledged+1 >= v.status.First {
+	if first && f.flowing && f.acknowledged+1 >= v.status.First && !c.view(f.id).Damaged() {
 		c.fail(Reason, "server %d sends a snapshot to server %d, and has all entries that it lacks", v.ID(), f.id)
 	}
 	f.sentAt, v.lead.round = v.Now(), max(v.lead.round, m.Round)

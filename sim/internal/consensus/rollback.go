@@ -46,13 +46,19 @@ type acknowledged struct {
 }
 
 // checkRepairAnnounced checks a leader that sends a member entries again which that had acknowledged before a rollback:
-// it has to tell the member first.
+// it has to tell the member first, unless there is no quorum without that member.
 func (j *Judge) checkRepairAnnounced(leader Member, to raft.ID, a *raft.Append) {
 	had, m := j.view(leader).acknowledged[to-1], j.members[to-1]
 	if r := j.view(m).rollback; r != nil && !r.marked && had.term == a.Term && had.rollbacks < j.view(m).rollbacks && a.PrevIndex < had.index {
+		if membership := leader.Node().Status().Membership; isOneOfTwo(m, membership.Members) || isOneOfTwo(m, membership.Former) {
+			j.view(leader).acknowledged[to-1] = acknowledged{}
+			return
+		}
 		j.fail(Durability, "server %d repairs the log of server %d, which has lost entry %d, and does not tell it", leader.ID(), to, had.index)
 	}
 }
+
+func isOneOfTwo(m Member, voters []raft.Member) bool { return len(voters) <= 2 && among(m, voters) }
 
 // NoteRollbackMark notes that a member's disk says that it is an old copy.
 func (j *Judge) NoteRollbackMark(m Member) {

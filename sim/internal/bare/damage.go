@@ -1,0 +1,133 @@
+package bare
+
+import (
+	"lockd/raft"
+	"lockd/sim/draw"
+)
+
+// Damage is made as package wal reports it. Some runs damage so many members that the cluster can't recover; it must
+// stay safe all the same.
+
+func (m *member) isDamaged() bool {
+	return !m.world.judge.Intact(m) || m.disk.freshDamage || m.disk.stored.Damage != nil || m.disk.stored.RolledBack
+}
+
+func (w *World) countDamaged() (count int) {
+	for _, m := range w.members {
+		if m.isDamaged() && w.judge.MayBelong(m) {
+			count++
+		}
+	}
+	return count
+}
+
+// mayBeDamaged reports whether a member's disk is whole and at rest, and the run allows one more damaged member.
+func (m *member) mayBeDamaged() bool {
+	return !m.isDamaged() && len(m.disk.pending) == 0 && m.disk.stored.Snapshot.Index > 0 && m.world.countDamaged() < m.world.knobs.damaged
+}
+
+// damage restarts a member without a part of what it had. In half of the cases it hears no leader for a while, and has
+// to ask the others.
+func (a *attack) damage() bool {
+	m, d := a.member, a.draws
+	if !m.mayBeDamaged() {
+		return false
+	}
+	damaged := draw.Pick(d, withHoles, withHoles, withLostCut, withoutSnapshot, withoutLastRecord)(&m.disk, d)
+	if damaged.Damage == nil || !damaged.Damage.Doubt && !logEnd(&damaged).Before(damaged.Damage.End) {
+		return false
+	}
+	m.stop(d, d.Between(0, a.lasts/4))
+	m.disk.replace(damaged)
+	m.disk.freshDamage = true
+	if d.Chance(draw.Million / 2) {
+		a.cutOffLeader()
+	}
+	return true
+}
+
+func (d *disk) replace(s raft.Stored) {
+	d.stored, d.harmed, d.beforeLast, d.beforeCut, d.copied = s, true, nil, nil, nil
+}
+
+// withHoles loses some entries. If the last one is among them, the claim may be higher than the log ever was.
+func withHoles(disk *disk, d draw.Draws) raft.Stored {
+	s := disk.stored
+	if len(s.Entries) == 0 {
+		return s
+	}
+	s.Damage = &raft.Damage{End: logEnd(&s)}
+	readable := d.Below(len(s.Entries))
+	rest := s.Entries[readable:]
+	for s.Entries = s.Entries[:readable]; len(rest) > 0; {
+		if rest = rest[1+d.Below(len(rest)):]; len(rest) == 0 {
+			s.Damage.End.Index += raft.Index(d.Below(3))
+			break
+		}
+		length := draw.Pick(d, len(rest), 1+d.Below(len(rest)))
+		s.Damage.Behind, rest = append(s.Damage.Behind, rest[:length]), rest[length:]
+	}
+	return s
+}
+
+// withLostCut loses a record that has replaced entries. The old entries are back, and later records contradict them.
+func withLostCut(disk *disk, d draw.Draws) raft.Stored {
+	s, common := disk.stored, 0
+	for common < min(len(s.Entries), len(disk.beforeCut)) && s.Entries[common].Term == disk.beforeCut[common].Term {
+		common++
+	}
+	if later := len(s.Entries) - common - 1; common < len(disk.beforeCut) && later > 0 {
+		s.Damage = &raft.Damage{End: logEnd(&s), Behind: [][]raft.Entry{s.Entries[common+1+d.Below(later):]}}
+		s.Entries = disk.beforeCut
+	}
+	return s
+}
+
+func withoutSnapshot(disk *disk, _ draw.Draws) raft.Stored {
+	s := disk.stored
+	s.Damage = &raft.Damage{End: logEnd(&s)}
+	if len(s.Entries) > 0 {
+		s.Damage.Behind = [][]raft.Entry{s.Entries}
+	}
+	s.Snapshot, s.Entries = raft.Snapshot{}, nil
+	return s
+}
+
+func withoutLastRecord(disk *disk, _ draw.Draws) raft.Stored {
+	if disk.beforeLast == nil || disk.beforeLast.Damage != nil || disk.beforeLast.RolledBack {
+		return disk.stored
+	}
+	s := *disk.beforeLast
+	s.Damage = &raft.Damage{End: logEnd(&s), Doubt: true}
+	return s
+}
+
+// rollBack copies a follower's disk, or puts that copy back if the member's term and vote are still the same. As in
+// package cluster, the member is then kept out of elections until it knows or has its entries again.
+func (a *attack) rollBack() bool {
+	m, disk := a.member, &a.member.disk
+	if !m.mayBeDamaged() || m.node.Role() != raft.Follower {
+		return false
+	}
+	old := disk.copied
+	if old == nil || old.Term != disk.stored.Term || old.Vote != disk.stored.Vote || old.Lease != disk.stored.Lease {
+		disk.copied = new(disk.stored)
+		return true
+	}
+	m.world.judge.NoteRollback(m)
+	m.stop(a.draws, a.draws.Between(0, a.lasts/4))
+	disk.replace(*old)
+	return true
+}
+
+// wipe gives a node that is no member an empty disk.
+func (a *attack) wipe() bool {
+	m := a.member
+	if m.world.judge.MayBelong(m) || m.disk.stored.Term == 0 {
+		return false
+	}
+	m.stop(a.draws, a.lasts)
+	m.incarnation, m.disk = m.incarnation+1000, disk{longestSync: m.disk.longestSync}
+	m.world.judge.NoteDiskReplaced(m)
+	return true
+}

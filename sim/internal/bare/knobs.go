@@ -1,0 +1,76 @@
+package bare
+
+import (
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
+)
+
+// knobs are what a seed decides about a run.
+type knobs struct {
+	environment.Conditions
+	distance environment.Distances
+	sync     [environment.MaxMembers]time.Duration // that each disk usually takes
+
+	tick       time.Duration
+	raft       raft.Config // without what differs between members
+	first      raft.Index  // of the snapshot that bootstraps the cluster
+	founders   int
+	every      [schedule.Faults]time.Duration // the mean time between two attacks
+	callEvery  time.Duration
+	byLease    int // in a million reads
+	command    int // bytes at most
+	state      int // bytes of a snapshot at most
+	compaction int // in a million drains
+	damaged    int // members at one time, at most
+}
+
+func drawKnobs(seed uint64, members int) *knobs {
+	d := draw.New(seed, "bare knobs")
+	k := &knobs{tick: draw.Pick(d, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond)}
+	k.drawSettings(d)
+	k.MinDelay, k.MeanDelay = k.tick/8, draw.Pick(d, k.tick/8, k.tick/2, k.tick)
+	far := draw.Pick(d, 0, 0, k.raft.Heartbeat/2, k.raft.Heartbeat)
+	for a := range members {
+		k.sync[a] = k.tick * time.Duration(draw.Pick(d, 1, 1, 2, 4)) / 2
+		for b := range a {
+			k.distance[a][b] = draw.Pick(d, 0, far)
+			k.distance[b][a] = k.distance[a][b]
+		}
+	}
+	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
+	k.founders = min(members, draw.Pick(d, 1, 2, 3, 3, 3, 4, members, members))
+	k.callEvery = k.raft.Heartbeat * time.Duration(draw.Pick(d, 1, 2, 8, 80)) / 4
+	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
+	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)
+	k.drawFaults(d)
+	return k
+}
+
+func (k *knobs) drawSettings(d draw.Draws) {
+	r := &k.raft
+	r.Heartbeat = k.tick * draw.Pick[time.Duration](d, 4, 6)
+	r.ElectionTimeout = r.Heartbeat * draw.Pick[time.Duration](d, 3, 4, 6)
+	if d.Chance(3 * draw.Million / 4) {
+		r.MeasureInterval, r.MaxElectionTimeout = r.Heartbeat*draw.Pick[time.Duration](d, 2, 8), r.ElectionTimeout*draw.Pick[time.Duration](d, 0, 2, 4, 4)
+	}
+	r.Drift = draw.Pick[int64](d, 1000, 200_000)
+	r.MaxAppendBytes, r.MaxInflight, r.MinInflightBytes = draw.Pick(d, 4, 16, 64), draw.Pick(d, 1, 3, 16, 16), draw.Pick(d, 4, 8, 32)
+	r.MaxInflightBytes, r.MaxUncommittedBytes = r.MinInflightBytes*draw.Pick(d, 1, 4, 32), draw.Pick(d, 200, 600, 4000)
+	r.ChunkBytes, r.ChunkPause, r.KeepBytes = draw.Pick(d, 4, 16, 64), k.tick*draw.Pick[time.Duration](d, 0, 0, 1, 3), draw.Pick(d, 0, 200, 2000)
+}
+
+// drawFaults enables each fault in some runs. One run in eight has next to none, so that slow rules come into play.
+func (k *knobs) drawFaults(d draw.Draws) {
+	share := draw.Pick(d, 100_000, 300_000, 300_000, 500_000, 500_000, 500_000, 800_000, 800_000)
+	for _, f := range accidents {
+		k.Enabled[f], k.Chance[f] = d.Chance(share), draw.Pick(d, 5_000, 30_000, 100_000)
+	}
+	k.Chance[schedule.PeerExit] = draw.Million / 2
+	for _, a := range attacks {
+		k.Enabled[a.fault], k.every[a.fault] = d.Chance(max(share, a.leastShare)), k.raft.ElectionTimeout*draw.Pick[time.Duration](d, 2, 6, 20)
+	}
+}

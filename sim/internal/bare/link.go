@@ -1,0 +1,116 @@
+package bare
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
+	"lockd/sim/internal/forgery"
+	"lockd/sim/internal/protocol"
+)
+
+// link is one direction between two members. While it is narrow, each byte of data takes its time, and messages queue.
+type link struct {
+	narrowUntil, perByte time.Duration
+	busyUntil            time.Duration
+}
+
+func (m *member) send(e raft.Envelope) {
+	if m.withholds(e) {
+		return
+	}
+	w, to := m.world, int(e.To)-1
+	w.sent = append(w.sent, e)
+	l, message := &m.links[to], environment.Message{Bytes: []byte{}, Number: uint64(len(w.sent) - 1)}
+	if w.Now() >= max(l.narrowUntil, l.busyUntil) {
+		w.Network.Send(m.place, to, message)
+		return
+	}
+	l.busyUntil = max(l.busyUntil, w.Now()) + 1
+	if w.Now() < l.narrowUntil {
+		l.busyUntil += l.perByte * time.Duration(dataBytes(e.Message))
+	}
+	w.Network.NoteFault(m.place, to, l.busyUntil+w.monitor.Trip())
+	w.after(l.busyUntil-w.Now(), func() { w.Network.Send(m.place, to, message) })
+}
+
+func dataBytes(message raft.Message) (bytes int) {
+	switch m := message.(type) {
+	case *raft.Append:
+		for _, e := range m.Entries {
+			bytes += len(e.Data)
+		}
+	case *raft.Chunk:
+		bytes = len(m.Data)
+	case *raft.SnapshotPart:
+		bytes = len(m.Data)
+	}
+	return bytes
+}
+
+// withholds reports whether a message is dropped to keep a member out of an election before it knows of its rollback.
+func (m *member) withholds(e raft.Envelope) bool {
+	if !m.world.judge.MayVoteUnnoticed(m.world.members[e.From-1], e) {
+		return false
+	}
+	m.world.members[e.From-1].noteFault(0)
+	m.world.members[e.To-1].noteFault(0)
+	return true
+}
+
+func (m *member) receive(e raft.Envelope) {
+	if m.withholds(e) {
+		return
+	}
+	if m.garbles.Occurs() {
+		e = m.garble(e)
+	}
+	m.world.judge.NoteReceived(m, e)
+	m.step(raft.Receive{Envelope: e})
+}
+
+// garble gives the member a forged copy of a message. It returns the message, in which it may have changed a bit of a
+// snapshot that only the checksum of the whole shows.
+func (m *member) garble(e raft.Envelope) raft.Envelope {
+	w, d, forged := m.world, m.garbles.Draws(), copyOf(e)
+	m.garbles.RecordOccurred()
+	w.CountObserved(schedule.Garble)
+	forgery.Draw(d, &forged, m.node, m.Now())()
+	m.take(protocol.Forged{}, func() any {
+		m.node.Step(m.Now(), raft.Receive{Envelope: forged})
+		w.judge.NoteForged(m)
+		return protocol.Forged{}
+	})
+	e = copyOf(e)
+	if data := reflect.ValueOf(e.Message).Elem().FieldByName("Data"); data.IsValid() && data.Len() > 0 && d.Chance(draw.Million/8) {
+		data.Bytes()[0] ^= 1
+		for from := range w.members { // it is sent again when it is complete, by whoever leads then
+			w.Network.NoteFault(from, m.place, environment.Never/2)
+		}
+	}
+	return e
+}
+
+func copyOf(e raft.Envelope) raft.Envelope {
+	original := reflect.ValueOf(e.Message).Elem()
+	copied := reflect.New(original.Type())
+	copied.Elem().Set(original)
+	e.Message = copied.Interface().(raft.Message)
+	switch m := e.Message.(type) {
+	case *raft.Append:
+		m.Entries = slices.Clone(m.Entries)
+	case *raft.Fetched:
+		m.Entries = slices.Clone(m.Entries)
+	case *raft.Chunk:
+		m.Data = slices.Clone(m.Data)
+	case *raft.SnapshotPart:
+		m.Data = slices.Clone(m.Data)
+	case *raft.Pong:
+		m.RoundTrips = slices.Clone(m.RoundTrips)
+	}
+	return e
+}

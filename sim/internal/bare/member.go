@@ -1,0 +1,197 @@
+package bare
+
+import (
+	"bytes"
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
+	"lockd/sim/internal/protocol"
+)
+
+// member is a disk that lasts, and a process that comes and goes. It is an environment.Process, and a member of the
+// packages consensus and conduct.
+type member struct {
+	world       *World
+	place       int
+	id          raft.ID
+	incarnation uint64
+	draws       draw.Draws
+	garbles     environment.Site
+	disk        disk
+	links       [environment.MaxMembers]link // to each other member
+	clock       environment.Clock            // without its jumps and ticks
+	jumped      time.Duration
+	faultUntil  time.Duration // a fault has delayed or stopped it until then
+
+	// Of the present process. A member that is down has a nil node.
+	boot    uint32
+	node    *raft.Node
+	checker *protocol.Checker // nil: it has found a mistake, and the run goes on
+	output  raft.Output
+	status  raft.Status // at the last drain
+	timerAt time.Duration
+}
+
+func newMember(w *World, place int) *member {
+	return &member{
+		world: w, place: place, id: raft.ID(place + 1), incarnation: uint64(1001 + place), draws: draw.New(w.Seed(), "member", place),
+		garbles: w.Site(schedule.Garble, place, environment.Nowhere), clock: environment.NewClock(time.Duration(1+place)*time.Hour, 0, 0),
+	}
+}
+
+func (m *member) ID() raft.ID                    { return m.id }
+func (m *member) Incarnation() uint64            { return m.incarnation }
+func (m *member) MemberIncarnation() uint64      { return m.incarnation }
+func (m *member) Is(one raft.Member) bool        { return one.ID == m.id && one.Incarnation == m.incarnation }
+func (m *member) Damaged() bool                  { return m.disk.harmed }
+func (m *member) Boot() uint32                   { return m.boot }
+func (m *member) Node() *raft.Node               { return m.node }
+func (m *member) Running() bool                  { return m.node != nil }
+func (m *member) Clock() *environment.Clock      { return &m.clock }
+func (m *member) Deadline() time.Duration        { return m.node.Deadline() }
+func (m *member) ElectionTimeout() time.Duration { return m.world.knobs.raft.ElectionTimeout }
+func (m *member) LongestSync() time.Duration     { return m.disk.longestSync }
+
+// LastTrouble is always now, because package protocol says when a leader may be replaced.
+func (m *member) LastTrouble(now time.Duration) time.Duration { return now }
+
+func (m *member) LastFault(now time.Duration) time.Duration {
+	if !m.Running() {
+		return now
+	}
+	return m.faultUntil
+}
+
+func (m *member) noteFault(lasts time.Duration) {
+	m.faultUntil = max(m.faultUntil, m.world.Now()+lasts)
+}
+
+func (m *member) Now() time.Duration {
+	return m.clock.Read(m.world.Now()).Truncate(m.world.knobs.tick) + m.jumped
+}
+
+// later calls a function after a time, if the present process still runs then.
+func (m *member) later(wait time.Duration, do func()) {
+	boot := m.boot
+	m.world.after(wait, func() {
+		if m.boot == boot {
+			do()
+		}
+	})
+}
+
+func (m *member) start() {
+	w, stored, config := m.world, m.disk.stored, m.world.knobs.raft
+	w.Tell("server %d starts, term %d, snapshot %d, %d entries, damage %v", m.id, stored.Term, stored.Snapshot.Index, len(stored.Entries), describe(stored.Damage))
+	config.ID, config.Incarnation, config.Budget, config.Version = m.id, m.incarnation, budgetOf(m.id), uint8(1+m.draws.Below(3))
+	config.Random = draw.New(w.Seed(), "node", m.place, int(m.boot))
+	w.judge.CheckRecovered(m, &stored, m.disk.freshDamage)
+	m.disk.freshDamage = false
+	m.node = raft.New(config, stored, m.Now())
+	m.checker, m.status = protocol.New(m.node, config, &stored, m.Now()), m.node.Status()
+	w.judge.NoteStarted(m)
+	w.monitor.Started(m, &stored)
+	m.noteFault(0)
+	m.step(raft.Room{})
+}
+
+// stop ends the process, and starts the next one after a time. Some of the pending records reach the disk.
+func (m *member) stop(d draw.Draws, downtime time.Duration) {
+	m.disk.store(d.Below(len(m.disk.pending) + 1))
+	m.disk.pending, m.disk.busy = nil, false
+	m.world.judge.NoteStopped(m)
+	m.world.monitor.Stopped(m)
+	m.node, m.timerAt = nil, 0
+	m.boot++
+	m.later(downtime, m.start)
+}
+
+func (m *member) step(input raft.Input) {
+	m.take(input, func() any {
+		m.node.Step(m.Now(), input)
+		return input
+	})
+}
+
+// take gives the node one input and drains it, under the eyes of all oracles. The function do carries the input out,
+// and returns it as package protocol knows it.
+func (m *member) take(input any, do func() any) {
+	w, out := m.world, &m.output
+	w.monitor.BeforeStep(m, input)
+	done := do()
+	w.judge.AfterStep(m)
+	w.monitor.AfterStep(m)
+	m.node.Drain(out)
+	m.status = w.judge.AfterDrain(m, &out.Record)
+	m.write(out.Record)
+	for _, e := range out.Send {
+		w.judge.CheckSent(m, e)
+		m.send(e)
+	}
+	m.checkState()
+	w.monitor.AfterDrain(m, &m.status, &out.Record, out.Send)
+	if m.checker != nil {
+		if err := m.checker.Check(m.Now(), done, out); err != nil {
+			m.checker = nil
+			w.fail(Protocol, "after %s, %v", describeInput(done), err)
+		}
+	}
+	m.SetTimer()
+	if m.draws.Chance(w.knobs.compaction) {
+		m.later(w.knobs.tick, m.compact)
+	}
+}
+
+// checkState checks what the state machine is given: a received snapshot, and the index of each read.
+func (m *member) checkState() {
+	w := m.world
+	if s := m.output.Install; s != nil && !bytes.Equal(s.Data, w.stateAt(s.Index)) {
+		w.fail(StateMachine, "server %d installs another state than that of entry %d", m.id, s.Index)
+	}
+	for _, r := range m.output.Reads {
+		if r.Index < w.reads[r.ID] || r.Index > m.status.Applied {
+			w.fail(Linearizable, "server %d serves a read at entry %d; it has applied entry %d, and entry %d was committed before the read began",
+				m.id, r.Index, m.status.Applied, w.reads[r.ID])
+		}
+	}
+}
+
+// stateAt returns the bytes that stand for the state machine as of an entry.
+func (w *World) stateAt(index raft.Index) []byte {
+	d := draw.New(w.Seed(), "state", int(index))
+	state := make([]byte, d.Below(w.knobs.state+1))
+	for i := range state {
+		state[i] = byte(d.Uint64())
+	}
+	return state
+}
+
+// compact saves a snapshot, if the node allows a later one.
+func (m *member) compact() {
+	if index := m.node.Covered(); index > m.status.Snapshot {
+		snapshot := m.node.SnapshotAt(index - raft.Index(m.draws.Below(int(min(3, index-m.status.Snapshot)))))
+		snapshot.Data = m.world.stateAt(snapshot.Index)
+		m.world.judge.CheckSnapshot(m, &snapshot)
+		m.disk.saveSnapshot(snapshot)
+		m.step(raft.Snapshotted{Snapshot: snapshot})
+	}
+}
+
+// SetTimer plans a Timeout for the first tick at or after the deadline. If the deadline moves on, that one comes early.
+func (m *member) SetTimer() {
+	w := m.world
+	due := max(w.Now(), w.Now().Truncate(w.knobs.tick)+(m.Deadline()-m.Now()+w.knobs.tick-1).Truncate(w.knobs.tick))
+	if m.timerAt != 0 && m.timerAt <= due {
+		return
+	}
+	m.timerAt = due
+	m.later(due-w.Now(), func() {
+		if m.timerAt == due {
+			m.timerAt = 0
+			m.step(raft.Timeout{})
+		}
+	})
+}

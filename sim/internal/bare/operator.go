@@ -1,0 +1,111 @@
+package bare
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"lockd/raft"
+	"lockd/sim/draw"
+	"lockd/sim/internal/protocol"
+)
+
+// call is the input that package conduct sees for a call of one of the node's methods.
+type call struct{}
+
+// operate makes a burst of calls, mostly at the leader, and plans the next one.
+func (w *World) operate() {
+	d := w.calls
+	m := w.members[d.Below(len(w.members))]
+	if leader := w.leader(); leader != nil && d.Chance(3*draw.Million/4) {
+		m = leader
+	}
+	for range draw.Pick(d, 1, 1, 1, 1, 1, 2, 3, 12) {
+		if m.Running() {
+			draw.Pick(d, m.propose, m.propose, m.propose, m.propose, m.read, m.read, m.read, m.ask)(d)
+		}
+	}
+	w.after(d.Exponential(w.knobs.callEvery), w.operate)
+}
+
+func (m *member) propose(d draw.Draws) {
+	p := protocol.Propose{Command: make([]byte, 4*d.Below(m.world.knobs.command/4+1))}
+	for i := range p.Command {
+		p.Command[i] = byte('a' + d.Below(26))
+	}
+	m.take(call{}, func() any {
+		p.Index, p.Err = m.node.Propose(m.Now(), p.Command)
+		return p
+	})
+}
+
+func (m *member) read(d draw.Draws) {
+	w := m.world
+	r := protocol.Read{ID: uint64(len(w.reads) + 1), By: raft.ByRound}
+	if w.reads[r.ID] = w.judge.LastCommitted(); d.Chance(w.knobs.byLease) {
+		r.By = raft.ByLease
+	}
+	m.take(call{}, func() any {
+		r.Err = m.node.Read(m.Now(), r.ID, r.By)
+		return r
+	})
+}
+
+func (m *member) ask(draw.Draws) {
+	m.step(raft.Timeout{}) // Ask does not take the time
+	m.take(call{}, func() any { return protocol.Ask{Round: m.node.Ask()} })
+}
+
+// operated returns the member that an operator turns to, which is mostly the leader.
+func (a *attack) operated() *member {
+	if leader := a.member.world.leader(); leader != nil && a.draws.Chance(7*draw.Million/8) {
+		return leader
+	}
+	return a.member
+}
+
+func (a *attack) handOver() bool {
+	m := a.operated()
+	t := protocol.Transfer{To: raft.ID(draw.Pick(a.draws, 0, 1+a.draws.Below(len(m.world.members))))}
+	m.take(call{}, func() any {
+		t.Err = m.node.Transfer(m.Now(), t.To)
+		return t
+	})
+	m.world.Tell("server %d is asked to hand over to server %d: %v", m.id, t.To, t.Err)
+	return t.Err == nil
+}
+
+// changeMembers asks for one change or two at once.
+func (a *attack) changeMembers() bool {
+	m := a.operated()
+	var r protocol.Reconfigure
+	for range draw.Pick(a.draws, 1, 1, 1, 2, 3) {
+		a.addStep(&r.Change, &m.status.Membership)
+	}
+	m.take(call{}, func() any {
+		r.Index, r.Err = m.node.Reconfigure(m.Now(), r.Change)
+		return r
+	})
+	m.world.Tell("server %d is asked for the change %.200s: %v", m.id, fmt.Sprintf("%+v", r.Change), r.Err)
+	return r.Err == nil
+}
+
+// addStep adds something to a change. Most steps make sense for the membership, and the others must be refused.
+func (a *attack) addStep(change *raft.Change, membership *raft.Membership) {
+	d := a.draws
+	m := draw.Pick(d, a.member.world.members...)
+	node, inside := raft.Member{ID: m.id, Incarnation: m.incarnation, Address: draw.Pick(d, "", "here", "there")}, false
+	for _, other := range membership.All() {
+		inside = inside || other.ID == m.id
+	}
+	switch kind := d.Below(16); {
+	case kind == 0:
+		change.Add = append(change.Add, draw.Pick(d, raft.Member{}, raft.Member{ID: m.id, Address: strings.Repeat("a", math.MaxUint16+1)}))
+	case kind < 3:
+		change.Promote = append(change.Promote, m.id)
+	case kind == 3, inside && kind < 7+len(membership.Members):
+		change.Remove = append(change.Remove, m.id)
+	default:
+		change.Add = append(change.Add, node)
+	}
+}

@@ -1,0 +1,208 @@
+package bare
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/draw"
+	"lockd/sim/internal/conduct"
+	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/environment"
+)
+
+// The oracles of this package, beside those of consensus and conduct. Package sim states what each one demands.
+const (
+	Protocol     = "protocol"
+	Linearizable = "linearizability"
+	StateMachine = "state-machine"
+	Liveness     = "liveness"
+)
+
+// The faults of a run end after so many heartbeat intervals, if Config.Duration does not end them before. Then the
+// cluster has so many election timeouts to commit an entry at all members.
+const (
+	faultyHeartbeats = 400
+	healingTimeouts  = 400
+)
+
+// Config describes a run.
+type Config struct {
+	Environment environment.Config // its seed, its members and how it is observed
+	Duration    time.Duration
+	Schedule    *schedule.Schedule // nil: the faults are drawn
+
+	Violated    func(oracle, message string) // if it returns, the run goes on
+	Reached     func(consensus.Situation)
+	Timed       func(conduct.Situation)
+	BeforeEvent func(number uint64)
+}
+
+// World is one run.
+type World struct {
+	*environment.Environment
+	config  Config
+	knobs   *knobs
+	members []*member
+	judge   *consensus.Judge
+	monitor *conduct.Monitor
+	calls   draw.Draws
+	reads   map[uint64]raft.Index // what was committed when each read began
+	planned []func()              // by the numbers of their events
+	sent    []raft.Envelope       // the same
+}
+
+// plannedRuns is the kind of all events but the environment's own.
+const plannedRuns environment.Kind = 100
+
+// New returns a cluster that is bootstrapped and has not started.
+func New(config Config) *World {
+	e := config.Environment
+	w := &World{config: config, knobs: drawKnobs(e.Seed, e.Members), calls: draw.New(e.Seed, "calls"), reads: map[uint64]raft.Index{}}
+	e.Conditions, e.Distance, e.Process = &w.knobs.Conditions, &w.knobs.distance, func(place int) environment.Process { return w.members[place] }
+	w.Environment = environment.New(e)
+	for place := range e.Members {
+		w.members = append(w.members, newMember(w, place))
+	}
+	var founders []raft.Member
+	for _, m := range w.members[:w.knobs.founders] {
+		founders = append(founders, raft.Member{ID: m.id, Incarnation: m.incarnation})
+	}
+	first := raft.Bootstrap(founders...)
+	first.Snapshot.Index, first.Snapshot.Data = w.knobs.first, w.stateAt(w.knobs.first)
+	for _, m := range w.members[:w.knobs.founders] {
+		m.disk.stored = first
+	}
+	w.watch(first.Snapshot)
+	return w
+}
+
+func (w *World) watch(first raft.Snapshot) {
+	safety := consensus.Config{Environment: w.Environment, First: first, Observer: observer{w}, InheritsPromises: true}
+	timing := conduct.Config{
+		Environment: w.Environment, Raft: w.knobs.raft, Budget: budgetOf, Linger: w.knobs.tick,
+		Violated: func(oracle conduct.Oracle, message string) { w.config.Violated(string(oracle), message) },
+		Reached:  w.config.Timed,
+	}
+	for _, m := range w.members {
+		safety.Members, timing.Members = append(safety.Members, m), append(timing.Members, m)
+	}
+	w.judge, w.monitor = consensus.New(safety), conduct.New(timing)
+}
+
+func budgetOf(id raft.ID) int64 { return 100 + int64(id)*7%5 }
+
+// Run carries the run out.
+func (w *World) Run() {
+	faultsEnd := min(w.config.Duration, faultyHeartbeats*w.knobs.raft.Heartbeat)
+	w.planAttacks(faultsEnd)
+	for _, m := range w.members {
+		m.start()
+	}
+	w.after(0, w.operate)
+	w.runUntil(faultsEnd, func() bool { return false })
+	w.heal()
+	if !w.mustRecover() {
+		return
+	}
+	goal := w.judge.LastCommitted() + 1
+	w.runUntil(faultsEnd+healingTimeouts*w.knobs.raft.ElectionTimeout, func() bool { return w.allHaveApplied(goal) })
+	if !w.allHaveApplied(goal) {
+		w.fail(Liveness, "%d election timeouts after the last fault, not all members have applied entry %d", healingTimeouts, goal)
+	}
+}
+
+func (w *World) runUntil(end time.Duration, done func() bool) {
+	if err := w.Environment.Run(end, done, w.handle); err != nil {
+		w.fail(Liveness, "%v", err)
+	}
+}
+
+func (w *World) handle(e environment.Event) {
+	w.config.BeforeEvent(w.CountEvent())
+	w.HashEvent(&e)
+	switch m := w.members[e.Place]; {
+	case e.Kind == plannedRuns:
+		w.planned[e.Number]()
+	case e.Kind == environment.PartitionSteps:
+		w.StepFault(e)
+	case !m.Running():
+	case e.Kind == environment.PeerMessage:
+		m.receive(w.sent[e.Number])
+	case e.Kind == environment.PeerLost && e.Boot == m.boot:
+		m.step(raft.Unreachable{Member: raft.ID(e.From + 1)})
+	case e.Kind == environment.PeerClosed && e.Boot == m.boot:
+		w.CountObserved(schedule.Fault(e.Number))
+		m.step(raft.Closed{Member: raft.ID(e.From + 1)})
+	}
+}
+
+func (w *World) after(wait time.Duration, do func()) { w.Plan(w.Now()+wait, w.event(do)) }
+
+func (w *World) event(do func()) environment.Event {
+	w.planned = append(w.planned, do)
+	return environment.Event{Kind: plannedRuns, Number: uint64(len(w.planned) - 1)}
+}
+
+func (w *World) fail(oracle, format string, arguments ...any) {
+	w.config.Violated(oracle, fmt.Sprintf(format, arguments...))
+}
+
+// leader returns the member that leads the highest term, or nil.
+func (w *World) leader() (leader *member) {
+	for _, m := range w.members {
+		if m.Running() && m.node.Role() == raft.Leader && (leader == nil || m.node.Term() > leader.node.Term()) {
+			leader = m
+		}
+	}
+	return leader
+}
+
+// mustRecover reports whether the cluster has to work again: at most one member is damaged, and no possible membership
+// needs it for a quorum.
+func (w *World) mustRecover() bool {
+	damaged := w.countDamaged()
+	for _, membership := range w.judge.Memberships() {
+		if damaged > 0 && (len(membership.Members) < 3 || membership.Joint() && len(membership.Former) < 3) {
+			return false
+		}
+	}
+	return damaged <= 1
+}
+
+func (w *World) allHaveApplied(index raft.Index) bool {
+	for _, m := range w.members {
+		if (!m.Running() || m.status.Applied < index) && w.judge.Belongs(m) {
+			return false
+		}
+	}
+	return true
+}
+
+// State describes each member.
+func (w *World) State() string {
+	var text strings.Builder
+	for _, m := range w.members {
+		if m.Running() {
+			fmt.Fprintf(&text, "server %d: %+v\n", m.id, m.node.Status())
+		} else {
+			fmt.Fprintf(&text, "server %d is down\n", m.id)
+		}
+	}
+	return text.String()
+}
+
+// observer implements consensus.Observer.
+type observer struct{ world *World }
+
+func (o observer) Violated(oracle consensus.Oracle, message string) {
+	o.world.config.Violated(string(oracle), message)
+}
+func (o observer) Reached(s consensus.Situation)        { o.world.config.Reached(s) }
+func (observer) Elected(consensus.Member)               {}
+func (observer) FirstCommit(consensus.Member)           {}
+func (observer) Proposed(consensus.Member, *raft.Entry) {}
+func (observer) Committed(*raft.Entry)                  {}
+func (observer) Applied(consensus.Member)               {}

@@ -1,0 +1,48 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/sim/internal/bare"
+	"lockd/sim/internal/conduct"
+	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/environment"
+)
+
+// runBare carries out a run of the profile Raft.
+func runBare(config Config) (report Report) {
+	var hits probeHits
+	w := bare.New(bare.Config{
+		Environment: environment.Config{
+			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell,
+			BeforeEvent: func(at time.Duration) {
+				if config.Cancel != nil && config.Cancel(at) {
+					fail(Cancelled, "no oracle has fired so far")
+				}
+			},
+		},
+		Duration: config.Duration, Schedule: config.Schedule,
+		Violated: func(oracle, message string) {
+			if config.hears(Oracle(oracle)) {
+				fail(Oracle(oracle), "%s", message)
+			}
+		},
+		Reached: func(s consensus.Situation) { hits[consensusProbes[s]]++ },
+		Timed:   func(s conduct.Situation) { hits[conductProbes[s]]++ },
+		BeforeEvent: func(number uint64) {
+			if number == config.Until {
+				panic(runStopped{})
+			}
+		},
+	})
+	defer func() {
+		report = Report{Seed: config.Seed, Probes: hits.report()}
+		report.setVerdict(w.Environment, recover())
+		report.setEvents(w.Environment)
+		if config.Until != 0 {
+			report.State = w.State()
+		}
+	}()
+	w.Run()
+	return report
+}
