@@ -10,6 +10,7 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/contract"
 	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
@@ -101,8 +102,7 @@ func (c *client) open() {
 	c.sessionsOpened++
 	ttl := c.processDraws.Between(w.knobs.ttlLow, w.knobs.ttlHigh)
 	ttl, owner := c.drawSettings(ttl, fmt.Sprint(clientOwner, c.place))
-	c.watch = sessionWatch{ttl: ttl, lease: safeLease(ttl, w.knobs.drift), state: session.Opening}
-	c.session = session.New(session.Config{
+	config := session.Config{
 		Endpoints: c.endpoints(),
 		TTL:       ttl,
 		Owner:     owner,
@@ -110,14 +110,16 @@ func (c *client) open() {
 		Drift:     w.knobs.drift,
 		Resend:    session.DefaultResend, Pause: session.DefaultPause, LongestPause: session.DefaultLongestPause,
 		Random: draw.New(w.config.Seed, "pauses", c.place, int(c.sessionsOpened)),
-	}, c.now())
+	}
+	c.session = session.New(config, c.now())
+	c.watch = sessionWatch{contract: contract.New(c.session, config, c.now()), ttl: ttl, lease: contract.SafeLease(ttl, w.knobs.drift)}
 	for _, worker := range c.workers {
 		worker.begin()
 	}
 	if c.bulk != nil {
 		c.bulk.begin()
 	}
-	c.drain()
+	c.drain(session.Timeout{})
 }
 
 func (c *client) deliver(e environment.Event) {
@@ -176,15 +178,12 @@ func (c *client) step(input session.Input) {
 	if c.session == nil {
 		return
 	}
-	if c.world.knobs.Scrutiny {
-		c.noteInput(input)
-	}
 	c.session.Step(c.now(), input)
-	c.drain()
+	c.drain(input)
 }
 
-// drain sends the session's calls, and hands its events to the workers.
-func (c *client) drain() {
+// drain sends the calls that an input has led to, and hands the session's events to the workers.
+func (c *client) drain(input session.Input) {
 	if until := c.session.Until(); until > c.leaseUntil {
 		c.checkLeaseExtended()
 		c.leaseUntil, c.leaseTotals, c.renewalPending = until, c.renewalTotals, false
@@ -198,7 +197,7 @@ func (c *client) drain() {
 	}
 	c.sendFrames()
 	if c.world.knobs.Scrutiny {
-		c.checkSession()
+		c.checkSession(input)
 	}
 	c.pauseBehindRenewal()
 	for _, told := range c.output.Events {

@@ -8,6 +8,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
+	"lockd/sim/internal/contract"
 )
 
 // checkAnswer checks a reply as it leaves its server. Every call gets one answer, which says what the log has decided.
@@ -170,7 +171,7 @@ func (j *judge) wrongHolding(m *member, c *call, answer server.Holding) string {
 	case session != nil && hold.Name != "" && (session.TTL != hold.TTL || session.Owner != hold.Owner):
 		return "the ticket has another TTL or owner than was asked for"
 	case answer.State == server.HoldHeld:
-		short := safeLease(hold.TTL, j.world.knobs.drift) - answer.Lease
+		short := contract.SafeLease(hold.TTL, j.world.knobs.drift) - answer.Lease
 		return unless(short >= 0 && short < 2*millisecond && answer.Next == hold.TTL/3, "the lease or the time of the next call is wrong")
 	}
 	return unless(answer.Next <= max(hold.TTL/3, second), "the next call would come too late")

@@ -18,7 +18,7 @@ const (
 	// blockSeeds is small so that a mutant can skip many blocks, and large enough to make up for starting a process.
 	blockSeeds = 3
 	// partBlockSeeds is the same for the cheap runs of one part of the product.
-	partBlockSeeds = 25
+	partBlockSeeds = 40
 	// stallLimit is the CPU time without progress after which a run counts as hanging.
 	stallLimit = "5s"
 )

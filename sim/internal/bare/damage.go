@@ -1,6 +1,8 @@
 package bare
 
 import (
+	"slices"
+
 	"lockd/raft"
 	"lockd/sim/draw"
 )
@@ -26,24 +28,35 @@ func (m *member) mayBeDamaged() bool {
 	return !m.isDamaged() && len(m.disk.pending) == 0 && m.disk.stored.Snapshot.Index > 0 && m.world.countDamaged() < m.world.knobs.damaged
 }
 
-// damage restarts a member without a part of what it had. In half of the cases it hears no leader for a while, and has
+// damage restarts a member without a part of what it had. Mostly it then hears no leader for a while, and has
 // to ask the others.
 func (a *attack) damage() bool {
 	m, d := a.member, a.draws
 	if !m.mayBeDamaged() {
 		return false
 	}
-	damaged := draw.Pick(d, withHoles, withHoles, withLostCut, withoutSnapshot, withoutLastRecord)(&m.disk, d)
-	if damaged.Damage == nil || !damaged.Damage.Doubt && !logEnd(&damaged).Before(damaged.Damage.End) {
+	damaged := withLostCut(&m.disk, d) // which is seldom possible
+	if damaged.Damage == nil {
+		damaged = draw.Pick(d, withHoles, withHoles, withHoles, withoutSnapshot, withoutLastRecord)(&m.disk, d)
+	}
+	if !m.world.allows(&damaged) {
 		return false
 	}
 	m.stop(d, d.Between(0, a.lasts/4))
 	m.disk.replace(damaged)
 	m.disk.freshDamage = true
-	if d.Chance(draw.Million / 2) {
-		a.cutOffLeader()
+	if d.Chance(2 * draw.Million / 3) {
+		m.deafUntil = m.world.Now() + 3*m.ElectionTimeout() + a.lasts
 	}
 	return true
+}
+
+// allows reports whether a state is a damaged one. A second lost vote is left out: both members would wait for ever.
+func (w *World) allows(s *raft.Stored) bool {
+	if s.Damage != nil && s.Damage.Doubt {
+		return !slices.ContainsFunc(w.members, func(m *member) bool { return m.status.Doubt && w.judge.MayBelong(m) })
+	}
+	return s.Damage != nil && logEnd(s).Before(s.Damage.End)
 }
 
 func (d *disk) replace(s raft.Stored) {

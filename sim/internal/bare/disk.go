@@ -105,6 +105,11 @@ func damageLeft(d *raft.Damage, end raft.Position) *raft.Damage {
 
 func (d *disk) saveSnapshot(snapshot raft.Snapshot) {
 	s := &d.stored
-	s.Entries, s.Snapshot = s.Entries[snapshot.Index-s.Snapshot.Index:], snapshot
-	d.beforeLast, d.beforeCut = nil, nil
+	covered := int(snapshot.Index - s.Snapshot.Index)
+	if len(d.beforeCut) > covered && d.beforeCut[covered-1].Term == snapshot.Term {
+		d.beforeCut = d.beforeCut[covered:]
+	} else {
+		d.beforeCut = nil
+	}
+	s.Entries, s.Snapshot, d.beforeLast = s.Entries[covered:], snapshot, nil
 }

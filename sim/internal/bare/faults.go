@@ -15,26 +15,25 @@ var accidents = []schedule.Fault{schedule.Loss, schedule.Duplicate, schedule.Str
 
 // attackKind is a fault that comes at an instant.
 type attackKind struct {
-	fault      schedule.Fault
-	leastShare int                // of a million runs have it at least
-	strike     func(*attack) bool // reports whether it has made a difference
+	fault  schedule.Fault
+	strike func(*attack) bool // reports whether it has made a difference
 }
 
 var attacks = []attackKind{
-	{schedule.Split, 0, (*attack).partition},
-	{schedule.OneWay, 0, (*attack).partition},
-	{schedule.Isolation, 0, (*attack).partition},
-	{schedule.SlowLink, 0, (*attack).narrowLink},
-	{schedule.PeerReset, 0, (*attack).resetConnection},
-	{schedule.PowerLoss, 0, (*attack).losePower},
-	{schedule.ClockJump, 0, (*attack).jumpClock},
-	{schedule.HungDisk, 0, (*attack).hangDisk},
-	{schedule.FullDisk, 0, (*attack).fillDisk},
-	{schedule.Handover, 0, (*attack).handOver},
-	{schedule.Members, 500_000, (*attack).changeMembers},
-	{schedule.BitRot, 500_000, (*attack).damage},
-	{schedule.Rollback, 0, (*attack).rollBack},
-	{schedule.Wipe, 500_000, (*attack).wipe},
+	{schedule.Split, (*attack).partition},
+	{schedule.OneWay, (*attack).partition},
+	{schedule.Isolation, (*attack).partition},
+	{schedule.SlowLink, (*attack).narrowLink},
+	{schedule.PeerReset, (*attack).resetConnection},
+	{schedule.PowerLoss, (*attack).losePower},
+	{schedule.ClockJump, (*attack).jumpClock},
+	{schedule.HungDisk, (*attack).hangDisk},
+	{schedule.FullDisk, (*attack).fillDisk},
+	{schedule.Handover, (*attack).handOver},
+	{schedule.Members, (*attack).changeMembers},
+	{schedule.BitRot, (*attack).damage},
+	{schedule.Rollback, (*attack).rollBack},
+	{schedule.Wipe, (*attack).wipe},
 }
 
 // Has reports whether a fault can come about in these runs.
@@ -79,7 +78,7 @@ func (w *World) strikesOf(f schedule.Fault, end time.Duration) (strikes []schedu
 func (w *World) strike(kind attackKind, s schedule.Strike) {
 	d := draw.New(w.Seed(), s.Fault.String(), int(s.Number))
 	server, lasts := 1+d.Below(len(w.members)), d.Exponential(w.knobs.raft.ElectionTimeout*draw.Pick[time.Duration](d, 1, 2, 6))
-	if spared, leader := d.Chance(2*draw.Million/3), w.leader(); leader != nil && !spared {
+	if spared, leader := d.Chance(draw.Million/2), w.leader(); leader != nil && !spared {
 		server = int(leader.id)
 	}
 	s.Server, s.Lasts = cmp.Or(s.Server, server), cmp.Or(s.Lasts, schedule.Duration(lasts+1))
@@ -110,14 +109,6 @@ func (a *attack) partition() bool {
 	pairs := w.Network.DrawCut(a.Fault, a.draws, a.member.place, 0)
 	w.Network.BeginPartition(environment.Partition{Fault: a.Fault, Pairs: pairs, Until: w.Now() + a.lasts})
 	return len(pairs) > 0
-}
-
-// cutOffLeader keeps the member from hearing the present leader.
-func (a *attack) cutOffLeader() {
-	w := a.member.world
-	if leader := w.leader(); leader != nil {
-		w.Network.BeginPartition(environment.Partition{Fault: a.Fault, Pairs: [][2]int{{leader.place, a.member.place}}, Until: w.Now() + 4*a.lasts})
-	}
 }
 
 // narrowLink lets the smallest window of data take up to a heartbeat interval on the way to the member.

@@ -20,6 +20,7 @@ type knobs struct {
 	first      raft.Index  // of the snapshot that bootstraps the cluster
 	founders   int
 	every      [schedule.Faults]time.Duration // the mean time between two attacks
+	heartbeats time.Duration                  // for how many intervals the faults last
 	callEvery  time.Duration
 	byLease    int // in a million reads
 	command    int // bytes at most
@@ -30,7 +31,7 @@ type knobs struct {
 
 func drawKnobs(seed uint64, members int) *knobs {
 	d := draw.New(seed, "bare knobs")
-	k := &knobs{tick: draw.Pick(d, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond)}
+	k := &knobs{heartbeats: 200, tick: draw.Pick(d, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond)}
 	k.drawSettings(d)
 	k.MinDelay, k.MeanDelay = k.tick/8, draw.Pick(d, k.tick/8, k.tick/2, k.tick)
 	far := draw.Pick(d, 0, 0, k.raft.Heartbeat/2, k.raft.Heartbeat)
@@ -47,6 +48,7 @@ func drawKnobs(seed uint64, members int) *knobs {
 	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
 	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)
 	k.drawFaults(d)
+	draw.Pick(d, focuses...)(k, d, members)
 	return k
 }
 
@@ -63,14 +65,14 @@ func (k *knobs) drawSettings(d draw.Draws) {
 	r.ChunkBytes, r.ChunkPause, r.KeepBytes = draw.Pick(d, 4, 16, 64), k.tick*draw.Pick[time.Duration](d, 0, 0, 1, 3), draw.Pick(d, 0, 200, 2000)
 }
 
-// drawFaults enables each fault in some runs. One run in eight has next to none, so that slow rules come into play.
+// drawFaults enables each fault in some runs.
 func (k *knobs) drawFaults(d draw.Draws) {
-	share := draw.Pick(d, 100_000, 300_000, 300_000, 500_000, 500_000, 500_000, 800_000, 800_000)
+	share := draw.Pick(d, 150_000, 300_000, 500_000)
 	for _, f := range accidents {
 		k.Enabled[f], k.Chance[f] = d.Chance(share), draw.Pick(d, 5_000, 30_000, 100_000)
 	}
 	k.Chance[schedule.PeerExit] = draw.Million / 2
 	for _, a := range attacks {
-		k.Enabled[a.fault], k.every[a.fault] = d.Chance(max(share, a.leastShare)), k.raft.ElectionTimeout*draw.Pick[time.Duration](d, 2, 6, 20)
+		k.Enabled[a.fault], k.every[a.fault] = d.Chance(share), k.raft.ElectionTimeout*draw.Pick[time.Duration](d, 2, 6, 20)
 	}
 }

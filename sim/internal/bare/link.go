@@ -62,8 +62,20 @@ func (m *member) withholds(e raft.Envelope) bool {
 	return true
 }
 
+// ignores reports whether a message is lost because the member is to hear no leader.
+func (m *member) ignores(e raft.Envelope) bool {
+	switch e.Message.(type) {
+	case *raft.Append, *raft.Chunk, *raft.Lease:
+		if m.world.Now() < m.deafUntil {
+			m.noteFault(0)
+			return true
+		}
+	}
+	return false
+}
+
 func (m *member) receive(e raft.Envelope) {
-	if m.withholds(e) {
+	if m.withholds(e) || m.ignores(e) {
 		return
 	}
 	if m.garbles.Occurs() {

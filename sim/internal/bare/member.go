@@ -2,6 +2,7 @@ package bare
 
 import (
 	"bytes"
+	"reflect"
 	"time"
 
 	"lockd/raft"
@@ -24,6 +25,7 @@ type member struct {
 	links       [environment.MaxMembers]link // to each other member
 	clock       environment.Clock            // without its jumps and ticks
 	jumped      time.Duration
+	deafUntil   time.Duration // what leaders send to it is lost until then
 	faultUntil  time.Duration // a fault has delayed or stopped it until then
 
 	// Of the present process. A member that is down has a nil node.
@@ -111,9 +113,19 @@ func (m *member) stop(d draw.Draws, downtime time.Duration) {
 
 func (m *member) step(input raft.Input) {
 	m.take(input, func() any {
-		m.node.Step(m.Now(), input)
+		m.node.Step(m.Now(), m.passed(input))
 		return input
 	})
+}
+
+// passed returns an input, or now and then a pointer to it, which a node takes as well.
+func (m *member) passed(input raft.Input) raft.Input {
+	if m.draws.Below(64) != 0 {
+		return input
+	}
+	pointer := reflect.New(reflect.TypeOf(input))
+	pointer.Elem().Set(reflect.ValueOf(input))
+	return pointer.Interface().(raft.Input)
 }
 
 // take gives the node one input and drains it, under the eyes of all oracles. The function do carries the input out,

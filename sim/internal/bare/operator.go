@@ -94,6 +94,9 @@ func (a *attack) changeMembers() bool {
 func (a *attack) addStep(change *raft.Change, membership *raft.Membership) {
 	d := a.draws
 	m := draw.Pick(d, a.member.world.members...)
+	if last := a.member.world.removedLast; last != nil && d.Chance(draw.Million/2) {
+		m = last
+	}
 	node, inside := raft.Member{ID: m.id, Incarnation: m.incarnation, Address: draw.Pick(d, "", "here", "there")}, false
 	for _, other := range membership.All() {
 		inside = inside || other.ID == m.id
@@ -105,6 +108,7 @@ func (a *attack) addStep(change *raft.Change, membership *raft.Membership) {
 		change.Promote = append(change.Promote, m.id)
 	case kind == 3, inside && kind < 7+len(membership.Members):
 		change.Remove = append(change.Remove, m.id)
+		a.member.world.removedLast = m
 	default:
 		change.Add = append(change.Add, node)
 	}

@@ -21,17 +21,13 @@ const (
 	Liveness     = "liveness"
 )
 
-// The faults of a run end after so many heartbeat intervals, if Config.Duration does not end them before. Then the
-// cluster has so many election timeouts to commit an entry at all members.
-const (
-	faultyHeartbeats = 400
-	healingTimeouts  = 400
-)
+// healingTimeouts is how many election timeouts the cluster has after the last fault to commit an entry at all members.
+const healingTimeouts = 400
 
 // Config describes a run.
 type Config struct {
 	Environment environment.Config // its seed, its members and how it is observed
-	Duration    time.Duration
+	Duration    time.Duration      // of the faults at most; they end after 200 heartbeat intervals
 	Schedule    *schedule.Schedule // nil: the faults are drawn
 
 	Violated    func(oracle, message string) // if it returns, the run goes on
@@ -43,15 +39,16 @@ type Config struct {
 // World is one run.
 type World struct {
 	*environment.Environment
-	config  Config
-	knobs   *knobs
-	members []*member
-	judge   *consensus.Judge
-	monitor *conduct.Monitor
-	calls   draw.Draws
-	reads   map[uint64]raft.Index // what was committed when each read began
-	planned []func()              // by the numbers of their events
-	sent    []raft.Envelope       // the same
+	config      Config
+	knobs       *knobs
+	members     []*member
+	judge       *consensus.Judge
+	monitor     *conduct.Monitor
+	calls       draw.Draws
+	reads       map[uint64]raft.Index // what was committed when each read began
+	removedLast *member               // an operator is likely to add it again
+	planned     []func()              // by the numbers of their events
+	sent        []raft.Envelope       // the same
 }
 
 // plannedRuns is the kind of all events but the environment's own.
@@ -96,7 +93,7 @@ func budgetOf(id raft.ID) int64 { return 100 + int64(id)*7%5 }
 
 // Run carries the run out.
 func (w *World) Run() {
-	faultsEnd := min(w.config.Duration, faultyHeartbeats*w.knobs.raft.Heartbeat)
+	faultsEnd := min(w.config.Duration, w.knobs.heartbeats*w.knobs.raft.Heartbeat)
 	w.planAttacks(faultsEnd)
 	for _, m := range w.members {
 		m.start()
