@@ -34,7 +34,7 @@ func (k *knobs) focusOnRepair(d draw.Draws, members int) {
 // focusOnDivergence cuts busy leaders off, so that logs are cut, and then damages them.
 func (k *knobs) focusOnDivergence(d draw.Draws, members int) {
 	k.often(d, schedule.Isolation, draw.Pick(d, schedule.BitRot, schedule.BitRot, schedule.Rollback), draw.Pick(d, accidents...))
-	k.founders, k.callEvery, k.compaction = min(members, draw.Pick(d, 3, members)), k.raft.Heartbeat, draw.Pick(d, 500, 4_000)
+	k.founders, k.callEvery, k.compaction = min(members, draw.Pick(d, 2, 3, 3, members)), k.raft.Heartbeat, draw.Pick(d, 500, 4_000)
 	k.raft.MaxUncommittedBytes = 4000
 }
 

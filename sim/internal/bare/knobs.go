@@ -43,7 +43,7 @@ func drawKnobs(seed uint64, members int) *knobs {
 		}
 	}
 	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
-	k.founders = min(members, draw.Pick(d, 1, 2, 3, 3, 3, 4, members, members))
+	k.founders = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))
 	k.callEvery = k.raft.Heartbeat * time.Duration(draw.Pick(d, 1, 2, 8, 80)) / 4
 	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
 	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)

@@ -181,14 +181,14 @@ func (w *World) stateAt(index raft.Index) []byte {
 	return state
 }
 
-// compact saves a snapshot, if the node allows a later one.
+// compact saves a snapshot, if the node allows a later one. The node learns of it later, and may have a newer one then.
 func (m *member) compact() {
-	if index := m.node.Covered(); index > m.status.Snapshot {
-		snapshot := m.node.SnapshotAt(index - raft.Index(m.draws.Below(int(min(3, index-m.status.Snapshot)))))
+	if index, last := m.node.Covered(), max(m.status.Snapshot, m.disk.stored.Snapshot.Index); index > last {
+		snapshot := m.node.SnapshotAt(index - raft.Index(m.draws.Below(int(min(3, index-last)))))
 		snapshot.Data = m.world.stateAt(snapshot.Index)
 		m.world.judge.CheckSnapshot(m, &snapshot)
 		m.disk.saveSnapshot(snapshot)
-		m.step(raft.Snapshotted{Snapshot: snapshot})
+		m.later(m.draws.Exponential(m.world.knobs.raft.Heartbeat), func() { m.step(raft.Snapshotted{Snapshot: snapshot}) })
 	}
 }
 

@@ -34,7 +34,12 @@ func (c *Monitor) noteProgress(v *view, f *follower, message raft.Message) {
 	case *raft.Appended:
 		advanced, f.refused = m.Match > f.acknowledged, 0
 		c.noteCaughtUp(v, f, m.Match)
+	case *raft.Lost:
+		f.acknowledged = min(f.acknowledged, m.Last)
 	case *raft.Mismatch:
+		if c.view(f.id).Damaged() {
+			f.acknowledged = min(f.acknowledged, m.Last) // its disk may be an old copy
+		}
 		advanced = f.refused == 0 || m.PrevIndex < f.refused || f.refusedAt < c.followerCalmSince(v, f)+c.recovery()
 		c.checkSearch(v, f, m)
 	case *raft.ChunkReceived:

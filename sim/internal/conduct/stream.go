@@ -89,14 +89,18 @@ func (c *Monitor) checkWindowUsed(v *view, f *follower) {
 	for _, s := range f.mayBeInFlight {
 		answered = min(answered, s.prev) // an Append counts whole until its last entry is acknowledged
 	}
-	paused := f.lostAt != 0 && v.nodeClock.least < f.lostAt+2*limits.Heartbeat
-	if !f.flowing || paused || next > v.disk.sendable || answered+1 < v.status.First || c.view(f.id).Damaged() {
+	if !f.flowing || c.mayPause(v, f) || next > v.disk.sendable || answered+1 < v.status.First || c.view(f.id).Damaged() {
 		return
 	}
 	if unanswered := int(next - 1 - answered); unanswered < limits.MaxInflight &&
 		dataBytes(v.Node().Entries(answered + 1)[:unanswered]) < limits.MinInflightBytes {
 		c.fail(TimeBound, "server %d does not send entry %d to server %d, which has only %d entries to acknowledge", v.ID(), next, f.id, unanswered)
 	}
+}
+
+// mayPause reports whether a leader may hold back what it has decided to send, because messages were lost lately.
+func (c *Monitor) mayPause(v *view, f *follower) bool {
+	return f.lostAt != 0 && v.nodeClock.least <= f.lostAt+2*c.config.Raft.Heartbeat
 }
 
 func dataBytes(entries []raft.Entry) (bytes int) {
@@ -109,7 +113,7 @@ func dataBytes(entries []raft.Entry) (bytes int) {
 // checkChunk checks a part of a snapshot as it leaves.
 func (c *Monitor) checkChunk(v *view, f *follower, m *raft.Chunk) {
 	first := f.chunk.index != m.Index
-	if first && f.flowing && f.acknowledged+1 >= v.status.First && !c.view(f.id).Damaged() {
+	if first && f.flowing && f.acknowledged+1 >= v.status.First && !c.view(f.id).Damaged() && !c.mayPause(v, f) {
 		c.fail(Reason, "server %d sends a snapshot to server %d, and has all entries that it lacks", v.ID(), f.id)
 	}
 	f.sentAt, v.lead.round = v.Now(), max(v.lead.round, m.Round)

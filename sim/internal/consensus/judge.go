@@ -186,6 +186,9 @@ func (j *Judge) AfterDrain(m Member, record *raft.Record) raft.Status {
 	if status.Since != v.since || record.Snapshot != nil || len(record.Entries) > 0 && record.Entries[0].Index <= v.end && node.Role() != raft.Leader {
 		j.checkMembershipInForce(m, &status)
 	}
+	if status.Since != v.since {
+		clear(v.acknowledged[:]) // a member that is removed and added again begins anew
+	}
 	v.end, v.since = status.Last, status.Since
 	if status.Commit < v.commit {
 		j.fail(Monotonic, "the commit index of server %d falls from %d to %d", m.ID(), v.commit, status.Commit)

@@ -160,7 +160,11 @@ func impossibleEntries(entries []raft.Entry, term raft.Term) []func() {
 		return nil
 	}
 	e := &entries[len(entries)-1]
-	return []func(){
+	var falls []func()
+	if n := len(entries); n > 1 {
+		falls = []func(){func() { e.Term = entries[n-2].Term - 1 }, func() { e.Time = entries[n-2].Time - 1 }}
+	}
+	return append(falls,
 		func() { e.Index++ },
 		func() { e.Term = term + 1 },
 		func() { e.Time = -1 },
@@ -168,7 +172,8 @@ func impossibleEntries(entries []raft.Entry, term raft.Term) []func() {
 		func() { e.Kind = 4 },
 		func() { e.Kind, e.Data = raft.KindMembers, nil },
 		func() { e.Kind, e.Data = raft.KindMembers, []byte{1} },
-	}
+		func() { e.Kind, e.Data = raft.KindMembers, raft.AppendMembership(nil, raft.Membership{}) },
+	)
 }
 
 func impossibleParts(term raft.Term, index *raft.Index, indexTerm *raft.Term, at *time.Duration, m *raft.Membership, offset, total, sum *uint64) []func() {
