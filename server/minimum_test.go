@@ -199,3 +199,22 @@ func TestAnAcquireThatIsGrantedInItsOwnEntryIsAnswered(t *testing.T) {
 	require.Equal(t, granted.Token, c.answers[id].(lockfsm.Result).Token)
 	require.Zero(t, leader.server.Depths().Waiting)
 }
+
+// In an upgrade the version in force may rise far enough for a held call, and not as far as the leader's own.
+func TestAHeldCallGoesOnWhenItsVersionIsInForce(t *testing.T) {
+	c := newCluster(t, 3, withOldProgram(1, 2, 3))
+	session := c.open(time.Hour)
+	for _, m := range c.members {
+		require.NoError(t, c.install(m, lockfsm.Newest))
+	}
+	c.until(func() bool { return c.leader() != nil && c.leader().server.versionUpgrade.appliedAll })
+	leader := c.leader()
+	held := c.send(leader, acquireFor(session, 1, time.Minute))
+	require.NoError(t, leader.server.propose(lockfsm.Upgrade{To: lockfsm.Newest - 1}, proposal{}))
+	c.settle()
+	require.True(t, leader.server.awaitsVersion())
+	require.Equal(t, c.now, leader.server.Deadline())
+	c.until(func() bool { return c.answers[held] != nil })
+	require.Equal(t, lockfsm.OK, c.answers[held].(lockfsm.Result).Status)
+	require.Equal(t, lockfsm.Newest-1, leader.server.machine.Version())
+}

@@ -75,9 +75,15 @@ func (s *Server) awaitsVersion() bool {
 		(!u.appliedAll || u.pending != 0 || s.now < u.unsureUntil)
 }
 
-// dispatchUnsupported handles the held commands again when the version in force is known.
+// unsupportedDue tells whether a held command can be decided: the version in force is known, or has risen far enough
+// for it, although a later one may still come.
+func (s *Server) unsupportedDue() bool {
+	return slices.ContainsFunc(s.versionUpgrade.held, func(c Call) bool { return !s.awaitsVersion() || s.supports(c.Request) })
+}
+
+// dispatchUnsupported handles the held commands again when that is due.
 func (s *Server) dispatchUnsupported() {
-	if len(s.versionUpgrade.held) == 0 || s.awaitsVersion() {
+	if !s.unsupportedDue() {
 		return
 	}
 	held := s.versionUpgrade.held
@@ -90,7 +96,7 @@ func (s *Server) dispatchUnsupported() {
 // nextUnsupported is when dispatchUnsupported has something to do, unless an entry is applied earlier.
 func (s *Server) nextUnsupported() time.Duration {
 	switch u := &s.versionUpgrade; {
-	case len(u.held) > 0 && !s.awaitsVersion():
+	case s.unsupportedDue():
 		return s.now
 	case len(u.held) > 0 && s.now < u.unsureUntil:
 		return u.unsureUntil

@@ -73,6 +73,8 @@ func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
 		return []lockfsm.Command{lockfsm.Close{Session: session}}
 	case len(h.refused) > 2*fillBatch:
 		return h.repeatRefused(session)
+	case w.knobs.varied && h.draws.Chance(draw.Million/20):
+		return h.keepTogether(w, session)
 	}
 	for range fillBatch {
 		h.sequence++
@@ -92,6 +94,35 @@ func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
 		requests = append(requests, acquire)
 	}
 	return requests
+}
+
+// keepTogether takes locks whose minimum times end together, as those of cron jobs do, and gives them back. It asks for
+// them again just when that end takes its steps.
+func (h *hoarder) keepTogether(w *world, session lockfsm.SessionID) (requests []lockfsm.Command) {
+	const minimum = 4 * fillInterval
+	unnumbered := lockfsm.Request{Session: session}
+	for i := range fillBatch {
+		name := fmt.Sprint("cron/", i)
+		requests = append(requests, lockfsm.Acquire{Request: unnumbered, Name: name, AtLeast: minimum})
+		w.after(minimum/2, func() {
+			if held := w.judge.model.Holder(name); held != nil {
+				w.askLeader(lockfsm.Release{Request: unnumbered, Name: name, Token: held.Token})
+			}
+		})
+		w.after(minimum+h.draws.Between(0, 2*w.knobs.SyncTime), func() { w.askLeader(lockfsm.Acquire{Request: unnumbered, Name: name, Wait: second}) })
+		w.after(2*minimum, func() {
+			if held := w.judge.model.Holder(name); held != nil {
+				w.askLeader(lockfsm.Release{Name: name, Token: held.Token})
+			}
+		})
+	}
+	return requests
+}
+
+func (w *world) askLeader(request lockfsm.Command) {
+	if leader := w.leader(); leader != nil && !leader.Paused() && !w.Healed() {
+		leader.ask(request)
+	}
 }
 
 // repeatRefused cancels in the full session, frees a request there, and then sends a late copy of a refused request.

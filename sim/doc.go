@@ -29,6 +29,8 @@
 //	internal/environment  true time and events, clocks, the network, disks, accidents and partitions
 //	internal/consensus    the oracles for consensus and durability
 //	internal/conduct      the oracles for Raft's time bounds, reasons and status
+//	internal/protocol     the specification of each step of a Raft node
+//	internal/bare         Raft nodes by themselves, under dense faults: the profile "raft"
 //	internal/drill        drives a log on a spare disk through errors and damage
 //	internal/cluster      Raft members: their processes, their logs, and the faults of both
 //
@@ -82,7 +84,7 @@
 //   - Clients are checked by what they believe at instants of true time, the resource by the order of its tokens, and
 //     sessions by the true time that they were given.
 //   - Each step of a member and of a session is checked for its time and its reason (internal/conduct,
-//     judge_serving.go, judge_session.go). The default profile does so in a share of its runs (knobs_scrutiny.go).
+//     internal/contract, judge_serving.go). The default profile does so in a share of its runs (knobs_scrutiny.go).
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows
 //     nothing about servers.
 //   - A failed assertion in the product fails the run, too. So does a run in which no lock was granted.

@@ -19,7 +19,8 @@ import (
 // program is the lockd that is installed at a member.
 type program struct {
 	supports    lockfsm.Version
-	upgradeSite environment.Site // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
+	upgradeSite environment.Site             // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
+	greeted     [environment.MaxMembers]bool // by each other member, in the present process
 	// supportedUntil is, for each version, when a process last ran here that supported it.
 	supportedUntil [lockfsm.Newest + 1]time.Duration
 }
@@ -28,9 +29,17 @@ func (w *world) newProgram(place int) program {
 	p := program{supports: lockfsm.Newest, upgradeSite: w.Site(schedule.Upgrade, place, environment.Nowhere)}
 	if p.upgradeSite.Occurs() {
 		p.upgradeSite.RecordOccurred()
-		p.supports = lockfsm.Oldest
+		p.supports = w.drawOldVersion(p.upgradeSite.Draws())
 	}
 	return p
+}
+
+// drawOldVersion draws the version of an old binary. With several of them the version in force rises in steps.
+func (w *world) drawOldVersion(d draw.Draws) lockfsm.Version {
+	if !w.knobs.varied {
+		return lockfsm.Oldest
+	}
+	return draw.Pick(d, lockfsm.Oldest, lockfsm.Newest-1, lockfsm.Oldest+lockfsm.Version(d.Below(int(lockfsm.Newest-lockfsm.Oldest))))
 }
 
 // drawUpgrades draws whether the cluster is upgraded during the run, from a stream of its own.
@@ -57,7 +66,7 @@ func (n *nemesis) installProgram(a *attack) bool {
 	if a.Amount == 0 {
 		a.Amount = int64(lockfsm.Newest)
 		if back {
-			a.Amount = int64(lockfsm.Oldest)
+			a.Amount = int64(n.world.drawOldVersion(d))
 		}
 	}
 	if version := lockfsm.Version(a.Amount); version != m.supports && m.Running() && version <= lockfsm.Newest {

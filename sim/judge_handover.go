@@ -22,8 +22,8 @@ type handovers struct {
 	wantedFor    time.Duration // since when its full disk is a reason to hand over; zero: it is none
 }
 
-// checkHandovers checks a member after each drain.
-func (j *judge) checkHandovers(m *member) {
+// checkTransferEnds checks after each drain that a transfer is given up in time, and not before.
+func (j *judge) checkTransferEnds(m *member) {
 	h, status, heartbeat := &m.serving.handovers, m.Status(), j.world.knobs.heartbeat
 	// A leader that has a reason of its own may end one transfer and begin the next in a single step.
 	mayBeNew := status.Transfer != h.to || h.asked || m.stopping || status.Full || status.Stable < status.Last || status.Since != m.serving.since
@@ -39,7 +39,18 @@ func (j *judge) checkHandovers(m *member) {
 		j.fail(TimeBound, "server %d goes on handing over to server %d, and should have given up %v ago", m.id, h.to, m.Now()-h.endsBy)
 	}
 	h.to, h.electionTime, h.asked = status.Transfer, status.ElectionTime, false
+}
 
+// transferFailed reports whether a member may say that the transfer which a call has asked for has led to no other
+// leader: it leads on, or has waited for three election times.
+func (m *member) transferFailed(c *call) bool {
+	status := m.Status()
+	return status.Transfer == 0 && (status.Leader == m.id || status.Leader == 0 && m.Now() >= c.at.client+3*m.ElectionTimeout())
+}
+
+// checkFullLeader checks after each drain that a leader whose disk stays full tries again and again to hand over.
+func (j *judge) checkFullLeader(m *member) {
+	h, status, heartbeat := &m.serving.handovers, m.Status(), j.world.knobs.heartbeat
 	switch {
 	case !status.Full || !m.serving.idle || status.Transfer != 0 || m.stopping || !m.hasFollowerWithRoom():
 		h.wantedFor = 0

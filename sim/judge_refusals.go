@@ -32,6 +32,9 @@ func (j *judge) hasReason(m *member, id server.CallID, c *call, r server.Refusal
 	case server.NotLeader:
 		return j.mayLackLeader(m, id, c, r)
 	case server.Unknown:
+		if _, transfers := c.request.(server.Transfer); transfers {
+			return m.transferFailed(c)
+		}
 		return !accepts || mayBeReplaced(c.request)
 	case server.Overloaded:
 		return j.isAtLimit(m, c)

@@ -170,7 +170,8 @@ func (j *judge) checkServer(m *member) {
 // that look at every call and session are spread out where there are many.
 func (j *judge) scrutinizeServer(m *member) {
 	j.checkCounters(m)
-	j.checkHandovers(m)
+	j.checkTransferEnds(m)
+	j.checkFullLeader(m)
 	j.checkSnapshotTaken(m)
 	if m.drains++; m.drains%16 == 0 {
 		j.checkBehind(m)

@@ -15,6 +15,7 @@ import (
 
 // variety holds these knobs.
 type variety struct {
+	varied   bool          // the run has drawn them
 	queries  time.Duration // mean time between an operator's calls; zero: there is no operator
 	erratic  time.Duration // mean time between the calls of a client with a bug; zero: there is none
 	scripts  int           // clients without a library (client_script.go)
@@ -37,6 +38,7 @@ func (k *knobs) drawVariety(c Config) {
 		return
 	}
 	d := draw.New(c.Seed, "variety")
+	k.varied = true
 	k.queries = draw.Pick(d, 200*millisecond, second, 3*second)
 	k.scripts, k.mistakes = draw.Pick(d, 0, 1, 3), draw.Pick(d, 0, 20_000)
 	if slices.Contains([]string{Default, Calm, Far, Bulk}, c.Profile) { // their load is steady, or exact

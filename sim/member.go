@@ -89,6 +89,7 @@ func (m *member) Exited() {
 	}
 	m.server, m.output, m.stepped, m.knowsDeadline = nil, server.Output{}, false, false
 	clear(m.calls)
+	clear(m.greeted[:])
 	m.shutdown, m.inside = shutdown{}, [windows]bool{}
 	m.formation = nil
 	m.closeConnections()
@@ -173,9 +174,12 @@ func (m *member) Encode(envelope raft.Envelope) environment.Message {
 }
 
 // Decode decodes a message of another member. The version in force at the sender comes with it: if this binary does not
-// support that version, the connection would have been refused in the greeting.
+// support that version, the connection is refused in the greeting. On a connection that is older than that version,
+// the server has to notice by itself what it can't read.
 func (m *member) Decode(e environment.Event) (raft.Envelope, bool) {
-	if inForce := lockfsm.Version(e.Number); inForce > m.supports {
+	greets := !m.greeted[e.From] || !m.world.knobs.varied
+	m.greeted[e.From] = true
+	if inForce := lockfsm.Version(e.Number); inForce > m.supports && greets {
 		refusal := &lockfsm.VersionError{Needed: inForce, Supported: m.supports}
 		m.outdated(&server.Outdated{What: fmt.Sprintf("the greeting of server %d", e.From+1), VersionError: refusal})
 		return raft.Envelope{}, false

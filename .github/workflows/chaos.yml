@@ -38,7 +38,7 @@ jobs:
           directory: .
           seeds: ${{ github.event_name == 'push' && '1000' || inputs.seeds || '40000' }}
           ledger: ${{ github.event_name != 'push' && format('{0}/ledger.json', runner.temp) || '' }}
-          profile: default,swarm,calm,members,catch-up,slow,far,leases,disks,recovered,versions,hold,reinstalled,delayed,limits,rollbacks,bulk,retuned,orchestrated,quiet,crowded,long,repair,beyond-clocks
+          profile: default,swarm,calm,members,catch-up,slow,far,leases,disks,recovered,versions,hold,reinstalled,delayed,limits,rollbacks,bulk,retuned,orchestrated,quiet,crowded,long,repair,raft,beyond-clocks
           nodes: 5,3
           shard: ${{ matrix.shard }}
           time-limit: ${{ github.event_name == 'push' && '15m' || '90m' }}

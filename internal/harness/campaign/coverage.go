@@ -48,6 +48,11 @@ var (
 // repairProbes show that members repair each other without a leader.
 var repairProbes = []string{"a member without a leader is given a part of another member's snapshot", "a damaged log is whole again"}
 
+// bareProbes show that bare nodes reach the states that are rare in a whole cluster.
+var bareProbes = []string{
+	"entries are cut from a log", "a leader is removed", "a learner is made a voter", "a server abstains until all others have answered",
+}
+
 // upgradeProbes are the essential ones of worlds whose members are upgraded.
 var upgradeProbes = []string{
 	"members run programs of different versions", "the version in force rises in a cluster that was mixed", "a program is too old for what is in force",
@@ -113,6 +118,8 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = crowdedProbes
 	case p.Name == sim.Repair:
 		needed = repairProbes
+	case p.Name == sim.Raft:
+		needed = slices.Concat(repairProbes, bareProbes)
 	case p.Name == objectstore.Profile.Name:
 		needed = objectstore.EssentialProbes
 	case slices.Contains(thoroughProfiles, p.Name):

@@ -146,7 +146,7 @@ func (s search) from(mutated program, seed uint64) (Detection, error) {
 // breaksGuarantee reports whether a simulated cluster must show the bug by a broken guarantee. The oracles that notice
 // most bugs earlier would then hide whether those of the guarantees work.
 func (m Mutant) breaksGuarantee() bool {
-	early := []sim.Oracle{sim.TimeBound, sim.Reason, sim.Status, sim.Encoding}
+	early := []sim.Oracle{sim.TimeBound, sim.Reason, sim.Status, sim.Encoding, sim.Protocol}
 	return !slices.Contains(m.flags, objectstore.Profile.Name) &&
 		!slices.ContainsFunc(m.oracles, func(name string) bool { return slices.Contains(early, sim.Oracle(name)) })
 }

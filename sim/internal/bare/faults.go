@@ -44,6 +44,7 @@ func Has(f schedule.Fault) bool {
 // attack is one strike, with all that it does not name drawn.
 type attack struct {
 	schedule.Strike
+	strike func(*attack) bool
 	member *member // runs
 	lasts  time.Duration
 	draws  draw.Draws
@@ -59,7 +60,8 @@ func (w *World) planAttacks(end time.Duration) {
 	for _, kind := range attacks {
 		for _, s := range w.strikesOf(kind.fault, end) {
 			// The tie is not drawn, so that one attack more or less does not change the order of other events.
-			w.PlanTied(time.Duration(s.At), uint32(kind.fault), w.event(func() { w.strike(kind, s) }))
+			w.PlanTied(time.Duration(s.At), uint32(kind.fault), environment.Event{Kind: attackStrikes, Number: uint64(len(w.attacks))})
+			w.attacks = append(w.attacks, attack{Strike: s, strike: kind.strike})
 		}
 	}
 }
@@ -75,22 +77,24 @@ func (w *World) strikesOf(f schedule.Fault, end time.Duration) (strikes []schedu
 	return strikes
 }
 
-func (w *World) strike(kind attackKind, s schedule.Strike) {
-	d := draw.New(w.Seed(), s.Fault.String(), int(s.Number))
+// aim draws what an attack does not name, and reports whether its member runs.
+func (w *World) aim(a *attack) bool {
+	d := draw.New(w.Seed(), a.Fault.String(), int(a.Number))
 	server, lasts := 1+d.Below(len(w.members)), d.Exponential(w.knobs.raft.ElectionTimeout*draw.Pick[time.Duration](d, 1, 2, 6))
 	if spared, leader := d.Chance(draw.Million/2), w.leader(); leader != nil && !spared {
 		server = int(leader.id)
 	}
-	s.Server, s.Lasts = cmp.Or(s.Server, server), cmp.Or(s.Lasts, schedule.Duration(lasts+1))
-	a := &attack{s, w.members[s.Server-1], time.Duration(s.Lasts), d}
-	if !a.member.Running() {
-		return
-	}
-	w.Record(s)
-	w.CountInjected(s.Fault)
-	if kind.strike(a) {
-		w.CountObserved(s.Fault)
-		w.Tell("%v at server %d, for %v", s.Fault, s.Server, a.lasts)
+	a.Server, a.Lasts = cmp.Or(a.Server, server), cmp.Or(a.Lasts, schedule.Duration(lasts+1))
+	a.member, a.lasts, a.draws = w.members[a.Server-1], time.Duration(a.Lasts), d
+	return a.member.Running()
+}
+
+func (w *World) strike(a *attack) {
+	w.Record(a.Strike)
+	w.CountInjected(a.Fault)
+	if a.strike(a) {
+		w.CountObserved(a.Fault)
+		w.Tell("%v at server %d, for %v", a.Fault, a.Server, a.lasts)
 	}
 }
 

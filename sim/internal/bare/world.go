@@ -48,11 +48,15 @@ type World struct {
 	reads       map[uint64]raft.Index // what was committed when each read began
 	removedLast *member               // an operator is likely to add it again
 	planned     []func()              // by the numbers of their events
+	attacks     []attack              // the same
 	sent        []raft.Envelope       // the same
 }
 
-// plannedRuns is the kind of all events but the environment's own.
-const plannedRuns environment.Kind = 100
+// The kinds of events beside the environment's own.
+const (
+	plannedRuns environment.Kind = 100 + iota
+	attackStrikes
+)
 
 // New returns a cluster that is bootstrapped and has not started.
 func New(config Config) *World {
@@ -118,9 +122,18 @@ func (w *World) runUntil(end time.Duration, done func() bool) {
 }
 
 func (w *World) handle(e environment.Event) {
+	var a *attack
+	if e.Kind == attackStrikes {
+		if a = &w.attacks[e.Number]; !w.aim(a) {
+			return // it is in no schedule, so it must not count
+		}
+		e.Number = a.Number
+	}
 	w.config.BeforeEvent(w.CountEvent())
 	w.HashEvent(&e)
 	switch m := w.members[e.Place]; {
+	case a != nil:
+		w.strike(a)
 	case e.Kind == plannedRuns:
 		w.planned[e.Number]()
 	case e.Kind == environment.PartitionSteps:
@@ -136,11 +149,9 @@ func (w *World) handle(e environment.Event) {
 	}
 }
 
-func (w *World) after(wait time.Duration, do func()) { w.Plan(w.Now()+wait, w.event(do)) }
-
-func (w *World) event(do func()) environment.Event {
+func (w *World) after(wait time.Duration, do func()) {
+	w.Plan(w.Now()+wait, environment.Event{Kind: plannedRuns, Number: uint64(len(w.planned))})
 	w.planned = append(w.planned, do)
-	return environment.Event{Kind: plannedRuns, Number: uint64(len(w.planned) - 1)}
 }
 
 func (w *World) fail(oracle, format string, arguments ...any) {
