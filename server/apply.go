@@ -109,8 +109,8 @@ func (s *Server) answer(index raft.Index) {
 	s.answerProposal(p)
 }
 
-// ownResult returns the result of the last applied command. An Acquire may be granted in the very entry that queues it,
-// if more minimum times were over than the step before the command could end.
+// ownResult returns the result of the last applied command. An entry ends minimum times both before and after its
+// command, so an Acquire that is queued or repeated in it may also be granted in it.
 func (s *Server) ownResult() lockfsm.Result {
 	result := s.applied.Result
 	if result.Status != lockfsm.Waiting {

@@ -20,7 +20,8 @@ type versionUpgrade struct {
 	appliedAll bool
 	// unsureUntil is how long the members get to tell this leader which versions they support.
 	unsureUntil time.Duration
-	held        []Call // commands that the version in force does not support
+	held        []Call          // commands that the version in force does not support
+	heldIn      lockfsm.Version // that was in force when the first of them came
 }
 
 func (a *versionUpgrade) applied(index raft.Index) {
@@ -61,7 +62,10 @@ func (s *Server) proposeUpgrade() {
 // leader, which has executed the same command.
 func (s *Server) handleUnsupported(call Call) {
 	if s.awaitsVersion() {
-		s.versionUpgrade.held = append(s.versionUpgrade.held, call)
+		u := &s.versionUpgrade
+		if u.held = append(u.held, call); len(u.held) == 1 {
+			u.heldIn = s.machine.Version()
+		}
 		return
 	}
 	s.reply(call.ID, lockfsm.Result{Status: lockfsm.Unsupported})
@@ -75,10 +79,11 @@ func (s *Server) awaitsVersion() bool {
 		(!u.appliedAll || u.pending != 0 || s.now < u.unsureUntil)
 }
 
-// unsupportedDue tells whether a held command can be decided: the version in force is known, or has risen far enough
-// for it, although a later one may still come.
+// unsupportedDue tells whether a held command may be decided now: the version in force is known, or it has risen,
+// although a later one may still come.
 func (s *Server) unsupportedDue() bool {
-	return slices.ContainsFunc(s.versionUpgrade.held, func(c Call) bool { return !s.awaitsVersion() || s.supports(c.Request) })
+	u := &s.versionUpgrade
+	return len(u.held) > 0 && (!s.awaitsVersion() || s.machine.Version() > u.heldIn)
 }
 
 // dispatchUnsupported handles the held commands again when that is due.

@@ -97,7 +97,7 @@ func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
 }
 
 // keepTogether takes locks whose minimum times end together, as those of cron jobs do, and gives them back. It asks for
-// them again just when that end takes its steps.
+// them again while the machine is ending these minimum times, a few in each entry.
 func (h *hoarder) keepTogether(w *world, session lockfsm.SessionID) (requests []lockfsm.Command) {
 	const minimum = 4 * fillInterval
 	unnumbered := lockfsm.Request{Session: session}

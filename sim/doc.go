@@ -30,6 +30,8 @@
 //	internal/consensus    the oracles for consensus and durability
 //	internal/conduct      the oracles for Raft's time bounds, reasons and status
 //	internal/protocol     the specification of each step of a Raft node
+//	internal/contract     the same for a client's session
+//	internal/forgery      messages that no correct member sends
 //	internal/bare         Raft nodes by themselves, under dense faults: the profile "raft"
 //	internal/drill        drives a log on a spare disk through errors and damage
 //	internal/cluster      Raft members: their processes, their logs, and the faults of both

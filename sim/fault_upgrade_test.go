@@ -129,6 +129,9 @@ func TestMessagesBetweenVersions(t *testing.T) {
 	require.True(t, other.Running())
 	late.Number = uint64(lockfsm.Newest)
 	other.Handle(late)
+	require.True(t, other.Running(), "the connection is older than that version")
+	clear(other.greeted[:])
+	other.Handle(late)
 	require.False(t, other.Running())
 	require.Equal(t, lockfsm.Newest, other.supports)
 }

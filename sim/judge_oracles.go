@@ -63,7 +63,8 @@ const (
 )
 
 // Guarantees stands in Config.Judge for all oracles but those of time, reasons, status, encoding and the protocol, and
-// leaves out the audits and drills of the disk. These notice most bugs first, and so hide whether a bug breaks a guarantee.
+// leaves out the audits and drills of the disk. These notice most bugs first, and so hide whether a bug breaks a
+// guarantee.
 const Guarantees Oracle = "guarantees"
 
 // early are the oracles that Guarantees leaves out.

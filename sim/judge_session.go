@@ -20,10 +20,11 @@ type sessionWatch struct {
 	// disturbedAt is when the session last had a reason to change its route or to pause: a refusal, a broken
 	// connection or a timeout.
 	disturbedAt     time.Duration
-	lastDisturbance time.Duration // in true time: until when its route may have been in doubt
-	usable          bool          // after the last step
-	renewedBy       *member       // that has answered the last renewal; nil: there was none, or a refusal since
-	renewedAt       time.Duration // the true time at which that renewal was first sent
+	lastDisturbance time.Duration    // in true time: until when its route may have been in doubt
+	sequence        lockfsm.Sequence // of its last Acquire
+	usable          bool             // after the last step
+	renewedBy       *member          // that has answered the last renewal; nil: there was none, or a refusal since
+	renewedAt       time.Duration    // the true time at which that renewal was first sent
 }
 
 // sentRequest is a request of a session, with all its attempts.
@@ -31,18 +32,16 @@ type sentRequest struct {
 	session.Send        // the last attempt
 	first        moment // when it was first sent
 	last         time.Duration
+	verifies     bool // it repeats an Acquire that was granted
 }
 
-// attemptBits is the part of a correlation that counts the attempts of a request.
-const attemptBits = 16
-
 func (s *sessionWatch) find(correlation session.Correlation) int {
-	return slices.IndexFunc(s.open, func(r *sentRequest) bool { return r.Correlation>>attemptBits == correlation>>attemptBits })
+	return slices.IndexFunc(s.open, func(r *sentRequest) bool { return contract.Number(r.Correlation) == contract.Number(correlation) })
 }
 
 func (r *sentRequest) waits() bool {
 	acquire, is := r.Command.(lockfsm.Acquire)
-	return is && acquire.Wait != lockfsm.NoWait
+	return is && acquire.Wait != lockfsm.NoWait && !r.verifies
 }
 
 // checkSession checks a session that has taken an input and was drained.
@@ -74,6 +73,9 @@ func (c *client) noteInput(input session.Input) {
 		c.noteAnswer(in)
 	case session.Refusal:
 		s.disturbedAt, s.renewedBy = c.now(), nil
+		if at := s.find(in.Correlation); at >= 0 && in.Reason == session.Invalid {
+			s.open = slices.Delete(s.open, at, at+1)
+		}
 	case session.Disconnected:
 		s.disturbedAt = c.now()
 	}
@@ -90,6 +92,9 @@ func (c *client) noteAnswer(a session.Answer) {
 	s.open = slices.Delete(s.open, at, at+1)
 	switch r.Command.(type) {
 	case lockfsm.Open, lockfsm.Renew:
+		if c.session.Until() == 0 {
+			break // the answer has come too late, or is no renewal
+		}
 		if s.renewedAt, s.renewedBy = r.first.world, nil; r.Correlation == a.Correlation && r.last == r.first.client && c.balancer == nil {
 			s.renewedBy = c.world.members[r.Endpoint]
 		}
@@ -105,7 +110,24 @@ func (c *client) noteSend(send session.Send) {
 		s.open[at].Send, s.open[at].last, s.disturbedAt = send, now, now
 		return
 	}
-	s.open = append(s.open, &sentRequest{Send: send, first: moment{c.world.Now(), now}, last: now})
+	r := &sentRequest{Send: send, first: moment{c.world.Now(), now}, last: now}
+	if acquire, is := send.Command.(lockfsm.Acquire); is {
+		r.verifies, s.sequence = acquire.Sequence <= s.sequence, max(s.sequence, acquire.Sequence)
+	}
+	s.open = append(slices.DeleteFunc(s.open, r.replaces), r)
+}
+
+// replaces reports whether the session has given an earlier request up for this one.
+func (r *sentRequest) replaces(earlier *sentRequest) bool {
+	switch command := r.Command.(type) {
+	case lockfsm.Renew:
+		_, renews := earlier.Command.(lockfsm.Renew)
+		return renews
+	case lockfsm.Cancel:
+		acquire, is := earlier.Command.(lockfsm.Acquire)
+		return is && acquire.Sequence == command.Target
+	}
+	return false
 }
 
 // checkLoss checks a session that has just been lost.

@@ -17,13 +17,23 @@ func Profiles() []sim.Profile { return append(sim.Profiles(), objectstore.Profil
 // Calibrate tests the judges of both simulators.
 func Calibrate() error { return errors.Join(sim.Calibrate(), objectstore.Calibrate()) }
 
+// bareJudges are the oracles that can fire in a run without locks.
+var bareJudges = []sim.Oracle{
+	sim.Election, sim.Completeness, sim.Matching, sim.StateMachine, sim.Monotonic, sim.Loyalty, sim.Removal, sim.Leasing, sim.Durability,
+	sim.Bounded, sim.Linearizable, sim.TimeBound, sim.Reason, sim.Status, sim.Protocol, sim.Guarantees,
+}
+
 // CheckWorld returns an error if a world asks for something that its simulator does not have.
 func CheckWorld(world sim.Config) error {
 	if world.Profile == objectstore.Profile.Name {
 		return objectstore.Check(world)
 	}
-	if world.Judge != "" && !slices.Contains(sim.Judges, world.Judge) {
-		return fmt.Errorf("there is no oracle %q in the profile %s, only %v", world.Judge, world.Profile, sim.Judges)
+	judges := sim.Judges
+	if world.Profile == sim.Raft {
+		judges = bareJudges
+	}
+	if world.Judge != "" && !slices.Contains(judges, world.Judge) {
+		return fmt.Errorf("there is no oracle %q in the profile %s, only %v", world.Judge, world.Profile, judges)
 	}
 	return nil
 }

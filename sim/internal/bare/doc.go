@@ -3,7 +3,8 @@
 // that take a whole cluster hours to reach come about in milliseconds.
 //
 // Each node is drained after each input, and package protocol checks both against the specification. The oracles of
-// packages consensus and conduct watch as well, and reads and snapshots are compared with the committed log.
+// packages consensus and conduct watch as well, except that of a stable leader, and reads and snapshots are compared
+// with the committed log.
 //
 // Clocks count whole ticks, of which a heartbeat interval has a few. So it often happens that two times are equal, and
 // both sides of a bound are tried.

@@ -45,7 +45,7 @@ func Has(f schedule.Fault) bool {
 type attack struct {
 	schedule.Strike
 	strike func(*attack) bool
-	member *member // runs
+	member *member // the target, which is running
 	lasts  time.Duration
 	draws  draw.Draws
 }

@@ -7,8 +7,8 @@ import (
 	"lockd/sim/draw"
 )
 
-// Some states need several faults of the right kinds in a row, which an even mix seldom brings. So each run has a focus,
-// which adds those faults at a high rate to the ones that it has drawn.
+// Some states need several faults of the right kinds in a row, which an even mix seldom brings. So each run has a
+// focus, which adds those faults at a high rate to the ones that it has drawn.
 
 type focus func(k *knobs, d draw.Draws, members int)
 
@@ -28,13 +28,13 @@ func (k *knobs) often(d draw.Draws, faults ...schedule.Fault) {
 func (k *knobs) focusOnRepair(d draw.Draws, members int) {
 	k.often(d, schedule.BitRot, draw.Pick(d, accidents...), draw.Pick(d, schedule.Loss, schedule.Straggler, schedule.Garble))
 	k.every[schedule.BitRot] /= 3
-	k.founders, k.damaged, k.state = min(members, draw.Pick(d, 3, members)), draw.Pick(d, 2, 3, 4), draw.Pick(d, 16, 100, 400)
+	k.initial, k.damaged, k.state = min(members, draw.Pick(d, 3, members)), draw.Pick(d, 2, 3, 4), draw.Pick(d, 16, 100, 400)
 }
 
 // focusOnDivergence cuts busy leaders off, so that logs are cut, and then damages them.
 func (k *knobs) focusOnDivergence(d draw.Draws, members int) {
 	k.often(d, schedule.Isolation, draw.Pick(d, schedule.BitRot, schedule.BitRot, schedule.Rollback), draw.Pick(d, accidents...))
-	k.founders, k.callEvery, k.compaction = min(members, draw.Pick(d, 2, 3, 3, members)), k.raft.Heartbeat, draw.Pick(d, 500, 4_000)
+	k.initial, k.callEvery, k.compaction = min(members, draw.Pick(d, 2, 3, 3, members)), k.raft.Heartbeat, draw.Pick(d, 500, 4_000)
 	k.raft.MaxUncommittedBytes = 4000
 }
 
@@ -49,13 +49,13 @@ func (k *knobs) focusOnMembership(d draw.Draws, _ int) {
 // focusOnFlow fills the windows, on links that are narrow and lose messages.
 func (k *knobs) focusOnFlow(d draw.Draws, members int) {
 	k.often(d, schedule.SlowLink, schedule.PeerReset, draw.Pick(d, schedule.HungDisk, schedule.Handover, schedule.Loss, schedule.Garble))
-	k.founders, k.callEvery, k.state, k.heartbeats = min(members, 3), k.raft.Heartbeat/2, 400, 120
+	k.initial, k.callEvery, k.state, k.heartbeats = min(members, 3), k.raft.Heartbeat/2, 400, 120
 }
 
 // focusOnDistance lets minutes pass in a cluster with uneven links and few faults, so that leadership moves to the
 // fastest member.
 func (k *knobs) focusOnDistance(d draw.Draws, members int) {
-	k.tick, k.founders, k.heartbeats = draw.Pick(d, 500*time.Millisecond, time.Second), min(members, draw.Pick(d, 3, 4)), 150
+	k.tick, k.initial, k.heartbeats = draw.Pick(d, 500*time.Millisecond, time.Second), min(members, draw.Pick(d, 3, 4)), 150
 	k.drawSettings(d)
 	k.raft.MeasureInterval, k.raft.MaxElectionTimeout = 2*k.raft.Heartbeat, 0
 	k.MinDelay, k.MeanDelay, k.callEvery = k.tick/16, k.tick/16, 4*k.raft.Heartbeat

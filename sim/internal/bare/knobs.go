@@ -16,11 +16,11 @@ type knobs struct {
 	sync     [environment.MaxMembers]time.Duration // that each disk usually takes
 
 	tick       time.Duration
-	raft       raft.Config // without what differs between members
-	first      raft.Index  // of the snapshot that bootstraps the cluster
-	founders   int
+	raft       raft.Config                    // without what differs between members
+	first      raft.Index                     // of the snapshot that bootstraps the cluster
+	initial    int                            // members
 	every      [schedule.Faults]time.Duration // the mean time between two attacks
-	heartbeats time.Duration                  // for how many intervals the faults last
+	heartbeats int                            // for how many intervals the faults last
 	callEvery  time.Duration
 	byLease    int // in a million reads
 	command    int // bytes at most
@@ -43,7 +43,7 @@ func drawKnobs(seed uint64, members int) *knobs {
 		}
 	}
 	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
-	k.founders = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))
+	k.initial = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))
 	k.callEvery = k.raft.Heartbeat * time.Duration(draw.Pick(d, 1, 2, 8, 80)) / 4
 	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
 	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)

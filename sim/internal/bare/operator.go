@@ -75,7 +75,7 @@ func (a *attack) handOver() bool {
 	return t.Err == nil
 }
 
-// changeMembers asks for one change or two at once.
+// changeMembers asks for up to three changes at once.
 func (a *attack) changeMembers() bool {
 	m := a.operated()
 	var r protocol.Reconfigure

@@ -27,7 +27,7 @@ const healingTimeouts = 400
 // Config describes a run.
 type Config struct {
 	Environment environment.Config // its seed, its members and how it is observed
-	Duration    time.Duration      // of the faults at most; they end after 200 heartbeat intervals
+	Duration    time.Duration      // of the faults, which also end after at most 200 heartbeat intervals
 	Schedule    *schedule.Schedule // nil: the faults are drawn
 
 	Violated    func(oracle, message string) // if it returns, the run goes on
@@ -67,13 +67,13 @@ func New(config Config) *World {
 	for place := range e.Members {
 		w.members = append(w.members, newMember(w, place))
 	}
-	var founders []raft.Member
-	for _, m := range w.members[:w.knobs.founders] {
-		founders = append(founders, raft.Member{ID: m.id, Incarnation: m.incarnation})
+	var initial []raft.Member
+	for _, m := range w.members[:w.knobs.initial] {
+		initial = append(initial, raft.Member{ID: m.id, Incarnation: m.incarnation})
 	}
-	first := raft.Bootstrap(founders...)
+	first := raft.Bootstrap(initial...)
 	first.Snapshot.Index, first.Snapshot.Data = w.knobs.first, w.stateAt(w.knobs.first)
-	for _, m := range w.members[:w.knobs.founders] {
+	for _, m := range w.members[:w.knobs.initial] {
 		m.disk.stored = first
 	}
 	w.watch(first.Snapshot)
@@ -97,7 +97,7 @@ func budgetOf(id raft.ID) int64 { return 100 + int64(id)*7%5 }
 
 // Run carries the run out.
 func (w *World) Run() {
-	faultsEnd := min(w.config.Duration, w.knobs.heartbeats*w.knobs.raft.Heartbeat)
+	faultsEnd := min(w.config.Duration, time.Duration(w.knobs.heartbeats)*w.knobs.raft.Heartbeat)
 	w.planAttacks(faultsEnd)
 	for _, m := range w.members {
 		m.start()

@@ -2,8 +2,8 @@
 // For each input it says what the application must be told, and what must be sent, where and when.
 //
 // A session repeats its requests until they are answered, and the servers' oracles take the commands in the log as
-// given. So a request that is sent late, too often or with the wrong content rarely breaks a guarantee. Here it shows in
-// the step in which it happens. As with package protocol, a change of the rules has to be made in both places.
+// given. So a request that is sent late, too often or with the wrong content rarely breaks a guarantee. Here it shows
+// in the step in which it happens. As with package protocol, a change of the rules has to be made in both places.
 //
 // The specification does not know the session's random numbers. It allows each pause to end anywhere in its range.
 package contract
@@ -24,6 +24,7 @@ type Checker struct {
 	session *session.Session
 	err     error // the first finding
 	now     time.Duration
+	steps   int
 	events  []session.Event // that the present input must lead to
 
 	state            session.State
@@ -123,8 +124,8 @@ func (c *Checker) checkReports() {
 	if got := (report{s.State(), s.ID(), s.Until(), s.Room(), s.Dismissed(), s.GivesBack()}); got != want {
 		c.fail("reports %+v, and should report %+v", got, want)
 	}
-	const manyLocks = 16
-	if len(c.locks) <= manyLocks && slices.ContainsFunc(c.allLocks(), c.reportsWrongly) {
+	const locksInStep = 16 // a session with more locks is compared less often
+	if c.steps++; c.steps%(1+len(c.locks)/locksInStep) == 0 && slices.ContainsFunc(c.allLocks(), c.reportsWrongly) {
 		c.fail("says wrongly whether a lock is held, or its request is being refused")
 	}
 }

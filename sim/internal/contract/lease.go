@@ -52,7 +52,8 @@ func (c *Checker) nextChange() time.Duration {
 	return c.closeUntil
 }
 
-// renewalDue returns the last of sixty instants in a lease before a third of it has passed.
+// renewalDue returns when a third of the lease has passed. That is rounded down to a sixtieth of the lease, so that
+// sessions on one clock renew together.
 func (c *Checker) renewalDue() time.Duration {
 	if c.id == 0 || c.over() || slices.ContainsFunc(c.requests, is[lockfsm.Renew]) {
 		return session.Never

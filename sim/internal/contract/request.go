@@ -20,12 +20,13 @@ type request struct {
 	unnumbered bool // it has given up its number to pass the window
 	done       bool
 
+	number                  uint64 // that the correlations of all its attempts have
 	attempts                int
 	firstSent, lastSent     time.Duration
 	endpoint                session.Endpoint
 	inFlight, mayBeExecuted bool
 	due                     span // when it is sent; while in flight, when it is given up
-	refusals                int  // for lack of room, since the last answer
+	refusals                int  // for lack of capacity, since the last answer
 	lastRefusal             session.Refusal
 }
 
@@ -137,7 +138,7 @@ func (c *Checker) checkSends(sends []session.Send) {
 	for _, r := range c.requests {
 		switch due := c.dueAt(r, acknowledged); {
 		case r.inFlight || c.now < due.earliest:
-		case len(sends) > 0 && c.isSend(r, sends[0].Command, acknowledged):
+		case len(sends) > 0 && c.mayBeAttempt(r, sends[0].Correlation) && c.isSend(r, sends[0].Command, acknowledged):
 			c.noteSent(r, sends[0])
 			sends = sends[1:]
 		case c.now >= due.latest:
@@ -152,6 +153,20 @@ func (c *Checker) checkSends(sends []session.Send) {
 	if deadline := c.session.Deadline(); deadline < next.earliest || deadline > next.latest {
 		c.fail("wants its next Timeout in %v, and has something to do in %v to %v", deadline-c.now, next.earliest-c.now, next.latest-c.now)
 	}
+}
+
+// Number returns the part of a correlation that is the same in all attempts of a request.
+func Number(correlation session.Correlation) uint64 {
+	const attemptBits = 16
+	return uint64(correlation) >> attemptBits
+}
+
+// mayBeAttempt reports whether a correlation fits a request. Two requests may have the same command.
+func (c *Checker) mayBeAttempt(r *request, correlation session.Correlation) bool {
+	if r.attempts > 0 {
+		return r.number == Number(correlation)
+	}
+	return !slices.ContainsFunc(c.requests, func(other *request) bool { return other.number == Number(correlation) })
 }
 
 // isSend reports whether a command is that of a request. A session that is opened again draws a new nonce.
@@ -184,10 +199,11 @@ func (c *Checker) noteSent(r *request, send session.Send) {
 		c.route.leader = send.Endpoint // the first guess is drawn
 	}
 	if _, used := c.attempts[send.Correlation]; used || send.Endpoint != c.route.leader {
-		c.fail("sends %T to endpoint %d under the correlation %d, and should use a new one and endpoint %d", send.Command, send.Endpoint, send.Correlation, c.route.leader)
+		c.fail("sends %T to endpoint %d under the correlation %d, and should use a new one and endpoint %d",
+			send.Command, send.Endpoint, send.Correlation, c.route.leader)
 	}
 	if r.attempts == 0 {
-		r.firstSent = c.now
+		r.number, r.firstSent = Number(send.Correlation), c.now
 	}
 	r.due = at(c.now + min(c.route.timeout<<min(r.attempts, 10), c.lease/4))
 	if acquire, is := r.command.(lockfsm.Acquire); is && acquire.Wait != lockfsm.NoWait && !r.verifies {

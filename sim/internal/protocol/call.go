@@ -92,7 +92,8 @@ func (c *Checker) propose(command []byte) error {
 		return raft.ErrFull
 	}
 	c.Last++
-	if want := []raft.Entry{{Index: c.Last, Term: c.Term, Kind: raft.KindCommand, Time: c.after.clock, Data: command}}; !sameEntries(c.after.slice(c.Last, c.Last), want) {
+	want := []raft.Entry{{Index: c.Last, Term: c.Term, Kind: raft.KindCommand, Time: c.after.clock, Data: command}}
+	if !sameEntries(c.after.slice(c.Last, c.Last), want) {
 		c.fail("must take a command, and it is not in entry %d", c.Last)
 	}
 	return nil

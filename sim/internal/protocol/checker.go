@@ -15,7 +15,7 @@ type Checker struct {
 	err    error // the first finding
 
 	now           time.Duration
-	before, after view // the present input
+	before, after view // the node before and after the present input
 	// The rules change these as they go, and in the end the node must agree.
 	standing
 	membership raft.Membership

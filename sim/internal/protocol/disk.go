@@ -7,8 +7,9 @@ import (
 	"lockd/raft"
 )
 
-// A node writes one record for all that an input has changed, and nothing else. An answer that promises something leaves
-// when all of that is durable. A busy leader holds new entries back until its last record is durable or committed.
+// A node writes one record for all that an input has changed, and nothing else. An answer that promises something
+// leaves when all of that is durable. A busy leader holds new entries back until its last record is durable or
+// committed.
 
 // disk is what a node has handed to its disk, and what waits for that.
 type disk struct {

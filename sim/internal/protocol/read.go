@@ -111,8 +111,8 @@ func (c *Checker) onReadIndexReply(m *raft.ReadIndexReply) {
 	}
 }
 
-// serveFollowerReads serves the reads that are confirmed and committed, refuses those that have no leader or have waited
-// for an election timeout, and asks for the others.
+// serveFollowerReads serves the reads that are confirmed and committed, refuses those that have no leader or have
+// waited for an election timeout, and asks for the others.
 func (c *Checker) serveFollowerReads() {
 	q, follows := &c.reads, c.Role == raft.Follower && c.Leader != 0
 	for ; len(q.waiting) > 0 && q.waiting[0].index != 0 && q.waiting[0].index <= c.Commit; q.waiting = q.waiting[1:] {

@@ -55,7 +55,8 @@ func (c *Checker) gather(m *raft.Chunk) bool {
 // install replaces the log by the snapshot that has just become complete.
 func (c *Checker) install() {
 	want, got := &c.incoming.snapshot, &c.after.snapshot
-	if got.Index != want.Index || got.Term != want.Term || got.Time != want.Time || !sameMembership(&got.Membership, &want.Membership) || !slices.Equal(got.Data, want.Data) {
+	if got.Index != want.Index || got.Term != want.Term || got.Time != want.Time ||
+		!sameMembership(&got.Membership, &want.Membership) || !slices.Equal(got.Data, want.Data) {
 		c.fail("has received all of the snapshot at entry %d, and has not installed it", want.Index)
 	}
 	c.disk.cut(1)
