@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -17,8 +18,8 @@ func CheckSchedule(s schedule.Schedule) error {
 	var jumped time.Duration
 	for i, strike := range s.Faults {
 		err := checkStrike(strike, jumped)
-		if s.Profile == Raft && !bare.Has(strike.Fault) {
-			err = fmt.Errorf("the profile %s has no such fault", Raft)
+		if s.Profile == Raft {
+			err = cmp.Or(bare.CheckStrike(strike), err)
 		}
 		if err != nil {
 			return &schedule.Error{Fault: i + 1, Err: fmt.Errorf("%v: %w", strike.Fault, err)}

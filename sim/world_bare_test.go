@@ -25,4 +25,21 @@ func TestARunOfBareNodesIsReproducedByItsSchedule(t *testing.T) {
 func TestBareNodesHaveNoFaultsOfClients(t *testing.T) {
 	s := schedule.Schedule{Profile: Raft, Faults: []schedule.Strike{{Fault: schedule.ClientCrash, Number: 1}}}
 	require.ErrorContains(t, CheckSchedule(s), "client-crash: the profile raft has no such fault")
+	s.Faults = []schedule.Strike{{Fault: schedule.Loss, Number: 1, Place: "c1>s1"}}
+	require.ErrorContains(t, CheckSchedule(s), "no clients")
+}
+
+func TestBareNodesFollowAScheduleThatWasWrittenByHand(t *testing.T) {
+	const late, long = schedule.Duration(20 * time.Second), schedule.Duration(time.Hour)
+	var trace []string
+	report := Run(Config{
+		Seed: 3, Profile: Raft, Members: 5, Clients: 1, Duration: 30 * time.Second,
+		Tell: func(_ time.Duration, sentence string) { trace = append(trace, sentence) },
+		Schedule: &schedule.Schedule{Faults: []schedule.Strike{
+			{Fault: schedule.Split, Number: 1, At: late, Lasts: late / 10, Server: 2, Cut: []string{"s4>s5"}},
+			{Fault: schedule.PowerLoss, Number: 1, At: late, Lasts: long, Server: 1},
+		}},
+	})
+	require.Equal(t, Pass, report.Verdict, report.Message)
+	require.Subset(t, trace, []string{"split for 2s: s4>s5", "server 1 loses power for 10s"})
 }

@@ -84,6 +84,6 @@ func TestATrialIsCalledRightly(t *testing.T) {
 func TestNoGrantIsNoPass(t *testing.T) {
 	var out bytes.Buffer
 	printReport(&out, schedule.Schedule{}, &trials.Report{Judged: linearizability.Verdict{Result: linearizability.Pass}})
-	printRun(&out, sim.Report{Verdict: sim.Pass})
+	printRun(&out, sim.Config{}, sim.Report{Verdict: sim.Pass})
 	require.NotContains(t, out.String(), "pass")
 }

@@ -89,9 +89,10 @@ func TestManualIsComplete(t *testing.T) {
 
 // A replay says whether the oracle that the schedule names still fires.
 func TestReplayNamesTheOracle(t *testing.T) {
-	require.Equal(t, "belief fires again", describeRefiring("belief", "belief"))
-	require.Equal(t, "belief does not fire any more", describeRefiring("belief", ""))
-	require.Equal(t, "belief does not fire: durability does", describeRefiring("belief", "durability"))
+	require.Equal(t, "belief fires again", describeRefiring("belief", "belief", ""))
+	require.Equal(t, "belief does not fire any more", describeRefiring("belief", "", ""))
+	require.Contains(t, describeRefiring("protocol", "", "guarantees"), "may leave it out")
+	require.Equal(t, "belief does not fire: durability does", describeRefiring("belief", "durability", ""))
 }
 
 func TestAnOracleMayBeChosenForASchedule(t *testing.T) {

@@ -73,17 +73,17 @@ func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Write
 	checkReports(p.record, p.history)
 	report := p.Watch(ctx, runWithProgress, world)
 	written := p.write(world, report)
-	printRun(out, report)
+	printRun(out, world, report)
 	fmt.Fprintf(out, "    with %v\n%s", campaign.ThisBuild(), report.State)
 	if p.file.Oracle != "" && p.until == 0 && report.Oracle != sim.Cancelled {
-		fmt.Fprintln(out, describeRefiring(p.file.Oracle, string(report.Oracle)))
+		fmt.Fprintln(out, describeRefiring(p.file.Oracle, string(report.Oracle), string(world.Judge)))
 	}
 	if report.Verdict != sim.Pass {
 		fmt.Fprintf(out, "%s: %s\n", report.Oracle, report.Message)
 	} else if p.until == 0 {
 		p.file.warnOfMissed(report.Strikes)
 	}
-	p.explainVerdict(report)
+	p.explainVerdict(world, report)
 	return exitWithWorst(exitcode.OfVerdict(report.Verdict), written)
 }
 
@@ -101,14 +101,14 @@ func runWithProgress(world sim.Config) sim.Report {
 }
 
 // explainVerdict names the oracle that fired, or says why exit code 0 is not a pass.
-func (p *replayFlags) explainVerdict(r sim.Report) {
+func (p *replayFlags) explainVerdict(world sim.Config, r sim.Report) {
 	switch {
 	case r.Verdict != sim.Pass:
 		verdict.explain("seed %d: %s", r.Seed, r.Oracle)
 	case p.until != 0:
 		verdict.success = "stopped"
 		verdict.explain("no oracle fired in %s", counted(r.Events, "event"))
-	case r.Grants == 0:
+	case lacksGrants(world, r):
 		verdict.success = nothingGranted
 	}
 }
@@ -124,10 +124,13 @@ func (p *replayFlags) write(world sim.Config, r sim.Report) int {
 // nothingGranted is printed in place of a pass: a history without a grant breaks no rule, and shows nothing.
 const nothingGranted = "nothing granted"
 
+// lacksGrants reports whether a run has locks, and has granted none.
+func lacksGrants(world sim.Config, r sim.Report) bool { return r.Grants == 0 && world.Profile != sim.Raft }
+
 // printRun prints a line about the run, and one for each kind of fault in it.
-func printRun(out io.Writer, r sim.Report) {
+func printRun(out io.Writer, world sim.Config, r sim.Report) {
 	result := r.Verdict.String()
-	if r.Verdict == sim.Pass && r.Grants == 0 {
+	if r.Verdict == sim.Pass && lacksGrants(world, r) {
 		result = nothingGranted
 	}
 	fmt.Fprintf(out, "seed %d: %v, hash %016x, %d events, %d grants, %v simulated\n", r.Seed, result, r.Hash, r.Events, r.Grants, r.Simulated)
@@ -138,12 +141,14 @@ func printRun(out io.Writer, r sim.Report) {
 	}
 }
 
-// describeRefiring says whether the oracle that the schedule names has fired again.
-func describeRefiring(named, fired string) string {
-	switch fired {
-	case named:
+// describeRefiring says whether the oracle that the schedule names has fired again. Only is that of --oracle.
+func describeRefiring(named, fired, only string) string {
+	switch {
+	case fired == named:
 		return named + " fires again"
-	case "":
+	case fired == "" && only != "" && only != named:
+		return fmt.Sprintf("%s does not fire under --oracle %s, which may leave it out", named, only)
+	case fired == "":
 		return named + " does not fire any more"
 	}
 	return fmt.Sprintf("%s does not fire: %s does", named, fired)

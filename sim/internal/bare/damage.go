@@ -45,8 +45,10 @@ func (a *attack) damage() bool {
 	m.stop(d, d.Between(0, a.lasts/4))
 	m.disk.replace(damaged)
 	m.disk.freshDamage = true
+	m.world.Tell("server %d stops, and its disk is damaged", m.id)
 	if d.Chance(2 * draw.Million / 3) {
 		m.deafUntil = m.world.Now() + 3*m.ElectionTimeout() + a.lasts
+		m.world.Tell("server %d hears no leader for %v", m.id, m.deafUntil-m.world.Now())
 	}
 	return true
 }
@@ -127,6 +129,7 @@ func (a *attack) rollBack() bool {
 		disk.copied = new(disk.stored)
 		return true
 	}
+	m.world.Tell("server %d stops, and its disk is replaced by an old copy", m.id)
 	m.world.judge.NoteRollback(m)
 	m.stop(a.draws, a.draws.Between(0, a.lasts/4))
 	disk.replace(*old)
@@ -142,5 +145,5 @@ func (a *attack) wipe() bool {
 	m.stop(a.draws, a.lasts)
 	m.incarnation, m.disk = m.incarnation+1000, disk{longestSync: m.disk.longestSync}
 	m.world.judge.NoteDiskReplaced(m)
-	return true
+	return a.tell("server %d gets an empty disk, and is down for %v")
 }

@@ -2,18 +2,60 @@ package bare
 
 import (
 	"fmt"
+	"strings"
+	"text/tabwriter"
 
 	"lockd/raft"
+	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/protocol"
 )
+
+// State describes each member in a table.
+func (w *World) State() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "after %d events, at %v of true time:\n", w.Events(), w.Now())
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "server\tis\tterm\tvote\tleader\tcommit\tlog\tdurable\tlacks\tvoters")
+	for _, m := range w.members {
+		if !m.Running() {
+			fmt.Fprintf(table, "%d\tdown%s\n", m.id, strings.Repeat("\t-", 8))
+			continue
+		}
+		s, lacks := m.node.Status(), "-"
+		if s.Hole.First != 0 {
+			lacks = fmt.Sprintf("%d-%d", s.Hole.First, s.Hole.Last)
+		}
+		fmt.Fprintf(table, "%d\t%v\t%d\t%d\t%d\t%d\t%d-%d\t%d\t%s\t%v\n",
+			m.id, s.Role, s.Term, s.Vote, s.Leader, s.Commit, s.First, s.Last, s.Stable, lacks, consensus.IDs(s.Membership.Members))
+	}
+	table.Flush()
+	return text.String()
+}
+
+// describeResult describes what a node has said to a request.
+func describeResult(err error) string {
+	if err == nil {
+		return "it agrees"
+	}
+	return err.Error()
+}
 
 func describeInput(input any) string {
 	switch in := input.(type) {
 	case raft.Receive:
 		return fmt.Sprintf("%s from server %d", raft.Describe(in.Envelope.Message), in.Envelope.From)
+	case protocol.Propose:
+		return fmt.Sprintf("a proposal of %d bytes", len(in.Command))
+	case protocol.Reconfigure:
+		return describeChange(in.Change)
 	case raft.Snapshotted:
 		return fmt.Sprintf("its snapshot at entry %d", in.Snapshot.Index)
 	}
 	return fmt.Sprintf("%T%+v", input, input)
+}
+
+func describeChange(c raft.Change) string {
+	return fmt.Sprintf("a change that adds %v, promotes %v and removes %v", consensus.IDs(c.Add), c.Promote, c.Remove)
 }
 
 func describe(d *raft.Damage) string {

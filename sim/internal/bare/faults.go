@@ -2,7 +2,10 @@ package bare
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/raft"
@@ -36,9 +39,19 @@ var attacks = []attackKind{
 	{schedule.Wipe, (*attack).wipe},
 }
 
-// Has reports whether a fault can come about in these runs.
-func Has(f schedule.Fault) bool {
-	return slices.Contains(accidents, f) || slices.ContainsFunc(attacks, func(k attackKind) bool { return k.fault == f })
+// CheckStrike returns an error for a fault of a schedule that can't come about in these runs.
+func CheckStrike(s schedule.Strike) error {
+	all := slices.Clone(accidents)
+	for _, kind := range attacks {
+		all = append(all, kind.fault)
+	}
+	switch {
+	case !slices.Contains(all, s.Fault):
+		return fmt.Errorf("the profile raft has no such fault, only %v", all)
+	case s.Client != 0 || strings.Contains(s.Place+strings.Join(s.Cut, ""), "c"):
+		return errors.New("the profile raft has no clients")
+	}
+	return nil
 }
 
 // attack is one strike, with all that it does not name drawn.
@@ -50,69 +63,96 @@ type attack struct {
 	draws  draw.Draws
 }
 
-// planAttacks takes the attacks from the schedule, or else draws when they come.
-func (w *World) planAttacks(end time.Duration) {
+// planAttacks takes the attacks from the schedule, or else draws when they come. The faults end after a drawn number of
+// heartbeat intervals, or when the last attack of a schedule that comes later is over.
+func (w *World) planAttacks() {
+	w.faultsEnd = min(w.config.Duration, time.Duration(w.knobs.heartbeats)*w.knobs.raft.Heartbeat)
 	if s := w.config.Schedule; s != nil {
 		if err := w.Follow(s); err != nil {
 			panic(err)
 		}
 	}
 	for _, kind := range attacks {
-		for _, s := range w.strikesOf(kind.fault, end) {
+		for _, s := range w.strikesOf(kind.fault) {
 			// The tie is not drawn, so that one attack more or less does not change the order of other events.
 			w.PlanTied(time.Duration(s.At), uint32(kind.fault), environment.Event{Kind: attackStrikes, Number: uint64(len(w.attacks))})
 			w.attacks = append(w.attacks, attack{Strike: s, strike: kind.strike})
+			if w.config.Schedule != nil {
+				lasts := cmp.Or(time.Duration(s.Lasts), w.knobs.raft.ElectionTimeout)
+				w.faultsEnd = min(w.config.Duration, max(w.faultsEnd, time.Duration(s.At)+lasts))
+			}
 		}
 	}
 }
 
-func (w *World) strikesOf(f schedule.Fault, end time.Duration) (strikes []schedule.Strike) {
+func (w *World) strikesOf(f schedule.Fault) (strikes []schedule.Strike) {
 	if s := w.config.Schedule; s != nil {
-		return slices.DeleteFunc(slices.Clone(s.Faults), func(s schedule.Strike) bool { return s.Fault != f || time.Duration(s.At) >= end })
+		return slices.DeleteFunc(slices.Clone(s.Faults), func(s schedule.Strike) bool { return s.Fault != f || time.Duration(s.At) > w.config.Duration })
 	}
 	d, every := draw.New(w.Seed(), "attacks", int(f)), w.knobs.every[f]
-	for at := d.Exponential(every); at < end && w.knobs.Enabled[f]; at += d.Exponential(every) {
+	for at := d.Exponential(every); at < w.faultsEnd && w.knobs.Enabled[f]; at += d.Exponential(every) {
 		strikes = append(strikes, schedule.Strike{Fault: f, Number: uint64(len(strikes) + 1), At: schedule.Duration(at)})
 	}
 	return strikes
 }
 
-// aim draws what an attack does not name, and reports whether its member runs.
+// aim draws what an attack does not name, and reports whether its member runs. No attack lasts beyond the healing.
 func (w *World) aim(a *attack) bool {
-	d := draw.New(w.Seed(), a.Fault.String(), int(a.Number))
+	d, atLeader := draw.New(w.Seed(), a.Fault.String(), int(a.Number)), draw.Million/2
 	server, lasts := 1+d.Below(len(w.members)), d.Exponential(w.knobs.raft.ElectionTimeout*draw.Pick[time.Duration](d, 1, 2, 6))
-	if spared, leader := d.Chance(draw.Million/2), w.leader(); leader != nil && !spared {
+	switch a.Fault {
+	case schedule.Handover, schedule.Members:
+		atLeader = 15 * draw.Million / 16
+	case schedule.PowerLoss:
+		lasts /= draw.Pick[time.Duration](d, 1, 16)
+	case schedule.SlowLink:
+		lasts *= 4
+	}
+	if hits, leader := d.Chance(atLeader), w.leader(); leader != nil && hits {
 		server = int(leader.id)
 	}
-	a.Server, a.Lasts = cmp.Or(a.Server, server), cmp.Or(a.Lasts, schedule.Duration(lasts+1))
-	a.member, a.lasts, a.draws = w.members[a.Server-1], time.Duration(a.Lasts), d
+	a.lasts = min(cmp.Or(time.Duration(a.Lasts), lasts+1), w.faultsEnd-w.Now())
+	a.Server, a.Lasts = cmp.Or(a.Server, server), schedule.Duration(a.lasts)
+	a.member, a.draws = w.members[a.Server-1], d
 	return a.member.Running()
 }
 
 func (w *World) strike(a *attack) {
-	w.Record(a.Strike)
 	w.CountInjected(a.Fault)
 	if a.strike(a) {
 		w.CountObserved(a.Fault)
-		w.Tell("%v at server %d, for %v", a.Fault, a.Server, a.lasts)
 	}
+	w.Record(a.Strike)
+}
+
+// tell adds a sentence about the attack's member and its duration to the trace, and returns true.
+func (a *attack) tell(format string) bool {
+	a.member.world.Tell(format, a.member.id, a.lasts)
+	return true
 }
 
 func (w *World) heal() {
 	w.Tell("the faults end")
 	w.Heal()
-	for _, m := range w.members {
-		for i := range m.links {
-			m.links[i].narrowUntil = 0
-		}
-	}
 }
 
+// partition cuts the directions that the attack names, or else draws them.
 func (a *attack) partition() bool {
 	w := a.member.world
-	pairs := w.Network.DrawCut(a.Fault, a.draws, a.member.place, 0)
-	w.Network.BeginPartition(environment.Partition{Fault: a.Fault, Pairs: pairs, Until: w.Now() + a.lasts})
-	return len(pairs) > 0
+	if len(a.Cut) == 0 {
+		for _, pair := range w.Network.DrawCut(a.Fault, a.draws, a.member.place, 0) {
+			a.Cut = append(a.Cut, w.PlaceText(int32(pair[0]), int32(pair[1])))
+		}
+	}
+	cut := environment.Partition{Fault: a.Fault, Until: w.Now() + a.lasts}
+	for _, text := range a.Cut {
+		if from, to, err := w.ParsePlace(text); err == nil && to != environment.Nowhere {
+			cut.Pairs = append(cut.Pairs, [2]int{int(from), int(to)})
+		}
+	}
+	w.Tell("%v for %v: %s", a.Fault, a.lasts, strings.Join(a.Cut, " "))
+	w.Network.BeginPartition(cut)
+	return len(cut.Pairs) > 0
 }
 
 // narrowLink lets the smallest window of data take up to a heartbeat interval on the way to the member.
@@ -121,9 +161,9 @@ func (a *attack) narrowLink() bool {
 	perByte := w.knobs.raft.Heartbeat / time.Duration(w.knobs.raft.MinInflightBytes*draw.Pick(a.draws, 1, 2, 8))
 	for _, from := range w.members {
 		l := &from.links[a.member.place]
-		l.narrowUntil, l.perByte = w.Now()+4*a.lasts, perByte
+		l.narrowUntil, l.perByte = w.Now()+a.lasts, perByte
 	}
-	return true
+	return a.tell("the links to server %d are narrow for %v")
 }
 
 // resetConnection closes a connection from the member, and tells both ends.
@@ -133,14 +173,15 @@ func (a *attack) resetConnection() bool {
 	if to == m {
 		return false
 	}
+	m.world.Tell("the connection from server %d to server %d is closed", m.id, to.id)
 	m.step(raft.Unreachable{Member: to.id})
 	return m.world.Network.ClosePeer(m.place, to.place, a.Fault, m.world.knobs.MinDelay)
 }
 
 func (a *attack) losePower() bool {
-	a.member.stop(a.draws, draw.Pick(a.draws, a.lasts/16, a.lasts))
+	a.member.stop(a.draws, a.lasts)
 	a.member.world.Network.AnnounceExit(a.member.place)
-	return true
+	return a.tell("server %d loses power for %v")
 }
 
 // jumpClock is like a pause for the member's timers. A fast clock would end its promises early, so it needs a run
@@ -150,7 +191,9 @@ func (a *attack) jumpClock() bool {
 	if k.byLease > 0 {
 		return false
 	}
-	m.jumped += a.lasts.Truncate(k.tick)
+	a.Amount = cmp.Or(a.Amount, int64(a.lasts))
+	m.world.Tell("the clock of server %d jumps ahead by %v", m.id, time.Duration(a.Amount))
+	m.jumped += time.Duration(a.Amount).Truncate(k.tick)
 	m.noteFault(0)
 	m.SetTimer()
 	m.read(a.draws) // a call may come before the overdue Timeout
@@ -160,7 +203,7 @@ func (a *attack) jumpClock() bool {
 func (a *attack) hangDisk() bool {
 	a.member.disk.hangsUntil = a.member.world.Now() + a.lasts
 	a.member.noteFault(a.lasts)
-	return true
+	return a.tell("the disk of server %d hangs for %v")
 }
 
 // fillDisk reports a full disk, which still has the space that it keeps for records.
@@ -168,5 +211,5 @@ func (a *attack) fillDisk() bool {
 	m := a.member
 	m.step(raft.Room{Full: true})
 	m.later(a.lasts, func() { m.step(raft.Room{}) })
-	return true
+	return a.tell("the disk of server %d is full for %v")
 }

@@ -1,7 +1,6 @@
 package bare
 
 import (
-	"fmt"
 	"math"
 	"strings"
 
@@ -56,28 +55,20 @@ func (m *member) ask(draw.Draws) {
 	m.take(call{}, func() any { return protocol.Ask{Round: m.node.Ask()} })
 }
 
-// operated returns the member that an operator turns to, which is mostly the leader.
-func (a *attack) operated() *member {
-	if leader := a.member.world.leader(); leader != nil && a.draws.Chance(7*draw.Million/8) {
-		return leader
-	}
-	return a.member
-}
-
 func (a *attack) handOver() bool {
-	m := a.operated()
+	m := a.member
 	t := protocol.Transfer{To: raft.ID(draw.Pick(a.draws, 0, 1+a.draws.Below(len(m.world.members))))}
 	m.take(call{}, func() any {
 		t.Err = m.node.Transfer(m.Now(), t.To)
 		return t
 	})
-	m.world.Tell("server %d is asked to hand over to server %d: %v", m.id, t.To, t.Err)
+	m.world.Tell("server %d is asked to hand over (to server %d; 0 is any): %s", m.id, t.To, describeResult(t.Err))
 	return t.Err == nil
 }
 
 // changeMembers asks for up to three changes at once.
 func (a *attack) changeMembers() bool {
-	m := a.operated()
+	m := a.member
 	var r protocol.Reconfigure
 	for range draw.Pick(a.draws, 1, 1, 1, 2, 3) {
 		a.addStep(&r.Change, &m.status.Membership)
@@ -86,7 +77,7 @@ func (a *attack) changeMembers() bool {
 		r.Index, r.Err = m.node.Reconfigure(m.Now(), r.Change)
 		return r
 	})
-	m.world.Tell("server %d is asked for the change %.200s: %v", m.id, fmt.Sprintf("%+v", r.Change), r.Err)
+	m.world.Tell("server %d is asked for %s: %s", m.id, describeChange(r.Change), describeResult(r.Err))
 	return r.Err == nil
 }
 

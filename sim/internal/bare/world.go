@@ -2,7 +2,6 @@ package bare
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"lockd/raft"
@@ -27,7 +26,7 @@ const healingTimeouts = 400
 // Config describes a run.
 type Config struct {
 	Environment environment.Config // its seed, its members and how it is observed
-	Duration    time.Duration      // of the faults, which also end after at most 200 heartbeat intervals
+	Duration    time.Duration      // of the faults, at most: see planAttacks
 	Schedule    *schedule.Schedule // nil: the faults are drawn
 
 	Violated    func(oracle, message string) // if it returns, the run goes on
@@ -44,6 +43,7 @@ type World struct {
 	members     []*member
 	judge       *consensus.Judge
 	monitor     *conduct.Monitor
+	faultsEnd   time.Duration
 	calls       draw.Draws
 	reads       map[uint64]raft.Index // what was committed when each read began
 	removedLast *member               // an operator is likely to add it again
@@ -97,19 +97,18 @@ func budgetOf(id raft.ID) int64 { return 100 + int64(id)*7%5 }
 
 // Run carries the run out.
 func (w *World) Run() {
-	faultsEnd := min(w.config.Duration, time.Duration(w.knobs.heartbeats)*w.knobs.raft.Heartbeat)
-	w.planAttacks(faultsEnd)
+	w.planAttacks()
 	for _, m := range w.members {
 		m.start()
 	}
 	w.after(0, w.operate)
-	w.runUntil(faultsEnd, func() bool { return false })
+	w.runUntil(w.faultsEnd, func() bool { return false })
 	w.heal()
 	if !w.mustRecover() {
 		return
 	}
 	goal := w.judge.LastCommitted() + 1
-	w.runUntil(faultsEnd+healingTimeouts*w.knobs.raft.ElectionTimeout, func() bool { return w.allHaveApplied(goal) })
+	w.runUntil(w.faultsEnd+healingTimeouts*w.knobs.raft.ElectionTimeout, func() bool { return w.allHaveApplied(goal) })
 	if !w.allHaveApplied(goal) {
 		w.fail(Liveness, "%d election timeouts after the last fault, not all members have applied entry %d", healingTimeouts, goal)
 	}
@@ -187,19 +186,6 @@ func (w *World) allHaveApplied(index raft.Index) bool {
 		}
 	}
 	return true
-}
-
-// State describes each member.
-func (w *World) State() string {
-	var text strings.Builder
-	for _, m := range w.members {
-		if m.Running() {
-			fmt.Fprintf(&text, "server %d: %+v\n", m.id, m.node.Status())
-		} else {
-			fmt.Fprintf(&text, "server %d is down\n", m.id)
-		}
-	}
-	return text.String()
 }
 
 // observer implements consensus.Observer.
