@@ -125,7 +125,9 @@ func (p *replayFlags) write(world sim.Config, r sim.Report) int {
 const nothingGranted = "nothing granted"
 
 // lacksGrants reports whether a run has locks, and has granted none.
-func lacksGrants(world sim.Config, r sim.Report) bool { return r.Grants == 0 && world.Profile != sim.Raft }
+func lacksGrants(world sim.Config, r sim.Report) bool {
+	return r.Grants == 0 && world.Profile != sim.Raft
+}
 
 // printRun prints a line about the run, and one for each kind of fault in it.
 func printRun(out io.Writer, world sim.Config, r sim.Report) {
