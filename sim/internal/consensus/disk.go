@@ -50,7 +50,7 @@ func (j *Judge) checkPromise(m Member, r *raft.Record) {
 // NoteDiskReplaced notes that a member has a new, empty disk.
 func (j *Judge) NoteDiskReplaced(m Member) {
 	v := j.view(m)
-	v.durable, v.damagedLog, v.pending = shadow{}, nil, v.pending[:0]
+	v.durable, v.damagedLog, v.rollback, v.pending = shadow{}, nil, nil, v.pending[:0]
 	v.promiseEnds, v.recordedLease, v.durableLease, v.acknowledgedToLeader = 0, 0, 0, raft.Position{}
 }
 
