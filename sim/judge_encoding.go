@@ -3,13 +3,13 @@ package sim
 import (
 	"bytes"
 	"errors"
-	"reflect"
 	"slices"
 
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/codec"
 	"lockd/wire"
 )
 
@@ -30,7 +30,7 @@ func (j *judge) checkEnvelopeEncoding(sent raft.Envelope, version lockfsm.Versio
 	}
 	decoded, err := wire.DecodeEnvelope(encoded, version)
 	sent.Incarnation = 0 // the connection tells it
-	if err != nil || !hasNewerFields(sent.Message, version) && !sameValue(reflect.ValueOf(sent), reflect.ValueOf(decoded)) {
+	if err != nil || !hasNewerFields(sent.Message, version) && !codec.Same(sent, decoded) {
 		j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", sent.Message, sent.Message, version, decoded.Message, err)
 	}
 }
@@ -52,7 +52,7 @@ func (j *judge) checkCommandEncoding(m *member, request server.Request) {
 	}
 	if version := m.server.Machine().Version(); version.Supports(command) && lockfsm.Validate(command) == lockfsm.OK {
 		decoded, err := lockfsm.Decode(version.Encode(nil, command))
-		if err != nil || !sameValue(reflect.ValueOf(command), reflect.ValueOf(decoded)) {
+		if err != nil || !codec.Same(command, decoded) {
 			j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", command, command, version, decoded, err)
 		}
 	}
@@ -68,23 +68,6 @@ func (j *judge) checkStateEncoding(snapshot []byte) {
 	if restored, err := lockfsm.Restore(snapshot); err != nil || !bytes.Equal(restored.Snapshot().Encode(), snapshot) {
 		j.fail(Encoding, "a snapshot of %d bytes is restored to another state: %v", len(snapshot), err)
 	}
-}
-
-// checkHelloEncoding checks a greeting, as it is sent and as a relay would send it.
-func (j *judge) checkHelloEncoding(hello wire.Hello) {
-	if j.encoded++; j.encoded%encodingSample != 0 {
-		return
-	}
-	hello.Relay = j.damageDraws.Chance(draw.Million / 2)
-	hello.Client, hello.HTTP = draw.Pick(j.damageDraws, "", "member:7070"), draw.Pick(j.damageDraws, "", "member:7080")
-	encoded := wire.AppendHello(nil, hello)
-	if decoded, err := wire.DecodeHello(encoded); err != nil || !sameValue(reflect.ValueOf(hello), reflect.ValueOf(decoded)) {
-		j.fail(Encoding, "the greeting %+v is decoded as %+v: %v", hello, decoded, err)
-	}
-	j.checkDecoder("a greeting", encoded, func(damaged []byte) error {
-		_, err := wire.DecodeHello(damaged)
-		return err
-	})
 }
 
 // checkDecoder gives a decoder damaged copies of valid bytes. It must refuse those that are cut short or go on after
@@ -114,34 +97,6 @@ func pointsAt(err error, offset int) bool {
 	}
 	if format, is := errors.AsType[*lockfsm.FormatError](err); is {
 		return format.What != "" && format.Offset >= 0 && format.Offset <= offset+1
-	}
-	return true
-}
-
-// sameValue is reflect.DeepEqual, except that an empty slice equals nil.
-func sameValue(a, b reflect.Value) bool {
-	if !a.IsValid() || !b.IsValid() || a.Type() != b.Type() {
-		return a.IsValid() == b.IsValid() && !a.IsValid()
-	}
-	switch a.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		return sameValue(a.Elem(), b.Elem())
-	case reflect.Struct:
-		return allSame(a.NumField(), func(i int) bool { return sameValue(a.Field(i), b.Field(i)) })
-	case reflect.Slice:
-		if a.Type().Elem().Kind() == reflect.Uint8 {
-			return string(a.Bytes()) == string(b.Bytes())
-		}
-		return a.Len() == b.Len() && allSame(a.Len(), func(i int) bool { return sameValue(a.Index(i), b.Index(i)) })
-	}
-	return a.Equal(b)
-}
-
-func allSame(count int, same func(int) bool) bool {
-	for i := range count {
-		if !same(i) {
-			return false
-		}
 	}
 	return true
 }

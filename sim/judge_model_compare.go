@@ -54,7 +54,7 @@ func (l *lockJudge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		l.world.judge.fail(Status, "entry %d, %T, gives %+v and %+v, and should give %+v and %+v",
 			l.Revision, command, result, l.applied.Settled, want, expected.Settled)
 	}
-	if counts := l.replica.Counts(); counts != l.Counts() && !l.IsClearing() {
+	if counts := l.replica.Counts(); counts != l.Counts() {
 		l.world.judge.fail(Status, "after entry %d the machine counts %+v, and should count %+v", l.Revision, counts, l.Counts())
 	}
 }

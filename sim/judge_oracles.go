@@ -55,7 +55,7 @@ const (
 	Status Oracle = "status" // what members and sessions report about themselves is true
 	// What is encoded is decoded unchanged, and what no correct member can have sent is refused.
 	Encoding  Oracle = "encoding"
-	Protocol  Oracle = "protocol"    // each step of a Raft node or of a client's session is that of its specification
+	Protocol  Oracle = "protocol"    // each step of a Raft node, a lock machine or a session is that of its specification
 	Undecided Oracle = "undecided"   // the checks of the history ended within their steps
 	Liveness  Oracle = "liveness"    // after the healing every client is served
 	Exercise  Oracle = "not-vacuous" // locks were granted

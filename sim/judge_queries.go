@@ -2,12 +2,12 @@ package sim
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
+	"lockd/sim/internal/codec"
 )
 
 // maxPage is the most items that a listing has.
@@ -30,11 +30,11 @@ func (j *judge) wrongQueryAnswer(m *member, c *call, answer server.Answer) strin
 	if backup, is := answer.(server.BackedUp); is {
 		return j.wrongBackup(m, backup)
 	}
-	if revision != j.model.Revision || j.model.IsClearing() {
+	if revision != j.model.Revision {
 		return unless(revision <= j.model.Revision, "no such entry is committed")
 	}
 	j.world.hit(queryCompared)
-	if should := j.model.answerTo(c.request); !sameValue(reflect.ValueOf(answer), reflect.ValueOf(should)) {
+	if should := j.model.answerTo(c.request); !codec.Same(answer, should) {
 		return fmt.Sprintf("it should be %+v", should)
 	}
 	return ""
@@ -60,7 +60,7 @@ func revisionOf(m *member, answer server.Answer) uint64 {
 func (l *lockJudge) answerTo(request server.Request) server.Answer {
 	switch q := request.(type) {
 	case server.Check:
-		current := l.LockView(q.Name).Token
+		current := l.Current(q.Name)
 		return server.Checked{Valid: current != 0 && q.Token == current, Current: current, Last: l.Last, Revision: l.Revision}
 	case server.Show:
 		return server.Shown{Lock: l.LockView(q.Name), Waiters: l.WaiterViews(q.Name, q.After, pageSize(q.Limit)), Last: l.Last, Revision: l.Revision}

@@ -97,7 +97,6 @@ func (m *member) dials(other *member) bool {
 }
 
 func (m *member) sendHello(to *member, hello wire.Hello, number uint64) {
-	m.world.judge.checkHelloEncoding(hello)
 	m.world.Network.Send(m.place, to.place, environment.Message{Bytes: wire.AppendHello(nil, hello), Number: isHello | number})
 }
 

@@ -28,6 +28,10 @@ type identity struct {
 	target        lockfsm.Sequence
 }
 
+func identityOf(c lockfsm.Acquire) identity {
+	return identity{verb: acquires, name: c.Name, value: string(c.Value), wait: c.Wait, minimum: c.AtLeast}
+}
+
 type verb uint8
 
 const (
@@ -48,21 +52,23 @@ func (m *Model) findAnswer(r lockfsm.Request, command identity) (answer, bool) {
 	m.acknowledge(s, r.Acknowledged)
 	a := m.answers[answerKey{r.Session, r.Sequence}]
 	switch {
-	case r.Sequence == 0:
-		return answer{}, false
 	case a != nil && a.command.verb == notArrived && command.verb == acquires:
 		a.command, a.lock = command, command.name
 	case a != nil && a.command != command:
 		return refuse(lockfsm.SequenceReused)
-	case a == nil && r.Sequence <= s.acknowledged:
+	case a == nil && r.Sequence != 0 && r.Sequence <= s.acknowledged:
 		return refuse(lockfsm.SequenceForgotten)
-	case a == nil && command.verb == acquires && m.findsFull(s, r):
+	case a == nil && m.findsFull(s, r, command):
 		return refuse(lockfsm.TooManyRequests)
 	case a == nil:
 		return answer{}, false
 	}
 	m.observer.Reached(AnswerRemembered)
 	return a.answer, true
+}
+
+func (m *Model) stores(id lockfsm.SessionID, sequence lockfsm.Sequence) bool {
+	return m.answers[answerKey{id, sequence}] != nil
 }
 
 func (m *Model) acknowledge(s *Session, upTo lockfsm.Sequence) {
@@ -78,10 +84,15 @@ func (m *Model) acknowledge(s *Session, upTo lockfsm.Sequence) {
 	}
 }
 
-// findsFull reports whether a new Acquire finds its session full, or is a copy of one that did. Old versions don't
-// remember such refusals, and the model does not describe a full session in those.
-func (m *Model) findsFull(s *Session, r lockfsm.Request) bool {
-	if s.stored == lockfsm.MaxRequests {
+// findsFull reports whether a new Acquire finds its session full, or is a copy of one that did. Old versions refuse
+// every command whose answers they can't store, and don't remember that.
+func (m *Model) findsFull(s *Session, r lockfsm.Request, command identity) bool {
+	switch {
+	case m.Version < lockfsm.SettingsVersion:
+		return s.stored+m.answersNeeded(r, command) > lockfsm.MaxRequests
+	case command.verb != acquires || r.Sequence == 0:
+		return false
+	case s.stored == lockfsm.MaxRequests:
 		s.refuse(r.Sequence)
 		return true
 	}
@@ -90,6 +101,18 @@ func (m *Model) findsFull(s *Session, r lockfsm.Request) bool {
 		m.observer.Reached(RefusedCopyRefused)
 	}
 	return late
+}
+
+// answersNeeded counts the answer to a numbered command, and that to the target of a Cancel which has not arrived. The
+// target is looked up before the Cancel acknowledges anything.
+func (m *Model) answersNeeded(r lockfsm.Request, command identity) (count int) {
+	if r.Sequence != 0 {
+		count++
+	}
+	if command.verb == cancels && !m.targetArrived {
+		count++
+	}
+	return count
 }
 
 func (s *Session) refuse(sequence lockfsm.Sequence) {

@@ -7,12 +7,12 @@ import (
 )
 
 func (m *Model) acquire(c lockfsm.Acquire) answer {
-	command := identity{verb: acquires, name: c.Name, value: string(c.Value), wait: c.Wait, minimum: c.AtLeast}
+	command := identityOf(c)
 	if known, is := m.findAnswer(c.Request, command); is {
 		return known
 	}
 	m.takeFromEnded(c.Name)
-	w := &Waiter{Acquire: c, Place: lockfsm.Place(m.Revision), since: m.Time}
+	w := &Waiter{Acquire: c, Place: lockfsm.Place(m.Revision), owner: m.Sessions[c.Session].Owner, since: m.Time}
 	result := lockfsm.Result{Session: c.Session, Place: w.Place}
 	switch {
 	case m.Holder(c.Name) == nil:
@@ -27,9 +27,6 @@ func (m *Model) acquire(c lockfsm.Acquire) answer {
 }
 
 func (m *Model) release(c lockfsm.Release) answer {
-	if c.Token == 0 {
-		return answerWith(lockfsm.ZeroToken, c.Session, c.Name)
-	}
 	command := identity{verb: releases, name: c.Name, token: c.Token}
 	if c.Session != 0 {
 		if known, is := m.findAnswer(c.Request, command); is {
@@ -68,10 +65,8 @@ func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
 }
 
 func (m *Model) cancel(c lockfsm.Cancel) answer {
-	if c.Target == 0 || c.Target == c.Sequence {
-		return answerWith(lockfsm.WrongName, c.Session, "")
-	}
 	command := identity{verb: cancels, target: c.Target}
+	m.targetArrived = m.stores(c.Session, c.Target)
 	if known, is := m.findAnswer(c.Request, command); is {
 		return known
 	}
@@ -166,7 +161,7 @@ func (m *Model) grant(w *Waiter) *Holder {
 	m.Last++
 	m.counts.Grants++
 	h := &Holder{
-		Name: w.Name, Token: m.Last, Session: w.Session, Owner: m.Sessions[w.Session].Owner, Minimum: w.AtLeast,
+		Name: w.Name, Token: m.Last, Session: w.Session, Owner: w.owner, Minimum: w.AtLeast,
 		place: w.Place, Value: w.Value, since: m.Time,
 	}
 	m.Holders = append(m.Holders, h)

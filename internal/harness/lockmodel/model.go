@@ -2,7 +2,7 @@
 // as plainly as possible. It searches slices from end to end, and has no encoding and no indexes. It uses the types and
 // constants of lockfsm, and none of its logic, because two programs that share code fail together.
 //
-// The tests of lockfsm compare the machine with the model on random logs, and the simulator compares them on every
+// Package lockdrill compares the machine with the model on random logs, and the simulator compares them on every
 // committed entry.
 package lockmodel
 
@@ -32,9 +32,10 @@ type Model struct {
 	counts   lockfsm.Counts
 
 	// These describe the present entry.
-	step, work   int
-	applied      lockfsm.Applied
-	settledLocks []string // the lock of each element of applied.Settled
+	step, work    int
+	targetArrived bool // of a Cancel
+	applied       lockfsm.Applied
+	settledLocks  []string // the lock of each element of applied.Settled
 }
 
 // Session is a live session.
@@ -72,6 +73,7 @@ type Waiter struct {
 	lockfsm.Acquire
 	Place lockfsm.Place
 
+	owner string
 	since time.Duration // cluster time
 }
 
@@ -150,6 +152,9 @@ func (m *Model) complete(a answer) lockfsm.Result {
 }
 
 func (m *Model) execute(command lockfsm.Command) answer {
+	if refusal, invalid := validate(command); invalid {
+		return refusal
+	}
 	switch c := command.(type) {
 	case nil:
 	case lockfsm.Open:

@@ -32,8 +32,48 @@ func (m *Model) IsClearing() bool { return len(m.ending) > 0 }
 // Clears reports whether that is so for one session.
 func (m *Model) Clears(id lockfsm.SessionID) bool { return slices.Contains(m.ending, id) }
 
-// The remaining methods answer the queries of lockfsm.Machine. They describe a state in which every session that has
-// ended is cleared.
+// The remaining methods answer the queries of lockfsm.Machine.
+
+// Current returns what Machine.Current must return. The lock of a session that has ended is free at once, unless its
+// minimum time still runs.
+func (m *Model) Current(name string) lockfsm.Token {
+	h := m.Holder(name)
+	if h == nil || m.Clears(h.Session) && h.MinimumEnd() <= m.Time {
+		return 0
+	}
+	return h.Token
+}
+
+// FindAcquire returns what Machine.FindAcquire must return.
+func (m *Model) FindAcquire(name string, place lockfsm.Place, id lockfsm.SessionID) (token lockfsm.Token, waits bool) {
+	if h := m.Holder(name); h != nil && h.place == place && h.Session == id && m.Sessions[id] != nil {
+		return h.Token, false
+	}
+	return 0, slices.ContainsFunc(m.Queue, func(w *Waiter) bool { return w.Name == name && w.Place == place && w.Session == id })
+}
+
+// Answer returns what Machine.Answer must return.
+func (m *Model) Answer(c lockfsm.Acquire) (lockfsm.Result, bool) {
+	stored := m.answers[answerKey{c.Session, c.Sequence}]
+	switch {
+	case stored == nil:
+		return lockfsm.Result{}, false
+	case stored.command.verb != notArrived && stored.command != identityOf(c):
+		return m.complete(answerWith(lockfsm.SequenceReused, c.Session, c.Name)), true
+	}
+	return m.complete(answer{stored.result, c.Name}), true
+}
+
+// Unnumbered returns what Machine.Unnumbered must return.
+func (m *Model) Unnumbered() (waits []lockfsm.Withdraw) {
+	for _, w := range m.Queue {
+		if w.Sequence == 0 {
+			waits = append(waits, lockfsm.Withdraw{Name: w.Name, Place: w.Place})
+		}
+	}
+	slices.SortStableFunc(waits, func(a, b lockfsm.Withdraw) int { return cmp.Compare(a.Name, b.Name) })
+	return waits
+}
 
 // LockView returns what Machine.Lock must return.
 func (m *Model) LockView(name string) lockfsm.LockView {
@@ -48,7 +88,7 @@ func (m *Model) LockView(name string) lockfsm.LockView {
 	if s := m.Sessions[h.Session]; s != nil {
 		view.Left = max(0, s.deadline-m.Time)
 	} else {
-		view.Kept, view.Left = true, h.MinimumEnd()-m.Time
+		view.Kept, view.Session, view.Left = true, 0, max(0, h.MinimumEnd()-m.Time)
 	}
 	return view
 }
@@ -73,7 +113,7 @@ func (m *Model) WaiterViews(name string, after lockfsm.Place, limit int) (views 
 	for _, w := range m.Queue {
 		if w.Name == name && w.Place > after && len(views) < limit {
 			views = append(views, lockfsm.WaiterView{
-				Place: w.Place, Session: w.Session, Owner: m.Sessions[w.Session].Owner, Since: w.since, Until: w.until(),
+				Place: w.Place, Session: w.Session, Owner: w.owner, Since: w.since, Until: w.until(),
 			})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -163,17 +164,17 @@ func (f *Findings) printTable(out io.Writer, heading string, rowOf func(Finding)
 	table.Flush()
 }
 
-// drillPrefix begins the message of a failure in a drill. A drill tests wal on a spare disk and not in a cluster, so
-// its kills have their own row.
-const drillPrefix = "in a drill of the log"
+// drillPrefix begins the message of a failure in a drill. A drill tests one package alone and not in a cluster, so its
+// kills have their own row.
+var drillPrefix = regexp.MustCompile("^in a drill of the (log|lock machine|encodings)")
 
 func (f *Findings) printOracles(out io.Writer) {
 	rows := map[string]int{}
 	for _, m := range f.Mutants {
 		switch {
 		case m.Result != killedBySimulator:
-		case strings.HasPrefix(m.Message, drillPrefix):
-			rows[m.Oracle+", "+drillPrefix]++
+		case drillPrefix.MatchString(m.Message):
+			rows[m.Oracle+", "+drillPrefix.FindString(m.Message)]++
 		default:
 			rows[m.Oracle]++
 		}

@@ -3,6 +3,7 @@ package bare
 import (
 	"time"
 
+	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
 )
@@ -15,6 +16,7 @@ type focus func(k *knobs, d draw.Draws, members int)
 var focuses = []focus{
 	(*knobs).focusOnRepair, (*knobs).focusOnRepair, (*knobs).focusOnDivergence, (*knobs).focusOnDivergence,
 	(*knobs).focusOnMembership, (*knobs).focusOnMembership, (*knobs).focusOnFlow, (*knobs).focusOnDistance,
+	(*knobs).focusOnPairs, (*knobs).focusOnDefaults,
 }
 
 // often enables faults at a high rate.
@@ -57,6 +59,9 @@ func (k *knobs) focusOnFlow(d draw.Draws, members int) {
 func (k *knobs) focusOnDistance(d draw.Draws, members int) {
 	k.tick, k.initial, k.heartbeats = draw.Pick(d, 500*time.Millisecond, time.Second), min(members, draw.Pick(d, 3, 4)), 150
 	k.drawSettings(d)
+	if d.Chance(draw.Million / 3) { // the same timeouts, and differences near the smallest that is worth a handover
+		k.tick = draw.Pick(d, 2*time.Millisecond, 5*time.Millisecond, 10*time.Millisecond)
+	}
 	k.raft.MeasureInterval, k.raft.MaxElectionTimeout = 2*k.raft.Heartbeat, 0
 	k.MinDelay, k.MeanDelay, k.callEvery = k.tick/16, k.tick/16, 4*k.raft.Heartbeat
 	for a := range members {
@@ -69,4 +74,21 @@ func (k *knobs) focusOnDistance(d draw.Draws, members int) {
 	for f := range k.every {
 		k.every[f] = 40 * k.raft.Heartbeat
 	}
+}
+
+// focusOnPairs rolls back one of two voters, which the leader repairs without telling it, and lets the cluster grow and
+// shrink meanwhile.
+func (k *knobs) focusOnPairs(d draw.Draws, members int) {
+	k.Enabled = [schedule.Faults]bool{}
+	k.often(d, schedule.Rollback, schedule.Members, draw.Pick(d, schedule.Loss, schedule.Straggler, schedule.Duplicate))
+	k.every[schedule.Rollback] /= 4
+	k.initial, k.callEvery, k.raft.MaxUncommittedBytes = min(members, 2), k.raft.Heartbeat/2, 4000
+}
+
+// focusOnDefaults runs raft.DefaultConfig, whose windows are wide enough for a burst of thousands of entries.
+func (k *knobs) focusOnDefaults(d draw.Draws, members int) {
+	k.raft, k.isDefault, k.tick, k.heartbeats = raft.DefaultConfig(0, 0, 0), true, 10*time.Millisecond, 100
+	k.drawLinks(d, members)
+	k.drawFaults(d)
+	k.callEvery, k.flood = k.raft.Heartbeat, draw.Pick(d, 0, 0, 0, 2200)
 }

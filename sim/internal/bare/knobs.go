@@ -15,24 +15,40 @@ type knobs struct {
 	distance environment.Distances
 	sync     [environment.MaxMembers]time.Duration // that each disk usually takes
 
-	tick       time.Duration
-	raft       raft.Config                    // without what differs between members
-	first      raft.Index                     // of the snapshot that bootstraps the cluster
-	initial    int                            // members
-	every      [schedule.Faults]time.Duration // the mean time between two attacks
-	heartbeats int                            // for how many intervals the faults last
-	callEvery  time.Duration
-	byLease    int // in a million reads
-	command    int // bytes at most
-	state      int // bytes of a snapshot at most
-	compaction int // in a million drains
-	damaged    int // members at one time, at most
+	tick           time.Duration
+	raft           raft.Config                    // without what differs between members
+	isDefault      bool                           // that is raft.DefaultConfig
+	oneIncarnation bool                           // all members begin with the same one
+	first          raft.Index                     // of the snapshot that bootstraps the cluster
+	initial        int                            // members
+	every          [schedule.Faults]time.Duration // the mean time between two attacks
+	heartbeats     int                            // for how many intervals the faults last
+	callEvery      time.Duration
+	flood          int // entries that the first leader is given at once
+	byLease        int // in a million reads
+	command        int // bytes at most
+	state          int // bytes of a snapshot at most
+	compaction     int // in a million drains
+	damaged        int // members at one time, at most
 }
 
 func drawKnobs(seed uint64, members int) *knobs {
 	d := draw.New(seed, "bare knobs")
 	k := &knobs{heartbeats: 200, tick: draw.Pick(d, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond)}
 	k.drawSettings(d)
+	k.drawLinks(d, members)
+	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
+	k.initial = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))
+	k.callEvery = k.raft.Heartbeat * time.Duration(draw.Pick(d, 1, 2, 8, 80)) / 4
+	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
+	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)
+	k.oneIncarnation = d.Chance(draw.Million / 4)
+	k.drawFaults(d)
+	draw.Pick(d, focuses...)(k, d, members)
+	return k
+}
+
+func (k *knobs) drawLinks(d draw.Draws, members int) {
 	k.MinDelay, k.MeanDelay = k.tick/8, draw.Pick(d, k.tick/8, k.tick/2, k.tick)
 	far := draw.Pick(d, 0, 0, k.raft.Heartbeat/2, k.raft.Heartbeat)
 	for a := range members {
@@ -42,14 +58,6 @@ func drawKnobs(seed uint64, members int) *knobs {
 			k.distance[b][a] = k.distance[a][b]
 		}
 	}
-	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
-	k.initial = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))
-	k.callEvery = k.raft.Heartbeat * time.Duration(draw.Pick(d, 1, 2, 8, 80)) / 4
-	k.byLease, k.compaction = draw.Pick(d, 0, 100_000, 800_000), draw.Pick(d, 2_000, 10_000, 50_000)
-	k.command, k.state, k.damaged = draw.Pick(d, 4, 16, 48), draw.Pick(d, 0, 16, 100, 400), draw.Pick(d, 1, 1, 2, 3)
-	k.drawFaults(d)
-	draw.Pick(d, focuses...)(k, d, members)
-	return k
 }
 
 func (k *knobs) drawSettings(d draw.Draws) {

@@ -3,6 +3,7 @@ package bare
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"time"
 
 	"lockd/raft"
@@ -38,8 +39,12 @@ type member struct {
 }
 
 func newMember(w *World, place int) *member {
+	incarnation := uint64(1001 + place)
+	if w.knobs.oneIncarnation {
+		incarnation = 1001
+	}
 	return &member{
-		world: w, place: place, id: raft.ID(place + 1), incarnation: uint64(1001 + place), draws: draw.New(w.Seed(), "member", place),
+		world: w, place: place, id: raft.ID(place + 1), incarnation: incarnation, draws: draw.New(w.Seed(), "member", place),
 		garbles: w.Site(schedule.Garble, place, environment.Nowhere), clock: environment.NewClock(time.Duration(1+place)*time.Hour, 0, 0),
 	}
 }
@@ -86,18 +91,38 @@ func (m *member) later(wait time.Duration, do func()) {
 }
 
 func (m *member) start() {
-	w, stored, config := m.world, m.disk.stored, m.world.knobs.raft
+	w, stored, config := m.world, m.disk.stored, m.drawConfig()
 	w.Tell("server %d starts, term %d, snapshot %d, %d entries, damage %v", m.id, stored.Term, stored.Snapshot.Index, len(stored.Entries), describe(stored.Damage))
-	config.ID, config.Incarnation, config.Budget, config.Version = m.id, m.incarnation, budgetOf(m.id), uint8(1+m.draws.Below(3))
-	config.Random = draw.New(w.Seed(), "node", m.place, int(m.boot))
 	w.judge.CheckRecovered(m, &stored, m.disk.freshDamage)
 	m.disk.freshDamage = false
-	m.node = raft.New(config, stored, m.Now())
+	given := stored
+	given.Snapshot.Membership = m.inAnyOrder(stored.Snapshot.Membership)
+	m.node = raft.New(config, given, m.Now())
 	m.checker, m.status = protocol.New(m.node, config, &stored, m.Now()), m.node.Status()
 	w.judge.NoteStarted(m)
 	w.monitor.Started(m, &stored)
 	m.noteFault(0)
 	m.step(raft.Room{})
+}
+
+func (m *member) drawConfig() raft.Config {
+	k, random := m.world.knobs, draw.New(m.world.Seed(), "node", m.place, int(m.boot))
+	config := k.raft
+	config.ID, config.Incarnation, config.Random = m.id, m.incarnation, random
+	if k.isDefault {
+		config = raft.DefaultConfig(m.id, m.incarnation, random.Uint64())
+	}
+	config.Budget, config.Version = budgetOf(m.id), uint8(1+m.draws.Below(3))
+	return config
+}
+
+// inAnyOrder sometimes reverses the voters of a snapshot, because early releases stored and sent them unsorted.
+func (m *member) inAnyOrder(membership raft.Membership) raft.Membership {
+	if m.draws.Chance(draw.Million / 4) {
+		membership.Members = slices.Clone(membership.Members)
+		slices.Reverse(membership.Members)
+	}
+	return membership
 }
 
 // stop ends the process, and starts the next one after a time. Some of the pending records reach the disk.
@@ -118,8 +143,15 @@ func (m *member) step(input raft.Input) {
 	})
 }
 
-// passed returns an input, or now and then a pointer to it, which a node takes as well.
+// passed returns an input in one of the forms that a node takes: also as a pointer, or with an unsorted membership.
 func (m *member) passed(input raft.Input) raft.Input {
+	if received, is := input.(raft.Receive); is {
+		if chunk, is := received.Envelope.Message.(*raft.Chunk); is {
+			unsorted := *chunk
+			unsorted.Membership, received.Envelope.Message = m.inAnyOrder(chunk.Membership), &unsorted
+			input = received
+		}
+	}
 	if m.draws.Below(64) != 0 {
 		return input
 	}
@@ -137,6 +169,10 @@ func (m *member) take(input any, do func() any) {
 	w.judge.AfterStep(m)
 	w.monitor.AfterStep(m)
 	m.node.Drain(out)
+	if received := out.Record.Snapshot; received != nil { // package wal sorts the membership when it reads it
+		out.Record.Snapshot = new(*received)
+		out.Record.Snapshot.Membership, _ = received.Membership.Sorted()
+	}
 	m.status = w.judge.AfterDrain(m, &out.Record)
 	m.write(out.Record)
 	for _, e := range out.Send {

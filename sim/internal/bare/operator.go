@@ -18,6 +18,9 @@ func (w *World) operate() {
 	m := w.members[d.Below(len(w.members))]
 	if leader := w.leader(); leader != nil && d.Chance(3*draw.Million/4) {
 		m = leader
+		for ; w.knobs.flood > 0; w.knobs.flood-- {
+			m.propose(d)
+		}
 	}
 	for range draw.Pick(d, 1, 1, 1, 1, 1, 2, 3, 12) {
 		if m.Running() {
@@ -56,8 +59,11 @@ func (m *member) ask(draw.Draws) {
 }
 
 func (a *attack) handOver() bool {
-	m := a.member
-	t := protocol.Transfer{To: raft.ID(draw.Pick(a.draws, 0, 1+a.draws.Below(len(m.world.members))))}
+	return a.member.transfer(raft.ID(draw.Pick(a.draws, 0, 1+a.draws.Below(len(a.member.world.members)))))
+}
+
+func (m *member) transfer(to raft.ID) bool {
+	t := protocol.Transfer{To: to}
 	m.take(call{}, func() any {
 		t.Err = m.node.Transfer(m.Now(), t.To)
 		return t
@@ -66,7 +72,7 @@ func (a *attack) handOver() bool {
 	return t.Err == nil
 }
 
-// changeMembers asks for up to three changes at once.
+// changeMembers asks for up to three changes at once, and sometimes for a handover to a member that they remove.
 func (a *attack) changeMembers() bool {
 	m := a.member
 	var r protocol.Reconfigure
@@ -78,6 +84,9 @@ func (a *attack) changeMembers() bool {
 		return r
 	})
 	m.world.Tell("server %d is asked for %s: %s", m.id, describeChange(r.Change), describeResult(r.Err))
+	if len(r.Change.Remove) > 0 && a.draws.Chance(draw.Million/4) {
+		m.transfer(r.Change.Remove[0])
+	}
 	return r.Err == nil
 }
 
@@ -93,6 +102,10 @@ func (a *attack) addStep(change *raft.Change, membership *raft.Membership) {
 		inside = inside || other.ID == m.id
 	}
 	switch kind := d.Below(16); {
+	case kind == 0 && d.Chance(draw.Million/2):
+		for id := range raft.ID(raft.MaxMembers) { // one more than there is room for, at least
+			change.Add = append(change.Add, raft.Member{ID: 100 + id})
+		}
 	case kind == 0:
 		change.Add = append(change.Add, draw.Pick(d, raft.Member{}, raft.Member{ID: m.id, Address: strings.Repeat("a", math.MaxUint16+1)}))
 	case kind < 3:

@@ -24,6 +24,7 @@ type Checker struct {
 	measured  measurements
 	disk      disk
 	election  election
+	timer     timer
 	promise   promise
 	reads     followerReads
 	incoming  *assembly   // nil: no snapshot is being received
@@ -60,6 +61,7 @@ func New(node *raft.Node, config raft.Config, stored *raft.Stored, now time.Dura
 	c.startDisk(stored)
 	c.startPromise(stored)
 	c.startDamage(stored)
+	c.startTimer()
 	return c
 }
 
@@ -81,6 +83,7 @@ func (c *Checker) Check(now time.Duration, input any, out *raft.Output) error {
 	}
 	c.drain(out)
 	c.checkClock(elapsed)
+	c.checkTimer()
 	c.checkKnown(out)
 	return c.err
 }
@@ -107,6 +110,7 @@ func (c *Checker) take(input any) {
 	case raft.Closed:
 		if c.Role == raft.Follower && c.Leader == in.Member {
 			c.Leader = 0
+			c.hurryTimer()
 		}
 	case raft.Room:
 		c.disk.full = in.Full
@@ -171,10 +175,12 @@ func (c *Checker) timeout() {
 	case c.mayCampaign():
 		c.startPreVote()
 	case c.now < c.noCampaignUntil:
+		c.restartTimer()
 	case c.damage != nil:
 		c.requestMissing()
 	default:
 		c.Leader = 0
+		c.restartTimer()
 		if !c.electable() {
 			c.askMembership()
 		}

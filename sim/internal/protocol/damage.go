@@ -99,6 +99,7 @@ func (c *Checker) checkDamage() {
 
 // requestMissing is what a damaged node does when it hears no leader.
 func (c *Checker) requestMissing() {
+	c.restartTimer()
 	c.Leader = 0
 	c.expireIncoming()
 	switch fetch := c.nextFetch(); {

@@ -32,6 +32,7 @@ func (c *Checker) isNonce(nonce uint64) bool {
 
 // queryTerms asks all known nodes, and the voters of which only an answer has told.
 func (c *Checker) queryTerms() {
+	c.restartTimer()
 	query, members := &raft.TermQuery{Term: c.Term}, c.membership.All()
 	c.sendToOthers(c.lastKnown, query)
 	for _, a := range c.doubt.answers {

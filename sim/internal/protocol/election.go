@@ -23,11 +23,16 @@ func (c *Checker) stepDown(term raft.Term) {
 		c.endLeadership()
 	}
 	c.Role = raft.Follower
+	c.restartTimer()
 }
 
 // follow is the rule for any message by which a leader asserts itself.
 func (c *Checker) follow(leader raft.ID) {
-	c.Role, c.Leader, c.election.heardAt = raft.Follower, leader, c.now
+	if c.Role != raft.Follower {
+		c.stepDown(c.Term)
+	}
+	c.Leader, c.election.heardAt = leader, c.now
+	c.extendTimer()
 	c.Removed, c.noCampaignUntil = 0, 0
 }
 
@@ -58,6 +63,7 @@ func (c *Checker) mayCampaign() bool {
 func (c *Checker) startPreVote() {
 	e, end := &c.election, c.before.end()
 	c.Role, c.Leader = raft.PreCandidate, 0
+	c.restartTimer()
 	e.attempt, e.answers = e.attempt+1, map[raft.ID]bool{}
 	c.sendToOthers(votersOf(c.membership), &raft.PreVote{Term: c.Term, LastIndex: end.Index, LastTerm: end.Term, Attempt: e.attempt})
 	c.onPreVoteReply(c.self.ID, &raft.PreVoteReply{Attempt: e.attempt, Granted: true})
@@ -68,7 +74,7 @@ func (c *Checker) startPreVote() {
 func (c *Checker) onPreVote(from raft.ID, m *raft.PreVote) {
 	granted := m.Term >= c.Term && !c.protectsLeader() && c.supports(m.LastIndex, m.LastTerm)
 	if granted && c.Role == raft.PreCandidate && from > c.self.ID && c.measured.roundTrip > 0 && hasID(votersOf(c.membership), from) && c.linkTo(from) != nil {
-		c.Role = raft.Follower
+		c.stepDown(c.Term)
 	}
 	c.sendWhenDurable(from, &raft.PreVoteReply{Term: c.Term, Attempt: m.Attempt, Granted: granted})
 }
@@ -96,6 +102,7 @@ func (c *Checker) count(voter raft.ID, granted bool) (won, lost bool) {
 func (c *Checker) campaign(transfer bool) {
 	end := c.before.end()
 	c.Role, c.Term, c.Vote, c.Leader, c.disk.hardState = raft.Candidate, c.Term+1, c.self.ID, 0, true
+	c.restartTimer()
 	c.election.answers, c.election.transfer = map[raft.ID]bool{}, transfer
 	for _, voter := range votersOf(c.membership) {
 		if voter.ID != c.self.ID {
@@ -107,8 +114,9 @@ func (c *Checker) campaign(transfer bool) {
 
 func (c *Checker) onVote(from raft.ID, m *raft.Vote) {
 	granted := c.Role == raft.Follower && c.Leader == 0 && (c.Vote == 0 || c.Vote == from) && c.supports(m.LastIndex, m.LastTerm)
-	if granted && c.Vote != from {
-		c.Vote, c.disk.hardState = from, true
+	if granted {
+		c.Vote, c.disk.hardState = from, c.disk.hardState || c.Vote != from
+		c.restartTimer()
 	}
 	c.sendWhenDurable(from, &raft.VoteReply{Term: c.Term, Granted: granted})
 }
@@ -120,6 +128,6 @@ func (c *Checker) onVoteReply(from raft.ID, granted bool) {
 	if won, lost := c.count(from, granted); won {
 		c.becomeLeader()
 	} else if lost {
-		c.Role = raft.Follower
+		c.stepDown(c.Term)
 	}
 }

@@ -76,7 +76,10 @@ func (c *Checker) tellRemoved(node raft.Member) {
 func (c *Checker) onMembership(m *raft.TermReply) {
 	without := m.Settled && len(m.Membership.Members) > 0 && !belongs(&m.Membership, c.self)
 	if without && !c.protectsLeader() && hasNode(c.lastKnown, c.self) && !c.addedAfter(m) {
-		c.Role, c.Leader, c.Removed = raft.Follower, 0, m.Since
+		if c.Role != raft.Follower {
+			c.stepDown(c.Term)
+		}
+		c.Leader, c.Removed = 0, m.Since
 		c.noCampaignUntil = c.now + removalRetry*c.measured.timeout
 	}
 }

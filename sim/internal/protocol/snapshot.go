@@ -121,6 +121,7 @@ func (c *Checker) onSnapshotPart(from raft.ID, m *raft.SnapshotPart) {
 		c.stepDown(max(c.Term, m.IndexTerm))
 		c.install()
 	default:
+		c.restartTimer()
 		c.requestParts(from, size)
 	}
 }

@@ -1,0 +1,184 @@
+// Package lockdrill compares the lock machine with its model on drawn logs, without a cluster.
+//
+// The logs of a simulated cluster hold what clients and leaders propose. A drill adds what they seldom or never do:
+// commands at and beyond each limit, reused numbers, times that are exactly equal, full sessions, and enough locks for
+// deep trees. It also asks every query, restores snapshots and damages bytes. The tests of lockfsm run drills with
+// rapid, which shrinks a failure, and the simulator runs one after each run that has all oracles.
+package lockdrill
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+)
+
+// Source makes the random choices of a drill.
+type Source interface {
+	// Below draws from 0 to n-1.
+	Below(n int) int
+}
+
+// Reached counts the statuses with which commands were answered.
+type Reached map[lockfsm.Status]int
+
+// drill applies one log to the machine, to a replica that is restored from a snapshot now and then, and to the model.
+type drill struct {
+	Source
+	*lockmodel.Model
+	machine, replica *lockfsm.Machine
+	settings         lockfsm.Settings
+	applied          lockfsm.Applied
+	command          lockfsm.Command // of the last entry
+	workload         workload
+	frozen           frozen
+	reached          Reached
+}
+
+// difference is the panic that ends a drill.
+type difference struct{ error }
+
+// Run runs one drill, adds to reached, and returns the first difference between the machine and its specification.
+func Run(source Source, reached Reached) (err error) {
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case difference:
+			err = cause.error
+		default:
+			panic(cause)
+		}
+	}()
+	d := &drill{Source: source, reached: reached}
+	d.workload = d.drawWorkload()
+	d.begin(0)
+	for d.workload.left > 0 {
+		d.step()
+	}
+	d.compareQueries()
+	d.restore()
+	d.endSessions()
+	if d.oneIn(10) {
+		d.fillQueue()
+	}
+	return nil
+}
+
+// begin starts a cluster, in any version. A recovered one has an epoch.
+func (d *drill) begin(epoch lockfsm.Epoch) {
+	version := pick(d, lockfsm.Newest, lockfsm.Newest, lockfsm.Oldest, d.anyVersion(lockfsm.Newest))
+	d.settings = lockfsm.Settings{}
+	if version >= lockfsm.SettingsVersion {
+		d.settings = lockfsm.Settings{Step: pick(d, 0, 1, 1, 2, 3, 128), GrantsFrom: pick(d, 0, time.Second)}
+	}
+	d.machine, d.replica = lockfsm.NewIn(epoch), lockfsm.NewIn(epoch)
+	d.Model, d.frozen, d.workload.sent = lockmodel.New(epoch, lockfsm.Oldest, d.settings, nil), frozen{}, nil
+	d.apply(0, lockfsm.Upgrade{To: version})
+	d.machine.Configure(d.settings)
+	d.replica.Configure(d.settings)
+	d.compareQueries()
+	d.apply(d.settings.GrantsFrom, nil)
+}
+
+func (d *drill) step() {
+	d.apply(d.drawPause(), d.drawCommand())
+	// The other checks read the whole state, so a large one gets fewer of them.
+	switch d.Below(10 + (len(d.Holders)+len(d.Queue)+d.machine.Counts().Requests)/2) {
+	case 0:
+		d.restore()
+	case 1:
+		d.freeze()
+	case 2, 3, 4:
+		d.compareQueries()
+	case 5:
+		d.checkDamagedCommand()
+	case 6:
+		if d.oneIn(40) {
+			d.recoverCluster()
+		}
+	}
+}
+
+// apply executes a command, or an entry without one, a pause after the last entry.
+func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
+	index, at, growth := d.Revision+pick[uint64](d, 1, 1, 2), d.Time+pause, d.expectGrowth(command)
+	var other lockfsm.Applied
+	if d.command = command; command == nil {
+		d.machine.Advance(index, at, &d.applied)
+		d.replica.Advance(index, at, &other)
+	} else {
+		data := d.encode(command)
+		d.must("Apply", d.machine.Apply(index, at, data, &d.applied))
+		d.must("Apply at the replica", d.replica.Apply(index, at, data, &other))
+	}
+	expected := d.Apply(index, at, command)
+	if !sameEffects(&d.applied, &expected) || !sameEffects(&other, &expected) {
+		d.fail("the machine reports %+v and its replica %+v, and both should report %+v", d.applied, other, expected)
+	}
+	if d.machine.Digest() != d.replica.Digest() {
+		d.fail("the replica has another digest")
+	}
+	d.checkGrowth(growth)
+	d.reached[expected.Result.Status]++
+	for _, settled := range expected.Settled {
+		d.reached[settled.Result.Status]++
+	}
+}
+
+func sameEffects(a, b *lockfsm.Applied) bool {
+	return a.Result == b.Result && slices.Equal(a.Renewals, b.Renewals) && slices.Equal(a.Settled, b.Settled) && slices.Equal(a.Ended, b.Ended)
+}
+
+// recoverCluster replaces the cluster by a recovered one, whose tokens and indexes lie in the next generation.
+func (d *drill) recoverCluster() {
+	const generation, firstNumbers = 1 << 53, 1 << 52
+	random := uint64(d.Below(1<<30))<<34 | uint64(d.Below(1<<30))
+	epoch, err := lockfsm.NextEpoch(d.Last, random)
+	d.must("NextEpoch", err)
+	d.same("the next epoch", uint64(epoch), (uint64(d.Last)/generation+1)*generation+random%firstNumbers)
+	d.begin(epoch)
+}
+
+// endSessions closes every session and lets every minimum time pass. Nothing may be left then.
+func (d *drill) endSessions() {
+	for _, c := range d.workload.clients {
+		d.apply(0, lockfsm.Close{Session: c.session})
+	}
+	for _, due := range d.Due(d.Time + lockfsm.MaxTTL) {
+		d.apply(0, lockfsm.Close{Session: due.Session})
+	}
+	for d.IsClearing() || len(d.Holders) > 0 {
+		d.apply(lockfsm.MaxTTL, lockfsm.Clock{})
+	}
+	d.compareQueries()
+	d.same("the size of an empty state", d.machine.Bytes(), int64(0))
+}
+
+func (d *drill) fail(format string, arguments ...any) {
+	entry := fmt.Sprintf("after entry %d of version %d, %.200s", d.Revision, d.Version, fmt.Sprintf("%T%+v", d.command, d.command))
+	panic(difference{fmt.Errorf("%s: %s", entry, fmt.Sprintf(format, arguments...))})
+}
+
+func (d *drill) must(what string, err error) {
+	if err != nil {
+		d.fail("%s fails: %v", what, err)
+	}
+}
+
+// same fails unless the machine has returned the expected value.
+func (d *drill) same(what string, got, expected any) {
+	if !reflect.DeepEqual(got, expected) {
+		d.fail("%s is %+v, and should be %+v", what, got, expected)
+	}
+}
+
+func (d *drill) oneIn(n int) bool { return d.Below(n) == n-1 }
+
+func (d *drill) anyVersion(latest lockfsm.Version) lockfsm.Version {
+	return lockfsm.Oldest + lockfsm.Version(d.Below(int(latest-lockfsm.Oldest)+1))
+}
+
+func pick[T any](source Source, values ...T) T { return values[source.Below(len(values))] }

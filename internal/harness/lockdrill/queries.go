@@ -1,0 +1,78 @@
+package lockdrill
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// compareQueries asks the machine and the model each kind of query.
+func (d *drill) compareQueries() {
+	m, limit := d.machine, d.Below(5)
+	d.must("Check", m.Check())
+	d.same("the position", []any{m.Revision(), m.Time(), m.Last(), m.Version(), m.Settings()}, []any{d.Revision, d.Time, d.Last, d.Version, d.settings})
+	d.same("Counts", m.Counts(), d.Counts())
+	d.same("Unnumbered", m.Unnumbered(nil), d.Unnumbered())
+	for range 3 {
+		d.compareLock(d.drawName(), limit)
+	}
+	prefix, after := pick(d, "", "a", "a/", "b", "zz"), pick(d, "", d.drawName())
+	d.same("Locks", both(m.Locks(prefix, after, limit)), both(d.LockViews(prefix, after, limit)))
+	d.compareSessions(limit)
+	d.compareDeadlines(limit)
+	d.compareAnswers()
+}
+
+func (d *drill) compareLock(name string, limit int) {
+	m, after := d.machine, pick(d, 0, lockfsm.Place(d.recentIndex()))
+	d.same("Lock", m.Lock(name), d.LockView(name))
+	d.same("Current", m.Current(name), d.Current(name))
+	d.same("Waiters", m.Waiters(name, after, limit), d.WaiterViews(name, after, limit))
+}
+
+func (d *drill) compareSessions(limit int) {
+	m, id := d.machine, d.drawSession()
+	views, more := d.SessionViews(id, limit)
+	d.same("Sessions", both(m.Sessions(id, limit)), both(views, more))
+	for _, view := range views {
+		d.same("Session", both(m.Session(view.Session)), both(view, true))
+	}
+	_, found := m.Session(id)
+	d.same("whether a session lives and whether it is ending", both(found, m.Ending(id)), both(d.Sessions[id] != nil, d.Clears(id)))
+}
+
+func (d *drill) compareDeadlines(limit int) {
+	m, horizon := d.machine, d.Time+time.Duration(d.Below(5))*time.Second
+	due := d.Due(horizon)
+	d.same("Due", m.Due([]lockfsm.Expiry{}, horizon, limit), append([]lockfsm.Expiry{}, due[:min(limit, len(due))]...))
+	next := both(time.Duration(0), false)
+	if all := d.Due(d.Time + lockfsm.MaxTTL); len(all) > 0 {
+		next = both(all[0].Deadline, true)
+	}
+	d.same("NextExpiry", both(m.NextExpiry()), next)
+	switch next = both(d.NextEnd()); {
+	case d.IsClearing():
+		next = both(d.Time, true)
+	case d.Time < d.settings.GrantsFrom:
+		next = both(d.settings.GrantsFrom, true)
+	}
+	d.same("NextEnd", both(m.NextEnd()), next)
+}
+
+// compareAnswers asks what has become of the latest Acquires, as a server does before it proposes a repetition.
+func (d *drill) compareAnswers() {
+	sent := d.workload.sent
+	for _, command := range sent[max(0, len(sent)-8):] {
+		acquire, is := command.(lockfsm.Acquire)
+		if !is || d.Clears(acquire.Session) { // it is not specified which of that session's answers are deleted first
+			continue
+		}
+		answer, stored := d.Answer(acquire)
+		d.same("Answer", both(d.machine.Answer(acquire)), both(answer, stored))
+		if asker := pick(d, acquire.Session, d.drawSession()); asker != 0 {
+			d.same("FindAcquire", both(d.machine.FindAcquire(acquire.Name, answer.Place, asker)), both(d.FindAcquire(acquire.Name, answer.Place, asker)))
+		}
+	}
+}
+
+func both(a, b any) [2]any { return [2]any{a, b} }

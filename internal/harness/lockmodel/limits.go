@@ -1,0 +1,75 @@
+package lockmodel
+
+import (
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"lockd/lockfsm"
+)
+
+// validate returns the refusal of a command that is invalid in every state.
+func validate(command lockfsm.Command) (refusal answer, invalid bool) {
+	check := func(valid bool, otherwise lockfsm.Status) {
+		if !valid && !invalid {
+			refusal.result.Status, invalid = otherwise, true
+		}
+	}
+	switch c := command.(type) {
+	case lockfsm.Open:
+		check(within(c.TTL, lockfsm.MinTTL, lockfsm.MaxTTL), lockfsm.InvalidTTL)
+		check(isText(c.Owner, 0, lockfsm.MaxOwner), lockfsm.InvalidOwner)
+	case lockfsm.Acquire:
+		refusal = answerWith(0, c.Session, c.Name)
+		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
+		check(len(c.Value) <= lockfsm.MaxValue, lockfsm.InvalidValue)
+		check(c.Wait == lockfsm.Forever || within(c.Wait, 0, lockfsm.MaxWait), lockfsm.InvalidWait)
+		check(within(c.AtLeast, 0, lockfsm.MaxTTL), lockfsm.InvalidAtLeast)
+	case lockfsm.Release:
+		refusal = answerWith(0, c.Session, c.Name)
+		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
+		check(c.Token != 0, lockfsm.ZeroToken)
+	case lockfsm.Cancel:
+		refusal = answerWith(0, c.Session, "")
+		check(c.Target != 0 && c.Target != c.Sequence, lockfsm.WrongName)
+	case lockfsm.Withdraw:
+		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
+	}
+	return refusal, invalid
+}
+
+func within[N int | time.Duration](n, least, most N) bool { return least <= n && n <= most }
+
+func isText(text string, shortest, longest int) bool {
+	return within(len(text), shortest, longest) && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// hoardedAnswers is the number of stored answers from which a session's idle releases and cancels need memory.
+const hoardedAnswers = 64
+
+// NeedsMemory reports whether a server may refuse a command when memory is short. Machine.Growth must be zero for all
+// other commands.
+func (m *Model) NeedsMemory(command lockfsm.Command) bool {
+	switch c := command.(type) {
+	case lockfsm.Open:
+		return c.Nonce == 0 || m.nonces[c.Nonce] == 0
+	case lockfsm.Acquire:
+		s := m.Sessions[c.Session]
+		if s == nil && uint64(c.Session) <= m.Revision {
+			return false
+		}
+		acknowledged := c.Sequence <= c.Acknowledged || s != nil && c.Sequence <= s.acknowledged
+		return c.Sequence == 0 || !acknowledged && !m.stores(c.Session, c.Sequence)
+	case lockfsm.Release:
+		return m.hoards(c.Request) && c.Sequence != 0 && c.Token != m.Current(c.Name)
+	case lockfsm.Cancel:
+		return m.hoards(c.Request) && !m.stores(c.Session, c.Target)
+	}
+	return false
+}
+
+func (m *Model) hoards(r lockfsm.Request) bool {
+	s := m.Sessions[r.Session]
+	return s != nil && s.stored >= hoardedAnswers && r.Acknowledged <= s.acknowledged && !m.stores(r.Session, r.Sequence)
+}
