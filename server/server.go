@@ -199,6 +199,7 @@ func (s *Server) Drain(out *Output) {
 	s.endHoldWaits()
 	s.noteHandover()
 	s.noteChange()
+	s.calls.check()
 	s.followsUp = s.renewals.entryPending || len(s.withdrawals) > refused
 	out.Record = s.output.Record
 	out.Send = s.output.Send

@@ -66,6 +66,14 @@ func newTable() table {
 // size is the number of calls in flight.
 func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.closing) }
 
+// check panics if a counter contradicts the calls. A wrong one would refuse calls for ever, or admit too many.
+func (t *table) check() {
+	counted := len(t.waiting) <= t.blocking && t.blocking <= len(t.placeOf) && 0 <= t.pages && t.pages <= len(t.reading)
+	if !counted || t.bytes < 0 || t.growth < int64(t.bytes) || len(t.proposed) == 0 && t.growth != 0 {
+		panic("server: the counters of the calls in flight are wrong")
+	}
+}
+
 // addProposal files calls under the entry that they wait for.
 func (t *table) addProposal(p proposal) {
 	t.proposed = append(t.proposed, p)

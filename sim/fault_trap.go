@@ -28,6 +28,7 @@ const (
 	membershipJoint
 	jointCommitted
 	repairingLog
+	clearingSession
 	windows
 )
 
@@ -42,6 +43,7 @@ var windowNames = [windows]string{
 	membershipJoint:       "its membership is joint",
 	jointCommitted:        "it knows that its joint membership is committed",
 	repairingLog:          "its log is being repaired",
+	clearingSession:       "it leads, and a session ends in steps",
 }
 
 // Passing implements cluster.Service.
@@ -63,6 +65,7 @@ func (m *member) watchForTraps() {
 		membershipJoint:       s.Membership.Joint(),
 		jointCommitted:        s.Membership.Joint() && s.Since <= s.Commit,
 		repairingLog:          s.Hole.First != 0 && s.Leader != 0,
+		clearingSession:       s.Role == raft.Leader && m.world.judge.model.IsClearing(),
 	}
 	for entered := range windows {
 		if inside[entered] && !m.inside[entered] {

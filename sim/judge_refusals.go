@@ -207,3 +207,22 @@ func (j *judge) checkUnsettled(m *member) {
 		j.fail(Bounded, "server %d has proposed %d bytes that are not committed or not durable, and may have %d", m.id, bytes, most)
 	}
 }
+
+// checkRoomForRenewals checks that a leader keeps requests for sessions and locks out of its log while enough of them
+// are in flight, because a renewal can't overtake them there.
+func (j *judge) checkRoomForRenewals(m *member) {
+	const backlogDivisor = 64
+	if m.serving.leader != m.id {
+		return
+	}
+	ahead, most := 0, j.world.knobs.uncommittedBytes/backlogDivisor
+	for _, e := range m.server.Node().Entries(max(m.serving.firstEntry, raft.Index(m.server.Machine().Revision())) + 1) {
+		switch command, _ := lockfsm.Decode(e.Data); command.(type) {
+		case lockfsm.Open, lockfsm.Acquire:
+			if ahead > most {
+				j.fail(Bounded, "server %d proposes a %T behind %d bytes of such requests, and should hold it back after %d", m.id, command, ahead, most)
+			}
+			ahead += entryBytes + len(e.Data)
+		}
+	}
+}

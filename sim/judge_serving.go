@@ -41,6 +41,7 @@ type serving struct {
 	revision  uint64     // of its machine at the last drain
 	counted   counters
 	handovers handovers
+	led       bool // at the last drain that was scrutinized
 	timedOut  bool // its last input was a Timeout
 }
 
@@ -176,12 +177,15 @@ func (j *judge) scrutinizeServer(m *member) {
 	if m.drains++; m.drains%16 == 0 {
 		j.checkBehind(m)
 	}
-	if m.drains%uint64(1+len(m.calls)/16+len(j.model.Sessions)/16) != 0 || m.Deadline() <= m.Now() {
+	deposed := m.serving.led && m.serving.leader != m.id
+	m.serving.led = m.serving.leader == m.id
+	if !deposed && m.drains%uint64(1+len(m.calls)/16+len(j.model.Sessions)/16) != 0 || m.Deadline() <= m.Now() {
 		return
 	}
 	j.checkCallsWait(m)
 	j.checkCallLimits(m)
 	j.checkUnsettled(m)
+	j.checkRoomForRenewals(m)
 	if m.serving.idle && m.server.Machine().Revision() == j.model.Revision && m.Status().Transfer == 0 && m.isCalmFor(2*j.world.knobs.heartbeat) {
 		j.checkNothingOverdue(m)
 		j.checkOrphans(m)

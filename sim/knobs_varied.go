@@ -86,9 +86,10 @@ func (k *knobs) drawLaterFaults(d draw.Draws) {
 	}
 	k.Chance[schedule.Trap], k.Chance[schedule.Garble] = draw.Pick(d, 100_000, 300_000), draw.Pick(d, 10_000, 50_000)
 	k.Enabled[schedule.FileError], k.every[schedule.FileError] = k.Enabled[schedule.WriteError], k.every[schedule.WriteError]
-	for armed := range windows {
+	for armed := range clearingSession {
 		k.traps[armed] = d.Chance(draw.Million / 3)
 	}
+	k.traps[clearingSession] = !k.traps[campaigning] // one more draw would change the runs of kept schedules
 }
 
 // quietFaults are those of which a quiet run has one at a time. The first ones hit a single member.

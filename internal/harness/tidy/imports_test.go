@@ -62,7 +62,7 @@ var allowedImports = map[string][]string{
 	"lockd/sim/internal/forgery":  {"lockd/raft", "lockd/sim/draw"},
 	"lockd/sim/internal/bare": {"lockd/raft", "lockd/schedule", "lockd/sim/draw", "lockd/sim/internal/environment",
 		"lockd/sim/internal/consensus", "lockd/sim/internal/conduct", "lockd/sim/internal/protocol", "lockd/sim/internal/forgery"},
-	"lockd/sim/internal/contract": {"lockd/client/session", "lockd/lockfsm"},
+	"lockd/sim/internal/contract": {"lockd/sim/draw", "lockd/client/session", "lockd/lockfsm"},
 	"lockd/sim/coroutine":         {},
 	"lockd/sim/internal/drill":    {"lockd/raft", "lockd/wal", "lockd/sim/disk", "lockd/sim/draw"},
 	"lockd/sim/objectstore": {"lockd/sim", "lockd/sim/agenda", "lockd/sim/coroutine", "lockd/sim/draw", "lockd/schedule", "lockd/fence", "lockd/fence/objectfence",

@@ -107,8 +107,12 @@ func (d *drill) drawSnapshot(at raft.Position) *raft.Snapshot {
 
 func (d *drill) append(r *raft.Record) {
 	d.attempted = promises{max(d.promised.lease, r.Lease), r.RolledBack}
+	identity := d.disk.Number(identityFile)
 	if !d.insist("Append", func() error { return d.log.Append(*r) }) {
 		return
+	}
+	if d.attempted == d.promised && d.disk.Number(identityFile) != identity {
+		violated("Append writes the identity again, though the record promises nothing new")
 	}
 	d.states, d.promised = append(d.states, d.latest().after(r)), d.attempted
 	d.sequence++

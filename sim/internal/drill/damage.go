@@ -226,6 +226,9 @@ func (d *drill) removeSegments(l *loss) {
 	l.lose(func(r *written) bool { return slices.Contains(gone, r.segment) })
 }
 
+// Where a snapshot's file has the length of its head, and the head.
+const headLengthOffset, headOffset = 12, 16
+
 // damageSnapshots damages the newest snapshot, or several. A missing one shows only by the entries after it.
 func (d *drill) damageSnapshots(l *loss) {
 	indexes := d.snapshotIndexes()
@@ -236,7 +239,6 @@ func (d *drill) damageSnapshots(l *loss) {
 			d.remove(name)
 			d.calls = append(d.calls, "removal of "+name)
 		} else {
-			const headLengthOffset, headOffset = 12, 16
 			head := int64(headOffset + word(d.read(name), headLengthOffset))
 			l.file, l.headIntact = name, d.damageSnapshot(name) >= head && left == 0
 			d.scar("damage of", name)
@@ -293,6 +295,8 @@ func (l *loss) noteDoubts() {
 func (d *drill) checkReport(l *loss, found *wal.Recovered) {
 	report := found.Damaged
 	switch {
+	case l.file == "" && l.snapshotLost && report != nil:
+		d.checkMissingSnapshot(l, report)
 	case l.file == "" && (report != nil || stateOf(&found.Stored).damage == nil || d.latest().damage != nil):
 	case report == nil:
 		violated("Open reports nothing, and returns %v", stateOf(&found.Stored))
@@ -307,6 +311,15 @@ func (d *drill) checkReport(l *loss, found *wal.Recovered) {
 		}
 	default:
 		l.checkRange(report)
+	}
+}
+
+// checkMissingSnapshot checks that a report names a snapshot which the log needs, and the entries that it covers. If no
+// snapshot is left, that is not known.
+func (d *drill) checkMissingSnapshot(l *loss, report *wal.DamageError) {
+	named := report.First == 1 && l.snapshot < report.Last && report.Last <= d.newest || l.snapshot == 0 && report.Last == 0
+	if !named || report.File != snapshotName(max(report.Last, 1)) || report.Reason == "" {
+		violated("Open reports that %v, and the snapshots after entry %d are missing", report, l.snapshot)
 	}
 }
 

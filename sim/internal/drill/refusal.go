@@ -21,6 +21,10 @@ func (d *drill) checkRefusal() {
 		d.forgeSuccession()
 		return
 	}
+	if d.oneIn(8) {
+		d.forgeSnapshot()
+		return
+	}
 	d.stop()
 	switch d.Below(11) {
 	case 0:
@@ -67,7 +71,7 @@ func (d *drill) refusesSalvage(want error, damaged string) {
 
 func checkError(call string, err, want error, damaged string) {
 	damage, isDamage := errors.AsType[*wal.DamageError](err)
-	if want != nil && !errors.Is(err, want) || damaged != "" && (!isDamage || damage.File != damaged) {
+	if err == nil || want != nil && !errors.Is(err, want) || damaged != "" && (!isDamage || damage.File != damaged) {
 		violated("%s returns %v, and not the error %v or damage of the file %q", call, err, want, damaged)
 	}
 }
@@ -151,6 +155,24 @@ func (d *drill) forgeSuccession() {
 		d.forge(last.place, func(sector []byte) { binary.LittleEndian.PutUint64(sector[bodyOffset:], uint64(r.Term-1)) })
 	}
 	d.refuses(nil, segmentName(last.segment))
+}
+
+// forgeSnapshot leaves an intact snapshot whose membership makes no sense. Open must not take that for damage and
+// replace it, because its state is not lost.
+func (d *drill) forgeSnapshot() {
+	snapshot := d.drawSnapshot(raft.Position{Index: d.latest().last() + 1, Term: 1})
+	snapshot.Membership = raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 2}}}
+	d.watch.faulty = false
+	must(d.log.SaveSnapshot(*snapshot))
+	d.stop()
+	const checkOffset, memberSize = 8, 16
+	name := snapshotName(snapshot.Index)
+	content := d.read(name)
+	end := headOffset + word(content, headLengthOffset)
+	content[end-memberSize] = 1 // the second member gets the ID of the first
+	binary.LittleEndian.PutUint32(content[checkOffset:], crc32.Checksum(content[headLengthOffset:end], castagnoli))
+	d.replace(name, content)
+	d.refuses(nil, "")
 }
 
 // retire salvages a directory, and checks that it is refused once it has a successor.

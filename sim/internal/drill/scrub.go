@@ -44,7 +44,7 @@ func (d *drill) rotAtRest() {
 	reports := append(d.pass(), d.pass()...)
 	d.watch.unreadable = ""
 	if len(reports) != 1 || reports[0].File != want.File || reports[0].Offset > want.Offset || reports[0].Offset < 0 || reports[0].Last != want.Last || reports[0].Reason == "" ||
-		reports[0].First > max(want.Last, 1) || want.First != 0 && reports[0].Offset != want.Offset {
+		reports[0].First > max(want.Last, 1) || reports[0].First == 0 && want.Last > 0 || want.First != 0 && reports[0].Offset != want.Offset {
 		violated("two passes of a scrub report %v, and the damage is at byte %d of %s, up to entry %d", reports, want.Offset, want.File, want.Last)
 	}
 	if d.log.Cure() != cure {
