@@ -59,7 +59,10 @@ func (c *Checker) checkOutput(out *raft.Output) {
 // checkSent strikes a message off the expected ones. Their order is free.
 func (c *Checker) checkSent(sent raft.Envelope) {
 	switch sent.Message.(type) {
-	case *raft.Ping, *raft.Pong:
+	case *raft.Ping, *raft.Pong: // package conduct checks when they are sent, and what they report
+		if term := termOf(sent.Message); term != c.Term {
+			c.fail("measures server %d in term %d, and is in term %d", sent.To, term, c.Term)
+		}
 		return
 	}
 	e := &c.expected

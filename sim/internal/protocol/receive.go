@@ -15,7 +15,7 @@ func (c *Checker) receive(from raft.Member, message raft.Message) {
 	if c.receiveInAnyTerm(from, message) || !c.heeds(from, message) {
 		return
 	}
-	term := raft.Term(reflect.ValueOf(message).Elem().Field(0).Uint()) // every message begins with it
+	term := termOf(message)
 	if term > c.Term {
 		c.stepDown(term)
 	}
@@ -27,6 +27,11 @@ func (c *Checker) receive(from raft.Member, message raft.Message) {
 	default:
 		c.receiveCurrent(from.ID, message)
 	}
+}
+
+// termOf returns the first field of a message.
+func termOf(message raft.Message) raft.Term {
+	return raft.Term(reflect.ValueOf(message).Elem().Field(0).Uint())
 }
 
 // receiveInAnyTerm handles the messages whose term does not matter, and reports whether this is one.
