@@ -29,7 +29,7 @@ func (s *Server) mustWaitItsTurn(request Request) bool {
 	case lockfsm.Command:
 		return addsToState(r) && !s.crowdsOut(r)
 	case Hold:
-		return s.proposesAcquire(r) && !s.crowdsOut(r.acquire())
+		return (r.Ticket == 0 || s.proposesAcquire(r)) && !s.crowdsOut(r.acquire())
 	}
 	return false
 }

@@ -185,6 +185,7 @@ func TestARenewalOvertakesLargeRequests(t *testing.T) {
 		large = append(large, c.send(leader, request))
 	}
 	renewal, hold := c.send(leader, renew(ann)), c.send(leader, Hold{Name: "new"})
+	withToken := c.send(leader, Hold{Name: "new", Token: 1})
 	leader.inbox = append(leader.inbox, Hangup{large[20]})
 	c.until(func() bool { return c.answers[renewal] != nil })
 	require.NotContains(t, c.answers, large[10])
@@ -195,6 +196,7 @@ func TestARenewalOvertakesLargeRequests(t *testing.T) {
 	c.until(func() bool { return c.answers[large[99]] != nil })
 	require.Equal(t, NotLeader, c.answers[large[99]].(Refusal).Reason)
 	require.Equal(t, NotLeader, c.answers[hold].(Refusal).Reason, "a new Hold waits its turn, too")
+	require.Equal(t, NotLeader, c.answers[withToken].(Refusal).Reason, "also if it names a token")
 	require.Zero(t, leader.server.inFlight())
 }
 

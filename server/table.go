@@ -67,6 +67,7 @@ func newTable() table {
 func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.closing) }
 
 // check panics if a counter contradicts the calls. A wrong one would refuse calls for ever, or admit too many.
+// An entry's growth is more than its size in the log.
 func (t *table) check() {
 	counted := len(t.waiting) <= t.blocking && t.blocking <= len(t.placeOf) && 0 <= t.pages && t.pages <= len(t.reading)
 	if !counted || t.bytes < 0 || t.growth < int64(t.bytes) || len(t.proposed) == 0 && t.growth != 0 {

@@ -23,6 +23,7 @@ func (j *judge) Proposed(at consensus.Member, e *raft.Entry) {
 	if _, known := j.proposals[id]; !known {
 		j.proposals[id] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.world.Now()}
 		j.checkTimeEntry(m, e)
+		j.checkEntryNeeded(m, e)
 		if j.world.orchestrator != nil && e.Kind == raft.KindMembers {
 			j.checkReplacement(m, e)
 			j.world.nemesis.onMembershipProposed(m)

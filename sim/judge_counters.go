@@ -20,7 +20,10 @@ type counters struct {
 // checkCounters compares the statistics behind a member's metrics with what the judge has seen.
 func (j *judge) checkCounters(m *member) {
 	c, got := &m.serving.counted, m.server.Statistics()
-	if got.Calls != c.Calls || got.Refused != c.Refused || got.Terms != c.Terms || got.Elected != c.Elected {
+	if m.output.Snapshot != nil {
+		c.Snapshots++ // one that still waits for its records counts as well
+	}
+	if got.Calls != c.Calls || got.Snapshots < c.Snapshots || got.Refused != c.Refused || got.Terms != c.Terms || got.Elected != c.Elected {
 		j.fail(Status, "server %d has counted %+v, and should have %+v", m.id, got, c.Statistics)
 	}
 	from, to := raft.Index(m.serving.revision), raft.Index(m.server.Machine().Revision())

@@ -122,28 +122,6 @@ func (j *judge) checkNothingOverdue(m *member) {
 // clockInterval is how often an idle leader writes the time into the log while sessions live.
 const clockInterval = second
 
-// checkTimeEntry checks an entry that a leader which was idle has proposed by itself: something was due. An idle
-// cluster without sessions writes nothing.
-func (j *judge) checkTimeEntry(m *member, e *raft.Entry) {
-	follows := uint64(e.Index) == m.serving.revision+1 && m.serving.revision == j.model.Revision
-	if !m.serving.idle || !follows || e.Kind != raft.KindCommand || !m.isCalmFor(2*clockInterval) {
-		return
-	}
-	command, _ := lockfsm.Decode(e.Data)
-	needed := true
-	switch command.(type) {
-	case lockfsm.Expire:
-		needed = len(j.model.Due(e.Time)) > 0
-	case lockfsm.Clock:
-		end, ends := j.model.NextEnd()
-		needed = ends && end <= e.Time || j.model.IsClearing() || j.model.Time < j.world.formerLease ||
-			(ends || len(j.model.Sessions) > 0) && e.Time >= j.model.Time+clockInterval-j.world.knobs.heartbeat || m.Status().Since+1 == e.Index
-	}
-	if !needed {
-		j.fail(Reason, "server %d proposes a %T at %v, and nothing is due; the last entry is of %v", m.id, command, e.Time, j.model.Time)
-	}
-}
-
 // checkAnswerTime checks in true time how long a call has taken that did not have to wait for a lock.
 func (j *judge) checkAnswerTime(m *member, c *call, answer server.Answer) {
 	w, traits := j.world, c.traits

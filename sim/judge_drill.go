@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"fmt"
+	"runtime/debug"
+
 	"lockd/internal/harness/lockdrill"
 	"lockd/sim/draw"
 	"lockd/sim/internal/codec"
@@ -16,16 +19,30 @@ func (j *judge) runDrills() {
 	if !j.world.knobs.Scrutiny {
 		return
 	}
+	j.drill("the lock machine", Protocol, 1, func(d draw.Draws) error { return lockdrill.Run(d, &lockdrill.Reached{}) })
+	j.drill("a session", Protocol, sessionDrills, contract.Drill)
+	j.drill("the encodings", Encoding, 1, codec.Drill)
+}
+
+func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws) error) {
 	config := &j.world.config
-	if err := lockdrill.Run(draw.New(config.Seed, "lock drill "+config.Profile), lockdrill.Reached{}); err != nil {
-		j.fail(Protocol, "in a drill of the lock machine, %v", err)
-	}
-	for i := range sessionDrills {
-		if err := contract.Drill(draw.New(config.Seed, "session drill "+config.Profile, i)); err != nil {
-			j.fail(Protocol, "in a drill of a session, %v", err)
+	for i := range times {
+		failed, err := catchAssertion(oracle, func() error { return run(draw.New(config.Seed, what+" in "+config.Profile, i)) })
+		if err != nil && config.hears(oracle) {
+			fail(failed, "in a drill of %s, %v", what, err)
 		}
 	}
-	if err := codec.Drill(draw.New(config.Seed, "codec drill "+config.Profile)); err != nil {
-		j.fail(Encoding, "in a drill of the encodings, %v", err)
-	}
+}
+
+// catchAssertion returns the error of a function with its oracle, or a panic of the product with the oracle Assertion.
+func catchAssertion(oracle Oracle, run func() error) (failed Oracle, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			if !panicsInProduct(fmt.Sprint(cause), string(debug.Stack())) {
+				panic(cause)
+			}
+			failed, err = Assertion, fmt.Errorf("%v", cause)
+		}
+	}()
+	return oracle, run()
 }

@@ -217,7 +217,7 @@ func (j *judge) checkRoomForRenewals(m *member) {
 	}
 	ahead, most := 0, j.world.knobs.uncommittedBytes/backlogDivisor
 	for _, e := range m.server.Node().Entries(max(m.serving.firstEntry, raft.Index(m.server.Machine().Revision())) + 1) {
-		switch command, _ := lockfsm.Decode(e.Data); command.(type) {
+		switch command := commandIn(&e); command.(type) {
 		case lockfsm.Open, lockfsm.Acquire:
 			if ahead > most {
 				j.fail(Bounded, "server %d proposes a %T behind %d bytes of such requests, and should hold it back after %d", m.id, command, ahead, most)

@@ -41,7 +41,7 @@ type serving struct {
 	revision  uint64     // of its machine at the last drain
 	counted   counters
 	handovers handovers
-	led       bool // at the last drain that was scrutinized
+	led       bool // since its calls were last checked
 	timedOut  bool // its last input was a Timeout
 }
 
@@ -177,11 +177,13 @@ func (j *judge) scrutinizeServer(m *member) {
 	if m.drains++; m.drains%16 == 0 {
 		j.checkBehind(m)
 	}
-	deposed := m.serving.led && m.serving.leader != m.id
-	m.serving.led = m.serving.leader == m.id
-	if !deposed && m.drains%uint64(1+len(m.calls)/16+len(j.model.Sessions)/16) != 0 || m.Deadline() <= m.Now() {
+	leads := m.serving.leader == m.id
+	m.serving.led = m.serving.led || leads
+	due := m.serving.led && !leads || m.drains%uint64(1+len(m.calls)/16+len(j.model.Sessions)/16) == 0
+	if !due || m.Deadline() <= m.Now() {
 		return
 	}
+	m.serving.led = leads
 	j.checkCallsWait(m)
 	j.checkCallLimits(m)
 	j.checkUnsettled(m)

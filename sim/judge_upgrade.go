@@ -46,10 +46,7 @@ func (j *judge) checkUpgradeProposed(m *member) {
 }
 
 func upgradeIn(e *raft.Entry) (upgrade lockfsm.Upgrade, is bool) {
-	if e.Kind == raft.KindCommand {
-		command, _ := lockfsm.Decode(e.Data)
-		upgrade, is = command.(lockfsm.Upgrade)
-	}
+	upgrade, is = commandIn(e).(lockfsm.Upgrade)
 	return upgrade, is
 }
 

@@ -87,13 +87,16 @@ func (n *nemesis) attack(plan uint64) bool {
 		return false
 	}
 	s := n.takePlan(plan)
-	done := w.Now() >= n.quietUntil && attacks[s.Fault](n, n.aim(&s))
+	done := true // unless the attack says otherwise: an oracle may end the run while it strikes
+	defer func() {
+		if done {
+			w.CountInjected(s.Fault)
+			w.Record(s)
+		}
+	}()
+	done = w.Now() >= n.quietUntil && attacks[s.Fault](n, n.aim(&s))
 	if done && w.knobs.calmBetween != 0 && w.config.Schedule == nil {
 		n.quietUntil = w.Now() + time.Duration(s.Lasts) + w.knobs.calmBetween
-	}
-	if done {
-		w.CountInjected(s.Fault)
-		w.Record(s)
 	}
 	if w.config.Schedule == nil {
 		n.planNext(s.Fault, s.Number+1)

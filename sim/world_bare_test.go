@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -42,4 +43,20 @@ func TestBareNodesFollowAScheduleThatWasWrittenByHand(t *testing.T) {
 	})
 	require.Equal(t, Pass, report.Verdict, report.Message)
 	require.Subset(t, trace, []string{"split for 2s: s4>s5", "server 1 loses power for 10s"})
+}
+
+func TestAStrikeThatEndsARunIsInItsSchedule(t *testing.T) {
+	for _, profile := range []string{Raft, Swarm} {
+		report := Run(Config{
+			Seed: 3, Profile: profile, Members: 3, Clients: 1, Duration: 30 * time.Second, Record: true,
+			Tell: func(_ time.Duration, sentence string) {
+				if strings.HasPrefix(sentence, "server 1 loses power") {
+					fail(Protocol, "an oracle fires")
+				}
+			},
+			Schedule: &schedule.Schedule{Faults: []schedule.Strike{{Fault: schedule.PowerLoss, Number: 1, At: schedule.Duration(time.Second), Server: 1}}},
+		})
+		require.Equal(t, Protocol, report.Oracle)
+		require.Equal(t, schedule.PowerLoss, report.Strikes[len(report.Strikes)-1].Fault, profile)
+	}
 }

@@ -1,8 +1,8 @@
 // Package lockdrill compares the lock machine with its model on drawn logs, without a cluster.
 //
 // The logs of a simulated cluster hold what clients and leaders propose. A drill adds what they seldom or never do:
-// commands at and beyond each limit, reused numbers, times that are exactly equal, full sessions, and enough locks for
-// deep trees. It also asks every query, restores snapshots and damages bytes. The tests of lockfsm run drills with
+// invalid commands, reused numbers, times that are exactly equal, full sessions and queues, and enough locks for deep
+// trees. It also asks every query, restores snapshots and damages bytes. The tests of lockfsm run drills with
 // rapid, which shrinks a failure, and the simulator runs one after each run that has all oracles.
 package lockdrill
 
@@ -22,8 +22,11 @@ type Source interface {
 	Below(n int) int
 }
 
-// Reached counts the statuses with which commands were answered.
-type Reached map[lockfsm.Status]int
+// Reached counts what drills have come to.
+type Reached struct {
+	Statuses  [256]int // of the answers
+	KeptLocks int      // that were compared
+}
 
 // drill applies one log to the machine, to a replica that is restored from a snapshot now and then, and to the model.
 type drill struct {
@@ -35,14 +38,14 @@ type drill struct {
 	command          lockfsm.Command // of the last entry
 	workload         workload
 	frozen           frozen
-	reached          Reached
+	reached          *Reached
 }
 
 // difference is the panic that ends a drill.
 type difference struct{ error }
 
 // Run runs one drill, adds to reached, and returns the first difference between the machine and its specification.
-func Run(source Source, reached Reached) (err error) {
+func Run(source Source, reached *Reached) (err error) {
 	defer func() {
 		switch cause := recover().(type) {
 		case nil:
@@ -86,7 +89,11 @@ func (d *drill) begin(epoch lockfsm.Epoch) {
 func (d *drill) step() {
 	d.apply(d.drawPause(), d.drawCommand())
 	// The other checks read the whole state, so a large one gets fewer of them.
-	switch d.Below(10 + (len(d.Holders)+len(d.Queue)+d.machine.Counts().Requests)/2) {
+	records := len(d.Holders) + len(d.Queue) + d.machine.Counts().Requests
+	if records < 64 {
+		d.must("Check", d.machine.Check())
+	}
+	switch d.Below(10 + records/2) {
 	case 0:
 		d.restore()
 	case 1:
@@ -122,9 +129,9 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 		d.fail("the replica has another digest")
 	}
 	d.checkGrowth(growth)
-	d.reached[expected.Result.Status]++
+	d.reached.Statuses[expected.Result.Status]++
 	for _, settled := range expected.Settled {
-		d.reached[settled.Result.Status]++
+		d.reached.Statuses[settled.Result.Status]++
 	}
 }
 

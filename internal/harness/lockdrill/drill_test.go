@@ -11,19 +11,19 @@ import (
 
 // The two limits that are left out need hundreds of megabytes. The tests of lockfsm reach them.
 func TestDrillsReachEveryStatusButThoseOfTheLargestLimits(t *testing.T) {
-	reached := Reached{}
+	reached := &Reached{}
 	for seed := range uint64(100) {
 		require.NoError(t, Run(draw.New(seed, "test"), reached), "seed %d", seed)
 	}
 	for status := lockfsm.Busy; status <= lockfsm.InvalidAtLeast; status++ {
 		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks {
-			require.NotZero(t, reached[status], "status %d", status)
+			require.NotZero(t, reached.Statuses[status], "status %d", status)
 		}
 	}
 }
 
 func TestADifferenceNamesTheEntryAndBothValues(t *testing.T) {
-	d := &drill{Source: draw.New(1, "test"), reached: Reached{}}
+	d := &drill{Source: draw.New(1, "test"), reached: &Reached{}}
 	d.workload = d.drawWorkload()
 	d.begin(0)
 	d.Last++

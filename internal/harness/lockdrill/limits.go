@@ -49,5 +49,5 @@ func (d *drill) fillQueue() {
 	d.same("the answer at a full queue", d.applied.Result, refusal)
 	d.same("the length of a full queue", m.Lock(acquire.Name).Waiters, lockfsm.MaxWaiters)
 	d.must("Check", m.Check())
-	d.reached[refusal.Status]++
+	d.reached.Statuses[refusal.Status]++
 }

@@ -8,7 +8,7 @@ import (
 
 // compareQueries asks the machine and the model each kind of query.
 func (d *drill) compareQueries() {
-	m, limit := d.machine, d.Below(5)
+	m, limit := d.machine, pick(d, 0, 1, 2, 3, 4, 100)
 	d.must("Check", m.Check())
 	d.same("the position", []any{m.Revision(), m.Time(), m.Last(), m.Version(), m.Settings()}, []any{d.Revision, d.Time, d.Last, d.Version, d.settings})
 	d.same("Counts", m.Counts(), d.Counts())
@@ -26,6 +26,9 @@ func (d *drill) compareQueries() {
 func (d *drill) compareLock(name string, limit int) {
 	m, after := d.machine, pick(d, 0, lockfsm.Place(d.recentIndex()))
 	d.same("Lock", m.Lock(name), d.LockView(name))
+	if m.Lock(name).Kept {
+		d.reached.KeptLocks++
+	}
 	d.same("Current", m.Current(name), d.Current(name))
 	d.same("Waiters", m.Waiters(name, after, limit), d.WaiterViews(name, after, limit))
 }

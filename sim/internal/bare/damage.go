@@ -47,7 +47,7 @@ func (a *attack) damage() bool {
 	m.disk.freshDamage = true
 	m.world.Tell("server %d stops, and its disk is damaged", m.id)
 	if d.Chance(2 * draw.Million / 3) {
-		m.deafUntil = m.world.Now() + 3*m.ElectionTimeout() + a.lasts
+		m.deafUntil = min(m.world.Now()+3*m.ElectionTimeout()+a.lasts, m.world.faultsEnd)
 		m.world.Tell("server %d hears no leader for %v", m.id, m.deafUntil-m.world.Now())
 	}
 	return true

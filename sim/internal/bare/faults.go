@@ -48,11 +48,14 @@ func CheckStrike(s schedule.Strike) error {
 	switch {
 	case !slices.Contains(all, s.Fault):
 		return fmt.Errorf("the profile raft has no such fault, only %v", all)
-	case s.Client != 0 || strings.Contains(s.Place+strings.Join(s.Cut, ""), "c"):
+	case s.Client != 0 || namesClient(s.Place) || slices.ContainsFunc(s.Cut, namesClient):
 		return errors.New("the profile raft has no clients")
 	}
 	return nil
 }
+
+// namesClient reports whether a place, such as "s1" or "c2>s1", has a client at either end.
+func namesClient(place string) bool { return strings.Contains(place, "c") }
 
 // attack is one strike, with all that it does not name drawn.
 type attack struct {
@@ -118,11 +121,12 @@ func (w *World) aim(a *attack) bool {
 }
 
 func (w *World) strike(a *attack) {
+	// The strike fills in what it draws, and an oracle may end the run while it does.
+	defer func() { w.Record(a.Strike) }()
 	w.CountInjected(a.Fault)
 	if a.strike(a) {
 		w.CountObserved(a.Fault)
 	}
-	w.Record(a.Strike)
 }
 
 // tell adds a sentence about the attack's member and its duration to the trace, and returns true.

@@ -111,10 +111,14 @@ func (c codec[T]) check(d draw.Draws, what string, value T, valid []byte) error 
 	if got, err := c.decode(valid); err != nil || !Same(got, value) {
 		return fmt.Errorf("%s is decoded as %+v: %v", what, got, err)
 	}
+	_, err := c.decode(append(slices.Clone(valid), 0))
+	if malformed, is := errors.AsType[*wire.Malformed](err); err == nil || is && malformed.At != len(valid) {
+		return fmt.Errorf("%s has one byte too many, at offset %d, and the error is: %v", what, len(valid), err)
+	}
 	for range 8 {
 		damaged := append(slices.Clone(valid[:c.kept]), damage(d, valid[c.kept:])...)
 		got, err := c.decode(damaged)
-		if malformed, is := errors.AsType[*wire.Malformed](err); is && (malformed.What == "" || malformed.Why == "" || malformed.At > len(damaged)) {
+		if malformed, is := errors.AsType[*wire.Malformed](err); is && (malformed.What == "" || malformed.Why == "" || malformed.At < 0 || malformed.At > len(damaged)) {
 			return fmt.Errorf("the bytes %x are refused without saying what, where and why: %+v", damaged, *malformed)
 		}
 		if err == nil && !bytes.Equal(c.encode(got), damaged) {
@@ -125,8 +129,8 @@ func (c codec[T]) check(d draw.Draws, what string, value T, valid []byte) error 
 }
 
 func damage(d draw.Draws, valid []byte) []byte {
-	if len(valid) == 0 || d.Below(8) == 0 {
-		return append(slices.Clone(valid), 0)
+	if len(valid) == 0 {
+		return nil
 	}
 	changed, at := slices.Clone(valid), d.Below(len(valid))
 	if d.Below(4) == 0 {

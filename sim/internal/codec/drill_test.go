@@ -42,5 +42,5 @@ func TestAWrongCodecIsNoticed(t *testing.T) {
 	require.ErrorContains(t, check(func(c *codec[raft.Membership]) { c.encode = fullMembershipBytes }), "it is encoded as")
 	require.ErrorContains(t, check(func(c *codec[raft.Membership]) {
 		c.decode = func([]byte) (raft.Membership, error) { return m, nil }
-	}), "and that is accepted")
+	}), "one byte too many")
 }

@@ -85,6 +85,8 @@ func (d *drill) run(begin func()) (work int64, err error) {
 		case nil:
 		case violation:
 			err = fmt.Errorf("%w (after %s)", cause.error, strings.Join(d.calls[max(0, len(d.calls)-16):], ", "))
+		case string: // an assertion of package wal
+			err = errors.New(cause)
 		default:
 			panic(cause)
 		}

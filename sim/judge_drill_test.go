@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+	"lockd/sim/draw"
+)
+
+func TestEachFailureOfADrillSaysThatItIsOne(t *testing.T) {
+	j := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 3, Duration: second}).judge
+	drill := func(run func(draw.Draws) error) func() { return func() { j.drill("a part", Protocol, 1, run) } }
+	require.PanicsWithValue(t, violation{Protocol, "in a drill of a part, it differs"}, drill(func(draw.Draws) error { return errors.New("it differs") }))
+	require.PanicsWithValue(t,
+		violation{Assertion, "in a drill of a part, lockfsm: broken invariant: entries are applied in the order of the log, each once"},
+		drill(func(draw.Draws) error {
+			lockfsm.New().Advance(0, 0, &lockfsm.Applied{})
+			return nil
+		}))
+	require.PanicsWithValue(t, "a bug of the drill", drill(func(draw.Draws) error { panic("a bug of the drill") }))
+}
