@@ -66,7 +66,8 @@ func (j *judge) couldHaveWaited(m *member, e *raft.Entry, renew lockfsm.Renew) b
 		len(before) == 0 || !is[lockfsm.Renew](commandIn(&before[0])) || before[0].Index == e.Index || len(j.model.Due(e.Time)) > 0 {
 		return false
 	}
-	if len(m.serving.hungUp) > 0 { // an urgent renewal may have been among them
+	// A handover sends the waiting renewals first, and a renewal whose caller has hung up may have been urgent.
+	if m.stopping || m.serving.handovers.asked || m.Status().Transfer != 0 || len(m.serving.hungUp) > 0 {
 		return false
 	}
 	gap := e.Time - before[0].Time
