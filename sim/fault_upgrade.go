@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
@@ -18,9 +19,10 @@ import (
 
 // program is the lockd that is installed at a member.
 type program struct {
-	supports    lockfsm.Version
-	upgradeSite environment.Site             // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
-	greeted     [environment.MaxMembers]bool // by each other member, in the present process
+	supports        lockfsm.Version
+	upgradeSite     environment.Site             // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
+	metLaterVersion bool                         // the present process was sent what it can't read
+	greeted         [environment.MaxMembers]bool // by each other member, in the present process
 	// supportedUntil is, for each version, when a process last ran here that supported it.
 	supportedUntil [lockfsm.Newest + 1]time.Duration
 }
@@ -111,6 +113,42 @@ func (m *member) noteMixedVersions() {
 			return
 		}
 	}
+}
+
+// Ignores implements cluster.Service. A server takes no input once it was sent entries or a snapshot that it can't read.
+func (m *member) Ignores(input any) bool {
+	if received, is := input.(raft.Receive); is && m.supports < lockfsm.Newest {
+		m.metLaterVersion = m.metLaterVersion || versionNeeded(received.Envelope.Message) > m.supports
+	}
+	return m.metLaterVersion
+}
+
+func versionNeeded(message raft.Message) (needed lockfsm.Version) {
+	var entries []raft.Entry
+	switch m := message.(type) {
+	case *raft.Append:
+		entries = m.Entries
+	case *raft.Fetched:
+		entries = m.Entries
+	case *raft.Chunk:
+		needed = versionOfPart(m.Offset, m.Data)
+	case *raft.SnapshotPart:
+		needed = versionOfPart(m.Offset, m.Data)
+	}
+	for _, e := range entries {
+		if e.Kind == raft.KindCommand {
+			needed = max(needed, lockfsm.CommandNeeds(e.Data))
+		}
+	}
+	return needed
+}
+
+// versionOfPart returns the version of a snapshot, which only its first part tells.
+func versionOfPart(offset uint64, data []byte) lockfsm.Version {
+	if offset != 0 {
+		return 0
+	}
+	return lockfsm.SnapshotNeeds(data)
 }
 
 // outdated stops a process whose binary is too old for the cluster. The operator installs the version that it asks for.

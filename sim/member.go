@@ -90,6 +90,7 @@ func (m *member) Exited() {
 	m.server, m.output, m.stepped, m.knowsDeadline = nil, server.Output{}, false, false
 	clear(m.calls)
 	clear(m.greeted[:])
+	m.metLaterVersion = false
 	m.shutdown, m.inside = shutdown{}, [windows]bool{}
 	m.formation = nil
 	m.closeConnections()
@@ -116,6 +117,9 @@ func (m *member) Input(input any) {
 func (m *member) Output(out *cluster.Output) bool {
 	m.stepped, m.knowsDeadline = false, false
 	m.server.Drain(&m.output)
+	if outdated := m.output.Outdated != nil; outdated != m.metLaterVersion {
+		m.world.judge.fail(InForce, "server %d stops because it is too old: %v; it was sent what it can't read: %v", m.id, outdated, m.metLaterVersion)
+	}
 	if m.output.Outdated != nil {
 		if o := &m.output; o.Record.Sequence != 0 || len(o.Send)+len(o.Replies)+len(o.Queued) > 0 || o.Snapshot != nil {
 			m.world.judge.fail(InForce, "server %d has met a version that it does not support, and goes on: %+v", m.id, m.output)

@@ -41,6 +41,8 @@ type Service interface {
 
 	// Input takes a raft.Input, or whatever the service itself has given to Member.Step.
 	Input(input any)
+	// Ignores reports whether the process will exit at its next drain, and acts on no input from this one on.
+	Ignores(input any) bool
 	// Output drains the node and applies what is committed. It returns false if the process has called Member.Kill.
 	Output(*Output) bool
 	NextDeadline() time.Duration // on the member's clock

@@ -136,6 +136,8 @@ func (a *adder) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, tim
 	return a.raft, election
 }
 
+func (a *adder) Ignores(any) bool { return false }
+
 func (a *adder) Input(input any) {
 	switch in := input.(type) {
 	case proposal:

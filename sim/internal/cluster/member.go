@@ -224,6 +224,10 @@ func (m *Member) Step(input any) {
 
 // input hands an input to the service, under the eyes of the oracles.
 func (m *Member) input(input any) {
+	if m.service.Ignores(input) {
+		m.service.Input(input)
+		return
+	}
 	if m.tuning.Scrutiny {
 		m.cluster.monitor.BeforeStep(m, input)
 	}
