@@ -152,6 +152,15 @@ func TestPARPeersFillTheHole(t *testing.T) {
 	require.Equal(t, []Term{2, 2, 2, 2, 3}, termsOf(s.durable.Entries))
 }
 
+func TestFetchedEntriesAreRejectedIfClusterTimeWouldFallAfterThem(t *testing.T) {
+	s := newSolo(t, damaged(4, 5, 2, 2, 2, 2, 3))
+	late := entriesOf(4, 2, 2)
+	late[1].Time = time.Hour
+	s.Step(s.now, Receive{Envelope: Envelope{From: 2, To: 1, Incarnation: 2, Message: &Fetched{Term: 3, Index: 6, EntryTerm: 3, PrevTerm: 2, Entries: late}}})
+	require.Contains(t, s.Status().Rejection, "cluster time would fall at entry 6")
+	require.Equal(t, Hole{4, 5}, s.Status().Hole)
+}
+
 // Entries match by index and term. The entries before the hole are dropped if the lost record had replaced them.
 func TestPARAPeerOverrulesAnOlderPrefix(t *testing.T) {
 	stored := withLog(3, 2, 2, 2)

@@ -73,6 +73,18 @@ func TestAWaitThatIsNotResumedIsWithdrawn(t *testing.T) {
 	require.Equal(t, lockfsm.Canceled, c.ask(c.leader(), bare).(lockfsm.Result).Status, "it may begin anew")
 }
 
+func TestAResumedWaitThatCantBeWithdrawnNowIsSentToTheNextLeader(t *testing.T) {
+	c := newCluster(t, 3)
+	held, bare, _ := c.queue()
+	c.result(lockfsm.Release{Name: "door", Token: held})
+	c.ask(c.leader(), bare) // the wait is claimed, so the next call for it withdraws it
+	away := c.followers()[0]
+	away.cut = true
+	c.result(lockfsm.Open{TTL: time.Minute})
+	c.send(c.leader(), Transfer{To: away.server.config.Raft.ID})
+	require.Equal(t, NotLeader, c.ask(c.leader(), bare).(Refusal).Reason)
+}
+
 // A member relays a wait, and its connection to the leader breaks. It resumes the wait over a new connection before the
 // leader notices the end of the old one.
 func TestAHangupDoesNotEndAResumedWait(t *testing.T) {
