@@ -115,7 +115,8 @@ func (m *member) noteMixedVersions() {
 	}
 }
 
-// Ignores implements cluster.Service. A server takes no input once it was sent entries or a snapshot that it can't read.
+// Ignores implements cluster.Service. A server takes no input once it was sent entries or a snapshot that it can't
+// read.
 func (m *member) Ignores(input any) bool {
 	if received, is := input.(raft.Receive); is && m.supports < lockfsm.Newest {
 		m.metLaterVersion = m.metLaterVersion || versionNeeded(received.Envelope.Message) > m.supports
