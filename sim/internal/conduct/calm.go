@@ -63,6 +63,14 @@ func (c *Monitor) recovery() time.Duration { return c.Slowest(2*c.config.Raft.He
 // calmQuorum reports whether some members that are a quorum, and all links between them, were calm since an instant.
 // They must agree on the membership, and include the given members.
 func (c *Monitor) calmQuorum(since time.Duration, including ...*view) bool {
+	return c.calmQuorumAmong(everyPlace, since, including...)
+}
+
+// everyPlace is the set of all members. A set has a bit for each place.
+const everyPlace = ^uint(0)
+
+// calmQuorumAmong is calmQuorum with a choice of members only.
+func (c *Monitor) calmQuorumAmong(among uint, since time.Duration, including ...*view) bool {
 	var calm, needed uint
 	var linked [environment.MaxMembers]uint
 	for _, v := range including {
@@ -79,6 +87,7 @@ func (c *Monitor) calmQuorum(since time.Duration, including ...*view) bool {
 			}
 		}
 	}
+	calm &= among
 	for some := calm; some != 0; some = (some - 1) & calm {
 		counts := func(voter raft.Member) bool { return some>>(voter.ID-1)&1 == 1 && c.view(voter.ID).Is(voter) }
 		if some&needed == needed && allLinked(some, &linked) && isQuorum(&status.Membership, counts) {
@@ -88,7 +97,7 @@ func (c *Monitor) calmQuorum(since time.Duration, including ...*view) bool {
 	return false
 }
 
-// allLinked reports whether each of some members has a link to each other one. A set has a bit for each place.
+// allLinked reports whether each of some members has a link to each other one.
 func allLinked(some uint, linked *[environment.MaxMembers]uint) bool {
 	for rest := some; rest != 0; rest &= rest - 1 {
 		if linked[bits.TrailingZeros(rest)]&some != some {

@@ -19,6 +19,7 @@ type transfer struct {
 	term     raft.Term
 	began    time.Duration
 	givenUp  time.Duration // the earliest time at which the leader may go on by itself
+	helpers  uint          // the set of members among which it needs a quorum
 }
 
 // watchTransfer notes a transfer that a leader has begun or given up.
@@ -38,12 +39,27 @@ func (c *Monitor) watchTransfer(v *view) {
 		dataBytes(v.Node().Entries(v.status.Commit+1)) < c.config.Raft.MinInflightBytes
 	if to != 0 && small && v.status.Since <= v.status.Commit && !v.status.Membership.Joint() && c.InStepSince(c.view(to), v) < now {
 		began := now - c.config.Linger
-		c.transfer = &transfer{v, c.view(to), l.term, began, began + c.Fastest(v.ElectionTimeout())}
+		c.transfer = &transfer{v, c.view(to), l.term, began, began + c.Fastest(v.ElectionTimeout()), c.transferHelpers(v)}
 	}
 	l.transferTo, l.triedTransfer = to, true
 	if to == 0 {
 		l.settledAt = now
 	}
+}
+
+// transferHelpers returns the members that can help a transfer to end in time. Any member can vote. But the leader
+// first commits what it has proposed, and a member that is still catching up may acknowledge that much later.
+func (c *Monitor) transferHelpers(leader *view) uint {
+	if leader.status.Commit == leader.status.Last {
+		return everyPlace
+	}
+	helpers := uint(1) << leader.place()
+	for i := range c.views {
+		if c.InStepSince(&c.views[i], leader) < c.env.Now() {
+			helpers |= 1 << i
+		}
+	}
+	return helpers
 }
 
 // checkTransferReason checks a transfer that a Timeout has begun at a leader that stays a voter: its disk is full, or a
@@ -69,7 +85,7 @@ func (c *Monitor) checkTransferPauses(v *view, before *raft.Status) {
 
 // isCalm reports whether nothing has stood in the way of a transfer.
 func (c *Monitor) isCalm(t *transfer) bool {
-	return t.to.Node() != nil && t.from.Node() != nil && c.calmQuorum(t.began-c.recovery(), t.to, t.from)
+	return t.to.Node() != nil && t.from.Node() != nil && c.calmQuorumAmong(t.helpers, t.began-c.recovery(), t.to, t.from)
 }
 
 // checkTransferTime checks that the transfer under way is not late.
