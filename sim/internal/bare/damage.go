@@ -121,7 +121,7 @@ func withoutLastRecord(disk *disk, _ draw.Draws) raft.Stored {
 // package cluster, the member is then kept out of elections until it knows or has its entries again.
 func (a *attack) rollBack() bool {
 	m, disk := a.member, &a.member.disk
-	if !m.mayBeDamaged() || m.node.Role() != raft.Follower {
+	if !m.mayBeDamaged() || m.node.Role() != raft.Follower || m.isOnlyVoter() {
 		return false
 	}
 	old := disk.copied
@@ -134,6 +134,13 @@ func (a *attack) rollBack() bool {
 	m.stop(a.draws, a.draws.Between(0, a.lasts/4))
 	disk.replace(*old)
 	return true
+}
+
+// isOnlyVoter reports whether a follower is about to be left alone by a leader that has removed itself. It needs no
+// message to win an election, so nothing could keep it out of one after a rollback.
+func (m *member) isOnlyVoter() bool {
+	voters := m.node.Status().Membership.Members
+	return len(voters) == 1 && voters[0].ID == m.id
 }
 
 // wipe gives a node that is no member an empty disk.
