@@ -230,6 +230,9 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 		if a.Leader != 0 {
 			leader = l.clientAddresses.of(a.Leader)
 		}
+	case server.BatchAnswered:
+		a.LeaderHTTP = l.clientAddresses.of(l.server.Node().Leader()).HTTP
+		answer = a
 	case server.Inspected:
 		leads := l.clientAddresses.of(a.Node.Leader)
 		a.LeaderClient, a.LeaderHTTP, a.Unreached = leads.Client, leads.HTTP, unreached(l.peers, l.peerAddresses)

@@ -8,18 +8,35 @@ import (
 	"lockd/raft"
 )
 
-// obstacle says why the leader does not propose a command for now. Empty: it does.
-func (s *Server) obstacle(command lockfsm.Command) string {
+// limitRefusal is a refusal as Overloaded, with the code that tells a batch's client which limit is reached.
+type limitRefusal struct {
+	code ItemCode
+	why  string
+}
+
+const crowded = "too many requests for sessions and locks are in flight at this member"
+
+func (s *Server) refuseAtLimit(id CallID, limit limitRefusal) {
+	if s.batches.parts[id] != nil {
+		s.reply(id, limit)
+		return
+	}
+	s.refuse(id, Overloaded, limit.why)
+}
+
+// obstacle says why the leader does not propose a command for now. If it does, the field why is empty.
+func (s *Server) obstacle(command lockfsm.Command) limitRefusal {
 	if _, acquires := command.(lockfsm.Acquire); acquires {
 		if left := s.machine.Settings().GrantsFrom - s.machine.Time(); left > 0 {
-			return fmt.Sprintf("the cluster was recovered, and grants no lock for another %v, until the old leases are over",
-				max(left.Round(time.Second), time.Second))
+			return limitRefusal{codeRecovering, fmt.Sprintf(
+				"the cluster was recovered, and grants no lock for another %v, until the old leases are over",
+				max(left.Round(time.Second), time.Second))}
 		}
 	}
 	if s.crowdsOut(command) {
-		return "too many requests for sessions and locks are in flight at this member"
+		return limitRefusal{codeTooManyCalls, crowded}
 	}
-	return s.lackOfMemory(command)
+	return limitRefusal{codeMemoryLimit, s.lackOfMemory(command)}
 }
 
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:

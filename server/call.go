@@ -11,7 +11,7 @@ import (
 type CallID uint64
 
 // Request is what a call asks for: one of the lockfsm commands Open, Renew, Close, Acquire, Release and
-// Cancel, by value, a Hold or an Unhold, or one of the queries below.
+// Cancel, by value, a Hold, an Unhold or a HoldBatch, or one of the queries below.
 type Request any
 
 // Check, Show, List and Sessions have a field Lease. If it is set, the leader's lease is enough to confirm the answer
@@ -77,7 +77,8 @@ type Backup struct{}
 type Init struct{ Above lockfsm.Token }
 
 // Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal.
-// A Hold or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it.
+// A Hold or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it. A HoldBatch gets a
+// BatchAnswered likewise.
 type Answer any
 
 // Initialized answers an Init. All later tokens are higher than Last.

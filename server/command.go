@@ -12,8 +12,8 @@ import (
 
 // handleCall starts a call, or answers it at once.
 func (s *Server) handleCall(c Call) {
-	if c.ID == 0 {
-		panic("server: a call needs an ID")
+	if c.ID == 0 || s.batches.parts[c.ID] != nil {
+		panic("server: a call needs an ID of its own")
 	}
 	s.statistics.Calls++
 	switch path := operation.Of(c.Request).Path; {
@@ -113,8 +113,8 @@ func (s *Server) handleCommand(call Call, command lockfsm.Command) {
 	case lockfsm.Acquire, lockfsm.Close:
 		p.command = command
 	}
-	if why := s.obstacle(command); why != "" {
-		s.refuse(id, Overloaded, why)
+	if limit := s.obstacle(command); limit.why != "" {
+		s.refuseAtLimit(id, limit)
 		return
 	}
 	if s.tooManyWait(command) {
@@ -177,6 +177,10 @@ func clientMessage(err error) string {
 
 // hangup forgets a call. An Acquire that can't be repeated is withdrawn.
 func (s *Server) hangup(id CallID) {
+	if b := s.batches.calls[id]; b != nil {
+		s.dropBatch(b)
+		return
+	}
 	delete(s.holds, id)
 	delete(s.backlog.calls, id)
 	if _, held := s.leaderless.held[id]; held {

@@ -23,7 +23,8 @@
 // leader's lease instead. That saves a round of messages, and trusts the clocks.
 //
 // A Hold combines commands for clients that want to know few rules (hold.go). It is answered from the lock machine when
-// its renewal is applied.
+// its renewal is applied. A HoldBatch carries the Holds of many tickets, each of which runs as a call of its own
+// (batch_call.go).
 //
 // # What a caller may rely on
 //

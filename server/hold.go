@@ -57,23 +57,34 @@ const (
 	leaderlessTimeouts = 5
 	// holdRetry is how soon a call that has achieved nothing is to be repeated.
 	holdRetry = 100 * time.Millisecond
+	// holdSequence is the sequence number of a ticket's Acquire.
+	holdSequence = 1
 )
 
 // holdCall is a Hold or an Unhold in flight. Its commands run under its CallID, and reply hands their answers to
 // continueHold.
 type holdCall struct {
 	Hold
-	ending bool          // it is an Unhold
-	began  time.Duration // when the leader took it
+	atLeast time.Duration // only the part of a batch has one
+	ending  bool          // it is an Unhold
+	began   time.Duration // when the leader took it
+}
+
+func (h *holdCall) acquire() lockfsm.Acquire {
+	a := h.Hold.acquire()
+	a.AtLeast = h.atLeast
+	return a
 }
 
 func (h Hold) acquire() lockfsm.Acquire {
-	a := lockfsm.Acquire{Request: lockfsm.Request{Session: h.Ticket, Sequence: 1}, Name: h.Name, Value: h.Value, Wait: lockfsm.Forever}
+	a := lockfsm.Acquire{Request: lockfsm.Request{Session: h.Ticket, Sequence: holdSequence}, Name: h.Name, Value: h.Value, Wait: lockfsm.Forever}
 	if h.NoWait {
 		a.Wait = lockfsm.NoWait
 	}
 	return a
 }
+
+func (h Hold) mayWait() bool { return h.Ticket != 0 && h.Token == 0 && !h.NoWait }
 
 // undecided is the answer that promises nothing.
 func (h Hold) undecided() Holding {
@@ -89,13 +100,16 @@ func (s *Server) expectsLeader() bool {
 }
 
 // handleHold starts a Hold at the leader.
-func (s *Server) handleHold(call Call, h Hold) {
-	id := call.ID
+func (s *Server) handleHold(call Call, request Hold) {
+	id, h := call.ID, &holdCall{Hold: request, began: s.now}
+	if item := s.batches.item(id); item != nil {
+		h.atLeast = item.AtLeast
+	}
 	if status := lockfsm.Validate(h.acquire()); status != lockfsm.OK {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
-	if !s.supports(h) {
+	if !s.supports(request) {
 		s.handleUnsupported(call)
 		return
 	}
@@ -107,16 +121,17 @@ func (s *Server) handleHold(call Call, h Hold) {
 		s.reply(id, lockfsm.Result{Status: limit})
 		return
 	}
-	if why := s.obstacle(h.acquire()); why != "" && s.proposesAcquire(h) {
-		s.refuse(id, Overloaded, why)
+	asks := s.proposesAcquire(request)
+	if limit := s.obstacle(h.acquire()); limit.why != "" && asks {
+		s.refuseAtLimit(id, limit)
 		return
 	}
-	s.holds[id] = &holdCall{Hold: h, began: s.now}
+	s.holds[id] = h
 	if h.Ticket == 0 {
 		s.handleCommand(call, lockfsm.Open{TTL: cmp.Or(h.TTL, DefaultHoldTTL), Owner: h.Owner})
 		return
 	}
-	if s.proposesAcquire(h) && !s.diskFull {
+	if asks && !s.diskFull {
 		if err := s.propose(h.acquire(), proposal{}); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())
 			return
@@ -134,7 +149,7 @@ func (s *Server) proposesAcquire(h Hold) bool {
 // limitReached returns the limit of the lock machine that keeps a Hold from its lock or its place in the queue, or OK.
 // The machine stores its own refusal, which makes the ticket useless. So the leader refuses before it proposes, and the
 // client may repeat the same call until there is room.
-func (s *Server) limitReached(h Hold) lockfsm.Status {
+func (s *Server) limitReached(h *holdCall) lockfsm.Status {
 	answer, asked := s.machine.Answer(h.acquire())
 	if h.Token != 0 || asked && answer.Status != lockfsm.TooManyLocks && answer.Status != lockfsm.TooManyWaiters {
 		return lockfsm.OK
@@ -154,6 +169,13 @@ func (s *Server) handleUnhold(call Call, u Unhold) {
 		s.refuse(id, Invalid, "the ticket is missing")
 		return
 	}
+	if item := s.batches.item(id); item != nil && item.Action == CancelTicket && !s.diskFull {
+		cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: u.Ticket}, Target: holdSequence}
+		if err := s.propose(cancel, proposal{}); err != nil {
+			s.refuse(id, reasonOf(err), err.Error())
+			return
+		}
+	}
 	s.holds[id] = &holdCall{Hold: Hold{Ticket: u.Ticket}, ending: true}
 	s.handleCommand(call, lockfsm.Close{Session: u.Ticket})
 }
@@ -163,7 +185,7 @@ func (s *Server) continueHold(id CallID, h *holdCall, answer Answer) Answer {
 	result, applied := answer.(lockfsm.Result)
 	refusal, _ := answer.(Refusal)
 	switch {
-	case refusal.Reason == Unknown && h.Ticket != 0 && !h.ending:
+	case refusal.Reason == Unknown && h.Ticket != 0 && !h.ending && s.batches.parts[id] == nil:
 		return h.undecided()
 	case !applied:
 		return answer
@@ -194,7 +216,7 @@ func (s *Server) standing(id CallID, h *holdCall) Answer {
 	case acquired.Status == lockfsm.Busy:
 		return Holding{State: HoldBusy, Ticket: h.Ticket}
 	case acquired.Status != lockfsm.OK: // another call has reached a limit first
-		if limit := s.limitReached(h.Hold); limit != lockfsm.OK {
+		if limit := s.limitReached(h); limit != lockfsm.OK {
 			return lockfsm.Result{Status: limit}
 		}
 		return Holding{State: HoldLost, Ticket: h.Ticket, Next: time.Second} // there is room now, but only for a new ticket

@@ -25,11 +25,14 @@ func init() {
 
 	define((*Server).handleHold, func(h Hold) traits {
 		return traits{
-			Path: operation.Log, Retry: operation.Idempotent, MayWait: h.Ticket != 0 && h.Token == 0 && !h.NoWait, Bytes: len(h.Value),
+			Path: operation.Log, Retry: operation.Idempotent, MayWait: h.mayWait(), Bytes: len(h.Value),
 			Since: lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
 		}
 	})
 	define((*Server).handleUnhold, func(Unhold) traits { return traits{Path: operation.Log, Retry: operation.Idempotent} })
+	define((*Server).handleBatch, func(b HoldBatch) traits {
+		return traits{Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Since: batchVersion}
+	})
 
 	query((*Server).check, func(q Check) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name} })
 	query((*Server).show, func(q Show) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name, Page: true} })

@@ -49,6 +49,7 @@ type Server struct {
 	leaderless   leaderless
 	holds        map[CallID]*holdCall
 	holdTimeouts []holdTimeout // by their time; some calls are answered already
+	batches      batches
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals     []lockfsm.Withdraw
 	orphans         orphans
@@ -100,7 +101,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 		panic(fmt.Sprintf("server: version %d is not among those that this binary knows", config.Version))
 	}
 	config.Raft.Version = uint8(config.Version)
-	s := &Server{config: config, now: now, calls: newTable(), holds: map[CallID]*holdCall{}}
+	s := &Server{config: config, now: now, calls: newTable(), holds: map[CallID]*holdCall{}, batches: newBatches()}
 	if err := s.unreadableDisk(&stored); err != nil {
 		return nil, err
 	}
@@ -196,6 +197,7 @@ func (s *Server) Drain(out *Output) {
 	s.apply()
 	s.answerQueries()
 	s.answerPages()
+	s.answerBatches()
 	s.endHoldWaits()
 	s.noteHandover()
 	s.noteChange()
@@ -305,6 +307,10 @@ func (s *Server) reply(id CallID, answer Answer) {
 			return
 		}
 		delete(s.holds, id)
+	}
+	if b := s.batches.parts[id]; b != nil {
+		s.answerPart(b, id, answer)
+		return
 	}
 	s.replies = append(s.replies, Reply{id, answer})
 	if refusal, refused := answer.(Refusal); refused {

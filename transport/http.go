@@ -133,7 +133,7 @@ func (h *HTTP) Close(ctx context.Context) error {
 // ServeMux, which would clean the path: the lock a//b is not the lock a/b.
 func splitRoutes(gateway, rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v1/") {
+		if strings.HasPrefix(r.URL.Path, "/v1/") || strings.HasPrefix(r.URL.Path, "/v2/") {
 			gateway.ServeHTTP(w, r)
 			return
 		}

@@ -18,11 +18,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"lockd/internal/product/spelling"
+	"lockd/wire/lockdv1"
 )
 
 // Dropping a misspelt field would change what a call means: {"wiat": "10s"} would be an Acquire that does not wait. So
 // a name that is one slip away from a field's is refused. Any other unknown name is ignored and listed in a Warning
-// header, because a client may be newer than this server.
+// header, because a client may be newer than this server. Only /v2/hold refuses every unknown name.
 
 // jsonFormat encodes and decodes the messages of the service as JSON.
 type jsonFormat struct{ runtime.JSONPb }
@@ -55,6 +56,9 @@ func decodeBody(body io.Reader, message proto.Message) error {
 	}
 	if !utf8.Valid(data) {
 		return errors.New("the body is not UTF-8")
+	}
+	if _, strict := message.(*lockdv1.HoldBatchRequest); strict {
+		return protojson.Unmarshal(data, message)
 	}
 	var ignored []string
 	plain, err := plainObject(data, message.ProtoReflect().Descriptor(), &ignored)

@@ -140,3 +140,8 @@ type operationsService struct {
 func (s operationsService) Init(ctx context.Context, m *lockdv1.InitRequest) (*lockdv1.InitResponse, error) {
 	return unary[*lockdv1.InitResponse](ctx, s.clients, m)
 }
+
+func (s operationsService) HoldBatch(ctx context.Context, m *lockdv1.HoldBatchRequest) (*lockdv1.HoldBatchResponse, error) {
+	response, err := unary[*lockdv1.HoldBatchResponse](ctx, s.clients, m)
+	return response, holdService{clients: s.clients}.plainError(ctx, err, errBatchUnsupported)
+}

@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"time"
-
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire/lockdv1"
@@ -43,6 +41,6 @@ func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
 func holdingFromProto(m *lockdv1.HoldResponse) (server.Holding, bool) {
 	return server.Holding{
 		State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
-		Lease: time.Duration(m.GetLeaseMs()) * time.Millisecond, Next: time.Duration(m.GetNextMs()) * time.Millisecond,
+		Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()),
 	}, m.GetState() >= lockdv1.HoldResponse_WAITING && m.GetState() <= lockdv1.HoldResponse_RELEASED
 }

@@ -20,6 +20,8 @@ func init() {
 	defineRequest(holdToProto, holdFromProto)
 	defineRequest(unholdToProto, unholdFromProto)
 	defineExtensibleAnswer(holdingToProto, holdingFromProto)
+	defineCheckedRequest(batchToProto, batchFromProto)
+	defineExtensibleAnswer(batchAnsweredToProto, batchAnsweredFromProto)
 
 	defineRequest(checkToProto, checkFromProto)
 	defineAnswer(checkedToProto, checkedFromProto)

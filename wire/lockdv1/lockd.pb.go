@@ -127,6 +127,124 @@ func (HoldResponse_State) EnumDescriptor() ([]byte, []int) {
 	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4, 0}
 }
 
+type TicketRequest_Action int32
+
+const (
+	// As the call Hold.
+	TicketRequest_HOLD TicketRequest_Action = 0
+	// As the call Unhold. It needs only the ticket.
+	TicketRequest_RELEASE TicketRequest_Action = 1
+	// RELEASE for a ticket whose grant the client has not used: if there is one, its minimum time ends, too.
+	TicketRequest_CANCEL TicketRequest_Action = 2
+)
+
+// Enum value maps for TicketRequest_Action.
+var (
+	TicketRequest_Action_name = map[int32]string{
+		0: "HOLD",
+		1: "RELEASE",
+		2: "CANCEL",
+	}
+	TicketRequest_Action_value = map[string]int32{
+		"HOLD":    0,
+		"RELEASE": 1,
+		"CANCEL":  2,
+	}
+)
+
+func (x TicketRequest_Action) Enum() *TicketRequest_Action {
+	p := new(TicketRequest_Action)
+	*p = x
+	return p
+}
+
+func (x TicketRequest_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TicketRequest_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockd_v1_lockd_proto_enumTypes[1].Descriptor()
+}
+
+func (TicketRequest_Action) Type() protoreflect.EnumType {
+	return &file_lockd_v1_lockd_proto_enumTypes[1]
+}
+
+func (x TicketRequest_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TicketRequest_Action.Descriptor instead.
+func (TicketRequest_Action) EnumDescriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6, 0}
+}
+
+type TicketResponse_State int32
+
+const (
+	TicketResponse_UNSPECIFIED TicketResponse_State = 0
+	TicketResponse_WAITING     TicketResponse_State = 1
+	TicketResponse_HELD        TicketResponse_State = 2
+	TicketResponse_BUSY        TicketResponse_State = 4
+	TicketResponse_LOST        TicketResponse_State = 5
+	TicketResponse_RELEASED    TicketResponse_State = 6
+	// The item can never succeed as it is.
+	TicketResponse_INVALID TicketResponse_State = 7
+	// A limit is reached: send the item again after `next_ms`.
+	TicketResponse_DEFERRED TicketResponse_State = 8
+)
+
+// Enum value maps for TicketResponse_State.
+var (
+	TicketResponse_State_name = map[int32]string{
+		0: "UNSPECIFIED",
+		1: "WAITING",
+		2: "HELD",
+		4: "BUSY",
+		5: "LOST",
+		6: "RELEASED",
+		7: "INVALID",
+		8: "DEFERRED",
+	}
+	TicketResponse_State_value = map[string]int32{
+		"UNSPECIFIED": 0,
+		"WAITING":     1,
+		"HELD":        2,
+		"BUSY":        4,
+		"LOST":        5,
+		"RELEASED":    6,
+		"INVALID":     7,
+		"DEFERRED":    8,
+	}
+)
+
+func (x TicketResponse_State) Enum() *TicketResponse_State {
+	p := new(TicketResponse_State)
+	*p = x
+	return p
+}
+
+func (x TicketResponse_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TicketResponse_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockd_v1_lockd_proto_enumTypes[2].Descriptor()
+}
+
+func (TicketResponse_State) Type() protoreflect.EnumType {
+	return &file_lockd_v1_lockd_proto_enumTypes[2]
+}
+
+func (x TicketResponse_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TicketResponse_State.Descriptor instead.
+func (TicketResponse_State) EnumDescriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8, 0}
+}
+
 // The numbers never change. Up to 2 they are successes; the others changed nothing.
 type Result_Status int32
 
@@ -240,11 +358,11 @@ func (x Result_Status) String() string {
 }
 
 func (Result_Status) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[1].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[3].Descriptor()
 }
 
 func (Result_Status) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[1]
+	return &file_lockd_v1_lockd_proto_enumTypes[3]
 }
 
 func (x Result_Status) Number() protoreflect.EnumNumber {
@@ -253,7 +371,7 @@ func (x Result_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Result_Status.Descriptor instead.
 func (Result_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19, 0}
 }
 
 // All but UNKNOWN mean: not executed.
@@ -308,11 +426,11 @@ func (x Refusal_Reason) String() string {
 }
 
 func (Refusal_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[2].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[4].Descriptor()
 }
 
 func (Refusal_Reason) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[2]
+	return &file_lockd_v1_lockd_proto_enumTypes[4]
 }
 
 func (x Refusal_Reason) Number() protoreflect.EnumNumber {
@@ -321,7 +439,7 @@ func (x Refusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Reason.Descriptor instead.
 func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20, 0}
 }
 
 type StatusResponse_Role int32
@@ -363,11 +481,11 @@ func (x StatusResponse_Role) String() string {
 }
 
 func (StatusResponse_Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[3].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[5].Descriptor()
 }
 
 func (StatusResponse_Role) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[3]
+	return &file_lockd_v1_lockd_proto_enumTypes[5]
 }
 
 func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
@@ -376,7 +494,7 @@ func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StatusResponse_Role.Descriptor instead.
 func (StatusResponse_Role) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 0}
 }
 
 type InitRequest struct {
@@ -692,6 +810,321 @@ func (x *HoldResponse) GetNextMs() uint32 {
 	return 0
 }
 
+type HoldBatchRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 256 items. Each succeeds or fails by itself.
+	Tickets []*TicketRequest `protobuf:"bytes,1,rep,name=tickets,proto3" json:"tickets,omitempty"`
+	// If all tickets are in queues, delay the answer until one is granted or ends, for a third of the shortest TTL or 15
+	// seconds at most, or until a later call with `wait` names one of them.
+	Wait          bool `protobuf:"varint,2,opt,name=wait,proto3" json:"wait,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldBatchRequest) Reset() {
+	*x = HoldBatchRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldBatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldBatchRequest) ProtoMessage() {}
+
+func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldBatchRequest.ProtoReflect.Descriptor instead.
+func (*HoldBatchRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *HoldBatchRequest) GetTickets() []*TicketRequest {
+	if x != nil {
+		return x.Tickets
+	}
+	return nil
+}
+
+func (x *HoldBatchRequest) GetWait() bool {
+	if x != nil {
+		return x.Wait
+	}
+	return false
+}
+
+// TicketRequest is what a HoldBatchRequest asks for one ticket. The fields 1 to 7 are as in HoldRequest.
+type TicketRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Ticket uint64                 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Token  uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// Zero: 10 seconds.
+	TtlMs  uint32 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	NoWait bool   `protobuf:"varint,5,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"`
+	Owner  string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
+	Value  string `protobuf:"bytes,7,opt,name=value,proto3" json:"value,omitempty"`
+	// The lock stays taken until so many milliseconds after its grant, also if it is released or its ticket ends before.
+	AtLeastMs     uint32               `protobuf:"varint,8,opt,name=at_least_ms,json=atLeastMs,proto3" json:"at_least_ms,omitempty"`
+	Action        TicketRequest_Action `protobuf:"varint,9,opt,name=action,proto3,enum=lockd.v1.TicketRequest_Action" json:"action,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TicketRequest) Reset() {
+	*x = TicketRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TicketRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TicketRequest) ProtoMessage() {}
+
+func (x *TicketRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
+func (*TicketRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TicketRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TicketRequest) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetTtlMs() uint32 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
+func (x *TicketRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *TicketRequest) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *TicketRequest) GetAtLeastMs() uint32 {
+	if x != nil {
+		return x.AtLeastMs
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetAction() TicketRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return TicketRequest_HOLD
+}
+
+type HoldBatchResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each item of the request, in the same order.
+	Tickets []*TicketResponse `protobuf:"bytes,1,rep,name=tickets,proto3" json:"tickets,omitempty"`
+	// Where the leader serves HTTP, as host:port. Empty: not known.
+	Leader        string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldBatchResponse) Reset() {
+	*x = HoldBatchResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldBatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldBatchResponse) ProtoMessage() {}
+
+func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldBatchResponse.ProtoReflect.Descriptor instead.
+func (*HoldBatchResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *HoldBatchResponse) GetTickets() []*TicketResponse {
+	if x != nil {
+		return x.Tickets
+	}
+	return nil
+}
+
+func (x *HoldBatchResponse) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+// TicketResponse says how a ticket stands, or why its item was refused. The fields 1 to 5 are as in HoldResponse.
+type TicketResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	State   TicketResponse_State   `protobuf:"varint,1,opt,name=state,proto3,enum=lockd.v1.TicketResponse_State" json:"state,omitempty"`
+	Ticket  uint64                 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	LeaseMs uint32                 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	NextMs  uint32                 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	// With INVALID and DEFERRED: the cause, such as INVALID_NAME or TOO_MANY_WAITERS. Later releases may add codes.
+	Code *string `protobuf:"bytes,6,opt,name=code,proto3,oneof" json:"code,omitempty"`
+	// With INVALID and DEFERRED: one sentence for people.
+	Message       *string `protobuf:"bytes,7,opt,name=message,proto3,oneof" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TicketResponse) Reset() {
+	*x = TicketResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TicketResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TicketResponse) ProtoMessage() {}
+
+func (x *TicketResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
+func (*TicketResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *TicketResponse) GetState() TicketResponse_State {
+	if x != nil {
+		return x.State
+	}
+	return TicketResponse_UNSPECIFIED
+}
+
+func (x *TicketResponse) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+func (x *TicketResponse) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *TicketResponse) GetLeaseMs() uint32 {
+	if x != nil {
+		return x.LeaseMs
+	}
+	return 0
+}
+
+func (x *TicketResponse) GetNextMs() uint32 {
+	if x != nil {
+		return x.NextMs
+	}
+	return 0
+}
+
+func (x *TicketResponse) GetCode() string {
+	if x != nil && x.Code != nil {
+		return *x.Code
+	}
+	return ""
+}
+
+func (x *TicketResponse) GetMessage() string {
+	if x != nil && x.Message != nil {
+		return *x.Message
+	}
+	return ""
+}
+
 // ClientFrame packs the calls that a client makes at one moment.
 type ClientFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -702,7 +1135,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -714,7 +1147,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -727,7 +1160,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClientFrame) GetCalls() []*Call {
@@ -762,6 +1195,7 @@ type Call struct {
 	//	*Call_Hold
 	//	*Call_Unhold
 	//	*Call_Init
+	//	*Call_HoldBatch
 	Request       isCall_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -769,7 +1203,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -781,7 +1215,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -794,7 +1228,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Call) GetId() uint64 {
@@ -964,6 +1398,15 @@ func (x *Call) GetInit() *InitRequest {
 	return nil
 }
 
+func (x *Call) GetHoldBatch() *HoldBatchRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_HoldBatch); ok {
+			return x.HoldBatch
+		}
+	}
+	return nil
+}
+
 type isCall_Request interface {
 	isCall_Request()
 }
@@ -1037,6 +1480,10 @@ type Call_Init struct {
 	Init *InitRequest `protobuf:"bytes,18,opt,name=init,proto3,oneof"`
 }
 
+type Call_HoldBatch struct {
+	HoldBatch *HoldBatchRequest `protobuf:"bytes,19,opt,name=hold_batch,json=holdBatch,proto3,oneof"`
+}
+
 func (*Call_OpenSession) isCall_Request() {}
 
 func (*Call_RenewSession) isCall_Request() {}
@@ -1071,6 +1518,8 @@ func (*Call_Unhold) isCall_Request() {}
 
 func (*Call_Init) isCall_Request() {}
 
+func (*Call_HoldBatch) isCall_Request() {}
+
 // ServerFrame packs the replies that are ready at one moment.
 type ServerFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1081,7 +1530,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1542,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1555,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ServerFrame) GetReplies() []*Reply {
@@ -1132,6 +1581,7 @@ type Reply struct {
 	//	*Reply_ChangeMembers
 	//	*Reply_Hold
 	//	*Reply_Init
+	//	*Reply_HoldBatch
 	//	*Reply_Refusal
 	Answer        isReply_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
@@ -1140,7 +1590,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1602,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1615,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -1272,6 +1722,15 @@ func (x *Reply) GetInit() *InitResponse {
 	return nil
 }
 
+func (x *Reply) GetHoldBatch() *HoldBatchResponse {
+	if x != nil {
+		if x, ok := x.Answer.(*Reply_HoldBatch); ok {
+			return x.HoldBatch
+		}
+	}
+	return nil
+}
+
 func (x *Reply) GetRefusal() *Refusal {
 	if x != nil {
 		if x, ok := x.Answer.(*Reply_Refusal); ok {
@@ -1326,6 +1785,10 @@ type Reply_Init struct {
 	Init *InitResponse `protobuf:"bytes,11,opt,name=init,proto3,oneof"`
 }
 
+type Reply_HoldBatch struct {
+	HoldBatch *HoldBatchResponse `protobuf:"bytes,12,opt,name=hold_batch,json=holdBatch,proto3,oneof"`
+}
+
 type Reply_Refusal struct {
 	// Of a call that never reached the lock machine, or of which nobody knows whether it did.
 	Refusal *Refusal `protobuf:"bytes,15,opt,name=refusal,proto3,oneof"`
@@ -1351,6 +1814,8 @@ func (*Reply_Hold) isReply_Answer() {}
 
 func (*Reply_Init) isReply_Answer() {}
 
+func (*Reply_HoldBatch) isReply_Answer() {}
+
 func (*Reply_Refusal) isReply_Answer() {}
 
 type OpenSessionRequest struct {
@@ -1368,7 +1833,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1845,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1858,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OpenSessionRequest) GetTtl() *durationpb.Duration {
@@ -1426,7 +1891,7 @@ type RenewSessionRequest struct {
 
 func (x *RenewSessionRequest) Reset() {
 	*x = RenewSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1438,7 +1903,7 @@ func (x *RenewSessionRequest) String() string {
 func (*RenewSessionRequest) ProtoMessage() {}
 
 func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1451,7 +1916,7 @@ func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSessionRequest.ProtoReflect.Descriptor instead.
 func (*RenewSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RenewSessionRequest) GetSession() uint64 {
@@ -1470,7 +1935,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1482,7 +1947,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1495,7 +1960,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CloseSessionRequest) GetSession() uint64 {
@@ -1530,7 +1995,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +2007,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +2020,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AcquireRequest) GetName() string {
@@ -1624,7 +2089,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +2101,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +2114,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReleaseRequest) GetName() string {
@@ -1702,7 +2167,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1714,7 +2179,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1727,7 +2192,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CancelRequest) GetSession() uint64 {
@@ -1786,7 +2251,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +2263,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +2276,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Result) GetStatus() Result_Status {
@@ -1899,7 +2364,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1911,7 +2376,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1924,7 +2389,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Refusal) GetCause() isRefusal_Cause {
@@ -2013,7 +2478,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2490,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2503,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -2075,7 +2540,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2087,7 +2552,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2100,7 +2565,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckRequest) GetName() string {
@@ -2139,7 +2604,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2616,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2629,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckResponse) GetValid() bool {
@@ -2210,7 +2675,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2222,7 +2687,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2235,7 +2700,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ShowRequest) GetName() string {
@@ -2280,7 +2745,7 @@ type ShowResponse struct {
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2757,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2770,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ShowResponse) GetLock() *Lock {
@@ -2351,7 +2816,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2828,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2841,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -2421,7 +2886,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2898,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2446,7 +2911,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListResponse) GetLocks() []*Lock {
@@ -2491,7 +2956,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2968,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2981,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListSessionsRequest) GetAfter() uint64 {
@@ -2552,7 +3017,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +3029,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +3042,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -2627,7 +3092,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +3104,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +3117,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Lock) GetName() string {
@@ -2734,7 +3199,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +3211,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +3224,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Waiter) GetPlace() uint64 {
@@ -2815,7 +3280,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2827,7 +3292,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2840,7 +3305,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Session) GetSession() uint64 {
@@ -2893,7 +3358,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3370,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3383,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
 }
 
 type StatusResponse struct {
@@ -2987,7 +3452,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3464,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3477,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StatusResponse) GetId() uint64 {
@@ -3260,7 +3725,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3737,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3750,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -3322,7 +3787,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3334,7 +3799,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3347,7 +3812,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -3385,7 +3850,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3862,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3875,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Member) GetId() uint64 {
@@ -3453,7 +3918,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3930,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3943,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -3568,7 +4033,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +4045,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +4058,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -3662,7 +4127,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3674,7 +4139,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3687,7 +4152,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -3707,7 +4172,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3719,7 +4184,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3732,7 +4197,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -3756,7 +4221,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +4233,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +4246,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -3816,7 +4281,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +4293,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +4306,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -3866,7 +4331,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3878,7 +4343,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3891,7 +4356,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -3917,7 +4382,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4394,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4407,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -4041,9 +4506,50 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\vNOT_RENEWED\x10\x03\x12\b\n" +
 	"\x04BUSY\x10\x04\x12\b\n" +
 	"\x04LOST\x10\x05\x12\f\n" +
-	"\bRELEASED\x10\x06\"3\n" +
+	"\bRELEASED\x10\x06\"Y\n" +
+	"\x10HoldBatchRequest\x121\n" +
+	"\atickets\x18\x01 \x03(\v2\x17.lockd.v1.TicketRequestR\atickets\x12\x12\n" +
+	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xb2\x02\n" +
+	"\rTicketRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x15\n" +
+	"\x06ttl_ms\x18\x04 \x01(\rR\x05ttlMs\x12\x17\n" +
+	"\ano_wait\x18\x05 \x01(\bR\x06noWait\x12\x14\n" +
+	"\x05owner\x18\x06 \x01(\tR\x05owner\x12\x14\n" +
+	"\x05value\x18\a \x01(\tR\x05value\x12\x1e\n" +
+	"\vat_least_ms\x18\b \x01(\rR\tatLeastMs\x126\n" +
+	"\x06action\x18\t \x01(\x0e2\x1e.lockd.v1.TicketRequest.ActionR\x06action\"+\n" +
+	"\x06Action\x12\b\n" +
+	"\x04HOLD\x10\x00\x12\v\n" +
+	"\aRELEASE\x10\x01\x12\n" +
+	"\n" +
+	"\x06CANCEL\x10\x02\"_\n" +
+	"\x11HoldBatchResponse\x122\n" +
+	"\atickets\x18\x01 \x03(\v2\x18.lockd.v1.TicketResponseR\atickets\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xe9\x02\n" +
+	"\x0eTicketResponse\x124\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1e.lockd.v1.TicketResponse.StateR\x05state\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x19\n" +
+	"\blease_ms\x18\x04 \x01(\rR\aleaseMs\x12\x17\n" +
+	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\x12\x17\n" +
+	"\x04code\x18\x06 \x01(\tH\x00R\x04code\x88\x01\x01\x12\x1d\n" +
+	"\amessage\x18\a \x01(\tH\x01R\amessage\x88\x01\x01\"r\n" +
+	"\x05State\x12\x0f\n" +
+	"\vUNSPECIFIED\x10\x00\x12\v\n" +
+	"\aWAITING\x10\x01\x12\b\n" +
+	"\x04HELD\x10\x02\x12\b\n" +
+	"\x04BUSY\x10\x04\x12\b\n" +
+	"\x04LOST\x10\x05\x12\f\n" +
+	"\bRELEASED\x10\x06\x12\v\n" +
+	"\aINVALID\x10\a\x12\f\n" +
+	"\bDEFERRED\x10\b\"\x04\b\x03\x10\x03B\a\n" +
+	"\x05_codeB\n" +
+	"\n" +
+	"\b_message\"3\n" +
 	"\vClientFrame\x12$\n" +
-	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xfa\a\n" +
+	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xb7\b\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12A\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x1c.lockd.v1.OpenSessionRequestH\x00R\vopenSession\x12D\n" +
@@ -4063,10 +4569,12 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x10acquire_at_least\x18\x0f \x01(\v2\x18.lockd.v1.AcquireRequestH\x00R\x0eacquireAtLeast\x12+\n" +
 	"\x04hold\x18\x10 \x01(\v2\x15.lockd.v1.HoldRequestH\x00R\x04hold\x121\n" +
 	"\x06unhold\x18\x11 \x01(\v2\x17.lockd.v1.UnholdRequestH\x00R\x06unhold\x12+\n" +
-	"\x04init\x18\x12 \x01(\v2\x15.lockd.v1.InitRequestH\x00R\x04initB\t\n" +
+	"\x04init\x18\x12 \x01(\v2\x15.lockd.v1.InitRequestH\x00R\x04init\x12;\n" +
+	"\n" +
+	"hold_batch\x18\x13 \x01(\v2\x1a.lockd.v1.HoldBatchRequestH\x00R\tholdBatchB\t\n" +
 	"\arequest\"8\n" +
 	"\vServerFrame\x12)\n" +
-	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xf7\x04\n" +
+	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xb5\x05\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12/\n" +
@@ -4079,7 +4587,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x0echange_members\x18\t \x01(\v2\x1f.lockd.v1.ChangeMembersResponseH\x00R\rchangeMembers\x12,\n" +
 	"\x04hold\x18\n" +
 	" \x01(\v2\x16.lockd.v1.HoldResponseH\x00R\x04hold\x12,\n" +
-	"\x04init\x18\v \x01(\v2\x16.lockd.v1.InitResponseH\x00R\x04init\x12-\n" +
+	"\x04init\x18\v \x01(\v2\x16.lockd.v1.InitResponseH\x00R\x04init\x12<\n" +
+	"\n" +
+	"hold_batch\x18\f \x01(\v2\x1b.lockd.v1.HoldBatchResponseH\x00R\tholdBatch\x12-\n" +
 	"\arefusal\x18\x0f \x01(\v2\x11.lockd.v1.RefusalH\x00R\arefusalB\b\n" +
 	"\x06answer\"m\n" +
 	"\x12OpenSessionRequest\x12+\n" +
@@ -4356,10 +4866,11 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05Holds\x12J\n" +
 	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
 	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
-	"/v1/unhold2X\n" +
+	"/v1/unhold2\xb3\x01\n" +
 	"\n" +
 	"Operations\x12J\n" +
-	"\x04Init\x12\x15.lockd.v1.InitRequest\x1a\x16.lockd.v1.InitResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/initB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
+	"\x04Init\x12\x15.lockd.v1.InitRequest\x1a\x16.lockd.v1.InitResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/init\x12Y\n" +
+	"\tHoldBatch\x12\x1a.lockd.v1.HoldBatchRequest\x1a\x1b.lockd.v1.HoldBatchResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v2/holdB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
 	file_lockd_v1_lockd_proto_rawDescOnce sync.Once
@@ -4373,170 +4884,184 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 	return file_lockd_v1_lockd_proto_rawDescData
 }
 
-var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
-	(Result_Status)(0),             // 1: lockd.v1.Result.Status
-	(Refusal_Reason)(0),            // 2: lockd.v1.Refusal.Reason
-	(StatusResponse_Role)(0),       // 3: lockd.v1.StatusResponse.Role
-	(*InitRequest)(nil),            // 4: lockd.v1.InitRequest
-	(*InitResponse)(nil),           // 5: lockd.v1.InitResponse
-	(*HoldRequest)(nil),            // 6: lockd.v1.HoldRequest
-	(*UnholdRequest)(nil),          // 7: lockd.v1.UnholdRequest
-	(*HoldResponse)(nil),           // 8: lockd.v1.HoldResponse
-	(*ClientFrame)(nil),            // 9: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 10: lockd.v1.Call
-	(*ServerFrame)(nil),            // 11: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 12: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 13: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 14: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 15: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 16: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 17: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 18: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 19: lockd.v1.Result
-	(*Refusal)(nil),                // 20: lockd.v1.Refusal
-	(*Failure)(nil),                // 21: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 22: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 23: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 24: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 25: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 26: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 27: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 28: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 29: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 30: lockd.v1.Lock
-	(*Waiter)(nil),                 // 31: lockd.v1.Waiter
-	(*Session)(nil),                // 32: lockd.v1.Session
-	(*StatusRequest)(nil),          // 33: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 34: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 35: lockd.v1.Link
-	(*Unreached)(nil),              // 36: lockd.v1.Unreached
-	(*Member)(nil),                 // 37: lockd.v1.Member
-	(*Counts)(nil),                 // 38: lockd.v1.Counts
-	(*Progress)(nil),               // 39: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 40: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 41: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 42: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 43: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 44: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 45: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 46: google.protobuf.Duration
+	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
+	(TicketResponse_State)(0),      // 2: lockd.v1.TicketResponse.State
+	(Result_Status)(0),             // 3: lockd.v1.Result.Status
+	(Refusal_Reason)(0),            // 4: lockd.v1.Refusal.Reason
+	(StatusResponse_Role)(0),       // 5: lockd.v1.StatusResponse.Role
+	(*InitRequest)(nil),            // 6: lockd.v1.InitRequest
+	(*InitResponse)(nil),           // 7: lockd.v1.InitResponse
+	(*HoldRequest)(nil),            // 8: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 9: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 10: lockd.v1.HoldResponse
+	(*HoldBatchRequest)(nil),       // 11: lockd.v1.HoldBatchRequest
+	(*TicketRequest)(nil),          // 12: lockd.v1.TicketRequest
+	(*HoldBatchResponse)(nil),      // 13: lockd.v1.HoldBatchResponse
+	(*TicketResponse)(nil),         // 14: lockd.v1.TicketResponse
+	(*ClientFrame)(nil),            // 15: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 16: lockd.v1.Call
+	(*ServerFrame)(nil),            // 17: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 18: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 19: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 20: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 21: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 22: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 23: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 24: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 25: lockd.v1.Result
+	(*Refusal)(nil),                // 26: lockd.v1.Refusal
+	(*Failure)(nil),                // 27: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 28: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 29: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 30: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 31: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 32: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 33: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 34: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 35: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 36: lockd.v1.Lock
+	(*Waiter)(nil),                 // 37: lockd.v1.Waiter
+	(*Session)(nil),                // 38: lockd.v1.Session
+	(*StatusRequest)(nil),          // 39: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 40: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 41: lockd.v1.Link
+	(*Unreached)(nil),              // 42: lockd.v1.Unreached
+	(*Member)(nil),                 // 43: lockd.v1.Member
+	(*Counts)(nil),                 // 44: lockd.v1.Counts
+	(*Progress)(nil),               // 45: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 46: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 47: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 48: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 49: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 50: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 51: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 52: google.protobuf.Duration
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	46, // 0: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	52, // 0: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
 	0,  // 1: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	10, // 2: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	13, // 3: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	14, // 4: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	15, // 5: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	16, // 6: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	17, // 7: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	18, // 8: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	22, // 9: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	24, // 10: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	26, // 11: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	28, // 12: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	33, // 13: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	40, // 14: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	42, // 15: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	16, // 16: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	6,  // 17: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	7,  // 18: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	4,  // 19: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	12, // 20: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	19, // 21: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	23, // 22: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	25, // 23: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	27, // 24: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	29, // 25: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	34, // 26: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	41, // 27: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	43, // 28: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	8,  // 29: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	5,  // 30: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	20, // 31: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	46, // 32: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	46, // 33: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	46, // 34: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	1,  // 35: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	46, // 36: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	2,  // 37: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	19, // 38: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	20, // 39: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	30, // 40: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	31, // 41: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	30, // 42: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	32, // 43: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	46, // 44: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	46, // 45: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	46, // 46: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	46, // 47: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	46, // 48: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	46, // 49: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	3,  // 50: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	37, // 51: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	46, // 52: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	38, // 53: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	39, // 54: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	37, // 55: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	37, // 56: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	36, // 57: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	46, // 58: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	46, // 59: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	35, // 60: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	46, // 61: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	46, // 62: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	46, // 63: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	37, // 64: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	37, // 65: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	37, // 66: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	46, // 67: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	37, // 68: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	37, // 69: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	37, // 70: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	13, // 71: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	14, // 72: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	15, // 73: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	16, // 74: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	17, // 75: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	18, // 76: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	22, // 77: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	24, // 78: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	26, // 79: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	28, // 80: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	33, // 81: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	40, // 82: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	42, // 83: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	44, // 84: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	9,  // 85: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	6,  // 86: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	7,  // 87: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	4,  // 88: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	19, // 89: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	19, // 90: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	19, // 91: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	19, // 92: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	19, // 93: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	19, // 94: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	23, // 95: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	25, // 96: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	27, // 97: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	29, // 98: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	34, // 99: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	41, // 100: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	43, // 101: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	45, // 102: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	11, // 103: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	8,  // 104: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	8,  // 105: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	5,  // 106: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	89, // [89:107] is the sub-list for method output_type
-	71, // [71:89] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	12, // 2: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	1,  // 3: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
+	14, // 4: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	2,  // 5: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.State
+	16, // 6: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	19, // 7: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	20, // 8: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	21, // 9: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	22, // 10: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	23, // 11: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	24, // 12: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	28, // 13: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	30, // 14: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	32, // 15: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	34, // 16: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	39, // 17: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	46, // 18: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	48, // 19: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	22, // 20: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	8,  // 21: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	9,  // 22: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	6,  // 23: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	11, // 24: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	18, // 25: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	25, // 26: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	29, // 27: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	31, // 28: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	33, // 29: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	35, // 30: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	40, // 31: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	47, // 32: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	49, // 33: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	10, // 34: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	7,  // 35: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	13, // 36: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	26, // 37: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	52, // 38: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	52, // 39: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	52, // 40: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,  // 41: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	52, // 42: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	4,  // 43: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	25, // 44: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	26, // 45: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	36, // 46: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	37, // 47: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	36, // 48: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	38, // 49: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	52, // 50: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	52, // 51: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	52, // 52: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	52, // 53: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	52, // 54: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	52, // 55: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	5,  // 56: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	43, // 57: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	52, // 58: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	44, // 59: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	45, // 60: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	43, // 61: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	43, // 62: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	42, // 63: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	52, // 64: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	52, // 65: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	41, // 66: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	52, // 67: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	52, // 68: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	52, // 69: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	43, // 70: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	43, // 71: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	43, // 72: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	52, // 73: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	43, // 74: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	43, // 75: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	43, // 76: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	19, // 77: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	20, // 78: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	21, // 79: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	22, // 80: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	23, // 81: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	24, // 82: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	28, // 83: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	30, // 84: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	32, // 85: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	34, // 86: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	39, // 87: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	46, // 88: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	48, // 89: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	50, // 90: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	15, // 91: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	8,  // 92: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	9,  // 93: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	6,  // 94: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	11, // 95: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	25, // 96: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	25, // 97: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	25, // 98: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	25, // 99: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	25, // 100: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	25, // 101: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	29, // 102: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	31, // 103: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	33, // 104: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	35, // 105: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	40, // 106: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	47, // 107: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	49, // 108: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	51, // 109: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	17, // 110: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	10, // 111: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	10, // 112: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	7,  // 113: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	13, // 114: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	96, // [96:115] is the sub-list for method output_type
+	77, // [77:96] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -4544,7 +5069,8 @@ func file_lockd_v1_lockd_proto_init() {
 	if File_lockd_v1_lockd_proto != nil {
 		return
 	}
-	file_lockd_v1_lockd_proto_msgTypes[6].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[8].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[10].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
 		(*Call_CloseSession)(nil),
@@ -4562,8 +5088,9 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Call_Hold)(nil),
 		(*Call_Unhold)(nil),
 		(*Call_Init)(nil),
+		(*Call_HoldBatch)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[8].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[12].OneofWrappers = []any{
 		(*Reply_Result)(nil),
 		(*Reply_Check)(nil),
 		(*Reply_Show)(nil),
@@ -4574,10 +5101,11 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Reply_ChangeMembers)(nil),
 		(*Reply_Hold)(nil),
 		(*Reply_Init)(nil),
+		(*Reply_HoldBatch)(nil),
 		(*Reply_Refusal)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[15].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[16].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[19].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[20].OneofWrappers = []any{
 		(*Refusal_Reason_)(nil),
 		(*Refusal_Result)(nil),
 	}
@@ -4586,8 +5114,8 @@ func file_lockd_v1_lockd_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   42,
+			NumEnums:      6,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

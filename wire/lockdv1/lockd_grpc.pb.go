@@ -892,7 +892,8 @@ var Holds_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Operations_Init_FullMethodName = "/lockd.v1.Operations/Init"
+	Operations_Init_FullMethodName      = "/lockd.v1.Operations/Init"
+	Operations_HoldBatch_FullMethodName = "/lockd.v1.Operations/HoldBatch"
 )
 
 // OperationsClient is the client API for Operations service.
@@ -905,6 +906,9 @@ type OperationsClient interface {
 	// Init bootstraps a cluster whose initial members wait for that. Until the cluster has a leader it is refused as
 	// NOT_LEADER, so retry it. It is idempotent, and changes nothing in an existing cluster.
 	Init(ctx context.Context, in *InitRequest, opts ...grpc.CallOption) (*InitResponse, error)
+	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/batches.md. Any member takes it, and it is
+	// idempotent. It refuses unknown fields. UNIMPLEMENTED means that a member of the cluster needs an upgrade.
+	HoldBatch(ctx context.Context, in *HoldBatchRequest, opts ...grpc.CallOption) (*HoldBatchResponse, error)
 }
 
 type operationsClient struct {
@@ -925,6 +929,16 @@ func (c *operationsClient) Init(ctx context.Context, in *InitRequest, opts ...gr
 	return out, nil
 }
 
+func (c *operationsClient) HoldBatch(ctx context.Context, in *HoldBatchRequest, opts ...grpc.CallOption) (*HoldBatchResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldBatchResponse)
+	err := c.cc.Invoke(ctx, Operations_HoldBatch_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OperationsServer is the server API for Operations service.
 // All implementations must embed UnimplementedOperationsServer
 // for forward compatibility.
@@ -935,6 +949,9 @@ type OperationsServer interface {
 	// Init bootstraps a cluster whose initial members wait for that. Until the cluster has a leader it is refused as
 	// NOT_LEADER, so retry it. It is idempotent, and changes nothing in an existing cluster.
 	Init(context.Context, *InitRequest) (*InitResponse, error)
+	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/batches.md. Any member takes it, and it is
+	// idempotent. It refuses unknown fields. UNIMPLEMENTED means that a member of the cluster needs an upgrade.
+	HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error)
 	mustEmbedUnimplementedOperationsServer()
 }
 
@@ -947,6 +964,9 @@ type UnimplementedOperationsServer struct{}
 
 func (UnimplementedOperationsServer) Init(context.Context, *InitRequest) (*InitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Init not implemented")
+}
+func (UnimplementedOperationsServer) HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method HoldBatch not implemented")
 }
 func (UnimplementedOperationsServer) mustEmbedUnimplementedOperationsServer() {}
 func (UnimplementedOperationsServer) testEmbeddedByValue()                    {}
@@ -987,6 +1007,24 @@ func _Operations_Init_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Operations_HoldBatch_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HoldBatchRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).HoldBatch(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_HoldBatch_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).HoldBatch(ctx, req.(*HoldBatchRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Operations_ServiceDesc is the grpc.ServiceDesc for Operations service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -997,6 +1035,10 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Init",
 			Handler:    _Operations_Init_Handler,
+		},
+		{
+			MethodName: "HoldBatch",
+			Handler:    _Operations_HoldBatch_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -38,6 +38,7 @@ func Exchanges() []Exchange {
 		{lockfsm.Cancel{}, lockfsm.Result{}},
 		{server.Hold{}, server.Holding{}},
 		{server.Unhold{}, server.Holding{}},
+		{server.HoldBatch{}, server.BatchAnswered{}},
 		{server.Check{}, server.Checked{}},
 		{server.Check{}, server.Refusal{}},
 		{server.Show{}, server.Shown{}},
@@ -69,7 +70,7 @@ func Resume() server.Resume {
 }
 
 func newFiller() *fieldtest.Filler {
-	return fieldtest.NewFiller(lockfsm.OK, raft.Leader, server.HoldHeld, server.Overloaded, lockfsm.New().Snapshot())
+	return fieldtest.NewFiller(lockfsm.OK, raft.Leader, server.HoldHeld, server.CancelTicket, server.Overloaded, lockfsm.New().Snapshot())
 }
 
 // renewal has one session, because a client renews one at a time.

@@ -1,0 +1,143 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// MaxBatch is the maximum number of items in a HoldBatch.
+const MaxBatch = 256
+
+// batchVersion is the first version in which all members know a HoldBatch. An older member could become the leader, and
+// not renew a ticket that has a minimum time.
+const batchVersion lockfsm.Version = 6
+
+// HoldBatch is the Holds and Unholds of many tickets in one call. Each item succeeds or fails by itself, and the call
+// is idempotent. docs/batches.md has the client's part.
+type HoldBatch struct {
+	Items []BatchItem
+	// Wait delays the answer while all tickets are in queues, until one of them has news.
+	Wait bool
+}
+
+// BatchItem is what a HoldBatch asks for one ticket. To end the ticket, it needs only Action and Ticket.
+type BatchItem struct {
+	Hold
+	AtLeast time.Duration // see lockfsm.Acquire
+	Action  TicketAction
+}
+
+// TicketAction says what to do with a ticket. The numbers are on the wire and never change.
+type TicketAction uint8
+
+// The actions.
+const (
+	HoldTicket    TicketAction = iota // a Hold
+	ReleaseTicket                     // an Unhold
+	CancelTicket                      // an Unhold that also ends the minimum time of a grant which its client never used
+)
+
+// BatchAnswered answers a HoldBatch, with one answer for each item. If no leader can decide an item, the whole call
+// gets a Refusal instead.
+type BatchAnswered struct {
+	Items []ItemAnswer
+	// LeaderHTTP is where the leader serves HTTP, as host:port. The shell fills it in.
+	LeaderHTTP string
+}
+
+// ItemAnswer says how a ticket stands, or why its item was refused.
+type ItemAnswer struct {
+	Holding
+	Code    ItemCode // with HoldInvalid and HoldDeferred
+	Message string   // one sentence for people
+}
+
+// The states that only an ItemAnswer has.
+const (
+	HoldInvalid  HoldState = HoldReleased + 1 + iota // the item can never succeed
+	HoldDeferred                                     // a limit is reached: send the item again after Holding.Next
+)
+
+// ItemCode names the cause of a refusal. Later versions may add codes. docs/batches.md lists them.
+type ItemCode string
+
+const (
+	codeMissingTicket ItemCode = "MISSING_TICKET"
+	codeTicketReused  ItemCode = "TICKET_REUSED"
+	codeTooManyCalls  ItemCode = "TOO_MANY_CALLS"
+	codeMemoryLimit   ItemCode = "MEMORY_LIMIT"
+	codeDiskFull      ItemCode = "DISK_FULL"
+	codeRecovering    ItemCode = "RECOVERING"
+)
+
+// statusRefusals has the state and the code for each status with which the lock machine may refuse a Hold.
+var statusRefusals = map[lockfsm.Status]struct {
+	state HoldState
+	code  ItemCode
+}{
+	lockfsm.InvalidName:     {HoldInvalid, "INVALID_NAME"},
+	lockfsm.InvalidValue:    {HoldInvalid, "INVALID_VALUE"},
+	lockfsm.InvalidOwner:    {HoldInvalid, "INVALID_OWNER"},
+	lockfsm.InvalidTTL:      {HoldInvalid, "INVALID_TTL"},
+	lockfsm.InvalidAtLeast:  {HoldInvalid, "INVALID_AT_LEAST"},
+	lockfsm.TooManySessions: {HoldDeferred, "TOO_MANY_SESSIONS"},
+	lockfsm.TooManyLocks:    {HoldDeferred, "TOO_MANY_LOCKS"},
+	lockfsm.TooManyWaiters:  {HoldDeferred, "TOO_MANY_WAITERS"},
+}
+
+// refusedBy returns the answer for an item that the lock machine refuses.
+func (item *BatchItem) refusedBy(status lockfsm.Status) ItemAnswer {
+	refusal, known := statusRefusals[status]
+	if !known {
+		panic("server: a Hold was refused with a status that has no code")
+	}
+	return item.refused(refusal.state, refusal.code, status.Limit())
+}
+
+// refusedFor returns the answer for an item that the leader refuses, for a reason other than its leadership.
+func (item *BatchItem) refusedFor(r Refusal) ItemAnswer {
+	switch {
+	case r.Reason == DiskFull:
+		return item.refused(HoldDeferred, codeDiskFull, r.Detail)
+	case r.Reason == Overloaded:
+		return item.refused(HoldDeferred, codeTooManyCalls, r.Detail)
+	case item.Ticket == 0:
+		return item.refused(HoldInvalid, codeMissingTicket, r.Detail)
+	}
+	return item.refused(HoldInvalid, codeTicketReused,
+		"the ticket is for another request: send the same name, value, noWait and atLeastMs in each call")
+}
+
+func (item *BatchItem) refused(state HoldState, code ItemCode, message string) ItemAnswer {
+	answer := ItemAnswer{Holding{State: state, Ticket: item.Ticket, Token: item.Token}, code, message}
+	if state == HoldDeferred {
+		answer.Next = holdRetry
+	}
+	return answer
+}
+
+func (item *BatchItem) request() Request {
+	if item.Action == HoldTicket {
+		return item.Hold
+	}
+	return Unhold{Ticket: item.Ticket}
+}
+
+func (item BatchItem) renews() bool { return item.Action == HoldTicket && item.Token != 0 }
+
+func (b HoldBatch) mayWait() bool {
+	return b.Wait && !slices.ContainsFunc(b.Items, func(i BatchItem) bool { return i.Action != HoldTicket || !i.mayWait() })
+}
+
+// itemBytes is about how much memory an item takes while it is in flight, beside its texts.
+const itemBytes = 512
+
+func (b HoldBatch) bytes() (sum int) {
+	for i := range b.Items {
+		item := &b.Items[i]
+		sum += itemBytes + len(item.Name) + len(item.Owner) + len(item.Value)
+	}
+	return sum
+}

@@ -1,0 +1,105 @@
+package wire
+
+import (
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func batchToProto(b server.HoldBatch) (*lockdv1.HoldBatchRequest, error) {
+	m := &lockdv1.HoldBatchRequest{Wait: b.Wait}
+	for _, item := range b.Items {
+		if !isMilliseconds(item.TTL) || !isMilliseconds(item.AtLeast) {
+			return nil, invalid("A TTL of %v or a minimum time of %v is not a number of milliseconds.", item.TTL, item.AtLeast)
+		}
+		m.Tickets = append(m.Tickets, &lockdv1.TicketRequest{
+			Name: item.Name, Ticket: uint64(item.Ticket), Token: uint64(item.Token), TtlMs: uint32(item.TTL.Milliseconds()),
+			NoWait: item.NoWait, Owner: item.Owner, Value: string(item.Value), AtLeastMs: uint32(item.AtLeast.Milliseconds()),
+			Action: lockdv1.TicketRequest_Action(item.Action),
+		})
+	}
+	return m, nil
+}
+
+func isMilliseconds(d time.Duration) bool {
+	return d >= 0 && d%time.Millisecond == 0 && d.Milliseconds() <= math.MaxUint32
+}
+
+func milliseconds(n uint32) time.Duration { return time.Duration(n) * time.Millisecond }
+
+// batchFromProto refuses what a later version may have added. To drop it would change the meaning of the call.
+func batchFromProto(m *lockdv1.HoldBatchRequest) (server.HoldBatch, error) {
+	if err := refuseUnknownFields(m); err != nil {
+		return server.HoldBatch{}, err
+	}
+	for _, t := range m.GetTickets() {
+		if err := refuseUnknownFields(t); err != nil {
+			return server.HoldBatch{}, err
+		}
+		if action := t.GetAction(); action < lockdv1.TicketRequest_HOLD || action > lockdv1.TicketRequest_CANCEL {
+			return server.HoldBatch{}, invalid("This version of the service does not know the action %d.", action)
+		}
+	}
+	return server.HoldBatch{Items: each(m.GetTickets(), itemFromProto), Wait: m.GetWait()}, nil
+}
+
+func refuseUnknownFields(m proto.Message) error {
+	message := m.ProtoReflect()
+	if unknown := message.GetUnknown(); len(unknown) > 0 {
+		field, _, _ := protowire.ConsumeTag(unknown)
+		return invalid("This version of the service does not know field %d of %s.", field, message.Descriptor().Name())
+	}
+	return nil
+}
+
+func itemFromProto(m *lockdv1.TicketRequest) server.BatchItem {
+	return server.BatchItem{
+		Hold: server.Hold{
+			Name: m.GetName(), Value: append([]byte(nil), m.GetValue()...), NoWait: m.GetNoWait(), TTL: milliseconds(m.GetTtlMs()),
+			Owner: m.GetOwner(), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
+		},
+		AtLeast: milliseconds(m.GetAtLeastMs()), Action: server.TicketAction(m.GetAction()),
+	}
+}
+
+func batchAnsweredToProto(a server.BatchAnswered) *lockdv1.HoldBatchResponse {
+	return &lockdv1.HoldBatchResponse{Tickets: each(a.Items, itemAnswerToProto), Leader: readable(a.LeaderHTTP)}
+}
+
+// itemAnswerToProto rounds the lease down.
+func itemAnswerToProto(a server.ItemAnswer) *lockdv1.TicketResponse {
+	m := &lockdv1.TicketResponse{
+		State: lockdv1.TicketResponse_State(a.State), Ticket: uint64(a.Ticket), Token: uint64(a.Token),
+		LeaseMs: uint32(a.Lease.Milliseconds()), NextMs: uint32(a.Next.Milliseconds()),
+	}
+	if a.Code != "" {
+		m.Code, m.Message = new(readable(string(a.Code))), new(readable(a.Message))
+	}
+	return m
+}
+
+// batchAnsweredFromProto returns false if this version does not know a state.
+func batchAnsweredFromProto(m *lockdv1.HoldBatchResponse) (server.BatchAnswered, bool) {
+	for _, t := range m.GetTickets() {
+		if _, known := lockdv1.TicketResponse_State_name[int32(t.GetState())]; !known || t.GetState() == 0 {
+			return server.BatchAnswered{}, false
+		}
+	}
+	return server.BatchAnswered{Items: each(m.GetTickets(), itemAnswerFromProto), LeaderHTTP: m.GetLeader()}, true
+}
+
+func itemAnswerFromProto(m *lockdv1.TicketResponse) server.ItemAnswer {
+	return server.ItemAnswer{
+		Holding: server.Holding{
+			State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
+			Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()),
+		},
+		Code: server.ItemCode(m.GetCode()), Message: m.GetMessage(),
+	}
+}
