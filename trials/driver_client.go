@@ -53,7 +53,9 @@ func newDriverClients(r *recorder) *driverClients {
 // listen returns the address at which a client's calls to a member are recorded.
 func (d *driverClients) listen(client int, n *Node) (string, error) {
 	p, err := newHoldProxy(n.HTTP, func(call holdCall) holdAnswer {
-		d.recording.RLock()
+		if !d.recording.TryRLock() { // to wait here would hold up the other items of a batch, and so close
+			return holdAnswer{}
+		}
 		defer d.recording.RUnlock()
 		return d.tickets.record(client, call)
 	})

@@ -71,7 +71,7 @@ func (h *ticketHistory) answered(a holdAnswer, o operation) {
 	switch t, now := h.tickets[decimal(o.Session)], monotonic(); {
 	case a.State == "RELEASED":
 		h.done(linearizability.Close, o)
-	case a.State == "WAITING" && a.NextMs == 0 && t.queued == 0: // a member without a leader asks for a pause
+	case a.showsPlace() && t.queued == 0:
 		t.queued = now
 	case a.State == "BUSY":
 		h.decide(t, linearizability.Refused, 0)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -23,7 +24,7 @@ func (d *decimal) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// holdCall is a call of hold or unhold, as a proxy sees it.
+// holdCall is a call of hold or unhold, or an item of a batch, as a proxy sees it.
 type holdCall struct {
 	Name          string
 	Ticket, Token decimal
@@ -38,12 +39,18 @@ type holdCall struct {
 type holdAnswer struct {
 	State                          string
 	Ticket, Token, LeaseMs, NextMs decimal
+	Tickets                        []holdAnswer // of a batch
 
-	status int
-	body   []byte
+	status  int
+	body    []byte
+	batched bool
 }
 
 func (a holdAnswer) lease() time.Duration { return time.Duration(a.LeaseMs) * time.Millisecond }
+
+// showsPlace reports whether the answer proves that its ticket is in the queue. In /v1/hold a member without a leader
+// says WAITING, too, and asks for a pause.
+func (a holdAnswer) showsPlace() bool { return a.State == "WAITING" && (a.batched || a.NextMs == 0) }
 
 // holdProxy stands before a member's HTTP port. Unlike a Proxy, it understands the calls that pass it.
 type holdProxy struct {
@@ -69,8 +76,8 @@ func (p *holdProxy) close() { _ = p.server.Close() }
 
 // ServeHTTP takes one call.
 func (p *holdProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodPost || r.URL.Path != "/v1/hold" && r.URL.Path != "/v1/unhold" {
-		http.Error(w, `{"message":"chaos passes on only POST /v1/hold and /v1/unhold"}`, http.StatusBadRequest)
+	if r.Method != http.MethodPost || !slices.Contains([]string{"/v1/hold", "/v1/unhold", batchPath}, r.URL.Path) {
+		http.Error(w, `{"message":"chaos passes on only POST /v1/hold, /v1/unhold and /v2/hold"}`, http.StatusBadRequest)
 		return
 	}
 	body, err := io.ReadAll(r.Body)
@@ -83,7 +90,12 @@ func (p *holdProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		// A call that was long on its way must reach the member, although its client has given up.
 		return postHold(context.WithoutCancel(r.Context()), "http://"+p.to+r.URL.Path, body)
 	}
-	a := p.intercept(call)
+	var a holdAnswer
+	if r.URL.Path == batchPath {
+		a = interceptBatch(call, body, p.intercept)
+	} else {
+		a = p.intercept(call)
+	}
 	if a.status == 0 {
 		panic(http.ErrAbortHandler)
 	}

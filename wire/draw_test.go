@@ -140,11 +140,9 @@ var requestDraws = []func(*rapid.T) server.Request{
 	func(t *rapid.T) server.Request {
 		return server.Init{Above: lockfsm.Token(rapid.Uint64Max(1<<62).Draw(t, "above"))}
 	},
+	func(t *rapid.T) server.Request { return drawHold(t, drawTime(t, "ttl")) },
 	func(t *rapid.T) server.Request {
-		return server.Hold{
-			Name: rapid.String().Draw(t, "name"), Value: drawText(t, "value"), NoWait: rapid.Bool().Draw(t, "no wait"), TTL: drawTime(t, "ttl"),
-			Owner: rapid.String().Draw(t, "owner"), Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
-		}
+		return server.HoldBatch{Items: rapid.SliceOfN(rapid.Custom(drawItem), 1, 3).Draw(t, "items"), Wait: rapid.Bool().Draw(t, "wait")}
 	},
 	func(t *rapid.T) server.Request { return server.Unhold{Ticket: draw[lockfsm.SessionID](t, "ticket")} },
 	func(t *rapid.T) server.Request {
@@ -205,11 +203,11 @@ var answerDraws = []func(*rapid.T) server.Answer{
 	func(t *rapid.T) server.Answer { return server.Initialized{Last: draw[lockfsm.Token](t, "last")} },
 	func(t *rapid.T) server.Answer { return drawResult(t) },
 	func(t *rapid.T) server.Answer {
-		return server.Holding{
-			State:  server.HoldState(rapid.IntRange(int(server.HoldWaiting), int(server.HoldReleased)).Draw(t, "state")),
-			Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
-			Lease: time.Duration(rapid.Uint32().Draw(t, "lease")) * time.Millisecond, Next: time.Duration(rapid.Uint32().Draw(t, "next")) * time.Millisecond,
-		}
+		return drawHolding(t, server.HoldState(rapid.IntRange(int(server.HoldWaiting), int(server.HoldReleased)).Draw(t, "state")))
+	},
+	func(t *rapid.T) server.Answer {
+		items := rapid.SliceOfN(rapid.Custom(drawItemAnswer), 1, 3).Draw(t, "items")
+		return server.BatchAnswered{Items: items, LeaderHTTP: rapid.String().Draw(t, "leader")}
 	},
 	func(t *rapid.T) server.Answer {
 		return server.Checked{Valid: rapid.Bool().Draw(t, "valid"), Current: draw[lockfsm.Token](t, "current"),
@@ -313,4 +311,40 @@ func drawInspected(t *rapid.T) server.Inspected {
 
 func drawLink(t *rapid.T) raft.LinkStatus {
 	return raft.LinkStatus{Member: draw[raft.ID](t, "member"), RoundTrip: drawTime(t, "round trip"), Sync: drawTime(t, "sync")}
+}
+
+func drawMilliseconds(t *rapid.T, label string) time.Duration {
+	return milliseconds(rapid.Uint32().Draw(t, label))
+}
+
+func drawHold(t *rapid.T, ttl time.Duration) server.Hold {
+	return server.Hold{
+		Name: rapid.String().Draw(t, "name"), Value: drawText(t, "value"), NoWait: rapid.Bool().Draw(t, "no wait"), TTL: ttl,
+		Owner: rapid.String().Draw(t, "owner"), Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
+	}
+}
+
+func drawItem(t *rapid.T) server.BatchItem {
+	return server.BatchItem{
+		Hold: drawHold(t, drawMilliseconds(t, "ttl")), AtLeast: drawMilliseconds(t, "at least"),
+		Action: server.TicketAction(rapid.IntRange(0, int(server.CancelTicket)).Draw(t, "action")),
+	}
+}
+
+func drawHolding(t *rapid.T, state server.HoldState) server.Holding {
+	return server.Holding{
+		State: state, Ticket: draw[lockfsm.SessionID](t, "ticket"), Token: draw[lockfsm.Token](t, "token"),
+		Lease: drawMilliseconds(t, "lease"), Next: drawMilliseconds(t, "next"),
+	}
+}
+
+func drawItemAnswer(t *rapid.T) server.ItemAnswer {
+	states := []server.HoldState{
+		server.HoldWaiting, server.HoldHeld, server.HoldBusy, server.HoldLost, server.HoldReleased, server.HoldInvalid, server.HoldDeferred,
+	}
+	answer := server.ItemAnswer{Holding: drawHolding(t, rapid.SampledFrom(states).Draw(t, "state"))}
+	if answer.State >= server.HoldInvalid {
+		answer.Code, answer.Message = server.ItemCode(rapid.StringN(1, 20, -1).Draw(t, "code")), rapid.String().Draw(t, "message")
+	}
+	return answer
 }
