@@ -32,9 +32,9 @@ type client struct {
 	mistakesMade       session.Handle
 	minimumDraws       draw.Draws // of the locks' minimum times
 
-	balancer *balancer     // nil: the client knows all members
-	tickets  *ticketClient // nil: the client makes no Holds
-	bulk     *bulkHolder   // nil: the client has workers instead
+	balancer *balancer       // nil: the client knows all members
+	tickets  []*ticketClient // empty: the client makes no Holds
+	bulk     *bulkHolder     // nil: the client has workers instead
 
 	boot           uint32
 	clock          environment.Clock
@@ -88,8 +88,7 @@ func newClient(w *world, place int) *client {
 		c.workers = append(c.workers, &worker{client: c, number: i})
 	}
 	if w.knobs.tickets {
-		c.tickets = newTicketClient(c)
-		c.tickets.reset()
+		c.startTickets()
 	}
 	return c
 }
@@ -132,8 +131,8 @@ func (c *client) deliver(e environment.Event) {
 }
 
 func (c *client) handle(e environment.Event) {
-	if (e.Kind == workerActs || e.Kind == resourceAnswers) && c.tickets != nil && int(e.From) == c.tickets.number() {
-		c.tickets.handle(e)
+	if index := int(e.From) - len(c.workers); (e.Kind == workerActs || e.Kind == resourceAnswers) && index >= 0 && index < len(c.tickets) {
+		c.tickets[index].handle(e)
 		return
 	}
 	switch e.Kind {
@@ -298,7 +297,9 @@ func (c *client) receive(e environment.Event) {
 		case reply.ID == 0:
 			continue // the answer to a stray release, for which nobody waits
 		case reply.ID&ticketCall != 0:
-			c.tickets.answered(reply)
+			for _, t := range c.tickets {
+				t.answered(reply)
+			}
 			continue
 		case reply.ID&directCall != 0:
 			c.directAnswered(reply)
@@ -435,8 +436,8 @@ func (c *client) resume() {
 // crash ends the application at once. A new one starts later.
 func (c *client) crash() {
 	c.paused, c.backlog = false, nil
-	if c.tickets != nil {
-		c.tickets.reset()
+	for _, t := range c.tickets {
+		t.reset()
 	}
 	c.restart()
 }

@@ -84,11 +84,28 @@ func (e *erratic) drawRequest() server.Request {
 	case kind < 32:
 		return lockfsm.Cancel{Request: request, Target: near()}
 	case kind < 35:
-		return server.Hold{Ticket: session, Name: name, TTL: erraticTTL, Owner: draw.Pick(d, open.Owner, open.Owner, "", "another"), Token: draw.Pick(d, 0, 0, model.Last)}
+		hold := server.Hold{Ticket: session, Name: name, TTL: erraticTTL, Owner: draw.Pick(d, open.Owner, open.Owner, "", "another"), Token: draw.Pick(d, 0, 0, model.Last)}
+		if e.world.knobs.batches {
+			return e.drawBatch(hold)
+		}
+		return hold
 	case kind < 38:
 		return lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}
 	}
 	return draw.Pick[server.Request](d, open, lockfsm.Close{Session: session})
+}
+
+// drawBatch names one ticket several times, and for different things.
+func (e *erratic) drawBatch(hold server.Hold) server.HoldBatch {
+	d := e.draws
+	batch := server.HoldBatch{Wait: d.Chance(draw.Million / 2)}
+	for range draw.Pick(d, 1, 2, 20) {
+		batch.Items = append(batch.Items, server.BatchItem{
+			Hold: hold, AtLeast: draw.Pick[time.Duration](d, 0, 0, 0, second),
+			Action: draw.Pick(d, server.HoldTicket, server.HoldTicket, server.HoldTicket, server.TicketAction(d.Below(3))),
+		})
+	}
+	return batch
 }
 
 func (e *erratic) drawAcquire(request lockfsm.Request, name string) lockfsm.Acquire {

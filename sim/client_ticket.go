@@ -19,6 +19,7 @@ const ticketCall = 1 << 62
 // session, and wants the same locks. It follows a refusal to the leader, as a member's relay would.
 type ticketClient struct {
 	client *client
+	index  int // among those of its client
 	draws  draw.Draws
 	member int    // that it asks
 	turn   uint64 // counts its calls and planned steps: only the latest counts
@@ -28,6 +29,9 @@ type ticketClient struct {
 
 	stage   stage
 	request server.Hold
+	batched bool          // it calls by HoldBatch (client_batch.go)
+	atLeast time.Duration // only if it does
+	spare   bool          // it is idle, and has a ticket for its next lock
 	leaveAt time.Duration // true time at which it gives up its wait, or gives the lock back
 	sent    sentHold
 	// deadline is the end of its lease on its own clock, and totals are those of the call that the lease counts from.
@@ -38,19 +42,29 @@ type ticketClient struct {
 
 // sentHold is the call under way.
 type sentHold struct {
-	pending   bool
-	at        moment
-	totals    clockTotals
-	revision  uint64 // of the committed log at that time
-	operation int    // in the history
+	pending    bool
+	call, turn uint64 // the call's ID, and the turn in which it was made
+	index      int    // of its item in a batch
+	at         moment
+	totals     clockTotals
+	revision   uint64 // of the committed log at that time
+	operation  int    // in the history
 }
 
-func newTicketClient(c *client) *ticketClient {
-	return &ticketClient{client: c, draws: draw.New(c.world.config.Seed, "tickets", c.place), member: c.place % c.world.config.Members}
+func (c *client) startTickets() {
+	w, count := c.world, 1
+	if w.knobs.batches {
+		count = batchedTickets
+	}
+	for index := range count {
+		draws := draw.New(w.config.Seed, "tickets", index*w.config.Clients+c.place)
+		c.tickets = append(c.tickets, &ticketClient{client: c, index: index, draws: draws, member: c.place % w.config.Members})
+		c.tickets[index].reset()
+	}
 }
 
 // number tells its events from those of the client's workers.
-func (t *ticketClient) number() int { return len(t.client.workers) }
+func (t *ticketClient) number() int { return len(t.client.workers) + t.index }
 
 func (t *ticketClient) actAfter(pause time.Duration) {
 	t.turn++
@@ -60,7 +74,7 @@ func (t *ticketClient) actAfter(pause time.Duration) {
 
 // reset forgets the ticket, as a crash does, and plans the next lock.
 func (t *ticketClient) reset() {
-	t.stage, t.sent = idle, sentHold{}
+	t.stage, t.sent, t.spare = idle, sentHold{}, false
 	t.actAfter(t.draws.Exponential(t.client.world.knobs.think))
 }
 
@@ -87,8 +101,11 @@ func (t *ticketClient) act() {
 	switch over := t.client.world.Now() >= t.leaveAt; {
 	case t.stage == idle && t.probed:
 		return
+	case t.spare:
+		t.useSpare()
 	case t.stage == idle, over && t.request.Ticket == 0:
 		t.chooseLock()
+		t.drawBatching()
 	case over, t.stage == holding && !t.believes():
 		t.stage = leaving
 	}
@@ -115,27 +132,53 @@ func (t *ticketClient) chooseLock() {
 }
 
 func (t *ticketClient) send() {
+	request, senders := server.Request(t.request), []*ticketClient{t}
+	if t.batched {
+		request, senders = t.batch()
+	} else if t.stage == leaving {
+		request = server.Unhold{Ticket: t.request.Ticket}
+	}
+	id := ticketCall | uint64(t.index)<<48 | (t.turn + 1)
+	for index, sender := range senders {
+		if sender != nil {
+			sender.noteSent(id, index)
+		}
+	}
+	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: id, Request: request}})
+	t.client.world.Network.Call(t.client.place, t.member, frame)
+}
+
+// noteSent notes that a call is made for its ticket, and plans that call's timeout.
+func (t *ticketClient) noteSent(id uint64, index int) {
 	c, w := t.client, t.client.world
-	request, kind, timeout := server.Request(t.request), linearizability.Renew, t.request.TTL/2
+	kind, timeout := linearizability.Renew, t.request.TTL/2
 	switch {
 	case t.stage == leaving:
-		request, kind = server.Unhold{Ticket: t.request.Ticket}, linearizability.Close
+		kind = linearizability.Close
 	case t.stage == holding:
 		timeout /= 2
 	case t.request.Ticket == 0:
 		kind = linearizability.Open
 	}
 	t.actAfter(timeout)
-	t.sent = sentHold{true, moment{w.Now(), c.now()}, clockTotals{w.judge.clusterAhead, c.clock.Behind(w.Now())}, w.judge.model.Revision, w.recordCall(t.asOperation(kind))}
-	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: ticketCall | t.turn, Request: request}})
-	w.Network.Call(c.place, t.member, frame)
+	t.sent = sentHold{
+		pending: true, call: id, turn: t.turn, index: index, at: moment{w.Now(), c.now()},
+		totals:   clockTotals{w.judge.clusterAhead, c.clock.Behind(w.Now())},
+		revision: w.judge.model.Revision, operation: w.recordCall(t.asOperation(kind)),
+	}
 }
 
 func (t *ticketClient) asOperation(kind linearizability.Kind) linearizability.Operation {
 	// It has a number of its own, since it opens sessions while the client's process does.
 	o := linearizability.Operation{Kind: kind, Client: int32(t.client.world.config.Clients + t.client.place + 1), Session: uint64(t.request.Ticket)}
+	if t.index > 0 {
+		o.Client += int32(t.index*t.client.world.config.Clients + t.client.world.knobs.scripts) // past those of the scripts
+	}
 	if kind == linearizability.Open {
 		o.TTL = t.request.TTL
+	}
+	if kind == linearizability.Acquire {
+		o.AtLeast = t.atLeast
 	}
 	if kind >= linearizability.Acquire {
 		o.Lock, o.Token = t.request.Name, uint64(t.request.Token)
@@ -144,10 +187,10 @@ func (t *ticketClient) asOperation(kind linearizability.Kind) linearizability.Op
 }
 
 func (t *ticketClient) answered(reply wire.Reply) {
-	if reply.ID != ticketCall|t.turn {
+	if reply.ID != t.sent.call || t.turn != t.sent.turn {
 		return
 	}
-	t.sent.pending = false
+	t.sent.pending, reply.Answer = false, t.ownAnswer(reply.Answer)
 	if answer, is := reply.Answer.(server.Holding); is {
 		t.client.world.judge.checkHolding(t, answer)
 		t.follow(answer)
@@ -175,7 +218,10 @@ func (t *ticketClient) follow(answer server.Holding) {
 	case t.request.Ticket == 0:
 		t.request.Ticket = answer.Ticket
 		w.recordReturn(t.sent.operation, linearizability.Done).Session = uint64(answer.Ticket)
-		t.acquire = w.recordCall(t.asOperation(linearizability.Acquire))
+		if t.keepSpare() {
+			return
+		}
+		t.recordAcquire()
 	case answer.State == server.HoldHeld:
 		t.held(answer)
 	case answer.State == server.HoldNotRenewed:
@@ -189,6 +235,10 @@ func (t *ticketClient) follow(answer server.Holding) {
 		return
 	}
 	t.actAfter(min(t.sent.at.client+answer.Next-t.client.now(), t.leaveAt-w.Now()))
+}
+
+func (t *ticketClient) recordAcquire() {
+	t.acquire = t.client.world.recordCall(t.asOperation(linearizability.Acquire))
 }
 
 func (t *ticketClient) held(answer server.Holding) {

@@ -69,7 +69,7 @@ func newJudge(w *world) *judge {
 	return &judge{
 		world: w, model: model, base: w.firstSnapshot().Index - 1, states: []*machineState{{}, new(model.state(lockfsm.Applied{}))},
 		proposals: map[proposalID]proposalTime{}, releasedElsewhere: map[lockfsm.Token]uint64{},
-		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}},
+		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}, map[lockfsm.SessionID]int{}},
 		wallClockGrants: map[string]time.Duration{}, dismissing: map[lockfsm.SessionID]bool{}, dismissed: map[lockfsm.SessionID]bool{},
 		unnumbered: unnumbered{map[lockfsm.Place]raft.Term{}, map[lockfsm.Place]bool{}}, damageDraws: draw.New(w.config.Seed, "damage"),
 	}

@@ -54,6 +54,8 @@ func (j *judge) wrongIn(m *member, c *call, answer server.Answer) string {
 		return j.wrongResult(m, c, a)
 	case server.Holding:
 		return j.wrongHolding(m, c, a)
+	case server.BatchAnswered:
+		return j.wrongBatch(m, c, a)
 	case server.Transferred:
 		return unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader")
 	case server.MembersChanged:
@@ -105,6 +107,9 @@ func (j *judge) mayBeUnsupported(m *member, c *call) bool {
 		for needs = lockfsm.Oldest; !needs.Supports(acquire); {
 			needs++
 		}
+	}
+	if _, is := c.request.(server.HoldBatch); is {
+		needs = batchVersion
 	}
 	asked := m.Now() >= m.serving.electedAt+m.ElectionTimeout() || m.server.Machine().Version() == m.supports
 	return m.stopping || asked && j.stateAt(min(c.committed, m.Status().Last)).version < needs || m.supports < needs

@@ -36,7 +36,7 @@ func (j *judge) checkCounters(m *member) {
 			c.countsFrom = max(c.countsFrom, other.Status().Last)
 		}
 	}
-	if depths := m.server.Depths(); m.serving.idle && (depths.Proposed != 0 || depths.Waiting+depths.Reading > len(m.calls)+m.serving.abandoned) {
+	if depths := m.server.Depths(); m.serving.idle && (depths.Proposed != 0 || depths.Waiting+depths.Reading > m.inFlight()+m.serving.abandoned) {
 		j.fail(Status, "server %d has applied its whole log and has %d calls, and reports %+v", m.id, len(m.calls), depths)
 	}
 	if missing := c.hole.First; missing != 0 && m.inputs == 1 && (m.Status().Last >= missing) != (got.Repaired > c.before.Repaired) {

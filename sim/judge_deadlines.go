@@ -79,6 +79,8 @@ func (j *judge) commandWaitsUntil(m *member, c *call) time.Duration {
 		return c.idleAt + min(k.renewalDelay, j.model.ttlOf(r.Sessions[0])/32)
 	case server.Hold:
 		return c.idleAt + j.model.ttlOf(r.Ticket)/3
+	case server.HoldBatch:
+		return j.batchWaitsUntil(m, c, r)
 	case lockfsm.Close, server.Unhold:
 		return foreverIf(j.model.IsClearing()) // the steps are bounded by checkNothingOverdue
 	}
@@ -155,7 +157,10 @@ func (w *world) callBound(request server.Request, ahead int) time.Duration {
 	switch request.(type) {
 	case lockfsm.Renew, server.Hold:
 		bound += w.monitor.Slowest(min(k.renewalDelay, k.ttlHigh/32))
-	case lockfsm.Close, server.Unhold:
+	case lockfsm.Close, server.Unhold, server.HoldBatch:
+		if _, is := request.(server.HoldBatch); is {
+			bound += w.monitor.Slowest(k.renewalDelay)
+		}
 		if k.step != 0 || k.bulk {
 			return environment.Never / 2 // a large session ends in steps
 		}

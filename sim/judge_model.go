@@ -68,6 +68,7 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if written := lockfsm.Version(e.Data[0]); written > l.Version {
 		l.world.judge.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, l.Version)
 	}
+	l.world.judge.checkTicketEnd(command)
 	step, bytesBefore := l.Step(command), l.replica.Bytes()
 	expected := l.Apply(index, e.Time, command)
 	if err := l.replica.Apply(index, e.Time, e.Data, &l.applied); err != nil {

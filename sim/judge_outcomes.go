@@ -95,9 +95,8 @@ func (j *judge) checkGrantTime(w *worker) {
 // checkTicketExpired checks a ticket that has expired while its client still used it.
 func (j *judge) checkTicketExpired(id lockfsm.SessionID, renewed time.Duration) {
 	w, leader := j.world, j.world.leader()
-	for _, c := range w.clients {
-		t := c.tickets
-		if t != nil && t.request.Ticket == id && (t.stage == waiting || t.stage == holding) && leader != nil && t.member == leader.place &&
+	for c, t := range w.ticketClients {
+		if t.request.Ticket == id && (t.stage == waiting || t.stage == holding) && leader != nil && t.member == leader.place &&
 			t.servedSince < renewed && c.isServedBy(leader, renewed-w.Network.LongestClientDelay(), t.request.TTL/2) {
 			j.fail(Reason, "ticket %d of client %d expires, and nothing was wrong with the client, its link or server %d", id, c.place+1, leader.id)
 		}

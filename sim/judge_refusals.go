@@ -208,10 +208,12 @@ func (j *judge) checkUnsettled(m *member) {
 	}
 }
 
+// backlogDivisor is which part of the uncommitted bytes the requests for sessions and locks may take.
+const backlogDivisor = 64
+
 // checkRoomForRenewals checks that a leader keeps requests for sessions and locks out of its log while enough of them
 // are in flight, because a renewal can't overtake them there.
 func (j *judge) checkRoomForRenewals(m *member) {
-	const backlogDivisor = 64
 	if m.serving.leader != m.id {
 		return
 	}

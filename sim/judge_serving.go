@@ -22,8 +22,10 @@ type serving struct {
 
 	hungUp    []server.CallID // since the last drain
 	abandoned int             // queries whose callers have hung up, and which may still count as in flight
-	load      int             // at least as many calls were in flight since the drain before the last one
-	unsettled raft.Index      // entries from here on may have waited for a commit or the disk since then
+	// furtherItems counts the items of its batches beyond the first of each, also of those hung up since the last drain.
+	furtherItems, hungUpItems int
+	load                      int        // at least as many calls were in flight since the drain before the last one
+	unsettled                 raft.Index // entries from here on may have waited for a commit or the disk since then
 
 	// Of its present leadership.
 	electedAt         time.Duration
@@ -58,14 +60,16 @@ type arrival struct {
 	crowdedOut bool // there was no room for it
 	sameLeader bool // the member has known one leader until its answer
 	// A query at a leader must begin promptRound at once; zero: it need not. It waits for round at most.
-	promptRound, round uint64
-	firstResume        bool // of its wait at this leader
+	promptRound, round  uint64
+	rivalled            bool // a waiting batch has had a ticket in common with another one
+	peakLoad, peakBytes int  // while it was in flight; only in runs with batches
+	firstResume         bool // of its wait at this leader
 }
 
 func (m *member) noteArrival(c *call) {
 	w, s := m.world, &m.serving
 	c.arrival = arrival{
-		traits: operation.Of(c.request), at: moment{w.Now(), m.Now()}, committed: w.consensus.LastCommitted(), lag: len(m.calls) + s.abandoned,
+		traits: operation.Of(c.request), at: moment{w.Now(), m.Now()}, committed: w.consensus.LastCommitted(), lag: m.inFlight() + c.weight() - 1 + s.abandoned,
 		ownCommit: m.Status().Commit, mustWait: s.holdsUntil, stopping: m.stopping, crowdedOut: m.isCrowdedOut(c.request),
 	}
 	if s.leader != 0 {
@@ -78,6 +82,9 @@ func (m *member) noteArrival(c *call) {
 	}
 	if traits := c.traits; traits.Path == operation.Read && s.leader == m.id && c.refused == nil {
 		m.noteQuery(c, traits)
+	}
+	if batch, is := c.request.(server.HoldBatch); is {
+		m.noteBatch(c, batch)
 	}
 	if _, is := c.request.(server.Transfer); is {
 		s.handovers.asked = true
@@ -101,6 +108,7 @@ func (m *member) noteQuery(c *call, traits operation.Traits) {
 
 func (m *member) noteHangup(id server.CallID, c *call) {
 	m.serving.hungUp = append(m.serving.hungUp, id)
+	m.serving.hungUpItems += c.weight() - 1
 	if _, resumes := c.request.(server.Resume); resumes || c.traits.Path == operation.Read {
 		m.serving.abandoned++
 	}
@@ -136,7 +144,10 @@ func (m *member) noteStep() {
 // noteLoad notes, before the replies of a drain are checked, what may have been a reason to refuse a call.
 func (m *member) noteLoad() {
 	s := &m.serving
-	s.load = len(m.calls) + len(s.hungUp) + s.abandoned
+	s.load = m.inFlight() + len(s.hungUp) + s.abandoned
+	if m.world.knobs.batches {
+		m.notePeaks()
+	}
 	transferred := s.transfers // calls since the last drain may have come before its end
 	if s.transfers = m.Status().Transfer != 0; s.transfers || transferred || m.stopping {
 		s.acceptsAfter, s.sameLeaderAfter, s.handedOver = m.lastCall, m.lastCall, true
@@ -164,6 +175,7 @@ func (j *judge) checkServer(m *member) {
 	if m.server.Depths().Reading == 0 {
 		s.abandoned = 0
 	}
+	s.furtherItems, s.hungUpItems = s.furtherItems-s.hungUpItems, 0
 	s.hungUp, s.revision, s.unsettled = s.hungUp[:0], revision, min(raft.Index(revision), status.Stable)+1
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"lockd/internal/harness/lockmodel"
@@ -13,8 +14,9 @@ const ticketOwner = "ticket of client "
 
 // tickets is what the judge knows of tickets.
 type tickets struct {
-	told   map[lockfsm.SessionID]bool          // to a client
-	grants map[lockfsm.SessionID]lockfsm.Token // in the log
+	told     map[lockfsm.SessionID]bool          // to a client
+	grants   map[lockfsm.SessionID]lockfsm.Token // in the log
+	canceled map[lockfsm.SessionID]int           // cancelAsked or cancelApplied
 }
 
 // checkHolding compares an answer to a Hold or an Unhold with the committed log.
@@ -38,6 +40,8 @@ func (j *judge) contradiction(t *ticketClient, answer server.Holding) string {
 		return "its ticket while a member may not know the call"
 	case state == server.HoldHeld && (token == 0 || answer.Token != token):
 		return "of a grant that the log has not made"
+	case state == server.HoldHeld && j.model.grants[token].minimum != t.atLeast:
+		return "of a grant with another minimum time than it has asked for"
 	case state == server.HoldHeld && releasedBy != 0 && releasedBy <= t.sent.revision:
 		return "that it holds the lock, which was released before it asked"
 	case state == server.HoldLost && lives && releasedBy == 0:
@@ -77,8 +81,7 @@ func (j *judge) checkTicketGrantEnded(token lockfsm.Token) {
 	if !j.world.knobs.tickets || j.releasedElsewhere[token] != 0 {
 		return
 	}
-	for _, c := range j.world.clients {
-		t := c.tickets
+	for c, t := range j.world.ticketClients {
 		if t.request.Token != token || !t.believes() {
 			continue
 		}
@@ -88,8 +91,19 @@ func (j *judge) checkTicketGrantEnded(token lockfsm.Token) {
 	}
 }
 
+// ticketClients iterates over the ticketClients of all clients.
+func (w *world) ticketClients(yield func(*client, *ticketClient) bool) {
+	for _, c := range w.clients {
+		for _, t := range c.tickets {
+			if !yield(c, t) {
+				return
+			}
+		}
+	}
+}
+
 // awaitsTicketProbe reports whether a client has yet to get the probe lock by a ticket. While a member is old or down
 // for good, the cluster may refuse all tickets.
 func (c *client) awaitsTicketProbe() bool {
-	return c.tickets != nil && !c.tickets.probed && c.world.judge.model.Version >= lockfsm.HoldVersion
+	return slices.ContainsFunc(c.tickets, func(t *ticketClient) bool { return !t.probed }) && c.world.judge.model.Version >= lockfsm.HoldVersion
 }

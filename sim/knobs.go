@@ -68,6 +68,7 @@ type knobs struct {
 	founders      int  // servers that form the cluster; zero: all
 	recovered     bool // the run continues from a lost cluster
 	tickets       bool // each client also takes locks by the call Hold
+	batches       bool // it then has several tickets, and mostly calls by HoldBatch
 	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
 	aimsRot       bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
 	retunes       bool // members restart with other election timeouts
@@ -100,6 +101,7 @@ func drawKnobs(c Config) knobs {
 	k.drawMinimums(c)
 	k.drawDirectWrites(c)
 	k.drawVariety(c)
+	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	return k
 }
 

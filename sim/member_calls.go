@@ -56,6 +56,7 @@ func (m *member) submit(c *call) {
 	if m.world.knobs.Scrutiny {
 		m.noteArrival(c)
 	}
+	m.serving.furtherItems += c.weight() - 1
 	m.Step(server.Call{ID: m.lastCall, Request: c.request})
 }
 
@@ -158,6 +159,9 @@ func (m *member) takeCall(reply server.Reply) *call {
 	c := m.calls[reply.Call]
 	if m.world.knobs.Scrutiny {
 		m.world.judge.checkAnswer(m, c, reply)
+	}
+	if c != nil {
+		m.serving.furtherItems -= c.weight() - 1
 	}
 	delete(m.calls, reply.Call)
 	return c

@@ -192,6 +192,8 @@ func throughUnary(r Reply) (server.Answer, Address) {
 		return AnswerIn(Response[*lockdv1.HoldResponse](r.Answer, r.Leader))
 	case server.Checked:
 		return AnswerIn(Response[*lockdv1.CheckResponse](r.Answer, r.Leader))
+	case server.BatchAnswered:
+		return AnswerIn(Response[*lockdv1.HoldBatchResponse](r.Answer, r.Leader))
 	case server.Initialized:
 		return AnswerIn(Response[*lockdv1.InitResponse](r.Answer, r.Leader))
 	case server.Shown:
