@@ -52,7 +52,7 @@ func (t *ticketClient) item() server.BatchItem {
 	case t.stage != leaving:
 		return server.BatchItem{Hold: t.request, AtLeast: t.atLeast}
 	case t.atLeast != 0 && t.request.Token == 0:
-		t.client.world.judge.tickets.canceled[t.request.Ticket] = cancelAsked
+		t.client.world.judge.noteCancelAsked(t.request.Ticket)
 		return server.BatchItem{Hold: server.Hold{Ticket: t.request.Ticket}, Action: server.CancelTicket}
 	}
 	return server.BatchItem{Hold: server.Hold{Ticket: t.request.Ticket}, Action: server.ReleaseTicket}

@@ -207,6 +207,10 @@ const (
 	cancelApplied
 )
 
+func (j *judge) noteCancelAsked(ticket lockfsm.SessionID) {
+	j.tickets.canceled[ticket] = max(j.tickets.canceled[ticket], cancelAsked)
+}
+
 // checkTicketEnd checks a command of the log before it is applied. A ticket's minimum time ends early if its client has
 // asked for that, and only then.
 func (j *judge) checkTicketEnd(command lockfsm.Command) {
@@ -219,7 +223,7 @@ func (j *judge) checkTicketEnd(command lockfsm.Command) {
 			j.tickets.canceled[c.Session] = cancelApplied
 		}
 	case lockfsm.Close:
-		if j.model.Sessions[c.Session] != nil && j.tickets.canceled[c.Session] == cancelAsked && !j.dismissed[c.Session] {
+		if j.model.Sessions[c.Session] != nil && j.tickets.canceled[c.Session] == cancelAsked {
 			j.fail(MinimumTime, "ticket %d is closed with its minimum time, and its client has canceled it", c.Session)
 		}
 	}

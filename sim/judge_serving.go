@@ -22,7 +22,8 @@ type serving struct {
 
 	hungUp    []server.CallID // since the last drain
 	abandoned int             // queries whose callers have hung up, and which may still count as in flight
-	// furtherItems counts the items of its batches beyond the first of each, also of those hung up since the last drain.
+	// furtherItems counts the items of its batches beyond the first of each. hungUpItems of them belong to calls that
+	// were hung up since the last drain.
 	furtherItems, hungUpItems int
 	load                      int        // at least as many calls were in flight since the drain before the last one
 	unsettled                 raft.Index // entries from here on may have waited for a commit or the disk since then

@@ -1,0 +1,130 @@
+package server
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+)
+
+func batchOf(wait bool, holds ...Hold) HoldBatch {
+	b := HoldBatch{Wait: wait}
+	for _, h := range holds {
+		b.Items = append(b.Items, BatchItem{Hold: h})
+	}
+	return b
+}
+
+func statesIn(answer Answer) (states []HoldState) {
+	for _, item := range answer.(BatchAnswered).Items {
+		states = append(states, item.State)
+	}
+	return states
+}
+
+func (c *cluster) requireNothingInFlight() {
+	s := c.leader().server
+	require.Zero(c.t, s.inFlight())
+	require.Empty(c.t, s.holds)
+	require.Empty(c.t, s.batches.calls)
+	require.Empty(c.t, s.batches.parts)
+}
+
+func TestEachItemOfABatchFailsAlone(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.holder("a")
+	items := map[ItemCode]BatchItem{
+		"INVALID_NAME":     {},
+		"INVALID_VALUE":    {Hold: Hold{Name: "b", Value: make([]byte, lockfsm.MaxValue+1)}},
+		"INVALID_OWNER":    {Hold: Hold{Name: "b", Owner: strings.Repeat("o", lockfsm.MaxOwner+1)}},
+		"INVALID_TTL":      {Hold: Hold{Name: "b", TTL: time.Millisecond}},
+		"INVALID_AT_LEAST": {Hold: Hold{Name: "b"}, AtLeast: lockfsm.MaxTTL + 1},
+		"MISSING_TICKET":   {Action: ReleaseTicket},
+		"TICKET_REUSED":    {Hold: holder, AtLeast: time.Second},
+	}
+	for code, item := range items {
+		answer := c.ask(c.leader(), HoldBatch{Items: []BatchItem{item, {Hold: holder}}})
+		require.Equal(t, []HoldState{HoldInvalid, HoldHeld}, statesIn(answer), code)
+		require.Equal(t, code, answer.(BatchAnswered).Items[0].Code)
+		require.NotEmpty(t, answer.(BatchAnswered).Items[0].Message, code)
+	}
+	c.requireNothingInFlight()
+}
+
+func TestTheSizeOfABatchIsLimited(t *testing.T) {
+	c := newCluster(t, 3)
+	for _, size := range []int{0, MaxBatch + 1} {
+		refusal := c.ask(c.leader(), batchOf(false, slices.Repeat([]Hold{{Name: "a"}}, size)...)).(Refusal)
+		require.Equal(t, Invalid, refusal.Reason)
+		require.Contains(t, refusal.Detail, "1 to 256 tickets")
+	}
+	require.Zero(t, c.leader().server.machine.Counts().Sessions)
+}
+
+func TestABatchWaitsOnlyWhileAllItsTicketsDo(t *testing.T) {
+	c := newCluster(t, 3)
+	a, b := c.holder("a"), c.holder("b")
+	forA, forB := c.ticket(Hold{Name: "a", TTL: 3 * time.Second}), c.ticket(Hold{Name: "b", TTL: time.Hour})
+	require.Equal(t, []HoldState{HoldWaiting, HoldHeld}, statesIn(c.ask(c.leader(), batchOf(true, forA, b))))
+	require.Equal(t, time.Second, c.ask(c.leader(), batchOf(false, forA)).(BatchAnswered).Items[0].Next)
+
+	call := c.send(c.leader(), batchOf(true, forB, forA))
+	c.settle()
+	c.pass(time.Second - time.Millisecond)
+	require.Nil(t, c.answers[call])
+	c.pass(time.Millisecond)
+	require.Equal(t, []HoldState{HoldWaiting, HoldWaiting}, statesIn(c.answers[call]), "after a third of the shorter TTL")
+
+	call = c.send(c.leader(), batchOf(true, forB, forA))
+	c.settle()
+	c.ask(c.leader(), Unhold{a.Ticket})
+	require.Equal(t, []HoldState{HoldWaiting, HoldHeld}, statesIn(c.answers[call]))
+	require.Equal(t, 1, c.leader().server.machine.Lock("b").Waiters, "the other ticket keeps its place")
+	c.requireNothingInFlight()
+}
+
+func TestAWaitingBatchEndsTheEarlierOneWithItsTicket(t *testing.T) {
+	c := newCluster(t, 3)
+	c.holder("a")
+	first, second := c.ticket(Hold{Name: "a"}), c.ticket(Hold{Name: "a"})
+	earlier := c.send(c.leader(), batchOf(true, first))
+	c.ask(c.leader(), batchOf(false, first))
+	require.Nil(t, c.answers[earlier], "a call that does not wait replaces nothing")
+
+	later := c.send(c.leader(), batchOf(true, second, first))
+	c.settle()
+	require.Equal(t, []HoldState{HoldWaiting}, statesIn(c.answers[earlier]))
+	require.Nil(t, c.answers[later])
+
+	c.leader().inbox = append(c.leader().inbox, Hangup{ID: later})
+	c.settle()
+	c.requireNothingInFlight()
+	require.Equal(t, 2, c.leader().server.machine.Lock("a").Waiters)
+}
+
+func TestOnlyACancelEndsATicketsMinimumTime(t *testing.T) {
+	for action, kept := range map[TicketAction]bool{ReleaseTicket: true, CancelTicket: false} {
+		c := newCluster(t, 3)
+		item := BatchItem{Hold: c.ticket(Hold{Name: "a"}), AtLeast: time.Minute}
+		require.Equal(t, []HoldState{HoldHeld}, statesIn(c.ask(c.leader(), HoldBatch{Items: []BatchItem{item}})))
+		end := BatchItem{Hold: Hold{Ticket: item.Ticket}, Action: action}
+		require.Equal(t, []HoldState{HoldReleased}, statesIn(c.ask(c.leader(), HoldBatch{Items: []BatchItem{end}})))
+		require.Equal(t, kept, c.leader().server.machine.Current("a") != 0)
+	}
+}
+
+func TestNewRequestsInABatchMeetALimitBeforeItsRenewals(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.holder("a")
+	c.leader().server.config.MaxCalls = 16
+	answer := c.ask(c.leader(), batchOf(false, append(slices.Repeat([]Hold{{Name: "b"}}, MaxBatch-1), holder)...))
+	items := answer.(BatchAnswered).Items
+	require.Equal(t, HoldWaiting, items[0].State)
+	require.Equal(t, ItemAnswer{Holding{State: HoldDeferred, Next: holdRetry}, "TOO_MANY_CALLS", crowded}, items[MaxBatch-2])
+	require.Equal(t, HoldHeld, items[MaxBatch-1].State)
+	c.requireNothingInFlight()
+}
