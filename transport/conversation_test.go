@@ -154,7 +154,7 @@ func (d *deadlines) SetReadDeadline(deadline time.Time) error {
 
 func TestABodyHasADeadlineAndTheWaitForALockHasNone(t *testing.T) {
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
-	bodyLimiter{runtime.NewServeMux()}.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/sessions", strings.NewReader("{}")))
+	bodyLimiter{gateway: runtime.NewServeMux()}.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/sessions", strings.NewReader("{}")))
 	require.Len(t, w.set, 2)
 	require.False(t, w.set[0].IsZero())
 	require.True(t, w.set[1].IsZero())

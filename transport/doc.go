@@ -37,7 +37,8 @@
 //
 // HTTP (http.go) offers the same service as JSON. Where gRPC would name the leader, HTTP redirects to it, so that curl
 // -L works at any member. Probes need no client certificate, even where all other requests do (client_certificate.go).
-// The service Holds (hold.go) never redirects. Requests that web pages of other sites make are refused (browsers.go).
+// The calls for tickets (hold.go) never redirect, and bypass the gateway (hold_http.go). Requests that web pages of
+// other sites make are refused (browsers.go).
 //
 // Each accepted connection takes a slot in a pool that leaves file descriptors for the disk and the members (slots.go).
 // The slot is charged with the memory that the connection holds (memory.go), and large listings are encoded one at a

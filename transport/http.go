@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -72,7 +73,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		panic(fmt.Sprintf("transport: the JSON gateway does not take the service: %v", err))
 	}
 	mux, public := config.routes()
-	handler := splitRoutes(bodyLimiter{gateway}, mux)
+	handler := splitRoutes(bodyLimiter{gateway, config.Clients.shortcuts()}, mux)
 	if config.TLS != nil && config.TLS.ClientAuth == tls.RequireAndVerifyClientCert {
 		config.TLS, handler = optionalCertificate(config.TLS), certificateCheck{handler, public, gateway}
 	}
@@ -141,11 +142,18 @@ func splitRoutes(gateway, rest http.Handler) http.Handler {
 	})
 }
 
-// bodyLimiter reads the body of a call before the gateway does. So there is a time limit for the body, but none for the
+// bodyLimiter reads the body of a call before the call begins. So there is a time limit for the body, but none for the
 // call, which may wait for a lock.
-type bodyLimiter struct{ gateway *runtime.ServeMux }
+type bodyLimiter struct {
+	gateway   *runtime.ServeMux
+	shortcuts map[string]shortcut // by path
+}
 
 func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if serve := b.shortcuts[r.URL.Path]; serve != nil && isPlainPost(r) {
+		b.withBody(w, r, func(body jsonBody) { b.serveShortcut(w, r, serve, body) })
+		return
+	}
 	if !utf8.ValidString(r.URL.Path) { // protobuf could neither relay such a name nor quote it in an error
 		b.fail(w, r, http.StatusBadRequest, status.Errorf(codes.InvalidArgument, "the path %q is not UTF-8", r.URL.Path))
 		return
@@ -155,6 +163,11 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b.refuseRoute(w, r, allowed)
 		return
 	}
+	b.withBody(w, r, func(body jsonBody) { b.serveGateway(w, r, route, body) })
+}
+
+// withBody reads the body, and charges the connection with it until serve returns.
+func (b bodyLimiter) withBody(w http.ResponseWriter, r *http.Request, serve func(jsonBody)) {
 	slot, room := slotIn(r.Context()), roomForBody(r)
 	slot.Hold(room)
 	defer slot.Hold(-room)
@@ -167,13 +180,36 @@ func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = connection.SetReadDeadline(time.Time{})  // otherwise it would end the wait for a lock
 	_ = connection.SetWriteDeadline(time.Time{}) // likewise; longPoll sets one for each write
-	r.Body = jsonBody{bytes.NewReader(body), w.Header()}
+	serve(jsonBody{bytes.NewBuffer(body), w})
+}
+
+var jsonContentType = []string{"application/json"}
+
+func (b bodyLimiter) serveShortcut(w http.ResponseWriter, r *http.Request, serve shortcut, body jsonBody) {
+	text, err := serve(withOrigin(r.Context(), server.Origin{Address: r.RemoteAddr}), body)
+	answer := &longPoll{ResponseWriter: w}
+	if err != nil {
+		_, marshaler := runtime.MarshalerForRequest(b.gateway, r)
+		runtime.HTTPError(r.Context(), b.gateway, marshaler, answer, r, err)
+		return
+	}
+	w.Header()["Content-Type"] = jsonContentType
+	if len(text) > chunkedFrom {
+		w.Header().Set("Content-Length", strconv.Itoa(len(text)))
+	}
+	_, _ = answer.Write(text) // it fails if the client is gone
+}
+
+// chunkedFrom is a size below which net/http tells the length of a response by itself, and does not send it in chunks.
+const chunkedFrom = 1024
+
+func (b bodyLimiter) serveGateway(w http.ResponseWriter, r *http.Request, route *route, body jsonBody) {
 	query, err := route.plainParameters(r.URL.RawQuery, w.Header())
 	if err != nil {
 		b.fail(w, r, http.StatusBadRequest, status.Error(codes.InvalidArgument, err.Error()))
 		return
 	}
-	r.URL.RawQuery = query
+	r.Body, r.URL.RawQuery = body, query
 	answer := &longPoll{ResponseWriter: w}
 	defer answer.endTurn()
 	ctx := withOrigin(r.Context(), server.Origin{Address: r.RemoteAddr})

@@ -34,39 +34,39 @@ func newJSONFormat() runtime.Marshaler {
 
 // NewDecoder returns the decoder for the body of a request.
 func (*jsonFormat) NewDecoder(body io.Reader) runtime.Decoder {
-	return runtime.DecoderFunc(func(into any) error { return decodeBody(body, into.(proto.Message)) })
+	return runtime.DecoderFunc(func(into any) error { return decodeBody(body.(jsonBody), into.(proto.Message)) })
 }
 
 // jsonBody is a request body that was read completely.
 type jsonBody struct {
-	*bytes.Reader
-	response http.Header // takes the warnings
+	*bytes.Buffer
+	response http.ResponseWriter // takes the warnings
 }
 
 func (jsonBody) Close() error { return nil }
 
-func decodeBody(body io.Reader, message proto.Message) error {
-	data, err := io.ReadAll(body)
-	if err != nil {
-		return err
-	}
-	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff")))
+func decodeBody(body jsonBody, message proto.Message) error {
+	data := bytes.TrimSpace(bytes.TrimPrefix(body.Bytes(), []byte("\ufeff")))
 	if len(data) == 0 {
 		return io.EOF // the same as {}
 	}
 	if !utf8.Valid(data) {
 		return errors.New("the body is not UTF-8")
 	}
-	if _, strict := message.(*lockdv1.HoldBatchRequest); strict {
-		return protojson.Unmarshal(data, message)
+	err := protojson.Unmarshal(data, message)
+	if _, strict := message.(*lockdv1.HoldBatchRequest); strict && err != nil {
+		return fmt.Errorf("the body is no valid request: %s", strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
+	}
+	if err == nil {
+		return nil // what programs send needs no rewriting
 	}
 	var ignored []string
 	plain, err := plainObject(data, message.ProtoReflect().Descriptor(), &ignored)
 	if err != nil {
 		return err
 	}
-	if whole, is := body.(jsonBody); is && len(ignored) > 0 {
-		warn(whole.response, "ignored the unknown fields "+shortList(ignored))
+	if len(ignored) > 0 {
+		warn(body.response.Header(), "ignored the unknown fields "+shortList(ignored))
 	}
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(plain, message)
 }

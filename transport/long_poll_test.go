@@ -32,7 +32,7 @@ func answerAfter(t *testing.T, wait time.Duration, answer server.Answer) (respon
 			broken = true
 		}
 	}()
-	bodyLimiter{gateway}.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/v1/locks/a/acquire", strings.NewReader(`{"session": "5", "wait": "1h"}`)))
+	bodyLimiter{gateway: gateway}.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/v1/locks/a/acquire", strings.NewReader(`{"session": "5", "wait": "1h"}`)))
 	return response, broken
 }
 

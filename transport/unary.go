@@ -39,6 +39,12 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 		slot.BeginWait()
 		defer slot.EndWait()
 	}
+	if to := c.knownLeader(ctx, call); to != nil {
+		response, err := remote[Response](ctx, c.relay, to, call)
+		if search := (leaderSearch{Search: leadersearch.New(request)}); !search.shouldRetry(err) {
+			return response, err
+		}
+	}
 	response, err := local[Response](ctx, c, call.request)
 	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == operation.Local {
 		return response, err
@@ -61,6 +67,15 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 		response, err = local[Response](ctx, c, call.request)
 	}
 	return response, search.finalError(err)
+}
+
+// knownLeader returns the connection to the leader for a call that this node would only refuse. It is nil if this node
+// is to be asked first. That is so for all calls whose retries depend on the outcome of earlier attempts.
+func (c *Clients) knownLeader(ctx context.Context, call unaryCall) *relayConnection {
+	if c.relay == nil || call.traits.Path != operation.Log || call.traits.Retry != operation.Idempotent || isRelayed(ctx) {
+		return nil
+	}
+	return c.relay.connectionTo(c.relay.leadership())
 }
 
 // local lets this node answer.
@@ -134,7 +149,7 @@ type leaderSearch struct {
 
 // shouldRetry returns whether to repeat the call after this outcome.
 func (s *leaderSearch) shouldRetry(err error) bool {
-	return s.Repeats(server.Reason(wire.RefusalIn(err).GetReason()), s.acquire != nil && s.acquire.place != 0)
+	return err != nil && s.Repeats(server.Reason(wire.RefusalIn(err).GetReason()), s.acquire != nil && s.acquire.place != 0)
 }
 
 // wait pauses before the next attempt, or until the leader changes. It returns false if the search has timed out, the
@@ -160,9 +175,12 @@ func (s *leaderSearch) wait(ctx context.Context, leadership *leadership) bool {
 // finalError is the error for the client. If an earlier attempt may have been executed, a refusal must not claim that
 // nothing was done.
 func (s *leaderSearch) finalError(err error) error {
+	if !s.MayHaveApplied() {
+		return err
+	}
 	refusal := wire.RefusalIn(err)
 	switch {
-	case !s.MayHaveApplied() || refusal == nil || refusal.GetReason() == lockdv1.Refusal_UNKNOWN:
+	case refusal == nil || refusal.GetReason() == lockdv1.Refusal_UNKNOWN:
 		return err
 	case refusal.GetResult() != nil && refusal.GetResult().GetStatus() != lockdv1.Result_UNKNOWN_SESSION:
 		return err // the answer of the first attempt

@@ -76,7 +76,7 @@ func TestAGrantIsEitherTakenBackOrSent(t *testing.T) {
 			require.NoError(t, lockdv1.RegisterLockdHandlerServer(ctx, gateway, endingService{clients, ctx}))
 			response := halfClosing{httptest.NewRecorder(), ctx}
 			body := strings.NewReader(`{"session": "5"}`)
-			bodyLimiter{gateway}.ServeHTTP(response, httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/locks/a/acquire", body))
+			bodyLimiter{gateway: gateway}.ServeHTTP(response, httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/locks/a/acquire", body))
 			synctest.Wait()
 			require.Equal(t, !closedFirst, response.Code == http.StatusOK, "sent")
 			require.Equal(t, closedFirst, releases.Load() > 0, "taken back")
