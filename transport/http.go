@@ -173,7 +173,7 @@ func (b bodyLimiter) withBody(w http.ResponseWriter, r *http.Request, serve func
 	defer slot.Hold(-room)
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(bodyTimeout)) // fails only if the connection is closed, and then the read fails, too
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	body, err := readBody(w, r)
 	if err != nil {
 		b.refuse(w, r, err)
 		return
@@ -181,6 +181,15 @@ func (b bodyLimiter) withBody(w http.ResponseWriter, r *http.Request, serve func
 	_ = connection.SetReadDeadline(time.Time{})  // otherwise it would end the wait for a lock
 	_ = connection.SetWriteDeadline(time.Time{}) // likewise; longPoll sets one for each write
 	serve(jsonBody{bytes.NewBuffer(body), w})
+}
+
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	if r.ContentLength < 0 || r.ContentLength > maxBody {
+		return io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	}
+	body := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(r.Body, body)
+	return body, err
 }
 
 var jsonContentType = []string{"application/json"}

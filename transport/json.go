@@ -53,11 +53,10 @@ func decodeBody(body jsonBody, message proto.Message) error {
 	if !utf8.Valid(data) {
 		return errors.New("the body is not UTF-8")
 	}
-	err := protojson.Unmarshal(data, message)
-	if _, strict := message.(*lockdv1.HoldBatchRequest); strict && err != nil {
-		return fmt.Errorf("the body is no valid request: %s", strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
+	if batch, is := message.(*lockdv1.HoldBatchRequest); is {
+		return decodeBatch(data, batch)
 	}
-	if err == nil {
+	if protojson.Unmarshal(data, message) == nil {
 		return nil // what programs send needs no rewriting
 	}
 	var ignored []string
@@ -69,6 +68,16 @@ func decodeBody(body jsonBody, message proto.Message) error {
 		warn(body.response.Header(), "ignored the unknown fields "+shortList(ignored))
 	}
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(plain, message)
+}
+
+func decodeBatch(data []byte, batch *lockdv1.HoldBatchRequest) error {
+	if readPlainBatch(data, batch) {
+		return nil
+	}
+	if err := protojson.Unmarshal(data, batch); err != nil {
+		return fmt.Errorf("the body is not a valid request: %s", strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
+	}
+	return nil
 }
 
 // A warning lists at most maxListed names, and maxListedLength characters of each. Proxies fail a response whose
