@@ -17,6 +17,8 @@ import (
 type holdAnswer struct {
 	State, Ticket, Token, Message string
 	LeaseMs, Status               int
+	Tickets                       []holdAnswer
+	Leader                        string
 }
 
 // post makes a call over HTTP, and follows no redirect.
@@ -65,4 +67,19 @@ func TestAnyMemberTakesAHold(t *testing.T) {
 		return answer.State != "NOT_RENEWED"
 	})
 	require.Equal(t, http.StatusServiceUnavailable, answer.Status, "%+v", answer)
+}
+
+func TestAnyMemberTakesABatchAndNamesTheLeader(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	for member := range c.Members {
+		var answer holdAnswer
+		await(t, func() bool { // the version has to come into force, and an election may come between
+			leader := c.Nodes[c.leader()].HTTPAddress()
+			answer = c.post(member, "/v2/hold", `{"tickets": [{"name": "a"}, {"name": ""}]}`)
+			return answer.Leader == leader
+		})
+		require.Equal(t, "WAITING", answer.Tickets[0].State)
+		require.Equal(t, "INVALID", answer.Tickets[1].State)
+	}
 }

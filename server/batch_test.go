@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 )
 
 func batchOf(wait bool, holds ...Hold) HoldBatch {
@@ -32,6 +33,12 @@ func (c *cluster) requireNothingInFlight() {
 	require.Empty(c.t, s.holds)
 	require.Empty(c.t, s.batches.calls)
 	require.Empty(c.t, s.batches.parts)
+}
+
+func (c *cluster) requireDeferred(code ItemCode, h Hold) {
+	answer := c.ask(c.leader(), batchOf(false, h)).(BatchAnswered).Items[0]
+	require.Equal(c.t, Holding{State: HoldDeferred, Ticket: h.Ticket, Token: h.Token, Next: holdRetry}, answer.Holding)
+	require.Equal(c.t, code, answer.Code)
 }
 
 func TestEachItemOfABatchFailsAlone(t *testing.T) {
@@ -127,4 +134,31 @@ func TestNewRequestsInABatchMeetALimitBeforeItsRenewals(t *testing.T) {
 	require.Equal(t, ItemAnswer{Holding{State: HoldDeferred, Next: holdRetry}, "TOO_MANY_CALLS", crowded}, items[MaxBatch-2])
 	require.Equal(t, HoldHeld, items[MaxBatch-1].State)
 	c.requireNothingInFlight()
+}
+
+func TestARenewalDoesNotWaitForTheBacklogOfItsBatch(t *testing.T) {
+	c := newCluster(t, 3)
+	holder, large := c.holder("a"), c.ticket(Hold{Name: "b", Value: make([]byte, lockfsm.MaxValue)})
+	c.leader().server.config.Raft.MaxUncommittedBytes = backlogDivisor * lockfsm.MaxValue
+	require.Equal(t, []HoldState{HoldHeld, HoldDeferred, HoldHeld}, statesIn(c.ask(c.leader(), batchOf(false, large, Hold{Name: "c"}, holder))))
+}
+
+func TestAFullDiskDefersTheItems(t *testing.T) {
+	c := newCluster(t, 1)
+	holder := c.holder("a")
+	c.leader().inbox = append(c.leader().inbox, raft.Room{Full: true})
+	c.requireDeferred("DISK_FULL", holder)
+}
+
+func TestABatchFailsAsAWholeWithItsLeader(t *testing.T) {
+	c := newCluster(t, 3)
+	holder, cut := c.holder("a"), c.leader()
+	waiting := c.send(cut, batchOf(true, c.ticket(Hold{Name: "a", TTL: time.Hour})))
+	c.settle()
+	cut.cut = true
+	renewing := c.send(cut, batchOf(false, Hold{}, holder))
+	c.until(func() bool { return cut.server.node.Leader() == 0 })
+	require.Equal(t, Unknown, c.answers[waiting].(Refusal).Reason)
+	require.Equal(t, Unknown, c.answers[renewing].(Refusal).Reason)
+	require.Empty(t, cut.server.batches.parts)
 }

@@ -144,6 +144,7 @@ func TestAFullQueueIsReportedAsALimit(t *testing.T) {
 	require.Equal(t, full, c.ask(c.leader(), early), "the last place is taken while its Acquire is in the log")
 	for _, h := range []Hold{early, late, {Name: "a"}} {
 		require.Equal(t, full, c.ask(c.leader(), h))
+		c.requireDeferred("TOO_MANY_WAITERS", h)
 	}
 	require.Equal(t, HoldBusy, c.stateOf(c.ticket(Hold{Name: "a", NoWait: true})))
 	require.Equal(t, HoldHeld, c.stateOf(holder))

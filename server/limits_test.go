@@ -84,6 +84,7 @@ func TestTheSmallestBudgetStopsNewSessionsAndLocks(t *testing.T) {
 		require.Equal(t, Overloaded, refusal.Reason)
 		require.Contains(t, refusal.Detail, fmt.Sprintf("memory limit is reached: member %d ", small.id))
 	}
+	c.requireDeferred("MEMORY_LIMIT", Hold{Name: "new", Value: large(0).Value, Ticket: ticket.Ticket})
 	require.Equal(t, lockfsm.OK, c.result(renew(ann)).Status)
 	repeated := c.result(large(0))
 	require.Equal(t, lockfsm.OK, c.result(lockfsm.Release{Name: "0", Token: repeated.Token}).Status)
@@ -99,6 +100,7 @@ func TestNoLockIsGrantedBeforeTheDelayIsOver(t *testing.T) {
 	for _, request := range []Request{acquire(ann, 1, "a"), Hold{Name: "a"}} {
 		require.Contains(t, c.ask(c.leader(), request).(Refusal).Detail, "grants no lock for another 1s")
 	}
+	c.requireDeferred("RECOVERING", Hold{Name: "a"})
 	c.pass(time.Second)
 	c.grant(ann, 1, "a")
 }
