@@ -18,6 +18,7 @@ type bench struct {
 	*options
 	folder string
 	report *report.Report
+	failed int // how many measurements have failed
 }
 
 // runBenchmark runs a benchmark from its options to its report. The report is printed even after an error, so that the
@@ -42,7 +43,7 @@ func runBenchmark(ctx context.Context, o *options, name, title string, work func
 	if err != nil {
 		b.note("%v", err)
 	}
-	return errors.Join(err, b.finish(), broken(r.Workloads))
+	return errors.Join(err, b.finish(), broken(r.Workloads), b.missed())
 }
 
 // finish prints the tables, and writes the JSON if a file was given.
@@ -79,6 +80,27 @@ func broken(workloads []report.Workload) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// missed returns an error that lists the missed targets, unless --lenient is given.
+func (b *bench) missed() error {
+	var errs []error
+	for _, w := range b.report.Workloads {
+		for _, target := range w.Targets {
+			if verdict, missed := w.Verdict(target); missed && !b.lenient {
+				errs = append(errs, fmt.Errorf("%s: %s", w.Name, verdict))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// complete returns an error if a measurement has failed. A target must not be met by the rounds that were left.
+func (b *bench) complete() error {
+	if b.failed > 0 {
+		return fmt.Errorf("%d of the measurements failed", b.failed)
+	}
+	return nil
 }
 
 // startOne starts a cluster with a directory of its own.
@@ -118,6 +140,7 @@ func (b *bench) measure(ctx context.Context, w *report.Workload, system, c strin
 	}
 	figures, err := run()
 	if err != nil {
+		b.failed++
 		b.note("round %d, %s, %s %s: %v", round+1, w.Name, c, w.Case, err)
 		return
 	}

@@ -49,6 +49,7 @@ func TestAFailedMeasurementKeepsTheOthers(t *testing.T) {
 		})
 	require.Len(t, w.Points, 2)
 	require.Equal(t, []string{"round 1, own, 64 clients: etcd: no answer", "round 2, own, 64 clients: etcd: no answer"}, b.report.Notes)
+	require.EqualError(t, b.complete(), "2 of the measurements failed")
 }
 
 func TestNothingIsMeasuredAfterTheTimeLimit(t *testing.T) {

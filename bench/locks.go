@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -44,7 +45,7 @@ func locks(ctx context.Context, arguments []string) error {
 		if err != nil {
 			return err
 		}
-		others, err := b.otherTree(ctx)
+		others, err := b.otherServers(ctx, "other", "other again") // the difference of the two is noise
 		if err != nil {
 			return err
 		}
@@ -81,22 +82,45 @@ func (b *bench) find(ctx context.Context, services []candidate) (systems []*serv
 	return systems, nil
 }
 
-// otherTree builds the servers of --against, and returns them as two systems.
-func (b *bench) otherTree(ctx context.Context) (systems []*service.System, err error) {
+// otherServers returns the servers of --against, as one system for each name.
+func (b *bench) otherServers(ctx context.Context, names ...string) (systems []*service.System, err error) {
 	if b.against == "" {
 		return nil, nil
 	}
-	built, err := service.LockdOf(ctx, b.against, filepath.Join(b.folder, "lockd-other"))
+	other, err := b.lockdAt(ctx, b.against)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("--against: %w", err)
 	}
-	for _, name := range []string{"other", "other again"} {
-		s := *built
-		s.Name, s.Version = name, report.CommitOf(b.against)
+	for _, name := range names {
+		s := *other
+		s.Name = name
 		systems = append(systems, &s)
 		b.report.Subjects = append(b.report.Subjects, report.Subject{Name: s.Name, Version: s.Version, Settings: s.Settings})
 	}
 	return systems, nil
+}
+
+// lockdAt returns the servers of a binary, or builds those of a source tree.
+func (b *bench) lockdAt(ctx context.Context, path string) (*service.System, error) {
+	path, err := filepath.Abs(path) // a bare name would be looked up in PATH
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !file.IsDir() {
+		s := service.LockdBinary(path)
+		s.Version = file.Name()
+		return s, nil
+	}
+	s, err := service.LockdOf(ctx, path, filepath.Join(b.folder, "lockd-other"))
+	if err != nil {
+		return nil, err
+	}
+	s.Version = report.CommitOf(path)
+	return s, nil
 }
 
 // timings are the settings under which a leader is killed.

@@ -27,7 +27,8 @@ type options struct {
 	clients   int
 	json      string
 	scratch   string
-	against   string // another source tree of lockd
+	against   string // another binary or source tree of lockd
+	lenient   bool   // a missed target is not an error
 	command   string // the command with the options that affect the figures
 }
 
@@ -38,6 +39,7 @@ type choices struct {
 	duration            time.Duration // how long a load is measured by default; zero: 3 s
 	clients             int           // how many clients there are by default; zero: can't be chosen
 	compares            bool          // --against is offered
+	targets             bool          // --lenient is offered
 }
 
 // names are the chosen names. None means all.
@@ -76,11 +78,16 @@ func parse(name string, choices choices, arguments []string) (*options, error) {
 		flags.IntVar(&o.clients, "clients", choices.clients, "how many clients there are")
 	}
 	if choices.compares {
-		flags.StringVar(&o.against, "against", "", "measure the servers of lockd's source tree in this `directory` too, twice, which shows the noise")
+		flags.StringVar(&o.against, "against", "", "also measure the servers of the lockd binary or source tree at this `path`")
+	}
+	if choices.targets {
+		flags.BoolVar(&o.lenient, "lenient", false, "report a missed target, but don't fail: for a noisy machine")
 	}
 	if len(choices.subjects) > 0 {
 		flags.Var(&o.subjects, "only", "measure only these, `names` with commas, of "+strings.Join(choices.subjects, ", "))
-		flags.Var(&o.workloads, "workloads", "run only these, `names` with commas, of "+strings.Join(choices.workloads, ", "))
+		if len(choices.workloads) > 0 {
+			flags.Var(&o.workloads, "workloads", "run only these, `names` with commas, of "+strings.Join(choices.workloads, ", "))
+		}
 	} else {
 		flags.Var(&o.workloads, "only", "run only these, `names` with commas, of "+strings.Join(choices.workloads, ", "))
 		flags.IntVar(&o.most, "most", 10_000_000, "leave out greater cases than this `number`")

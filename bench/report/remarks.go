@@ -13,6 +13,10 @@ func (r *Report) Remarks(w *Workload) (remarks []string) {
 	for _, finding := range w.Findings() {
 		remarks = append(remarks, finding.String())
 	}
+	for _, target := range w.Targets {
+		verdict, _ := w.Verdict(target)
+		remarks = append(remarks, verdict)
+	}
 	for _, m := range w.Metrics {
 		if m.Serves != "" && len(w.Points) > 0 {
 			remarks = append(remarks, r.served(w, m))

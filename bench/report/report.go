@@ -41,6 +41,8 @@ type Workload struct {
 	Points  []Point  `json:"points"`
 	// Baseline names the workload to compare this one with: the same task under other conditions. Empty: none.
 	Baseline string `json:"beside,omitempty"`
+	// Targets are bounds for the figures of single subjects.
+	Targets []Target `json:"targets,omitempty"`
 }
 
 // Metric is one of the figures of a workload.

@@ -27,6 +27,11 @@ func LockdOf(ctx context.Context, tree, binary string) (*System, error) {
 	if err := build(ctx, tree, "./cmd/lockd", binary); err != nil {
 		return nil, err
 	}
+	return LockdBinary(binary), nil
+}
+
+// LockdBinary describes the service of a binary that is already built.
+func LockdBinary(binary string) *System {
 	return &System{
 		Name: "lockd", Version: "this commit", Servers: 3, Tunes: true, Shares: true,
 		Settings: "defaults",
@@ -41,7 +46,7 @@ func LockdOf(ctx context.Context, tree, binary string) (*System, error) {
 			return OpenLockd(ctx, c, sessions, SessionOptions{TTL: TTL})
 		},
 		status: lockdStatus,
-	}, nil
+	}
 }
 
 // WithServers returns the system with another number of servers.

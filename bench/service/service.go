@@ -155,6 +155,9 @@ func (c *Cluster) connections(sessions, shared int) int {
 // Endpoints are where clients are served, one for each process.
 func (c *Cluster) Endpoints() []string { return slices.Clone(c.endpoints) }
 
+// HTTPEndpoints are where HTTP is served, one for each process. Only lockd has them.
+func (c *Cluster) HTTPEndpoints() []string { return slices.Clone(c.web) }
+
 // Connect opens sessions.
 func (c *Cluster) Connect(ctx context.Context, sessions int) (*SessionGroup, error) {
 	group, err := c.System.Open(ctx, c, sessions)

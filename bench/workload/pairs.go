@@ -35,6 +35,7 @@ const (
 	P50                = "p50 ms"
 	P99                = "p99 ms"
 	CPU                = "server CPU µs"
+	LeaderCPU          = "leader CPU µs"
 	ClientCPU          = "client CPU µs"
 )
 
@@ -50,14 +51,38 @@ func Pairs(ctx context.Context, c *service.Cluster, clients int, duration time.D
 
 // PairsOf is Pairs for clients that are connected already.
 func PairsOf(ctx context.Context, c *service.Cluster, group *service.SessionGroup, duration time.Duration) (Figures, error) {
-	ctx, cancel := context.WithTimeout(ctx, warmUp+duration+overtime)
-	defer cancel()
+	return newLoad(c, duration).pairs(ctx, group)
+}
+
+// PairsWithLeaderCPU is Pairs with the metric LeaderCPU. It fails if there is an election meanwhile.
+func PairsWithLeaderCPU(ctx context.Context, c *service.Cluster, clients int, duration time.Duration) (Figures, error) {
+	term := c.Term(ctx)
+	leader, err := c.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	group, err := c.Connect(ctx, clients)
+	if err != nil {
+		return nil, err
+	}
+	defer group.Close()
 	load := newLoad(c, duration)
+	load.meters[LeaderCPU] = leader.CPU
+	figures, err := load.pairs(ctx, group)
+	if err == nil && c.Term(ctx) != term {
+		return nil, fmt.Errorf("%s: there was an election during the measurement", c.System.Name)
+	}
+	return figures, err
+}
+
+func (l *timedLoad) pairs(ctx context.Context, group *service.SessionGroup) (Figures, error) {
+	ctx, cancel := context.WithTimeout(ctx, warmUp+l.duration+overtime)
+	defer cancel()
 	for i, session := range group.Sessions {
 		mutex := session.Mutex(fmt.Sprintf("own-%d", i))
-		load.worker(func() (time.Duration, error) { return pair(ctx, mutex) })
+		l.worker(func() (time.Duration, error) { return pair(ctx, mutex) })
 	}
-	return load.figures(PairsPerSecond)
+	return l.figures(PairsPerSecond)
 }
 
 // pair acquires and releases a lock, and returns how long that took.
@@ -77,10 +102,15 @@ type timedLoad struct {
 	duration  time.Duration
 	measuring atomic.Bool
 	latencies []*[]time.Duration // of each client
+	meters    map[string]meter   // by the name of their metric
 }
 
+// meter returns the processor time that some processes have taken so far.
+type meter func() (time.Duration, error)
+
 func newLoad(c *service.Cluster, duration time.Duration) *timedLoad {
-	return &timedLoad{Load: load.New(context.Background()), cluster: c, duration: duration}
+	meters := map[string]meter{CPU: c.CPU, ClientCPU: ownCPU}
+	return &timedLoad{Load: load.New(context.Background()), cluster: c, duration: duration, meters: meters}
 }
 
 // worker repeats an operation until the load is over. The operation returns its latency. A negative one is not counted.
@@ -108,16 +138,14 @@ func (l *timedLoad) warmUp() {
 // figures measures for as long as it was told to.
 func (l *timedLoad) figures(rate string) (Figures, error) {
 	l.warmUp()
-	before, errBefore := l.cluster.CPU()
-	clientsBefore := ownCPU()
+	before, errBefore := l.readMeters()
 	began := time.Now()
 	l.measuring.Store(true)
 	time.Sleep(l.duration)
 	took := time.Since(began)
 	l.measuring.Store(false)
 	l.Stop()
-	after, errAfter := l.cluster.CPU()
-	clientsAfter := ownCPU()
+	after, errAfter := l.readMeters()
 	if err := errors.Join(l.Wait(), errBefore, errAfter); err != nil {
 		return nil, fmt.Errorf("%s: %w", l.cluster.System.Name, err)
 	}
@@ -129,18 +157,31 @@ func (l *timedLoad) figures(rate string) (Figures, error) {
 	if done == 0 {
 		return nil, fmt.Errorf("%s did nothing in %v", l.cluster.System.Name, took)
 	}
-	return Figures{
+	figures := Figures{
 		rate: done / took.Seconds(),
-		CPU:  float64((after - before).Microseconds()) / done, ClientCPU: float64((clientsAfter - clientsBefore).Microseconds()) / done,
-		P50: milliseconds(report.Quantile(latencies, 0.50)), P99: milliseconds(report.Quantile(latencies, 0.99)),
-	}, nil
+		P50:  milliseconds(report.Quantile(latencies, 0.50)), P99: milliseconds(report.Quantile(latencies, 0.99)),
+	}
+	for metric := range l.meters {
+		figures[metric] = float64((after[metric] - before[metric]).Microseconds()) / done
+	}
+	return figures, nil
+}
+
+func (l *timedLoad) readMeters() (readings map[string]time.Duration, err error) {
+	readings = map[string]time.Duration{}
+	for metric, read := range l.meters {
+		if readings[metric], err = read(); err != nil {
+			return nil, err
+		}
+	}
+	return readings, nil
 }
 
 // ownCPU is the processor time, user and system, that this process has taken so far: that of all clients.
-func ownCPU() time.Duration {
+func ownCPU() (time.Duration, error) {
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails for bad arguments only
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
