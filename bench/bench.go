@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"strconv"
 	"time"
@@ -123,11 +124,22 @@ func (b *bench) interleave(ctx context.Context, w *report.Workload, clusters []*
 
 func (b *bench) round(ctx context.Context, w *report.Workload, clusters []*service.Cluster, sizes []int, run load, round int) {
 	for _, clients := range sizes {
-		for i := range clusters {
-			c := clusters[(i+round)%len(clusters)] // going first, right after another size, can bias a result
+		for _, c := range inTurn(clusters, round) {
 			b.measure(ctx, w, c.System.Name, strconv.Itoa(clients), round, func() (workload.Figures, error) {
 				return run(ctx, c, clients, b.duration)
 			})
+		}
+	}
+}
+
+// inTurn yields the subjects with their indexes. Each round begins with another one, because going first, right after
+// another size, can bias a result.
+func inTurn[T any](subjects []T, round int) iter.Seq2[int, T] {
+	return func(yield func(int, T) bool) {
+		for turn := range subjects {
+			if i := (turn + round) % len(subjects); !yield(i, subjects[i]) {
+				return
+			}
 		}
 	}
 }

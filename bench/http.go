@@ -80,9 +80,8 @@ func (b *bench) compareRoutes(ctx context.Context, systems []*service.System) er
 	}
 	workloads := httpWorkloads(b.clients)[:len(systems)]
 	for round := range b.rounds {
-		for turn := range systems {
-			i := (turn + round) % len(systems)
-			b.round(ctx, &workloads[i], subjects[i], []int{b.clients}, workload.PairsWithLeaderCPU, round)
+		for i, clusters := range inTurn(subjects, round) {
+			b.round(ctx, &workloads[i], clusters, []int{b.clients}, workload.PairsWithLeaderCPU, round)
 		}
 	}
 	for i := range workloads {
@@ -106,7 +105,8 @@ func httpWorkloads(clients int) []report.Workload {
 		About: "Each client acquires and releases its own lock in a closed loop, over its own connection to a cluster " +
 			"of three members. The HTTP clients use `net/http`, and send all calls to the leader or to one follower. " +
 			"With `/v2/hold` a pair takes two calls, because the release asks for the next ticket, and with " +
-			"`/v1/hold` it takes three. The state of every answer is checked, and that the tokens of a lock rise.",
+			"`/v1/hold` it takes three. Each call carries one lock. Every answer must have the expected " +
+			"state, and the tokens of a lock must rise.",
 		Targets: []report.Target{
 			{Subject: routes[0].name, Case: strconv.Itoa(clients), Metric: costOverGo, Bound: maxCostOverGo, Maximum: true},
 		},

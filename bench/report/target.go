@@ -17,7 +17,7 @@ type Target struct {
 // Verdict returns a sentence that compares a target with its figure, and whether the target is missed. It is not if the
 // figure was not measured.
 func (w *Workload) Verdict(t Target) (sentence string, missed bool) {
-	about := fmt.Sprintf("%s with %s %s, %s", t.Subject, label(t.Case), w.Case, t.Metric)
+	about := fmt.Sprintf("%s (%s: %s), %s", t.Subject, w.Case, label(t.Case), t.Metric)
 	median := w.Spread(t.Subject, t.Case, t.Metric).Median
 	if math.IsNaN(median) {
 		return about + ": not measured", false

@@ -23,7 +23,7 @@ func TestATargetBoundsTheMedian(t *testing.T) {
 	} {
 		w.Targets = []Target{{Subject: "Python", Case: "64", Metric: "cost", Bound: test.bound, Maximum: test.maximum}}
 		sentence, missed := w.Verdict(w.Targets[0])
-		require.Equal(t, "Python with 64 clients, cost: 3.00; the target is "+test.sentence, sentence)
+		require.Equal(t, "Python (clients: 64), cost: 3.00; the target is "+test.sentence, sentence)
 		require.Equal(t, test.missed, missed, sentence)
 		require.Equal(t, []string{sentence}, new(Report).Remarks(&w))
 	}
@@ -32,6 +32,6 @@ func TestATargetBoundsTheMedian(t *testing.T) {
 func TestATargetWithoutAFigureIsNotJudged(t *testing.T) {
 	w := Workload{Case: "clients"}
 	sentence, missed := w.Verdict(Target{Subject: "Python", Case: "64", Metric: "cost", Bound: 1})
-	require.Equal(t, "Python with 64 clients, cost: not measured", sentence)
+	require.Equal(t, "Python (clients: 64), cost: not measured", sentence)
 	require.False(t, missed)
 }

@@ -1,0 +1,248 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"lockd/bench/report"
+	"lockd/bench/service"
+	"lockd/bench/workload"
+)
+
+// The Redis locks that are the peers of lockd's clients.
+const (
+	redisPy     = "redis-py"
+	nodeRedlock = "node-redlock"
+)
+
+// Names of the metrics.
+const (
+	rateOverPeer   = "pairs/s ÷ peer's"
+	rateOverSlower = "pairs/s ÷ the lower of its peer's and a third of Go's"
+	shareOfCore    = "% of a core"
+	allThreads     = "threads"
+	addedThreads   = "threads added"
+	stillHeld      = "still held"
+)
+
+// The loads, and the targets of lockd's clients under them.
+const (
+	manyCallers     = 64
+	idleLocks       = 2000
+	minRateOverPeer = 0.5 // with one caller
+	maxShareOfCore  = 2
+	maxThreads      = 3
+)
+
+// lockLibrary is a way to take locks from Python or Node.
+type lockLibrary struct {
+	name    string
+	use     string // how the callers use it
+	prepare func(runtimes, context.Context, string) (callers, error)
+	peer    string // empty: it is a Redis lock itself
+	threads string // the metric that maxThreads bounds: Node has more threads than that without any library
+}
+
+var lockLibraries = []lockLibrary{
+	{"Python", "`with lockd.lock(name, urls=urls)`, a thread for each caller", runtimes.python, redisPy, allThreads},
+	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task for each caller", runtimes.python, redisPy, allThreads},
+	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread for each caller", runtimes.python, "", ""},
+	{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads},
+	{nodeRedlock, "`await redlock.acquire([name], 10000)` and `release()` on one client", runtimes.node, "", ""},
+}
+
+// contender is a library that is ready to be measured.
+type contender struct {
+	lockLibrary
+	callers   callers
+	addresses []string
+}
+
+// languages compares lockd's clients for Python and TypeScript with the Go client and with Redis locks.
+func languages(ctx context.Context, arguments []string) error {
+	choices := choices{subjects: []string{goClient}, workloads: []string{"callers", "idle-locks"}, duration: 2 * time.Second, targets: true}
+	for _, l := range lockLibraries {
+		choices.subjects = append(choices.subjects, l.name)
+	}
+	o, err := parse("languages", choices, arguments)
+	if err != nil {
+		return err
+	}
+	return runBenchmark(ctx, o, "languages", "Python and TypeScript", compareLanguages)
+}
+
+func compareLanguages(ctx context.Context, b *bench) error {
+	logf("building lockd")
+	system, err := service.Lockd(ctx, b.folder)
+	if err != nil {
+		return err
+	}
+	lockd, err := b.startListed(ctx, system)
+	if err != nil {
+		return err
+	}
+	defer lockd.Stop()
+	var redisAddresses []string
+	if system := service.Redis(); system.Missing != "" {
+		b.note("SKIPPED: %s", system.Missing)
+	} else {
+		redis, err := b.startListed(ctx, system)
+		if err != nil {
+			return err
+		}
+		defer redis.Stop()
+		redisAddresses = redis.Endpoints()
+	}
+	contenders, err := b.contenders(ctx, lockd.HTTPEndpoints(), redisAddresses)
+	if err != nil {
+		return err
+	}
+	if b.workloads.has("callers") {
+		b.busyCallers(ctx, lockd, contenders)
+	}
+	if b.workloads.has("idle-locks") {
+		b.idleLocks(ctx, contenders)
+	}
+	return b.complete()
+}
+
+// startListed starts a system, and lists it in the report.
+func (b *bench) startListed(ctx context.Context, s *service.System) (*service.Cluster, error) {
+	b.report.Subjects = append(b.report.Subjects, report.Subject{Name: s.Name, Version: s.Version, Settings: s.Settings})
+	return b.startOne(ctx, s, service.Timing{})
+}
+
+// contenders prepares the chosen libraries. It skips those that are not installed, or have no servers.
+func (b *bench) contenders(ctx context.Context, lockdAddresses, redisAddresses []string) (ready []contender, err error) {
+	module, err := service.FindModule(ctx, "lockd")
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range lockLibraries {
+		c := contender{lockLibrary: l, addresses: lockdAddresses}
+		if l.peer == "" {
+			c.addresses = redisAddresses
+		}
+		if !b.subjects.has(l.name) || c.addresses == nil {
+			continue
+		}
+		logf("preparing %s", l.name)
+		switch c.callers, err = l.prepare(runtimes{module.Directory, b.folder}, ctx, l.name); {
+		case errors.Is(err, errNotInstalled):
+			b.note("SKIPPED: %s: %v", l.name, err)
+		case err != nil:
+			return nil, fmt.Errorf("preparing %s: %w", l.name, err)
+		default:
+			ready = append(ready, c)
+			b.report.Subjects = append(b.report.Subjects, report.Subject{Name: l.name, Version: c.callers.version, Settings: l.use})
+		}
+	}
+	return ready, nil
+}
+
+func callersWorkload() report.Workload {
+	return report.Workload{
+		Name: "callers", Case: "callers",
+		About: "The callers share one process, and each acquires and releases its own lock in a closed loop. lockd's " +
+			"clients get the addresses of all three members, and the Go callers share a connection. The peer of " +
+			"Python and asyncio is redis-py, and that of TypeScript is node-redlock; both use one Redis. Each " +
+			"figure of Python or Node is from a new process, which first warms up for as long as it is measured.",
+		Metrics: []report.Metric{{Name: workload.PairsPerSecond}, {Name: rateOverPeer}, {Name: workload.ClientCPU, Lower: true}},
+	}
+}
+
+func (b *bench) busyCallers(ctx context.Context, lockd *service.Cluster, contenders []contender) {
+	w := callersWorkload()
+	var names []string
+	loads := map[string]func(context.Context, int, time.Duration) (workload.Figures, error){}
+	if b.subjects.has(goClient) {
+		names = append(names, goClient)
+		loads[goClient] = func(ctx context.Context, count int, d time.Duration) (workload.Figures, error) {
+			return workload.Pairs(ctx, lockd.Shared(), count, d)
+		}
+	}
+	for _, c := range contenders {
+		names, loads[c.name] = append(names, c.name), c.pairs
+	}
+	for round := range b.rounds {
+		for _, count := range []int{1, manyCallers} {
+			for _, name := range inTurn(names, round) {
+				b.measure(ctx, &w, name, strconv.Itoa(count), round, func() (workload.Figures, error) {
+					return loads[name](ctx, count, b.duration)
+				})
+			}
+		}
+	}
+	for _, c := range contenders {
+		if c.peer != "" {
+			setRateTargets(&w, c.lockLibrary)
+		}
+	}
+	b.report.Workloads = append(b.report.Workloads, w)
+}
+
+func (c contender) pairs(ctx context.Context, count int, d time.Duration) (workload.Figures, error) {
+	u, err := c.callers.run(ctx, "pairs", count, d, c.addresses)
+	switch {
+	case err != nil:
+		return nil, err
+	case u.Pairs == 0:
+		return nil, fmt.Errorf("%s did nothing in %v", c.name, d)
+	}
+	return workload.Figures{workload.PairsPerSecond: u.Pairs / u.Seconds, workload.ClientCPU: 1e6 * u.CPUSeconds / u.Pairs}, nil
+}
+
+// setRateTargets relates the rates of a client of lockd to those of its peer and of Go, and sets its targets.
+func setRateTargets(w *report.Workload, l lockLibrary) {
+	relate(w, rateOverPeer, workload.PairsPerSecond, l.name, l.peer)
+	relate(w, rateOverGo, workload.PairsPerSecond, l.name, goClient)
+	for _, p := range w.Points {
+		if overPeer, overGo := p.Values[rateOverPeer], p.Values[rateOverGo]; overPeer > 0 && overGo > 0 {
+			p.Values[rateOverSlower] = max(overPeer, 3*overGo)
+		}
+	}
+	w.Targets = append(w.Targets,
+		report.Target{Subject: l.name, Case: "1", Metric: rateOverPeer, Bound: minRateOverPeer},
+		report.Target{Subject: l.name, Case: strconv.Itoa(manyCallers), Metric: rateOverSlower, Bound: 1})
+}
+
+// idleLocks has only one round, because it takes long and depends little on the disk or on other load.
+func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
+	duration, count := max(b.duration, service.TTL), strconv.Itoa(idleLocks)
+	w := report.Workload{
+		Name: "idle-locks", Case: "locks",
+		About: fmt.Sprintf("One process acquires the locks one after the other, with the default TTL of %v, and then "+
+			"only holds them for %v. The figures are its processor time meanwhile, its threads at the end, and how "+
+			"many of them it did not have before it used the client. There is one round.", service.TTL, duration),
+		Metrics: []report.Metric{
+			{Name: shareOfCore, Lower: true}, {Name: allThreads, Lower: true}, {Name: addedThreads, Lower: true}, {Name: stillHeld},
+		},
+	}
+	for _, c := range contenders {
+		if c.peer == "" {
+			continue // a Redis lock does not renew itself
+		}
+		b.measure(ctx, &w, c.name, count, 0, func() (workload.Figures, error) { return c.idle(ctx, duration) })
+		w.Targets = append(w.Targets,
+			report.Target{Subject: c.name, Case: count, Metric: shareOfCore, Bound: maxShareOfCore, Maximum: true},
+			report.Target{Subject: c.name, Case: count, Metric: c.threads, Bound: maxThreads, Maximum: true})
+	}
+	b.report.Workloads = append(b.report.Workloads, w)
+}
+
+func (c contender) idle(ctx context.Context, d time.Duration) (workload.Figures, error) {
+	u, err := c.callers.run(ctx, "idle", idleLocks, d, c.addresses)
+	switch {
+	case err != nil:
+		return nil, err
+	case u.Held != idleLocks:
+		return nil, fmt.Errorf("%s still holds only %d of %d locks", c.name, u.Held, idleLocks)
+	}
+	return workload.Figures{
+		shareOfCore: 100 * u.CPUSeconds / u.Seconds, stillHeld: float64(u.Held),
+		allThreads: float64(u.Threads), addedThreads: float64(u.Threads - u.ThreadsBefore),
+	}, nil
+}

@@ -1,0 +1,119 @@
+"""The Python callers of `bench languages`: callers.py LIBRARY pairs|idle COUNT SECONDS ADDRESSES.
+
+It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails.
+"""
+
+import asyncio
+import contextlib
+import functools
+import importlib
+import json
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import lockd
+
+Usage = dict[str, float]
+NewLock = Callable[[str], Any]  # returns a context manager
+
+
+def count_threads() -> int:
+    return len(os.listdir("/proc/self/task"))
+
+
+class Meter:
+    """Measures the process from the meter's creation on."""
+
+    def __init__(self) -> None:
+        self._began, self._cpu = time.monotonic(), time.process_time()
+
+    def read(self) -> Usage:
+        return {"seconds": time.monotonic() - self._began, "cpuSeconds": time.process_time() - self._cpu}
+
+
+def pairs(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
+    done = dict.fromkeys(names, 0)
+    stop = threading.Event()
+
+    def call(name: str) -> None:
+        while not stop.is_set():
+            with new_lock(name):
+                pass
+            done[name] += 1
+
+    with ThreadPoolExecutor(len(names)) as pool:
+        callers = [pool.submit(call, name) for name in names]
+        try:
+            time.sleep(seconds)  # the warm-up
+            meter, before = Meter(), sum(done.values())
+            time.sleep(seconds)
+            usage = {**meter.read(), "pairs": sum(done.values()) - before}
+        finally:
+            stop.set()
+    for caller in callers:
+        caller.result()
+    return usage
+
+
+async def async_pairs(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
+    done = 0
+    stop = asyncio.Event()
+
+    async def call(name: str) -> None:
+        nonlocal done
+        while not stop.is_set():
+            async with new_lock(name):
+                pass
+            done += 1
+
+    callers = asyncio.gather(*map(call, names))
+    await asyncio.sleep(seconds)  # the warm-up
+    meter, before = Meter(), done
+    await asyncio.sleep(seconds)
+    usage = {**meter.read(), "pairs": done - before}
+    stop.set()
+    await callers
+    return usage
+
+
+def idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
+    with contextlib.ExitStack() as stack:
+        locks = [stack.enter_context(new_lock(name)) for name in names]
+        meter = Meter()
+        time.sleep(seconds)
+        return {**meter.read(), "threads": count_threads(), "held": sum(lock.held for lock in locks)}
+
+
+async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
+    async with contextlib.AsyncExitStack() as stack:
+        locks = [await stack.enter_async_context(new_lock(name)) for name in names]
+        meter = Meter()
+        await asyncio.sleep(seconds)
+        return {**meter.read(), "threads": count_threads(), "held": sum(lock.held for lock in locks)}
+
+
+def connect(library: str, addresses: str) -> NewLock:
+    if library == "redis-py":
+        redis = importlib.import_module("redis")  # it is optional, and has no type annotations
+        return functools.partial(redis.Redis.from_url(f"redis://{addresses}").lock, timeout=10)
+    return functools.partial(lockd.lock, urls=addresses.split(","))
+
+
+def main(library: str, workload: str, count: str, seconds: str, addresses: str) -> None:
+    threads_before = count_threads()
+    new_lock = connect(library, addresses)
+    names = [f"{os.getpid()}-{number}" for number in range(int(count))]
+    if library == "asyncio":
+        usage = asyncio.run({"pairs": async_pairs, "idle": async_idle}[workload](new_lock, names, float(seconds)))
+    else:
+        usage = {"pairs": pairs, "idle": idle}[workload](new_lock, names, float(seconds))
+    print(json.dumps({**usage, "threadsBefore": threads_before}))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

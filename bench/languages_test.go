@@ -1,0 +1,67 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/bench/workload"
+)
+
+func TestTheTargetsForTheRateOfAClient(t *testing.T) {
+	for name, test := range map[string]struct {
+		callers              string
+		python, peer, golang float64
+		missed               bool
+	}{
+		"half of the peer":           {"1", 500, 1000, 9000, false},
+		"less than half of the peer": {"1", 499, 1000, 600, true},
+		"as fast as a slow peer":     {"64", 2000, 2000, 30_000, false},
+		"slower than a slow peer":    {"64", 1999, 2000, 30_000, true},
+		"a third of Go":              {"64", 5000, 16_000, 15_000, false},
+		"less than a third of Go":    {"64", 4999, 16_000, 15_000, true},
+	} {
+		b, w := twoRounds(), callersWorkload()
+		for subject, rate := range map[string]float64{"Python": test.python, redisPy: test.peer, goClient: test.golang} {
+			w.Add(subject, test.callers, 0, workload.Figures{workload.PairsPerSecond: rate})
+		}
+		setRateTargets(&w, lockLibraries[0])
+		b.report.Workloads = append(b.report.Workloads, w)
+		require.Equal(t, test.missed, b.missed() != nil, name)
+	}
+}
+
+// running returns a contender whose callers are a shell script.
+func running(script string) contender {
+	return contender{lockLibrary: lockLibraries[0], callers: callers{command: []string{"sh", "-c", script, "callers"}}}
+}
+
+func TestTheCallersUsageBecomesFigures(t *testing.T) {
+	c := running(`echo '{"seconds":10,"cpuSeconds":0.5,"pairs":1000,"held":2000,"threads":12,"threadsBefore":11}'`)
+	figures, err := c.pairs(t.Context(), 1, time.Second)
+	require.NoError(t, err)
+	require.Equal(t, workload.Figures{workload.PairsPerSecond: 100, workload.ClientCPU: 500}, figures)
+	figures, err = c.idle(t.Context(), time.Second)
+	require.NoError(t, err)
+	require.Equal(t, workload.Figures{shareOfCore: 5, stillHeld: 2000, allThreads: 12, addedThreads: 1}, figures)
+}
+
+func TestCallersThatFailGiveNoFigures(t *testing.T) {
+	_, err := running(`echo '{"seconds":1,"pairs":9}'; echo "$1 $2: lost" >&2; exit 1`).pairs(t.Context(), 64, time.Second)
+	require.ErrorContains(t, err, "pairs 64: lost")
+	_, err = running(`echo '{"seconds":1}'`).pairs(t.Context(), 1, time.Second)
+	require.EqualError(t, err, "Python did nothing in 1s")
+	_, err = running(`echo '{"seconds":10,"held":1999}'`).idle(t.Context(), time.Second)
+	require.EqualError(t, err, "Python still holds only 1999 of 2000 locks")
+}
+
+func TestALibraryThatIsNotInstalledIsSkipped(t *testing.T) {
+	t.Setenv("PYTHON", "/no/such/python")
+	b := twoRounds()
+	b.subjects = names{"Python"}
+	ready, err := b.contenders(t.Context(), []string{"lockd"}, nil)
+	require.NoError(t, err)
+	require.Empty(t, ready)
+	require.Equal(t, []string{"SKIPPED: Python: /no/such/python is not installed: name another Python in PYTHON"}, b.report.Notes)
+}
