@@ -13,6 +13,7 @@ func document(_ context.Context, arguments []string) error {
 	flags := flag.NewFlagSet("bench document", flag.ContinueOnError)
 	folder := flags.String("to", "../docs", "`directory` for benchmarks.md and its plots")
 	story := flags.String("story", "profiles.md", "`file` of Markdown, written by hand, that is put at the end if it exists")
+	update := flags.Bool("update", false, "keep the sections of benchmarks.md for which no file is named")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -26,6 +27,9 @@ func document(_ context.Context, arguments []string) error {
 			return err
 		}
 		reports = append(reports, r)
+	}
+	if *update {
+		return report.Update(*folder, *story, reports)
 	}
 	return report.Document(*folder, *story, reports)
 }

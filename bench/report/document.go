@@ -7,14 +7,43 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 )
 
 // Document writes benchmarks.md and its plots into a folder. The story is a handwritten Markdown file that is appended,
 // if it exists.
 func Document(folder, story string, reports []*Report) error {
-	var out strings.Builder
-	out.WriteString(strings.Replace(preface, "CONTENTS", contents(reports), 1))
+	return writePage(folder, story, nil, reports)
+}
+
+// Update is Document, but keeps those sections of the folder's benchmarks.md for which there is no new report.
+func Update(folder, story string, reports []*Report) error {
+	page, err := os.ReadFile(filepath.Join(folder, "benchmarks.md"))
+	if err != nil {
+		return err
+	}
+	var kept []section
+	for _, text := range strings.Split(string(page), heading)[1:] {
+		if title, _, _ := strings.Cut(text, "\n"); commandLine.MatchString(text) {
+			kept = append(kept, section{title, heading + text})
+		}
+	}
+	return writePage(folder, story, kept, reports)
+}
+
+// section is the Markdown of one report.
+type section struct{ title, text string }
+
+// heading begins a section.
+const heading = "\n## "
+
+// commandLine tells the section of a report from those of the preface and the story.
+var commandLine = regexp.MustCompile("(?m)^`go run [^`]+` in bench/, ")
+
+// writePage writes the sections. A report replaces the section with its title, or else adds one.
+func writePage(folder, story string, sections []section, reports []*Report) error {
 	for _, r := range reports {
 		plot := ""
 		if len(r.plots()) > 0 {
@@ -23,7 +52,18 @@ func Document(folder, story string, reports []*Report) error {
 				return err
 			}
 		}
-		r.section(&out, plot)
+		var text strings.Builder
+		r.section(&text, plot)
+		if at := slices.IndexFunc(sections, func(s section) bool { return s.title == r.Title }); at >= 0 {
+			sections[at].text = text.String()
+		} else {
+			sections = append(sections, section{r.Title, text.String()})
+		}
+	}
+	var out strings.Builder
+	out.WriteString(strings.Replace(preface, "CONTENTS", contents(sections), 1))
+	for _, s := range sections {
+		out.WriteString(s.text)
 	}
 	told, err := os.ReadFile(story)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -41,16 +81,16 @@ func Document(folder, story string, reports []*Report) error {
 var preface string
 
 // contents returns links to the sections.
-func contents(reports []*Report) string {
-	links := make([]string, len(reports))
-	for i, r := range reports {
-		links[i] = fmt.Sprintf("- [%s](#%s)", r.Title, strings.ReplaceAll(strings.ToLower(r.Title), " ", "-"))
+func contents(sections []section) string {
+	links := make([]string, len(sections))
+	for i, s := range sections {
+		links[i] = fmt.Sprintf("- [%s](#%s)", s.title, strings.ReplaceAll(strings.ToLower(s.title), " ", "-"))
 	}
 	return strings.Join(links, "\n")
 }
 
 func (r *Report) section(out *strings.Builder, plot string) {
-	fmt.Fprintf(out, "\n## %s\n\n", r.Title)
+	fmt.Fprintf(out, "%s%s\n\n", heading, r.Title)
 	if plot != "" {
 		fmt.Fprintf(out, "![%s](%s)\n\n", r.Title, plot)
 	}

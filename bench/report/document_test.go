@@ -40,6 +40,26 @@ func TestTheDocumentIsComplete(t *testing.T) {
 	}
 }
 
+func TestAnUpdateReplacesOrAddsSectionsAndKeepsTheOthers(t *testing.T) {
+	story := filepath.Join(t.TempDir(), "story.md")
+	require.NoError(t, os.WriteFile(story, []byte("## What profiles said\n\nOnce upon a time.\n"), 0o600))
+	page := func(folder string) string {
+		text, err := os.ReadFile(filepath.Join(folder, "benchmarks.md"))
+		require.NoError(t, err)
+		return string(text)
+	}
+	whole, updated, reports := t.TempDir(), t.TempDir(), read(t, "locks.json", "growth.json")
+	require.ErrorIs(t, Update(updated, story, reports), os.ErrNotExist)
+	require.NoError(t, Document(whole, story, reports))
+	outdated := *reports[0]
+	outdated.Commit = "an earlier one"
+	require.NoError(t, Document(updated, story, []*Report{&outdated}))
+	require.NoError(t, Update(updated, story, reports[1:]))
+	require.Contains(t, page(updated), outdated.Commit)
+	require.NoError(t, Update(updated, story, reports[:1]))
+	require.Equal(t, page(whole), page(updated))
+}
+
 func TestADocumentWithoutAStoryHasNoPlaceForOne(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, Document(folder, filepath.Join(folder, "no such file"), read(t, "growth.json")))
