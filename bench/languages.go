@@ -31,7 +31,6 @@ const (
 // The loads, and the targets of lockd's clients under them.
 const (
 	manyCallers     = 64
-	idleLocks       = 2000
 	minRateOverPeer = 0.5 // with one caller
 	maxShareOfCore  = 2
 	maxThreads      = 3
@@ -63,7 +62,10 @@ type contender struct {
 
 // languages compares lockd's clients for Python and TypeScript with the Go client and with Redis locks.
 func languages(ctx context.Context, arguments []string) error {
-	choices := choices{subjects: []string{goClient}, workloads: []string{"callers", "idle-locks"}, duration: 2 * time.Second, targets: true}
+	choices := choices{
+		subjects: []string{goClient}, workloads: []string{"callers", "idle-locks"},
+		duration: 2 * time.Second, locks: 2000, targets: true,
+	}
 	for _, l := range lockLibraries {
 		choices.subjects = append(choices.subjects, l.name)
 	}
@@ -211,7 +213,7 @@ func setRateTargets(w *report.Workload, l lockLibrary) {
 
 // idleLocks has only one round, because it takes long and depends little on the disk or on other load.
 func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
-	duration, count := max(b.duration, service.TTL), strconv.Itoa(idleLocks)
+	duration, count := max(b.duration, service.TTL), strconv.Itoa(b.locks)
 	w := report.Workload{
 		Name: "idle-locks", Case: "locks",
 		About: fmt.Sprintf("One process acquires the locks one after the other, with the default TTL of %v, and then "+
@@ -225,7 +227,7 @@ func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
 		if c.peer == "" {
 			continue // a Redis lock does not renew itself
 		}
-		b.measure(ctx, &w, c.name, count, 0, func() (workload.Figures, error) { return c.idle(ctx, duration) })
+		b.measure(ctx, &w, c.name, count, 0, func() (workload.Figures, error) { return c.idle(ctx, b.locks, duration) })
 		w.Targets = append(w.Targets,
 			report.Target{Subject: c.name, Case: count, Metric: shareOfCore, Bound: maxShareOfCore, Maximum: true},
 			report.Target{Subject: c.name, Case: count, Metric: c.threads, Bound: maxThreads, Maximum: true})
@@ -233,13 +235,13 @@ func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
 	b.report.Workloads = append(b.report.Workloads, w)
 }
 
-func (c contender) idle(ctx context.Context, d time.Duration) (workload.Figures, error) {
-	u, err := c.callers.run(ctx, "idle", idleLocks, d, c.addresses)
+func (c contender) idle(ctx context.Context, locks int, d time.Duration) (workload.Figures, error) {
+	u, err := c.callers.run(ctx, "idle", locks, d, c.addresses)
 	switch {
 	case err != nil:
 		return nil, err
-	case u.Held != idleLocks:
-		return nil, fmt.Errorf("%s still holds only %d of %d locks", c.name, u.Held, idleLocks)
+	case u.Held != locks:
+		return nil, fmt.Errorf("%s still holds only %d of %d locks", c.name, u.Held, locks)
 	}
 	return workload.Figures{
 		shareOfCore: 100 * u.CPUSeconds / u.Seconds, stillHeld: float64(u.Held),

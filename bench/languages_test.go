@@ -42,7 +42,7 @@ func TestTheCallersUsageBecomesFigures(t *testing.T) {
 	figures, err := c.pairs(t.Context(), 1, time.Second)
 	require.NoError(t, err)
 	require.Equal(t, workload.Figures{workload.PairsPerSecond: 100, workload.ClientCPU: 500}, figures)
-	figures, err = c.idle(t.Context(), time.Second)
+	figures, err = c.idle(t.Context(), 2000, time.Second)
 	require.NoError(t, err)
 	require.Equal(t, workload.Figures{shareOfCore: 5, stillHeld: 2000, allThreads: 12, addedThreads: 1}, figures)
 }
@@ -52,7 +52,7 @@ func TestCallersThatFailGiveNoFigures(t *testing.T) {
 	require.ErrorContains(t, err, "pairs 64: lost")
 	_, err = running(`echo '{"seconds":1}'`).pairs(t.Context(), 1, time.Second)
 	require.EqualError(t, err, "Python did nothing in 1s")
-	_, err = running(`echo '{"seconds":10,"held":1999}'`).idle(t.Context(), time.Second)
+	_, err = running(`echo '{"seconds":10,"held":1999}'`).idle(t.Context(), 2000, time.Second)
 	require.EqualError(t, err, "Python still holds only 1999 of 2000 locks")
 }
 

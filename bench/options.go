@@ -25,6 +25,7 @@ type options struct {
 	workloads names
 	most      int
 	clients   int
+	locks     int
 	json      string
 	scratch   string
 	against   string // another binary or source tree of lockd
@@ -38,6 +39,7 @@ type choices struct {
 	subjects, workloads []string
 	duration            time.Duration // how long a load is measured by default; zero: 3 s
 	clients             int           // how many clients there are by default; zero: can't be chosen
+	locks               int           // how many idle locks there are by default; zero: can't be chosen
 	compares            bool          // --against is offered
 	targets             bool          // --lenient is offered
 }
@@ -77,6 +79,9 @@ func parse(name string, choices choices, arguments []string) (*options, error) {
 	if choices.clients > 0 {
 		flags.IntVar(&o.clients, "clients", choices.clients, "how many clients there are")
 	}
+	if choices.locks > 0 {
+		flags.IntVar(&o.locks, "locks", choices.locks, "how many idle locks are held")
+	}
 	if choices.compares {
 		flags.StringVar(&o.against, "against", "", "also measure the servers of the lockd binary or source tree at this `path`")
 	}
@@ -97,7 +102,7 @@ func parse(name string, choices choices, arguments []string) (*options, error) {
 	}
 	o.command = "go run . " + name
 	flags.Visit(func(f *flag.Flag) {
-		if f.Name != "json" && f.Name != "scratch" {
+		if f.Name != "json" && f.Name != "scratch" && f.Name != "lenient" {
 			o.command += fmt.Sprintf(" --%s %s", f.Name, f.Value)
 		}
 	})
@@ -112,6 +117,8 @@ func (o *options) check(choices choices) error {
 		return fmt.Errorf("--time %v: nothing would be measured", o.duration)
 	case o.clients < 1 && choices.clients > 0:
 		return fmt.Errorf("--clients %d: nothing would be measured", o.clients)
+	case o.locks < 1 && choices.locks > 0:
+		return fmt.Errorf("--locks %d: nothing would be measured", o.locks)
 	}
 	return errors.Join(o.subjects.check(choices.subjects), o.workloads.check(choices.workloads))
 }

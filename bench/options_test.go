@@ -53,6 +53,17 @@ func TestOnlySomeBenchmarksHaveANumberOfClients(t *testing.T) {
 	require.Error(t, err, "there it is what grows")
 }
 
+func TestTheNumberOfIdleLocksCanBeChosen(t *testing.T) {
+	idle := choices{subjects: []string{"Python"}, locks: 2000, targets: true}
+	o, err := parse("languages", idle, []string{"--locks", "20", "--lenient"})
+	require.NoError(t, err)
+	require.Equal(t, 20, o.locks)
+	require.True(t, o.lenient)
+	require.Equal(t, "go run . languages --locks 20", o.command, "leniency has no bearing on the figures")
+	_, err = parse("languages", idle, []string{"--locks", "0"})
+	require.ErrorContains(t, err, "--locks 0: nothing would be measured")
+}
+
 func TestInvalidOptionsAreRefused(t *testing.T) {
 	for wanted, arguments := range map[string][]string{
 		`there is no "etdc": there are lockd, ZooKeeper`: {"--only", "lockd,etdc"},

@@ -36,7 +36,7 @@ type usage struct {
 }
 
 // callersOvertime is how long the callers may take to start, and to acquire and release their idle locks.
-const callersOvertime = 3 * time.Minute
+const callersOvertime = 2 * time.Minute
 
 // run runs a workload in a new process, with count callers or locks.
 func (c callers) run(ctx context.Context, workload string, count int, d time.Duration, addresses []string) (u usage, err error) {

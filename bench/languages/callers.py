@@ -32,8 +32,8 @@ class Meter:
     def __init__(self) -> None:
         self._began, self._cpu = time.monotonic(), time.process_time()
 
-    def read(self) -> Usage:
-        return {"seconds": time.monotonic() - self._began, "cpuSeconds": time.process_time() - self._cpu}
+    def read(self, **counts: int) -> Usage:
+        return {"seconds": time.monotonic() - self._began, "cpuSeconds": time.process_time() - self._cpu, **counts}
 
 
 def pairs(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
@@ -52,7 +52,7 @@ def pairs(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
             time.sleep(seconds)  # the warm-up
             meter, before = Meter(), sum(done.values())
             time.sleep(seconds)
-            usage = {**meter.read(), "pairs": sum(done.values()) - before}
+            usage = meter.read(pairs=sum(done.values()) - before)
         finally:
             stop.set()
     for caller in callers:
@@ -75,7 +75,7 @@ async def async_pairs(new_lock: NewLock, names: list[str], seconds: float) -> Us
     await asyncio.sleep(seconds)  # the warm-up
     meter, before = Meter(), done
     await asyncio.sleep(seconds)
-    usage = {**meter.read(), "pairs": done - before}
+    usage = meter.read(pairs=done - before)
     stop.set()
     await callers
     return usage
@@ -86,7 +86,8 @@ def idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
         locks = [stack.enter_context(new_lock(name)) for name in names]
         meter = Meter()
         time.sleep(seconds)
-        return {**meter.read(), "threads": count_threads(), "held": sum(lock.held for lock in locks)}
+        usage = meter.read(threads=count_threads(), held=sum(lock.held for lock in locks))
+    return usage
 
 
 async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
@@ -94,7 +95,8 @@ async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usa
         locks = [await stack.enter_async_context(new_lock(name)) for name in names]
         meter = Meter()
         await asyncio.sleep(seconds)
-        return {**meter.read(), "threads": count_threads(), "held": sum(lock.held for lock in locks)}
+        usage = meter.read(threads=count_threads(), held=sum(lock.held for lock in locks))
+    return usage
 
 
 def connect(library: str, addresses: str) -> NewLock:
