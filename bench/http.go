@@ -42,7 +42,9 @@ var routes = []route{
 
 // overHTTP measures what a pair over HTTP costs the servers.
 func overHTTP(ctx context.Context, arguments []string) error {
-	choices := choices{subjects: []string{goClient}, duration: 5 * time.Second, clients: 256, compares: true, targets: true}
+	choices := choices{
+		subjects: []string{goClient}, duration: 5 * time.Second, clients: 256, compares: true, targets: true,
+	}
 	for _, r := range routes {
 		choices.subjects = append(choices.subjects, r.name)
 	}
@@ -107,16 +109,18 @@ func httpWorkloads(clients int) []report.Workload {
 			"With `/v2/hold` a pair takes two calls, because the release asks for the next ticket, and with " +
 			"`/v1/hold` it takes three. Each call carries one lock. Every answer must have the expected " +
 			"state, and the tokens of a lock must rise.",
-		Targets: []report.Target{
-			{Subject: routes[0].name, Case: strconv.Itoa(clients), Metric: costOverGo, Bound: maxCostOverGo, Maximum: true},
-		},
+		Targets: []report.Target{{
+			Subject: routes[0].name, Case: strconv.Itoa(clients),
+			Metric: costOverGo, Bound: maxCostOverGo, Maximum: true,
+		}},
 	}, {
 		Name: "http-other", Case: "clients", Metrics: metrics, About: "The same with the servers of `--against`.",
 	}}
 }
 
 // chosenRoutes returns the cluster as each chosen subject uses it. Only an old cluster may lack a route.
-func (b *bench) chosenRoutes(ctx context.Context, c *service.Cluster, mayBeOld bool) (subjects []*service.Cluster, err error) {
+func (b *bench) chosenRoutes(ctx context.Context, c *service.Cluster, mayBeOld bool) ([]*service.Cluster, error) {
+	var subjects []*service.Cluster
 	if b.subjects.has(goClient) {
 		subjects = append(subjects, renamed(c, goClient))
 	}

@@ -100,7 +100,8 @@ func TestTooCostlyAPairIsAnErrorUnlessTheRunIsLenient(t *testing.T) {
 	}
 	require.NoError(t, costing(3).missed())
 	b := costing(3.25)
-	require.EqualError(t, b.missed(), "http: v2-leader (clients: 256), server CPU ÷ Go's: 3.25; the target is at most 3: MISSED")
+	require.EqualError(t, b.missed(),
+		"http: v2-leader (clients: 256), server CPU ÷ Go's: 3.25; the target is at most 3: MISSED")
 	b.lenient = true
 	require.NoError(t, b.missed())
 }

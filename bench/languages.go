@@ -46,9 +46,9 @@ type lockLibrary struct {
 }
 
 var lockLibraries = []lockLibrary{
-	{"Python", "`with lockd.lock(name, urls=urls)`, a thread for each caller", runtimes.python, redisPy, allThreads},
-	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task for each caller", runtimes.python, redisPy, allThreads},
-	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread for each caller", runtimes.python, "", ""},
+	{"Python", "`with lockd.lock(name, urls=urls)`, a thread per caller", runtimes.python, redisPy, allThreads},
+	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task per caller", runtimes.python, redisPy, allThreads},
+	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread per caller", runtimes.python, "", ""},
 	{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads},
 	{nodeRedlock, "`await redlock.acquire([name], 10000)` and `release()` on one client", runtimes.node, "", ""},
 }
@@ -117,16 +117,17 @@ func (b *bench) startListed(ctx context.Context, s *service.System) (*service.Cl
 	return b.startOne(ctx, s, service.Timing{})
 }
 
-// contenders prepares the chosen libraries. It skips those that are not installed, or have no servers.
-func (b *bench) contenders(ctx context.Context, lockdAddresses, redisAddresses []string) (ready []contender, err error) {
+// contenders prepares the chosen libraries for the servers at these addresses. It skips those that are not installed,
+// or have no servers.
+func (b *bench) contenders(ctx context.Context, lockd, redis []string) (ready []contender, err error) {
 	module, err := service.FindModule(ctx, "lockd")
 	if err != nil {
 		return nil, err
 	}
 	for _, l := range lockLibraries {
-		c := contender{lockLibrary: l, addresses: lockdAddresses}
+		c := contender{lockLibrary: l, addresses: lockd}
 		if l.peer == "" {
-			c.addresses = redisAddresses
+			c.addresses = redis
 		}
 		if !b.subjects.has(l.name) || c.addresses == nil {
 			continue
@@ -139,7 +140,8 @@ func (b *bench) contenders(ctx context.Context, lockdAddresses, redisAddresses [
 			return nil, fmt.Errorf("preparing %s: %w", l.name, err)
 		default:
 			ready = append(ready, c)
-			b.report.Subjects = append(b.report.Subjects, report.Subject{Name: l.name, Version: c.callers.version, Settings: l.use})
+			subject := report.Subject{Name: l.name, Version: c.callers.version, Settings: l.use}
+			b.report.Subjects = append(b.report.Subjects, subject)
 		}
 	}
 	return ready, nil
@@ -152,7 +154,9 @@ func callersWorkload() report.Workload {
 			"clients get the addresses of all three members, and the Go callers share a connection. The peer of " +
 			"Python and asyncio is redis-py, and that of TypeScript is node-redlock; both use one Redis. Each " +
 			"figure of Python or Node is from a new process, which first warms up for as long as it is measured.",
-		Metrics: []report.Metric{{Name: workload.PairsPerSecond}, {Name: rateOverPeer}, {Name: workload.ClientCPU, Lower: true}},
+		Metrics: []report.Metric{
+			{Name: workload.PairsPerSecond}, {Name: rateOverPeer}, {Name: workload.ClientCPU, Lower: true},
+		},
 	}
 }
 
@@ -194,7 +198,9 @@ func (c contender) pairs(ctx context.Context, count int, d time.Duration) (workl
 	case u.Pairs == 0:
 		return nil, fmt.Errorf("%s did nothing in %v", c.name, d)
 	}
-	return workload.Figures{workload.PairsPerSecond: u.Pairs / u.Seconds, workload.ClientCPU: 1e6 * u.CPUSeconds / u.Pairs}, nil
+	return workload.Figures{
+		workload.PairsPerSecond: u.Pairs / u.Seconds, workload.ClientCPU: 1e6 * u.CPUSeconds / u.Pairs,
+	}, nil
 }
 
 // setRateTargets relates the rates of a client of lockd to those of its peer and of Go, and sets its targets.
@@ -213,24 +219,28 @@ func setRateTargets(w *report.Workload, l lockLibrary) {
 
 // idleLocks has only one round, because it takes long and depends little on the disk or on other load.
 func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
-	duration, count := max(b.duration, service.TTL), strconv.Itoa(b.locks)
+	duration := max(b.duration, service.TTL)
 	w := report.Workload{
-		Name: "idle-locks", Case: "locks",
-		About: fmt.Sprintf("One process acquires the locks one after the other, with the default TTL of %v, and then "+
+		Name: "idle-locks", Case: "client",
+		About: fmt.Sprintf("One process acquires %d locks one after the other, with the default TTL of %v, and then "+
 			"only holds them for %v. The figures are its processor time meanwhile, its threads at the end, and how "+
-			"many of them it did not have before it used the client. There is one round.", service.TTL, duration),
+			"many of them it did not have before it used the client. There is one round.",
+			b.locks, service.TTL, duration),
 		Metrics: []report.Metric{
-			{Name: shareOfCore, Lower: true}, {Name: allThreads, Lower: true}, {Name: addedThreads, Lower: true}, {Name: stillHeld},
+			{Name: shareOfCore, Lower: true}, {Name: allThreads, Lower: true}, {Name: addedThreads, Lower: true},
+			{Name: stillHeld},
 		},
 	}
 	for _, c := range contenders {
 		if c.peer == "" {
 			continue // a Redis lock does not renew itself
 		}
-		b.measure(ctx, &w, c.name, count, 0, func() (workload.Figures, error) { return c.idle(ctx, b.locks, duration) })
+		b.measure(ctx, &w, "lockd", c.name, 0, func() (workload.Figures, error) {
+			return c.idle(ctx, b.locks, duration)
+		})
 		w.Targets = append(w.Targets,
-			report.Target{Subject: c.name, Case: count, Metric: shareOfCore, Bound: maxShareOfCore, Maximum: true},
-			report.Target{Subject: c.name, Case: count, Metric: c.threads, Bound: maxThreads, Maximum: true})
+			report.Target{Subject: "lockd", Case: c.name, Metric: shareOfCore, Bound: maxShareOfCore, Maximum: true},
+			report.Target{Subject: "lockd", Case: c.name, Metric: c.threads, Bound: maxThreads, Maximum: true})
 	}
 	b.report.Workloads = append(b.report.Workloads, w)
 }

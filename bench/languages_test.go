@@ -48,7 +48,8 @@ func TestTheCallersUsageBecomesFigures(t *testing.T) {
 }
 
 func TestCallersThatFailGiveNoFigures(t *testing.T) {
-	_, err := running(`echo '{"seconds":1,"pairs":9}'; echo "$1 $2: lost" >&2; exit 1`).pairs(t.Context(), 64, time.Second)
+	failing := running(`echo '{"seconds":1,"pairs":9}'; echo "$1 $2: lost" >&2; exit 1`)
+	_, err := failing.pairs(t.Context(), 64, time.Second)
 	require.ErrorContains(t, err, "pairs 64: lost")
 	_, err = running(`echo '{"seconds":1}'`).pairs(t.Context(), 1, time.Second)
 	require.EqualError(t, err, "Python did nothing in 1s")
@@ -63,5 +64,6 @@ func TestALibraryThatIsNotInstalledIsSkipped(t *testing.T) {
 	ready, err := b.contenders(t.Context(), []string{"lockd"}, nil)
 	require.NoError(t, err)
 	require.Empty(t, ready)
-	require.Equal(t, []string{"SKIPPED: Python: /no/such/python is not installed: name another Python in PYTHON"}, b.report.Notes)
+	require.Equal(t,
+		[]string{"SKIPPED: Python: /no/such/python is not installed: name another Python in PYTHON"}, b.report.Notes)
 }

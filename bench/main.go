@@ -5,8 +5,8 @@
 //	go run . raft                  Raft libraries: ours, etcd-io/raft, dragonboat, hashicorp/raft
 //	go run . growth                lockd alone, with ever more of everything; fails where anything grows faster than it may
 //	go run . crowd                 thousands of clients of lockd, each with a connection of its own, while they idle and when the leader is killed
-//	go run . http                  what a lock over HTTP costs the servers, beside the Go client; fails if it is too much
-//	go run . languages             the clients for Python and TypeScript, beside the Go client and Redis locks; fails if they are too slow
+//	go run . http                  what a lock over HTTP costs the servers, beside the Go client
+//	go run . languages             the clients for Python and TypeScript, beside the Go client and Redis locks
 //	go run . document FILE...      docs/benchmarks.md and its plots, from what --json has kept of the others
 //
 // Rounds are interleaved, so that other work on the machine affects all systems alike. Compare only figures of the same

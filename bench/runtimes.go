@@ -39,7 +39,9 @@ type usage struct {
 const callersOvertime = 2 * time.Minute
 
 // run runs a workload in a new process, with count callers or locks.
-func (c callers) run(ctx context.Context, workload string, count int, d time.Duration, addresses []string) (u usage, err error) {
+func (c callers) run(
+	ctx context.Context, workload string, count int, d time.Duration, addresses []string,
+) (u usage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*d+callersOvertime)
 	defer cancel()
 	arguments := []string{workload, strconv.Itoa(count), fmt.Sprint(d.Seconds()), strings.Join(addresses, ",")}
@@ -91,7 +93,8 @@ func (r runtimes) node(ctx context.Context, library string) (callers, error) {
 		install = installRedlock
 	}
 	version, err := install(ctx, project)
-	return callers{[]string{"node", filepath.Join(project, "callers.mjs"), library}, version + " on Node " + runtime}, err
+	program := filepath.Join(project, "callers.mjs")
+	return callers{[]string{"node", program, library}, version + " on Node " + runtime}, err
 }
 
 // installClient builds the TypeScript client anew, so that no earlier build is measured.
