@@ -1,0 +1,230 @@
+"""What the DB-API leaves to each driver: transactions, placeholders, the types of rows, and the codes of errors."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import inspect
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+
+class Driver(abc.ABC):
+    """Runs the guard's own statements on a connection, and changes none of its settings."""
+
+    placeholder = "%s"
+    for_update = " FOR UPDATE"
+    unless_it_exists = "ON CONFLICT DO NOTHING"
+
+    def __init__(self, connection: Any, package: str) -> None:
+        self.connection = connection
+        self._package = package
+
+    @abc.abstractmethod
+    def in_transaction(self) -> bool: ...
+
+    @abc.abstractmethod
+    def is_contention(self, error: Exception) -> bool:
+        """Whether a transaction has failed only because of others that ran at the same time."""
+
+    @abc.abstractmethod
+    def is_lost_savepoint(self, error: Exception) -> bool:
+        """Whether RELEASE SAVEPOINT has failed because the savepoint's transaction has ended or failed."""
+
+    def refuses_commit(self, error: Exception) -> bool:
+        """Whether this error of a COMMIT proves that nothing was committed."""
+        return self.is_contention(error)
+
+    def begin(self) -> None:
+        self.execute("BEGIN")
+
+    def commit(self) -> None:
+        self.connection.commit()
+        if self._ignored_end():
+            self.execute("COMMIT")
+
+    def roll_back(self) -> None:
+        """Ends the transaction, if need be with the connection, so that the mark's row does not stay locked."""
+        try:
+            self.connection.rollback()
+            if self._ignored_end():
+                self.execute("ROLLBACK")
+        except Exception:  # noqa: BLE001 - the caller raises the error that has caused the rollback
+            with contextlib.suppress(Exception):
+                self.connection.close()
+
+    def execute(self, statement: str, *arguments: object) -> int:
+        """Returns the number of rows that the driver reports."""
+        with self._executed(statement, arguments) as cursor:
+            return int(cursor.rowcount)
+
+    def numbers(self, query: str, *arguments: object) -> list[int]:
+        """Returns the result of a query for one column."""
+        with self._executed(query, arguments) as cursor:
+            rows = [list(row.values()) if isinstance(row, Mapping) else row for row in cursor.fetchall()]
+        return [int(row[0]) for row in rows]
+
+    def escape(self, name: str) -> str:
+        """Returns a name as it must be written in a statement with arguments."""
+        return name.replace("%", "%%") if self.placeholder == "%s" else name
+
+    @contextlib.contextmanager
+    def _executed(self, statement: str, arguments: tuple[object, ...]) -> Iterator[Any]:
+        with closing(self._cursor()) as cursor:
+            cursor.execute(statement, arguments)
+            yield cursor
+
+    def _cursor(self) -> Any:
+        """Returns a cursor whose rows are sequences or mappings."""
+        return self.connection.cursor()
+
+    def _ignored_end(self) -> bool:
+        """Whether the transaction is open after commit() or rollback(), which may do nothing under autocommit."""
+        return self.in_transaction()
+
+    def _raised(self, error: Exception) -> bool:
+        """Whether an error is the driver's own. Those of the user's work may have attributes of the same names."""
+        return self._package in _packages(error)
+
+
+class _Psycopg2(Driver):
+    _OPEN = (1, 2, 3)  # libpq's states: a statement is running, in a transaction, in a failed transaction
+    # The classes of SQLSTATE for connections, resources, operators, the system and internal errors.
+    _INCONCLUSIVE = ("08", "53", "57", "58", "XX")
+
+    def in_transaction(self) -> bool:
+        return self.connection.info.transaction_status in self._OPEN
+
+    def begin(self) -> None:
+        if self.connection.autocommit:  # otherwise the driver begins it
+            self.execute("BEGIN" + self._isolation())
+
+    def is_contention(self, error: Exception) -> bool:
+        return self._state(error) in ("40001", "40P01")  # serialization failure, deadlock
+
+    def is_lost_savepoint(self, error: Exception) -> bool:
+        return self._state(error) in ("3B001", "25P01", "25P02")  # no savepoint, no transaction, a failed one
+
+    def refuses_commit(self, error: Exception) -> bool:
+        state = self._state(error)
+        return state not in ("", "40003") and not state.startswith(self._INCONCLUSIVE)  # 40003: completion unknown
+
+    def _isolation(self) -> str:
+        return ""  # under autocommit psycopg2 makes the connection's level the default of the session
+
+    def _state(self, error: Exception) -> str:
+        return (error.diag.sqlstate or "") if self._raised(error) and hasattr(error, "diag") else ""
+
+
+class _Psycopg3(_Psycopg2):
+    def __init__(self, connection: Any, package: str) -> None:
+        super().__init__(connection, package)
+        if any(base.__name__ == "RawCursor" for base in getattr(connection.cursor_factory, "__mro__", ())):
+            self.placeholder = "$1"
+
+    def _isolation(self) -> str:
+        level = self.connection.isolation_level
+        return "" if level is None else f" ISOLATION LEVEL {level.name.replace('_', ' ')}"
+
+    def _cursor(self) -> Any:
+        return self.connection.cursor(row_factory=lambda _: tuple)
+
+
+class _MySQL(Driver):
+    unless_it_exists = "ON DUPLICATE KEY UPDATE token = token"
+
+    _RECORD_CHANGED = 1020  # under MariaDB's innodb_snapshot_isolation
+    _DEADLOCK = 1213  # SQLSTATE 40001, which not every driver reports
+    _NO_SAVEPOINT = 1305
+    _IN_TRANSACTION = 1568
+
+    def in_transaction(self) -> bool:
+        # Not every driver knows it, and MySQL has no variable for it. This statement fails in a transaction.
+        try:
+            self.execute("SET TRANSACTION READ WRITE")
+        except Exception as error:
+            if self._number(error) != self._IN_TRANSACTION:
+                raise
+            return True
+        return False
+
+    def is_contention(self, error: Exception) -> bool:
+        return self._number(error) in (self._DEADLOCK, self._RECORD_CHANGED)
+
+    def is_lost_savepoint(self, error: Exception) -> bool:
+        return self._number(error) == self._NO_SAVEPOINT
+
+    def _ignored_end(self) -> bool:
+        return False
+
+    def _number(self, error: Exception) -> object:
+        return error.args[0] if self._raised(error) and error.args else None
+
+
+class _SQLite(Driver):
+    """Goes by the texts of errors, which have codes only from Python 3.11 on."""
+
+    placeholder = "?"
+    for_update = ""  # the UPDATE has locked the whole database
+
+    def in_transaction(self) -> bool:
+        if getattr(self.connection, "autocommit", None) is False:
+            raise ValueError(
+                "a sqlite3 connection with autocommit=False is always in a transaction, so the guard can't begin "
+                "its own: connect with autocommit=True, or without that argument"
+            )
+        return bool(self.connection.in_transaction)
+
+    def is_contention(self, error: Exception) -> bool:
+        locked = ("database is locked", "database table is locked", "database schema is locked")
+        return self._raised(error) and str(error).startswith(locked)
+
+    def is_lost_savepoint(self, error: Exception) -> bool:
+        return self._raised(error) and str(error).startswith("no such savepoint")
+
+    def refuses_commit(self, error: Exception) -> bool:
+        return self.is_contention(error) or isinstance(error, self.connection.IntegrityError)
+
+    def _cursor(self) -> Any:
+        cursor = self.connection.cursor()
+        cursor.row_factory = None
+        return cursor
+
+
+_DRIVERS: dict[str, type[Driver]] = {
+    "psycopg": _Psycopg3,
+    "psycopg2": _Psycopg2,
+    "pymysql": _MySQL,
+    "MySQLdb": _MySQL,
+    "mysql": _MySQL,
+    "sqlite3": _SQLite,
+}
+
+
+def driver_for(connection: Any) -> Driver:
+    if inspect.iscoroutinefunction(getattr(connection, "commit", None)):
+        raise TypeError("the guard needs a synchronous connection: call it through asyncio.to_thread")
+    for package in _packages(connection):
+        if package in _DRIVERS and hasattr(connection, "commit"):
+            return _DRIVERS[package](connection, package)
+    raise TypeError(
+        "the guard needs a connection of psycopg, psycopg2, PyMySQL, mysqlclient, mysql-connector-python or sqlite3, "
+        f"not {type(connection).__module__}.{type(connection).__name__}: if that wraps one, pass the driver's own"
+    )
+
+
+@contextlib.contextmanager
+def closing(cursor: Any) -> Iterator[Any]:
+    """Is like contextlib.closing, but an error of close() does not hide the error that has broken the cursor."""
+    try:
+        yield cursor
+    except BaseException:
+        with contextlib.suppress(Exception):
+            cursor.close()
+        raise
+    cursor.close()
+
+
+def _packages(value: object) -> list[str]:
+    """Returns the packages that define the class of a value and its bases. So no driver needs to be imported."""
+    return [base.__module__.partition(".")[0] for base in value.__class__.__mro__]

@@ -1,0 +1,177 @@
+"""The guard for SQL databases, by the section "SQL" of docs/marks.md."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+import random
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple, TypeVar
+
+from ._drivers import closing, driver_for
+from ._errors import Stale, UnknownOutcome
+from ._token import check_token
+
+_T = TypeVar("_T")
+
+_PATIENCE = 60.0  # seconds after which a transaction that collides with others is not begun again
+_FIRST_BACKOFF = 0.001
+_MAXIMUM_BACKOFF = 0.1
+
+_jitter = random.SystemRandom()  # leaves the sequence of a program that has seeded `random` alone
+
+
+class Column(NamedTuple):
+    """A column that stores marks in the rows that they guard.
+
+    The names are put into statements verbatim. Quote them if SQL requires it, and never take them from untrusted input.
+    """
+
+    table: str
+    key: str  # the column that identifies a row
+    mark: str  # BIGINT NOT NULL DEFAULT 0
+
+
+class _NoRow(LookupError):
+    """The UPDATE of the mark has found no row."""
+
+
+class SQLGuard:
+    """Runs transactions on a DB-API connection, and refuses those of earlier holders.
+
+    The marks are in the table `fence`, unless `marks` names a column. A guard has no state of its own, so one can be
+    made for each connection from a pool. Nothing else may use the connection while run is running.
+    """
+
+    def __init__(self, connection: Any, *, marks: Column | None = None) -> None:
+        if marks is not None and not (isinstance(marks, Column) and all(isinstance(n, str) and n for n in marks)):
+            raise TypeError(f"marks is a Column with three names, not {marks!r}")
+        self._driver = driver_for(connection)
+        self._own_table = marks is None
+        self._marks = Column(*map(self._driver.escape, marks or ("fence", "name", "token")))
+
+    def run(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
+        """Raises the mark of `resource` to `token`, calls `work` with a cursor, commits, and returns work's result.
+
+        `resource` is the name of the mark or, if the guard has a Column, the key of its row. The connection must not
+        be in a transaction, and is not in one afterwards.
+
+        `work` runs again after a serialization failure or a deadlock. It must let the errors of its statements pass,
+        and neither commit nor roll back.
+
+        Raises Stale if the mark is higher than `token`. After UnknownOutcome the transaction may have been committed.
+        After any other error it was rolled back.
+        """
+        self._check(resource, token, work)
+        with contextlib.suppress(_NoRow):
+            return self._retry(lambda: self._attempt(resource, token, work))
+        if self._own_table:
+            self._retry(lambda: self._create_row(resource))
+        return self._retry(lambda: self._attempt(resource, token, work))
+
+    def _check(self, resource: object, token: int, work: object) -> None:
+        check_token(token)
+        if self._own_table and not isinstance(resource, str):
+            raise TypeError(f"the name of a resource is a str, not {type(resource).__name__}")
+        if not callable(work):
+            raise TypeError(f"work is a function that takes a cursor, not {type(work).__name__}")
+        if self._driver.in_transaction():
+            # Its snapshot may be from before another holder's commit, and a retry would lose its changes.
+            raise RuntimeError(
+                "the connection is in a transaction, but the guard must begin its own: commit or roll back first "
+                "(without autocommit, even a SELECT may have begun one)"
+            )
+
+    def _retry(self, transaction: Callable[[], _T]) -> _T:
+        deadline, backoff = time.monotonic() + _PATIENCE, _FIRST_BACKOFF
+        while True:
+            try:
+                return transaction()
+            except Exception as error:
+                if not self._driver.is_contention(error) or time.monotonic() >= deadline:
+                    raise
+            time.sleep(_jitter.uniform(0, backoff))
+            backoff = min(2 * backoff, _MAXIMUM_BACKOFF)
+
+    @contextlib.contextmanager
+    def _begun(self) -> Iterator[None]:
+        """Begins a transaction, and rolls it back if the block raises. The block commits."""
+        try:
+            self._driver.begin()
+            yield
+        except BaseException:
+            self._driver.roll_back()
+            raise
+
+    def _create_row(self, resource: object) -> None:
+        # This is a transaction of its own: in MySQL, two that find no row and then insert it are a deadlock.
+        driver = self._driver
+        insert = f"INSERT INTO fence (name, token) VALUES ({driver.placeholder}, 0) {driver.unless_it_exists}"
+        with self._begun():
+            driver.execute(insert, resource)
+            driver.commit()
+
+    def _attempt(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
+        with self._begun():
+            self._raise_mark(resource, token)
+            result = self._work(work)
+            if not self._own_table:
+                self._keep_mark(resource, token)
+            self._commit()
+        return result
+
+    def _raise_mark(self, resource: object, token: int) -> None:
+        """Locks the mark's row until the transaction ends."""
+        table, key, column = self._marks
+        row = f"{key} = {self._driver.placeholder} AND {column} <= {token:d}"
+        if self._driver.execute(f"UPDATE {table} SET {column} = {token:d} WHERE {row}", resource) == 1:
+            return
+        mark = self._read_mark(resource)  # MySQL does not count a row whose mark was equal
+        if mark is None or mark < token:  # a lower mark was inserted after the UPDATE
+            raise _NoRow(f"{table} has no row with the {key} {resource!r} that this connection can update")
+        if mark > token:
+            raise Stale(resource, token, mark)
+
+    def _read_mark(self, resource: object) -> int | None:
+        table, key, column = self._marks
+        query = f"SELECT {column} FROM {table} WHERE {key} = {self._driver.placeholder}{self._driver.for_update}"
+        marks = self._driver.numbers(query, resource)
+        if len(marks) > 1:
+            raise LookupError(f"{len(marks)} rows of {table} have the {key} {resource!r}: which one is the resource?")
+        return marks[0] if marks else None
+
+    def _work(self, work: Callable[[Any], _T]) -> _T:
+        # If the work swallows an error, PostgreSQL turns the COMMIT into a rollback, and no driver says so. After a
+        # swallowed deadlock MySQL goes on in a new transaction, without the row's lock. The savepoint reveals both.
+        self._driver.execute("SAVEPOINT lockd_fence")
+        with closing(self._driver.connection.cursor()) as cursor:
+            result = work(cursor)
+        if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+            raise TypeError(f"work has returned a {type(result).__name__}, which would run after the transaction")
+        try:
+            self._driver.execute("RELEASE SAVEPOINT lockd_fence")
+        except Exception as error:
+            if not self._driver.is_lost_savepoint(error):
+                raise
+            raise RuntimeError(
+                "work has ended the guard's transaction, or swallowed the error of a statement: "
+                "what it has committed by itself stays, and the rest is rolled back"
+            ) from error
+        return result
+
+    def _keep_mark(self, resource: object, token: int) -> None:
+        """Raises the mark again if the work has replaced its row, which puts the column back to its default."""
+        mark = self._read_mark(resource)
+        if mark is None or mark > token:
+            raise RuntimeError(f"work has deleted the row of {resource!r} or raised its mark, and was rolled back")
+        if mark < token:
+            self._raise_mark(resource, token)
+
+    def _commit(self) -> None:
+        try:
+            self._driver.commit()
+        except Exception as error:
+            if self._driver.refuses_commit(error):
+                raise
+            raise UnknownOutcome(f"the transaction may have been committed or not: {error}") from error
