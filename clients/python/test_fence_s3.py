@@ -571,18 +571,15 @@ class UsersClient(OnFakeStore):
         self.assertEqual(response["ResponseMetadata"]["RetryAttempts"], 1)
 
     def test_handlers_do_not_accumulate(self):
-        def handlers():
-            return len(self.client.meta.events.emit("provide-client-params.s3.PutObject", params={}, context={}))
-
-        before = handlers()
-        fence.S3Guard(self.client, "documents")
-        self.assertEqual(handlers(), before)
+        with mock.patch("lockd.fence._hooks._add_headers", autospec=True) as second_handler:
+            fence.S3Guard(self.client, "documents").create("doc", 34, b"new")
+        second_handler.assert_not_called()
 
     def test_users_handlers_apply_to_the_guards_puts(self):
         found = self.held()
         self.store.objects["doc"].headers["content-type"] = "text/plain"
-        event = "before-parameter-build.s3.PutObject"
-        self.client.meta.events.register(event, lambda params, **_: params.update(ContentType="text/html"))
+        event = "provide-client-params.s3.PutObject"
+        self.client.meta.events.register(event, lambda params, **_: {**params, "ContentType": "text/html"})
         found.write(b"new")
         self.assertEqual(self.store.objects["doc"].headers["content-type"], "text/html")
 

@@ -19,7 +19,7 @@ import (
 
 const (
 	workersPerLanguage = 2
-	updatesAfterFault  = 20 // in each language
+	updatesAfterFault  = 20              // in each language
 	patience           = 2 * time.Minute // for one fault, with the updates that follow it
 )
 

@@ -3,7 +3,7 @@ module lockd/examples/python
 go 1.26.0
 
 require (
-	github.com/go-sql-driver/mysql v1.11.0
+	github.com/go-sql-driver/mysql v1.10.2
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/stretchr/testify v1.12.1
 	lockd v0.0.0

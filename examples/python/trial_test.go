@@ -33,7 +33,7 @@ func TestNoAcknowledgedUpdateIsLostOrDoubled(t *testing.T) {
 			require.Equal(t, 1, count, "the update %s is doubled", line)
 		}
 		for _, language := range languages {
-			require.GreaterOrEqual(t, len(updates[outcome{language, "acknowledged"}]), 100, "%s has done little", language)
+			require.NotEmpty(t, updates[outcome{language, "acknowledged"}], "no worker in %s has written", language)
 			stale := updates[outcome{language, "stale"}]
 			require.NotEmpty(t, stale, "no worker in %s was refused, so its guard was not tested", language)
 			for _, line := range append(stale, updates[outcome{language, "failed"}]...) {

@@ -11,9 +11,8 @@ from collections.abc import Callable
 from typing import Any
 
 import boto3
-import psycopg
-
 import lockd
+import psycopg
 from lockd import fence
 
 BUCKET = "documents"

@@ -74,7 +74,8 @@ func reach(moment string) {
 
 func objectAdder() adder {
 	server := s3test.Server{
-		URL: os.Getenv("AWS_ENDPOINT_URL"), Key: os.Getenv("AWS_ACCESS_KEY_ID"), Secret: os.Getenv("AWS_SECRET_ACCESS_KEY"),
+		URL: os.Getenv("AWS_ENDPOINT_URL"),
+		Key: os.Getenv("AWS_ACCESS_KEY_ID"), Secret: os.Getenv("AWS_SECRET_ACCESS_KEY"),
 	}
 	guard := must(objectfence.Open(context.Background(), s3fence.Bucket{Client: server.Client(), Name: bucketName}))
 	return func(ctx context.Context, token fence.Token, line string) error {

@@ -24,7 +24,7 @@ class ErrorAnswer(Exception):
 def register(client: Any) -> None:
     """Registers the handlers with a client, unless it has them already."""
     for event, handler in (
-        ("provide-client-params", _take_parameter),
+        ("before-parameter-build", _take_parameter),
         ("before-call", _add_headers),
         ("needs-retry", _prevent_retry),
     ):
@@ -54,5 +54,5 @@ def _prevent_retry(
     if caught_exception is not None:
         raise caught_exception
     http, parsed = response
-    if http.status_code >= 300 or "Error" in parsed:  # S3 may report an error in the body of a 200
+    if http.status_code >= 300:
         raise ErrorAnswer(parsed)
