@@ -603,6 +603,7 @@ class OnRealStore(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.client = connect(*server("LOCKD_TEST_S3").split())
+        cls.addClassCleanup(cls.client.close)
         cls.bucket = uuid.uuid4().hex
         cls.client.create_bucket(Bucket=cls.bucket)
         cls.guard = fence.S3Guard(cls.client, cls.bucket)
