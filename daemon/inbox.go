@@ -3,10 +3,12 @@ package daemon
 import (
 	"sync"
 
+	"lockd/internal/product/operation"
 	"lockd/raft"
+	"lockd/transport"
 )
 
-// maxInbox is how many events may wait before post blocks.
+// maxInbox is how many events may wait before post blocks. Each item of a batch counts as one.
 const maxInbox = 16 << 10
 
 // inbox holds the events that the server has not been told yet.
@@ -16,6 +18,7 @@ type inbox struct {
 	mutex  sync.Mutex
 	room   sync.Cond
 	events []event
+	weight int // of the events
 	// durable is the sequence of the newest durable record, and stands for all earlier ones. So the disk needs no room
 	// in the inbox, and never waits for it. If it did, the disk and the loop could wait for each other.
 	durable   uint64
@@ -35,7 +38,7 @@ func newInbox() *inbox {
 // post adds events, and blocks while the inbox is full. False: the inbox is closed, and nothing was added.
 func (i *inbox) post(events ...event) bool {
 	i.mutex.Lock()
-	for len(i.events) >= maxInbox && !i.closed {
+	for i.weight >= maxInbox && !i.closed {
 		i.room.Wait()
 	}
 	return i.add(events)
@@ -55,8 +58,18 @@ func (i *inbox) add(events []event) bool {
 		return false
 	}
 	i.events = append(i.events, events...)
+	for _, e := range events {
+		i.weight += weightOf(e)
+	}
 	i.signal()
 	return true
+}
+
+func weightOf(e event) int {
+	if call, is := e.(transport.Call); is {
+		return operation.Of(call.Request).Weight()
+	}
+	return 1
 }
 
 // persisted records up to which record the disk is durable.
@@ -84,9 +97,10 @@ func (i *inbox) take(empty []event) ([]event, bool) {
 		i.delivered = i.durable
 		taken = append(taken, raft.Persisted{Sequence: i.durable})
 	}
-	if len(taken) >= maxInbox {
+	if i.weight >= maxInbox {
 		i.room.Broadcast()
 	}
+	i.weight = 0
 	return taken, !i.closed
 }
 

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/raft"
+	"lockd/server"
+	"lockd/transport"
 )
 
 func TestAFullInboxBlocksPosts(t *testing.T) {
@@ -24,6 +26,22 @@ func TestAFullInboxBlocksPosts(t *testing.T) {
 		require.Len(t, taken, maxInbox)
 		require.True(t, <-posted)
 		require.Equal(t, 1, i.depth())
+	})
+}
+
+func TestEachItemOfABatchTakesRoomInTheInbox(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i, batch := newInbox(), transport.Call{Request: server.HoldBatch{Items: make([]server.BatchItem, server.MaxBatch)}}
+		go func() {
+			for i.post(batch) {
+			}
+		}()
+		for range 2 {
+			synctest.Wait()
+			taken, _ := i.take(nil)
+			require.Len(t, taken, maxInbox/server.MaxBatch)
+		}
+		i.close()
 	})
 }
 

@@ -65,12 +65,15 @@ type ItemCode string
 
 const (
 	codeMissingTicket ItemCode = "MISSING_TICKET"
+	codeDuplicate     ItemCode = "DUPLICATE_TICKET"
 	codeTicketReused  ItemCode = "TICKET_REUSED"
 	codeTooManyCalls  ItemCode = "TOO_MANY_CALLS"
 	codeMemoryLimit   ItemCode = "MEMORY_LIMIT"
 	codeDiskFull      ItemCode = "DISK_FULL"
 	codeRecovering    ItemCode = "RECOVERING"
 )
+
+const duplicateMessage = "an earlier item of this call holds or asks with the same ticket"
 
 // statusRefusals has the state and the code for each status with which the lock machine may refuse a Hold.
 var statusRefusals = map[lockfsm.Status]struct {
@@ -107,7 +110,7 @@ func (item *BatchItem) refusedFor(r Refusal) ItemAnswer {
 		return item.refused(HoldInvalid, codeMissingTicket, r.Detail)
 	}
 	return item.refused(HoldInvalid, codeTicketReused,
-		"the ticket is for another request: send the same name, value, noWait and atLeastMs in each call")
+		"the ticket is for another request: send the same name, value, noWait, ttlMs and atLeastMs in each call")
 }
 
 func (item *BatchItem) refused(state HoldState, code ItemCode, message string) ItemAnswer {
@@ -131,13 +134,10 @@ func (b HoldBatch) mayWait() bool {
 	return b.Wait && !slices.ContainsFunc(b.Items, func(i BatchItem) bool { return i.Action != HoldTicket || !i.mayWait() })
 }
 
-// itemBytes is about how much memory an item takes while it is in flight, beside its texts.
-const itemBytes = 512
-
 func (b HoldBatch) bytes() (sum int) {
 	for i := range b.Items {
 		item := &b.Items[i]
-		sum += itemBytes + len(item.Name) + len(item.Owner) + len(item.Value)
+		sum += len(item.Name) + len(item.Owner) + len(item.Value)
 	}
 	return sum
 }

@@ -69,10 +69,11 @@ func (s *Server) handleBatch(call Call, request HoldBatch) {
 // startParts starts renewals and releases first, so that it is the new requests that meet a limit.
 func (s *Server) startParts(b *batchCall, from Origin) {
 	renews := slices.ContainsFunc(b.Items, BatchItem.renews)
+	s.refuseDuplicates(b)
 	for _, urgent := range [...]bool{true, false} {
 		for i := range b.Items {
 			item, id := &b.Items[i], b.firstPart+CallID(i)
-			if urgent != (item.renews() || item.Action != HoldTicket) {
+			if b.answers[i].State != 0 || urgent != (item.renews() || item.Action != HoldTicket) {
 				continue
 			}
 			s.batches.parts[id] = b
@@ -83,6 +84,29 @@ func (s *Server) startParts(b *batchCall, from Origin) {
 			}
 		}
 	}
+}
+
+// refuseDuplicates refuses each further Hold of a ticket. It would supersede the first one, and end its own batch.
+func (s *Server) refuseDuplicates(b *batchCall) {
+	seen := map[lockfsm.SessionID]bool{}
+	for i := range b.Items {
+		item := &b.Items[i]
+		if item.Action != HoldTicket || item.Ticket == 0 {
+			continue
+		}
+		if seen[item.Ticket] {
+			b.hasNews = true
+			s.decidePart(b, b.firstPart+CallID(i), item.refused(HoldInvalid, codeDuplicate, duplicateMessage))
+		}
+		seen[item.Ticket] = true
+	}
+}
+
+// hasOtherTTL reports whether an item begins to use a spare ticket that does not have the TTL which it asks for. The
+// lock of a holder that dies would stay taken for longer than that. /v1/hold takes TTLs with fractions of milliseconds.
+func (s *Server) hasOtherTTL(item *BatchItem) bool {
+	session, lives := s.machine.Session(item.Ticket)
+	return lives && item.TTL != 0 && (item.TTL-session.TTL).Abs() > time.Millisecond && s.proposesAcquire(item.Hold)
 }
 
 // answerPart records the final answer of a part.

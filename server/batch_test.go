@@ -51,7 +51,7 @@ func TestEachItemOfABatchFailsAlone(t *testing.T) {
 		"INVALID_TTL":      {Hold: Hold{Name: "b", TTL: time.Millisecond}},
 		"INVALID_AT_LEAST": {Hold: Hold{Name: "b"}, AtLeast: lockfsm.MaxTTL + 1},
 		"MISSING_TICKET":   {Action: ReleaseTicket},
-		"TICKET_REUSED":    {Hold: holder, AtLeast: time.Second},
+		"TICKET_REUSED":    {Hold: c.holder("c"), AtLeast: time.Second},
 	}
 	for code, item := range items {
 		answer := c.ask(c.leader(), HoldBatch{Items: []BatchItem{item, {Hold: holder}}})
@@ -60,6 +60,24 @@ func TestEachItemOfABatchFailsAlone(t *testing.T) {
 		require.NotEmpty(t, answer.(BatchAnswered).Items[0].Message, code)
 	}
 	c.requireNothingInFlight()
+}
+
+func TestATicketCountsOnceInABatch(t *testing.T) {
+	c := newCluster(t, 3)
+	c.holder("a")
+	waiter := c.ticket(Hold{Name: "a"})
+	answer := c.ask(c.leader(), batchOf(true, waiter, waiter))
+	require.Equal(t, []HoldState{HoldWaiting, HoldInvalid}, statesIn(answer))
+	require.EqualValues(t, "DUPLICATE_TICKET", answer.(BatchAnswered).Items[1].Code)
+	c.requireNothingInFlight()
+}
+
+func TestASpareTicketFitsAnyNameButOnlyItsTTL(t *testing.T) {
+	c := newCluster(t, 3)
+	spare := c.ticket(Hold{Name: "a", TTL: time.Hour}).Ticket
+	answer := c.ask(c.leader(), batchOf(false, Hold{Name: "b", Ticket: spare, TTL: time.Second}))
+	require.EqualValues(t, "TICKET_REUSED", answer.(BatchAnswered).Items[0].Code)
+	require.Equal(t, []HoldState{HoldHeld}, statesIn(c.ask(c.leader(), batchOf(false, Hold{Name: "b", Ticket: spare, TTL: time.Hour}))))
 }
 
 func TestTheSizeOfABatchIsLimited(t *testing.T) {

@@ -43,6 +43,9 @@ func (s *Server) dispatch(c Call) {
 	s.start(c)
 }
 
+// weight is for how many calls in flight a call counts while it is held.
+func (c Call) weight() int { return operation.Of(c.Request).Weight() }
+
 // needsLog reports whether a request leads to commands, which only the leader can propose.
 func needsLog(request Request) bool { return operation.Of(request).Path == operation.Log }
 
@@ -61,7 +64,7 @@ func (s *Server) refusalReason(commands bool) Reason {
 
 // inFlight is the number of calls that have no answer yet.
 func (s *Server) inFlight() int {
-	return s.calls.size() + len(s.renewals.waiting) + len(s.leaderless.held) + len(s.versionUpgrade.held) + len(s.backlog.calls)
+	return s.calls.size() + len(s.renewals.waiting) + s.leaderless.weight + s.versionUpgrade.weight + len(s.backlog.calls)
 }
 
 func (s *Server) refuse(id CallID, reason Reason, detail string) {
@@ -183,7 +186,8 @@ func (s *Server) hangup(id CallID) {
 	}
 	delete(s.holds, id)
 	delete(s.backlog.calls, id)
-	if _, held := s.leaderless.held[id]; held {
+	if c, held := s.leaderless.held[id]; held {
+		s.leaderless.weight -= c.weight()
 		delete(s.leaderless.held, id)
 		return
 	}
@@ -192,6 +196,7 @@ func (s *Server) hangup(id CallID) {
 		return
 	}
 	if at := slices.IndexFunc(s.versionUpgrade.held, func(c Call) bool { return c.ID == id }); at >= 0 {
+		s.versionUpgrade.weight -= s.versionUpgrade.held[at].weight()
 		s.versionUpgrade.held = slices.Delete(s.versionUpgrade.held, at, at+1)
 		return
 	}
@@ -241,7 +246,7 @@ func (s *Server) failCalls() {
 	for _, c := range s.versionUpgrade.held {
 		s.refuse(c.ID, NotLeader, "")
 	}
-	s.versionUpgrade.held = nil
+	s.versionUpgrade.held, s.versionUpgrade.weight = nil, 0
 	s.orphans = orphans{}
 	if s.changeCall != 0 {
 		s.refuse(s.changeCall, Unknown, "leadership was lost before the change of the membership was decided")

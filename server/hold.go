@@ -102,7 +102,8 @@ func (s *Server) expectsLeader() bool {
 // handleHold starts a Hold at the leader.
 func (s *Server) handleHold(call Call, request Hold) {
 	id, h := call.ID, &holdCall{Hold: request, began: s.now}
-	if item := s.batches.item(id); item != nil {
+	item := s.batches.item(id)
+	if item != nil {
 		h.atLeast = item.AtLeast
 	}
 	if status := lockfsm.Validate(h.acquire()); status != lockfsm.OK {
@@ -115,6 +116,10 @@ func (s *Server) handleHold(call Call, request Hold) {
 	}
 	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {
 		s.reply(id, Holding{State: HoldLost, Ticket: h.Ticket}) // a cluster that 0.2.0 has bootstrapped repeats tickets
+		return
+	}
+	if item != nil && s.hasOtherTTL(item) {
+		s.refuse(id, Invalid, "")
 		return
 	}
 	if limit := s.limitReached(h); limit != lockfsm.OK {

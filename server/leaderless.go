@@ -17,6 +17,7 @@ type leaderless struct {
 	term   raft.Term     // the term at that time
 	until  time.Duration // commands are held until then
 	held   map[CallID]Call
+	weight int // of the held calls
 
 	expectedUntil time.Duration // see leaderlessTimeouts
 }
@@ -57,6 +58,7 @@ func (s *Server) deferCall(c Call) {
 		s.leaderless.held = map[CallID]Call{}
 	}
 	s.leaderless.held[c.ID] = c
+	s.leaderless.weight += c.weight()
 }
 
 // dispatchHeld handles the held commands when the wait is over. If this member leads now, it proposes them; otherwise
@@ -66,7 +68,7 @@ func (s *Server) dispatchHeld() {
 		return
 	}
 	held := s.leaderless.held
-	s.leaderless.held = nil
+	s.leaderless.held, s.leaderless.weight = nil, 0
 	inOrder := slices.Sorted(maps.Keys(held))
 	for _, renewals := range []bool{true, false} {
 		for _, id := range inOrder {

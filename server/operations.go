@@ -31,7 +31,10 @@ func init() {
 	})
 	define((*Server).handleUnhold, func(Unhold) traits { return traits{Path: operation.Log, Retry: operation.Idempotent} })
 	define((*Server).handleBatch, func(b HoldBatch) traits {
-		return traits{Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Since: batchVersion}
+		return traits{
+			Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Items: len(b.Items),
+			Since: batchVersion,
+		}
 	})
 
 	query((*Server).check, func(q Check) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name} })

@@ -21,6 +21,7 @@ type versionUpgrade struct {
 	// unsureUntil is how long the members get to tell this leader which versions they support.
 	unsureUntil time.Duration
 	held        []Call          // commands that the version in force does not support
+	weight      int             // of those calls
 	heldIn      lockfsm.Version // that was in force when the first of them came
 }
 
@@ -63,6 +64,7 @@ func (s *Server) proposeUpgrade() {
 func (s *Server) handleUnsupported(call Call) {
 	if s.awaitsVersion() {
 		u := &s.versionUpgrade
+		u.weight += call.weight()
 		if u.held = append(u.held, call); len(u.held) == 1 {
 			u.heldIn = s.machine.Version()
 		}
@@ -92,7 +94,7 @@ func (s *Server) dispatchUnsupported() {
 		return
 	}
 	held := s.versionUpgrade.held
-	s.versionUpgrade.held = nil
+	s.versionUpgrade.held, s.versionUpgrade.weight = nil, 0
 	for _, c := range held {
 		s.dispatch(c)
 	}

@@ -30,11 +30,20 @@ func (j *judge) wrongBatch(m *member, c *call, answer server.BatchAnswered) stri
 		return "it should have waited for a lock"
 	}
 	for i, item := range batch.Items {
+		if isDuplicate(batch.Items[:i], item) != (answer.Items[i].Code == "DUPLICATE_TICKET") {
+			return fmt.Sprintf("item %d: each further Hold of a ticket is refused as such, and no other", i)
+		}
 		if wrong := j.wrongItem(m, c, item, answer.Items[i]); wrong != "" {
 			return fmt.Sprintf("item %d: %s", i, wrong)
 		}
 	}
 	return ""
+}
+
+func isDuplicate(earlier []server.BatchItem, item server.BatchItem) bool {
+	return item.Action == server.HoldTicket && item.Ticket != 0 && slices.ContainsFunc(earlier, func(other server.BatchItem) bool {
+		return other.Action == server.HoldTicket && other.Ticket == item.Ticket
+	})
 }
 
 func (j *judge) wrongItem(m *member, c *call, item server.BatchItem, answer server.ItemAnswer) string {
@@ -50,7 +59,7 @@ func (j *judge) wrongItem(m *member, c *call, item server.BatchItem, answer serv
 		if answer.Code == "MISSING_TICKET" || answer.Code == "TICKET_REUSED" {
 			m.serving.counted.Refused[server.Invalid]++
 		}
-		return unless(answer.Code == invalid || c.erratic && answer.Code == "TICKET_REUSED", "that is not its fault")
+		return unless(answer.Code == invalid || c.erratic && (answer.Code == "TICKET_REUSED" || answer.Code == "DUPLICATE_TICKET"), "that is not its fault")
 	case invalid != "":
 		return "it is invalid"
 	case answer.State == server.HoldWaiting && item.Ticket != 0:
@@ -96,19 +105,20 @@ func invalidCode(item server.BatchItem) server.ItemCode {
 // wrongDeferral demands that the limit which a code names may have been reached.
 func (j *judge) wrongDeferral(m *member, c *call, item server.BatchItem, answer server.ItemAnswer) string {
 	grows, reason, reached := item.Action == server.HoldTicket && item.Token == 0, server.Overloaded, false
+	faulty := !m.calmSince(c)
 	switch answer.Code {
 	case "TOO_MANY_CALLS":
-		reached = j.mayHaveBeenCrowded(c, grows)
+		reached = faulty || j.mayHaveBeenCrowded(c, grows)
 	case "MEMORY_LIMIT":
 		reached = grows && j.world.knobs.budget > 0
 	case "RECOVERING":
 		reached = grows && j.world.formerLease > 0
 	case "DISK_FULL":
-		reason = server.DiskFull
+		reason, reached = server.DiskFull, faulty
 	}
 	m.serving.counted.Refused[reason]++
 	j.world.hit(callRefusedAtLimit)
-	return unless((reached || !m.calmSince(c)) && answer.Next > 0 && answer.Next <= second, "it is deferred without a reason, or for too long")
+	return unless(reached && answer.Next > 0 && answer.Next <= second, "it is deferred without a reason, or for too long")
 }
 
 // mayHaveBeenCrowded is isAtLimit for an item. A request for a session or a lock is also refused if it would have to

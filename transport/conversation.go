@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxFrameReplies bounds the replies in one frame. At most one of them is a page, so a frame stays well below
-	// MaxResponse.
+	// maxFrameReplies bounds the replies in one frame, by their weight. At most one of them is a page, so a frame stays
+	// well below MaxResponse.
 	maxFrameReplies = 512
 	// roomForReply is how many bytes nearly all replies need at most.
 	roomForReply = 64
@@ -37,6 +37,7 @@ type conversation struct {
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
 	replies      []wire.Reply
+	replyWeight  int                        // the sum over replies
 	pages        []wire.Reply               // replies that are pages of listings
 	open         map[server.CallID]callCost // calls that the node has not answered
 	used         callCost                   // the sum over open
@@ -77,18 +78,19 @@ type grant struct {
 	token lockfsm.Token
 }
 
-// callCost is what a call counts towards the limits, beyond its place among the calls in flight.
+// callCost is what a call counts towards the limits.
 type callCost struct {
-	waits int // 1: may wait for a lock. At most half of the calls may, so that there is always room for renewals
+	calls int // its weight
+	waits int // the same if it may wait for a lock. Half of the calls may, which leaves room for renewals
 	pages int // 1: asks for a page of locks, waiters or sessions. At most maxPages may
 	bytes int // of its value
 }
 
 func costOf(request server.Request) callCost {
 	traits := operation.Of(request)
-	cost := callCost{bytes: traits.Bytes}
+	cost := callCost{calls: traits.Weight(), bytes: traits.Bytes}
 	if traits.MayWait {
-		cost.waits = 1
+		cost.waits = cost.calls
 	}
 	if traits.Page {
 		cost.pages = 1
@@ -107,7 +109,7 @@ func (t *conversation) awaitReader() {
 
 // full returns whether too many replies wait to be sent. The caller holds the mutex.
 func (t *conversation) full() bool {
-	return len(t.replies) >= t.clients.config.MaxStreamCalls || len(t.pages) >= maxPages
+	return t.replyWeight >= t.clients.config.MaxStreamCalls || len(t.pages) >= maxPages
 }
 
 // hangUpLate hangs up calls that reached the node when the client had already disconnected. The hang-up of all open
@@ -145,6 +147,7 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		id := t.clients.nextCall()
 		t.open[id] = claim
 		t.countWaits(claim.waits)
+		t.used.calls += claim.calls
 		t.used.pages += claim.pages
 		t.used.bytes += claim.bytes
 		call := Call{ID: id, Request: r.Request, From: t.from, Caller: &streamCall{t, id, r.ID}}
@@ -161,7 +164,7 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 func (t *conversation) chargeMemory() {
 	bytes := 0
 	if !t.ended {
-		bytes = len(t.open)*callBytes + t.used.bytes + len(t.replies)*replyBytes + len(t.pages)*pageBytes
+		bytes = t.used.calls*callBytes + t.used.bytes + t.replyWeight*replyBytes + len(t.pages)*pageBytes
 	}
 	t.memory.Set(t.slot, bytes)
 }
@@ -182,7 +185,7 @@ func (t *conversation) countWaits(change int) {
 
 func (t *conversation) roomFor(c callCost) bool {
 	bound := t.clients.config.MaxStreamCalls
-	return len(t.open) < bound &&
+	return t.used.calls < bound &&
 		(c.waits == 0 || 2*t.used.waits < bound) &&
 		(c.pages == 0 || t.used.pages < maxPages)
 }
@@ -200,11 +203,13 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	claim := t.open[s.id]
 	delete(t.open, s.id)
 	t.countWaits(-claim.waits)
+	t.used.calls -= claim.calls
 	t.used.pages -= claim.pages
 	t.used.bytes -= claim.bytes
 	switch reply := (wire.Reply{ID: s.clientID, Answer: answer, Leader: leader}); {
 	case !isPage(answer):
 		t.replies = append(t.replies, reply)
+		t.replyWeight += weightOf(answer)
 	case !t.ended:
 		t.pages = append(t.pages, reply)
 	}
@@ -284,7 +289,7 @@ func (t *conversation) releaseUnsent() {
 	clear(t.unsentGrants)
 }
 
-// reply queues replies. Their number is bounded even if the client reads none: MaxStreamCalls for the calls in flight,
+// reply queues refusals. The replies are bounded even if the client reads none: MaxStreamCalls for the calls in flight,
 // MaxStreamCalls that were queued when awaitReader let the last frame in, and MaxFrameCalls refusals for that frame.
 // Likewise there are at most twice maxPages pages.
 func (t *conversation) reply(replies ...wire.Reply) {
@@ -293,6 +298,7 @@ func (t *conversation) reply(replies ...wire.Reply) {
 	}
 	t.mutex.Lock()
 	t.replies = append(t.replies, replies...)
+	t.replyWeight += len(replies)
 	t.chargeMemory()
 	t.mutex.Unlock()
 	t.wake()
@@ -310,7 +316,7 @@ func (t *conversation) idle() bool {
 func (t *conversation) next(withPage bool) (replies []wire.Reply, more bool) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	replies, t.replies = t.replies, nil
+	replies, t.replies, t.replyWeight = t.replies, nil, 0
 	if withPage && len(t.pages) > 0 {
 		replies = append(replies, t.pages[0])
 		t.pages = slices.Delete(t.pages, 0, 1)
@@ -322,7 +328,26 @@ func (t *conversation) next(withPage bool) (replies []wire.Reply, more bool) {
 
 // frames splits replies into frames.
 func frames(replies []wire.Reply) iter.Seq[[]wire.Reply] {
-	return slices.Chunk(replies, maxFrameReplies)
+	return func(yield func([]wire.Reply) bool) {
+		for len(replies) > 0 {
+			n := 0
+			for weight := 0; n < len(replies) && weight < maxFrameReplies; n++ {
+				weight += weightOf(replies[n].Answer)
+			}
+			if !yield(replies[:n]) {
+				return
+			}
+			replies = replies[n:]
+		}
+	}
+}
+
+// weightOf returns for how many replies an answer counts.
+func weightOf(answer server.Answer) int {
+	if batch, is := answer.(server.BatchAnswered); is {
+		return max(len(batch.Items), 1)
+	}
+	return 1
 }
 
 // hangUp tells the node that the client no longer waits for its open calls.

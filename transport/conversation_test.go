@@ -120,6 +120,31 @@ func TestPagesAreLimitedAndEachEndsItsFrame(t *testing.T) {
 	require.Len(t, sheet.sent, maxPages)
 }
 
+func TestEachItemOfABatchCountsAsACallAndAsAReply(t *testing.T) {
+	const fitting = 8
+	sheet := &fakeStream{}
+	talk := newTestStream(sheet, ClientsConfig{MaxStreamCalls: fitting * server.MaxBatch})
+	requests := make([]wire.Call, fitting+1)
+	for i := range requests {
+		requests[i] = wire.Call{ID: uint64(i), Request: server.HoldBatch{Items: make([]server.BatchItem, server.MaxBatch)}}
+	}
+	calls, _ := talk.admit(requests)
+	require.Len(t, calls, fitting)
+	answer := server.BatchAnswered{Items: make([]server.ItemAnswer, server.MaxBatch)}
+	for i := range answer.Items {
+		answer.Items[i].State = server.HoldLost
+	}
+	for _, call := range calls {
+		call.Caller.Answer(answer, wire.Address{})
+	}
+	require.True(t, talk.full(), "nothing more is read before these are sent")
+	require.NoError(t, talk.flush())
+	require.False(t, talk.full())
+	require.Len(t, sheet.sent, fitting*server.MaxBatch/maxFrameReplies)
+	calls, _ = talk.admit(requests)
+	require.Len(t, calls, fitting)
+}
+
 func TestOtherRepliesAreSentWhileAPageWaitsForItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sheet := &fakeStream{}

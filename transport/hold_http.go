@@ -67,7 +67,7 @@ func batchJSON(m *lockdv1.HoldBatchResponse) []byte {
 		if i > 0 {
 			text = append(text, ',')
 		}
-		text = appendTicket(text, lockdv1.TicketResponse_State_name[int32(t.GetState())], t)
+		text = appendTicket(text, lockdv1.TicketResponse_Standing_name[int32(t.GetState())], t)
 		if t.Code != nil {
 			text = appendString(append(text, `,"code":`...), t.GetCode())
 			text = appendString(append(text, `,"message":`...), t.GetMessage())

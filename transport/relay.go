@@ -100,22 +100,22 @@ func (r *relay) awaitLeader(ctx context.Context) *leadership {
 }
 
 // admit counts a call towards the limits, until finish. It returns false if a limit is reached.
-func (r *relay) admit(waits bool) bool {
-	calls, waiting := r.calls.Add(1), int64(0)
+func (r *relay) admit(weight int64, waits bool) bool {
+	calls, waiting := r.calls.Add(weight), int64(0)
 	if waits {
-		waiting = r.waits.Add(1)
+		waiting = r.waits.Add(weight)
 	}
 	if calls <= r.limit && 2*waiting <= r.limit {
 		return true
 	}
-	r.finish(waits)
+	r.finish(weight, waits)
 	return false
 }
 
-func (r *relay) finish(waits bool) {
-	r.calls.Add(-1)
+func (r *relay) finish(weight int64, waits bool) {
+	r.calls.Add(-weight)
 	if waits {
-		r.waits.Add(-1)
+		r.waits.Add(-weight)
 	}
 }
 

@@ -54,10 +54,10 @@ func (c *Clients) connectToLeader(stream grpc.ServerStream) error {
 // relayStream passes frames on unchanged, in both directions. Each direction has gRPC's flow control, so a client that
 // does not read its replies delays no other.
 func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) error {
-	if !c.relay.admit(true) {
+	if !c.relay.admit(1, true) {
 		return errTooManyRelayed
 	}
-	defer c.relay.finish(true)
+	defer c.relay.finish(1, true)
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	leader, err := lockdv1.NewLockdClient(to).Connect(metadata.NewOutgoingContext(ctx, relayMetadata(ctx)))

@@ -27,6 +27,9 @@ type unaryCall struct {
 	traits  operation.Traits
 }
 
+// fewItems is how many items of a batch are covered by what a connection is charged for any call.
+const fewItems = 4
+
 // unary answers a unary call. If only the leader can, the call is relayed.
 func unary[Response proto.Message](ctx context.Context, c *Clients, message proto.Message) (none Response, err error) {
 	request, err := wire.RequestFromProto(message)
@@ -34,8 +37,15 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 		return none, refuse(server.Invalid, err.Error())
 	}
 	call := unaryCall{message, request, operation.Of(request)}
+	slot := slotIn(ctx)
+	if call.traits.Items > fewItems {
+		bytes := call.traits.Items*callBytes + call.traits.Bytes
+		defer slot.Hold(-bytes)
+		if !slot.Hold(bytes) {
+			return none, errEvicted
+		}
+	}
 	if call.traits.MayWait {
-		slot := slotIn(ctx)
 		slot.BeginWait()
 		defer slot.EndWait()
 	}
@@ -93,11 +103,11 @@ func local[Response proto.Message](ctx context.Context, c *Clients, request serv
 
 // remote lets the leader answer. The call there ends when the client disconnects, and has the same deadline.
 func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConnection, call unaryCall) (response Response, err error) {
-	waits := call.traits.MayWait
-	if !r.admit(waits) {
+	weight, waits := int64(call.traits.Weight()), call.traits.MayWait
+	if !r.admit(weight, waits) {
 		return response, refuse(server.Overloaded, "too many calls are relayed by this member")
 	}
-	defer r.finish(waits)
+	defer r.finish(weight, waits)
 	var reached peer.Peer
 	outgoing, header, acquire := relayMetadata(ctx), metadata.MD{}, unsequencedIn(ctx)
 	if acquire != nil && acquire.place != 0 {

@@ -38,6 +38,9 @@ func batchFromProto(m *lockdv1.HoldBatchRequest) (server.HoldBatch, error) {
 	if err := refuseUnknownFields(m); err != nil {
 		return server.HoldBatch{}, err
 	}
+	if n := len(m.GetTickets()); n > server.MaxBatch { // before it is copied, charged or relayed
+		return server.HoldBatch{}, invalid("A call carries 1 to %d tickets, and this one has %d.", server.MaxBatch, n)
+	}
 	for _, t := range m.GetTickets() {
 		if err := refuseUnknownFields(t); err != nil {
 			return server.HoldBatch{}, err
@@ -75,7 +78,7 @@ func batchAnsweredToProto(a server.BatchAnswered) *lockdv1.HoldBatchResponse {
 // itemAnswerToProto rounds the lease down.
 func itemAnswerToProto(a server.ItemAnswer) *lockdv1.TicketResponse {
 	m := &lockdv1.TicketResponse{
-		State: lockdv1.TicketResponse_State(a.State), Ticket: uint64(a.Ticket), Token: uint64(a.Token),
+		State: lockdv1.TicketResponse_Standing(a.State), Ticket: uint64(a.Ticket), Token: uint64(a.Token),
 		LeaseMs: uint32(a.Lease.Milliseconds()), NextMs: uint32(a.Next.Milliseconds()),
 	}
 	if a.Code != "" {
@@ -87,7 +90,7 @@ func itemAnswerToProto(a server.ItemAnswer) *lockdv1.TicketResponse {
 // batchAnsweredFromProto returns false if this version does not know a state.
 func batchAnsweredFromProto(m *lockdv1.HoldBatchResponse) (server.BatchAnswered, bool) {
 	for _, t := range m.GetTickets() {
-		if _, known := lockdv1.TicketResponse_State_name[int32(t.GetState())]; !known || t.GetState() == 0 {
+		if _, known := lockdv1.TicketResponse_Standing_name[int32(t.GetState())]; !known || t.GetState() == 0 {
 			return server.BatchAnswered{}, false
 		}
 	}

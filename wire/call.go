@@ -85,6 +85,9 @@ func decodeCall(b []byte) (Call, error) {
 	if call, plain := readCall(b); plain {
 		return call, nil
 	}
+	if callHasLongList(b) {
+		return Call{}, malformed(clientFrame, errLongList.Error())
+	}
 	var message lockdv1.Call
 	if err := proto.Unmarshal(b, &message); err != nil {
 		return Call{}, malformed(clientFrame, err.Error())

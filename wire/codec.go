@@ -31,5 +31,8 @@ func (c Codec) Unmarshal(data mem.BufferSlice, message any) error {
 		*frame = data.Materialize()
 		return nil
 	}
+	if data.Len() > 2*maxListed && hasLongList(message, data.Materialize) {
+		return errLongList
+	}
 	return c.CodecV2.Unmarshal(data, message)
 }

@@ -179,24 +179,25 @@ func (TicketRequest_Action) EnumDescriptor() ([]byte, []int) {
 	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6, 0}
 }
 
-type TicketResponse_State int32
+// A second enum with the name State would change the name of the first in the OpenAPI document.
+type TicketResponse_Standing int32
 
 const (
-	TicketResponse_UNSPECIFIED TicketResponse_State = 0
-	TicketResponse_WAITING     TicketResponse_State = 1
-	TicketResponse_HELD        TicketResponse_State = 2
-	TicketResponse_BUSY        TicketResponse_State = 4
-	TicketResponse_LOST        TicketResponse_State = 5
-	TicketResponse_RELEASED    TicketResponse_State = 6
+	TicketResponse_UNSPECIFIED TicketResponse_Standing = 0
+	TicketResponse_WAITING     TicketResponse_Standing = 1
+	TicketResponse_HELD        TicketResponse_Standing = 2
+	TicketResponse_BUSY        TicketResponse_Standing = 4
+	TicketResponse_LOST        TicketResponse_Standing = 5
+	TicketResponse_RELEASED    TicketResponse_Standing = 6
 	// The item can never succeed as it is.
-	TicketResponse_INVALID TicketResponse_State = 7
+	TicketResponse_INVALID TicketResponse_Standing = 7
 	// A limit is reached: send the item again after `next_ms`.
-	TicketResponse_DEFERRED TicketResponse_State = 8
+	TicketResponse_DEFERRED TicketResponse_Standing = 8
 )
 
-// Enum value maps for TicketResponse_State.
+// Enum value maps for TicketResponse_Standing.
 var (
-	TicketResponse_State_name = map[int32]string{
+	TicketResponse_Standing_name = map[int32]string{
 		0: "UNSPECIFIED",
 		1: "WAITING",
 		2: "HELD",
@@ -206,7 +207,7 @@ var (
 		7: "INVALID",
 		8: "DEFERRED",
 	}
-	TicketResponse_State_value = map[string]int32{
+	TicketResponse_Standing_value = map[string]int32{
 		"UNSPECIFIED": 0,
 		"WAITING":     1,
 		"HELD":        2,
@@ -218,30 +219,30 @@ var (
 	}
 )
 
-func (x TicketResponse_State) Enum() *TicketResponse_State {
-	p := new(TicketResponse_State)
+func (x TicketResponse_Standing) Enum() *TicketResponse_Standing {
+	p := new(TicketResponse_Standing)
 	*p = x
 	return p
 }
 
-func (x TicketResponse_State) String() string {
+func (x TicketResponse_Standing) String() string {
 	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
 }
 
-func (TicketResponse_State) Descriptor() protoreflect.EnumDescriptor {
+func (TicketResponse_Standing) Descriptor() protoreflect.EnumDescriptor {
 	return file_lockd_v1_lockd_proto_enumTypes[2].Descriptor()
 }
 
-func (TicketResponse_State) Type() protoreflect.EnumType {
+func (TicketResponse_Standing) Type() protoreflect.EnumType {
 	return &file_lockd_v1_lockd_proto_enumTypes[2]
 }
 
-func (x TicketResponse_State) Number() protoreflect.EnumNumber {
+func (x TicketResponse_Standing) Number() protoreflect.EnumNumber {
 	return protoreflect.EnumNumber(x)
 }
 
-// Deprecated: Use TicketResponse_State.Descriptor instead.
-func (TicketResponse_State) EnumDescriptor() ([]byte, []int) {
+// Deprecated: Use TicketResponse_Standing.Descriptor instead.
+func (TicketResponse_Standing) EnumDescriptor() ([]byte, []int) {
 	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8, 0}
 }
 
@@ -1032,12 +1033,12 @@ func (x *HoldBatchResponse) GetLeader() string {
 
 // TicketResponse says how a ticket stands, or why its item was refused. The fields 1 to 5 are as in HoldResponse.
 type TicketResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	State   TicketResponse_State   `protobuf:"varint,1,opt,name=state,proto3,enum=lockd.v1.TicketResponse_State" json:"state,omitempty"`
-	Ticket  uint64                 `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
-	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	LeaseMs uint32                 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	NextMs  uint32                 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	state   protoimpl.MessageState  `protogen:"open.v1"`
+	State   TicketResponse_Standing `protobuf:"varint,1,opt,name=state,proto3,enum=lockd.v1.TicketResponse_Standing" json:"state,omitempty"`
+	Ticket  uint64                  `protobuf:"varint,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Token   uint64                  `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	LeaseMs uint32                  `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	NextMs  uint32                  `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
 	// With INVALID and DEFERRED: the cause, such as INVALID_NAME or TOO_MANY_WAITERS. Later releases may add codes.
 	Code *string `protobuf:"bytes,6,opt,name=code,proto3,oneof" json:"code,omitempty"`
 	// With INVALID and DEFERRED: one sentence for people.
@@ -1076,7 +1077,7 @@ func (*TicketResponse) Descriptor() ([]byte, []int) {
 	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *TicketResponse) GetState() TicketResponse_State {
+func (x *TicketResponse) GetState() TicketResponse_Standing {
 	if x != nil {
 		return x.State
 	}
@@ -4527,16 +4528,16 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06CANCEL\x10\x02\"_\n" +
 	"\x11HoldBatchResponse\x122\n" +
 	"\atickets\x18\x01 \x03(\v2\x18.lockd.v1.TicketResponseR\atickets\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xe9\x02\n" +
-	"\x0eTicketResponse\x124\n" +
-	"\x05state\x18\x01 \x01(\x0e2\x1e.lockd.v1.TicketResponse.StateR\x05state\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xef\x02\n" +
+	"\x0eTicketResponse\x127\n" +
+	"\x05state\x18\x01 \x01(\x0e2!.lockd.v1.TicketResponse.StandingR\x05state\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x19\n" +
 	"\blease_ms\x18\x04 \x01(\rR\aleaseMs\x12\x17\n" +
 	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\x12\x17\n" +
 	"\x04code\x18\x06 \x01(\tH\x00R\x04code\x88\x01\x01\x12\x1d\n" +
-	"\amessage\x18\a \x01(\tH\x01R\amessage\x88\x01\x01\"r\n" +
-	"\x05State\x12\x0f\n" +
+	"\amessage\x18\a \x01(\tH\x01R\amessage\x88\x01\x01\"u\n" +
+	"\bStanding\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\b\n" +
 	"\x04HELD\x10\x02\x12\b\n" +
@@ -4889,7 +4890,7 @@ var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
 	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
-	(TicketResponse_State)(0),      // 2: lockd.v1.TicketResponse.State
+	(TicketResponse_Standing)(0),   // 2: lockd.v1.TicketResponse.Standing
 	(Result_Status)(0),             // 3: lockd.v1.Result.Status
 	(Refusal_Reason)(0),            // 4: lockd.v1.Refusal.Reason
 	(StatusResponse_Role)(0),       // 5: lockd.v1.StatusResponse.Role
@@ -4947,7 +4948,7 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	12, // 2: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
 	1,  // 3: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
 	14, // 4: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
-	2,  // 5: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.State
+	2,  // 5: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
 	16, // 6: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
 	19, // 7: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
 	20, // 8: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest

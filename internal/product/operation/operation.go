@@ -32,7 +32,12 @@ type Traits struct {
 	Streams bool
 	// Bytes is the size of the request's value, which counts towards the memory of its connection.
 	Bytes int
+	// Items is how many requests a batch carries. It is zero for all other requests.
+	Items int
 }
+
+// Weight is for how many calls the request counts towards each limit on calls.
+func (t Traits) Weight() int { return max(t.Items, 1) }
 
 // Path says how a request is executed.
 type Path uint8

@@ -12,7 +12,7 @@ openapiOptions:
             lockd.v1.Refusal, which says whether the call was executed.
         responses:
           "307":
-            description: Another member leads, and nothing was done. The header Location names it. Never from hold or unhold.
+            description: Another member leads, and nothing was done. The header Location names it. Never from the calls for tickets.
             schema: {jsonSchema: {ref: ".lockd.v1.Failure"}}
           "400":
             description: The request can't succeed as it is.
