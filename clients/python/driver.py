@@ -1,26 +1,29 @@
 """Speaks docs/protocol.md for the Python client: python3 driver.py [--asyncio]"""
+
+from __future__ import annotations
+
 import argparse
 import asyncio
 import contextlib
 import json
 import sys
 import time
-from typing import Any, Optional
+from typing import Any
 
 import lockd
 
 
 class Driver:
-    def __init__(self, loop: Optional[asyncio.AbstractEventLoop]) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop | None) -> None:
         self.loop = loop  # stands still between calls, as it does under a user's blocking work
-        self.lock: Optional[lockd.Lock] = None
+        self.lock: lockd.Lock | None = None
 
     def answer(self, request: dict[str, Any]) -> dict[str, object]:
         op = request["op"]
         if op == "lock" and not self.lock:
             wait = None if request.get("wait", True) else 0
             lock = lockd.lock(request["name"], ttl=request["ttl_ms"] / 1000, wait=wait)
-            self.lock = self.loop.run_until_complete(lock.__aenter__()) if self.loop else lock.__enter__()
+            self.lock = self.loop.run_until_complete(lock.acquire_async()) if self.loop else lock.acquire()
             return {"token": str(lock.token)}
         if op == "held":
             return {"held": self.lock is not None and self.lock.held}
@@ -38,21 +41,21 @@ class Driver:
         lock, self.lock = self.lock, None
         with contextlib.suppress(lockd.Lost):
             if lock and self.loop:
-                self.loop.run_until_complete(lock.__aexit__(None))
+                self.loop.run_until_complete(lock.release_async())
             elif lock:
-                lock.__exit__(None)
+                lock.release()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--asyncio", action="store_true", help="use `async with`")
+    parser.add_argument("--asyncio", action="store_true", help="use the async methods")
     driver = Driver(asyncio.new_event_loop() if parser.parse_args().asyncio else None)
     for line in sys.stdin.buffer:
         try:
             answer = driver.answer(json.loads(line))
         except lockd.Busy:
             answer = {"busy": True}
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - the protocol reports every failure as an answer
             answer = {"error": repr(error)}
         print(json.dumps(answer), flush=True)
     driver.unlock()

@@ -1,0 +1,115 @@
+"""The caller's side of one ticket."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+from collections.abc import Callable
+
+from ._block import watch_block
+from ._errors import Lost
+from ._log import logger
+from ._reactor import Cluster, current_reactor
+from ._request import Request
+from ._system import now, start_thread
+from ._ticket import Caller, Ticket
+from ._waiters import Waiter, blocking_waiter, task_waiter
+
+
+class Claim(Caller):
+    def __init__(
+        self, cluster: Cluster, request: Request, waiter: Waiter, on_lost: Callable[[Lost], object] | None
+    ) -> None:
+        self._reactor = current_reactor()
+        self._cluster = cluster
+        self._waiter = waiter
+        self._on_lost = on_lost
+        self._block: Callable[[], object] | None = None
+        self.ticket = Ticket(request, self)
+
+    @property
+    def held(self) -> bool:
+        return self.ticket.accepted and self._is_ours() and self.ticket.is_valid(now())
+
+    def bind_to_block(self, manager: object) -> None:
+        """If a `with` statement is entering the manager, the ticket ends with its block at the latest."""
+        self._block = watch_block(manager, lambda _: self.leave())
+
+    def start(self) -> None:
+        if not self._reactor.can_answer():
+            raise RuntimeError("a lock can't be acquired in a finalizer, or while the interpreter shuts down")
+        self._reactor.post(self._cluster, lambda scheduler, time: scheduler.acquire(self.ticket, time))
+
+    def accept(self) -> int:
+        """Returns the token after the wait, or raises the reason why there is none."""
+        if error := self.ticket.error:
+            self.ticket.left, self._block = True, None
+            raise error
+        self.ticket.accepted = True
+        logger.debug("acquired the lock %r with token %d", self.ticket.request.name, self.ticket.token)
+        return self.ticket.token
+
+    def leave(self, listener: Callable[[], None] | None = None) -> None:
+        """Starts the end of the ticket. It does not block, and is safe to repeat and to interrupt."""
+        if self._is_ours():
+            self.ticket.is_valid(now())  # decides whether the lock has lasted until now
+            self.ticket.left = True
+            self._reactor.post(self._cluster, lambda scheduler, time: scheduler.release(self.ticket, listener, time))
+        self._block = None
+
+    def leave_and_wait(self) -> None:
+        if self._is_ours() and self._reactor.can_answer():
+            waiter = blocking_waiter()
+            self.leave(waiter.wake)
+            waiter.wait()
+        else:
+            self.leave()
+
+    async def leave_and_wait_async(self) -> None:
+        try:
+            waiter = task_waiter()
+        except RuntimeError:  # the garbage collector is closing the coroutine
+            self.leave()
+            return
+        self.leave(waiter.wake)
+        if self._is_ours():
+            await waiter.wait_for_cleanup()
+
+    def raise_if_lost(self) -> None:
+        if self.ticket.accepted and self._is_ours():
+            if self.ticket.lost:
+                raise self.ticket.loss_error()
+            logger.debug("released the lock %r with token %d", self.ticket.request.name, self.ticket.token)
+
+    def _is_ours(self) -> bool:
+        """A forked child leaves the lock to its parent."""
+        return self._reactor is current_reactor()
+
+    # For the background thread.
+
+    def wake(self) -> None:
+        self._waiter.wake()
+
+    def is_gone(self) -> bool:
+        if block := self._block:
+            return block() is None or self._waiter.is_closed()
+        return not self.ticket.accepted and self._waiter.is_closed()
+
+    def report_loss(self, error: Lost) -> None:
+        if not self._on_lost:
+            return
+        callback = functools.partial(_call_back, self._on_lost, error)
+        with contextlib.suppress(RuntimeError):  # the caller's loop is closed
+            self._waiter.dispatch(callback)
+            return
+        try:
+            start_thread(callback)
+        except RuntimeError as cause:
+            self._reactor.warn(f"on_lost can't be called ({cause}): {error}")
+
+
+def _call_back(on_lost: Callable[[Lost], object], error: Lost) -> None:
+    try:
+        on_lost(error)
+    except Exception:
+        logger.exception("on_lost has raised an exception")

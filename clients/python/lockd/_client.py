@@ -1,0 +1,114 @@
+"""A client with settings of its own."""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
+
+from ._errors import Lost
+from ._lock import Lock
+from ._queries import Holder, Query
+from ._reactor import Cluster, current_reactor
+from ._request import check_name, check_owner, make_request
+from ._settings import read_settings
+from ._waiters import Waiter, blocking_waiter, task_waiter
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class Client:
+    """Keeps connections to one cluster. Threads, tasks and forked children may share it. It connects on first use.
+
+    Args:
+        urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
+        tls: the context for `https://`; by default from the variables LOCKD_TLS*.
+        owner: the default for the `owner` of its locks.
+    """
+
+    def __init__(self, urls: Sequence[str] = "", *, tls: ssl.SSLContext | None = None, owner: str = "") -> None:
+        self._owner = check_owner(owner)
+        self._cluster = Cluster(read_settings(urls, tls))
+
+    def __repr__(self) -> str:
+        return f"<lockd.Client {','.join(map(str, self._cluster.addresses))}>"
+
+    def lock(
+        self,
+        name: str,
+        *,
+        ttl: float = 10,
+        wait: float | None = None,
+        owner: str = "",
+        value: str = "",
+        at_least: float = 0,
+        on_lost: Callable[[Lost], object] | None = None,
+    ) -> Lock:
+        """Returns a lock that is not acquired yet. `Lock` describes the arguments."""
+        owner = check_owner(owner) or self._owner
+        return Lock._create(lambda: (make_request(name, ttl, wait, at_least, owner, value), self._cluster), on_lost)
+
+    def holder(self, name: str) -> Holder | None:
+        """Returns who holds the lock, or None if it is free.
+
+        Raises:
+            Unavailable: every member has failed, and none has answered within 5 seconds.
+        """
+        waiter = blocking_waiter()
+        query = self._ask(name, waiter)
+        waiter.wait()
+        return query.result()
+
+    async def holder_async(self, name: str) -> Holder | None:
+        """Is `holder` for asyncio and trio."""
+        waiter = task_waiter()
+        query = self._ask(name, waiter)
+        await waiter.wait()
+        return query.result()
+
+    def close(self) -> None:
+        """Ends the client's waits, releases its locks, and closes its connections. It takes 2 seconds at most.
+
+        Whoever still uses one of these locks has lost it.
+        """
+        waiter = blocking_waiter()
+        if self._close(waiter):
+            waiter.wait()
+
+    async def close_async(self) -> None:
+        """Is `close` for asyncio and trio."""
+        waiter = task_waiter()
+        if self._close(waiter):
+            await waiter.wait_for_cleanup()
+
+    def __enter__(self) -> Self:
+        return self
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aexit__(self, failed: object, *_: object) -> None:
+        if failed is GeneratorExit:  # forbids any further await
+            self._close(blocking_waiter())
+        else:
+            await self.close_async()
+
+    def _ask(self, name: str, waiter: Waiter) -> Query:
+        query, reactor = Query(check_name(name), waiter.wake), current_reactor()
+        if self._cluster.closed:
+            raise RuntimeError("the client is closed")
+        if not reactor.can_answer():
+            raise RuntimeError("a holder can't be asked for in a finalizer, or while the interpreter shuts down")
+        reactor.post(self._cluster, lambda scheduler, time: scheduler.query(query, time))
+        return query
+
+    def _close(self, waiter: Waiter) -> bool:
+        """Returns whether the waiter will be woken."""
+        self._cluster.closed = True
+        reactor = current_reactor()
+        reactor.post(self._cluster, lambda scheduler, time: scheduler.close(waiter.wake, time))
+        return reactor.can_answer()

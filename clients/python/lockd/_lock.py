@@ -1,0 +1,238 @@
+"""A lock, as a context manager, as a decorator, and with explicit methods."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import functools
+import inspect
+import itertools
+import ssl
+from collections.abc import Callable, Coroutine, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from ._block import exit_method
+from ._claim import Claim
+from ._errors import Lost
+from ._reactor import Cluster
+from ._request import Request, make_request
+from ._settings import join_urls, read_settings
+from ._waiters import Waiter, blocking_waiter, task_waiter
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+_shared_cluster = functools.lru_cache(maxsize=64)(Cluster)
+_current: contextvars.ContextVar[Lock] = contextvars.ContextVar("lockd.current_lock")
+
+
+class Lock:
+    """One grant of a lock. All locks with the same `urls` and `tls` share a default client.
+
+    Args:
+        name: 1 to 255 bytes of UTF-8 without control characters.
+        ttl: seconds after which the lock is freed if this process stops renewing it.
+        wait: seconds to wait for the lock. 0 tries once, and None has no limit.
+        urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
+        tls: the context for `https://`; by default from the variables LOCKD_TLS*.
+        owner: free text that says who holds the lock; by default the host and the process ID.
+        value: free text that is shown with the lock.
+        at_least: seconds after the grant for which the lock stays taken, even if it is released.
+        on_lost: is called once if the lock is lost, on a thread of its own or on the caller's event loop.
+
+    Attributes:
+        name: the lock's name.
+        token: the fencing token, or 0 before the grant.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        ttl: float = 10,
+        wait: float | None = None,
+        urls: Sequence[str] = "",
+        tls: ssl.SSLContext | None = None,
+        owner: str = "",
+        value: str = "",
+        at_least: float = 0,
+        on_lost: Callable[[Lost], object] | None = None,
+    ) -> None:
+        urls = join_urls(urls)
+        self._prepare(
+            lambda: (make_request(name, ttl, wait, at_least, owner, value), _shared_cluster(read_settings(urls, tls))),
+            on_lost,
+        )
+
+    @classmethod
+    def _create(cls, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None) -> Lock:
+        lock = cls.__new__(cls)
+        lock._prepare(resolve, on_lost)
+        return lock
+
+    def _prepare(
+        self, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None
+    ) -> None:
+        if on_lost is not None and (not callable(on_lost) or inspect.iscoroutinefunction(on_lost)):
+            raise TypeError(f"on_lost must be a function that is not async, not {on_lost!r}")
+        # A decorator resolves again for each call: the environment and the process may differ from those at import.
+        self._resolve = resolve
+        self._request, self._cluster = resolve()
+        self._on_lost = on_lost
+        self._uses = itertools.count()
+        self._claim: Claim | None = None
+        self.name = self._request.name
+        self.token = 0
+
+    def __repr__(self) -> str:
+        return f"<lockd.Lock {self.name!r} token={self.token} held={self.held}>"
+
+    @property
+    def held(self) -> bool:
+        """Whether this process holds the lock now. A lost lock stays lost."""
+        return self._claim is not None and self._claim.held
+
+    def acquire(self) -> Self:
+        """Waits for the lock, and returns it. It is then renewed until `release`, even if nothing refers to it.
+
+        Raises:
+            Busy: the lock was not granted within `wait`.
+            Unavailable: no server answered, or the service has reached a limit.
+            Error: the servers refuse the request.
+        """
+        waiter = blocking_waiter()
+        claim = self._new_claim(waiter)
+        try:
+            claim.start()
+            waiter.wait()
+            self.token = claim.accept()
+            return self
+        except BaseException:
+            if not claim.ticket.left:
+                claim.leave_and_wait()
+            raise
+
+    async def acquire_async(self) -> Self:
+        """Is `acquire` for asyncio and trio. A task that is cancelled leaves the queue."""
+        waiter = task_waiter()
+        claim = self._new_claim(waiter)
+        try:
+            claim.start()
+            await waiter.wait()
+            self.token = claim.accept()
+            return self
+        except GeneratorExit:  # forbids any further await
+            claim.leave()
+            raise
+        except BaseException:
+            if not claim.ticket.left:
+                await claim.leave_and_wait_async()
+            raise
+
+    def release(self) -> None:
+        """Releases the lock. If no server confirms that, it logs a warning, and retries in the background.
+
+        It does nothing before `acquire`, for a second time, or in a forked child.
+
+        Raises:
+            Lost: the lock was lost before this call.
+        """
+        self._exit(failed=False)
+
+    async def release_async(self) -> None:
+        """Is `release` for asyncio and trio. The release goes on if the task is cancelled."""
+        await self._exit_async(failed=None)
+
+    def __enter__(self) -> Self:
+        return self.acquire()
+
+    async def __aenter__(self) -> Self:
+        return await self.acquire_async()
+
+    @exit_method
+    def __exit__(self, failed: object, *_: object) -> None:
+        self._exit(failed)
+
+    @exit_method
+    def __aexit__(self, failed: object, *_: object) -> Coroutine[Any, Any, None]:
+        return self._exit_async(failed)
+
+    def __call__(self, function: F) -> F:
+        """Decorates a function, so that each call runs under a new lock with these settings. See `current_lock`."""
+        if not callable(function):
+            raise TypeError(f"a lock can only decorate a function, not {function!r}")
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError("a generator would run after the release: use `with lockd.lock(...)` inside it")
+        new_lock = functools.partial(Lock._create, self._resolve, self._on_lost)
+        wrap = _wrap_async if inspect.iscoroutinefunction(function) else _wrap
+        return cast(F, functools.wraps(function)(wrap(function, new_lock)))
+
+    def _new_claim(self, waiter: Waiter) -> Claim:
+        if next(self._uses):
+            raise RuntimeError("a Lock is for one grant: call lockd.lock() anew for each block")
+        if self._cluster.closed:
+            raise RuntimeError("the client is closed")
+        self._claim = Claim(self._cluster, self._request, waiter, self._on_lost)
+        self._claim.bind_to_block(self)
+        return self._claim
+
+    def _exit(self, failed: object) -> None:
+        if claim := self._claim:
+            report = not (failed or claim.ticket.left)
+            claim.leave_and_wait()
+            if report:
+                claim.raise_if_lost()
+
+    def _exit_async(self, failed: object) -> Coroutine[Any, Any, None]:
+        """Starts the release at once, because the coroutine that it returns may never run."""
+        claim = self._claim
+        report = claim and not (failed or claim.ticket.left)
+        if claim:
+            claim.leave()
+
+        async def confirm() -> None:
+            if claim and failed is not GeneratorExit:
+                await claim.leave_and_wait_async()
+                if report:
+                    claim.raise_if_lost()
+
+        return confirm()
+
+
+def current_lock() -> Lock:
+    """Returns the lock of the innermost running function that a lock decorates."""
+    try:
+        return _current.get()
+    except LookupError:
+        raise RuntimeError("current_lock() must be called under a function that a lock decorates") from None
+
+
+def _wrap(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callable[..., Any]:
+    def locked(*args: Any, **kwargs: Any) -> Any:
+        with new_lock() as lock:
+            previous = _current.set(lock)
+            try:
+                result = function(*args, **kwargs)
+            finally:
+                _current.reset(previous)
+        if inspect.iscoroutine(result):  # another decorator hides that the function is async
+            result.close()
+            raise TypeError(f"{function!r} has returned a coroutine, which would run after the release")
+        return result
+
+    return locked
+
+
+def _wrap_async(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callable[..., Any]:
+    async def locked(*args: Any, **kwargs: Any) -> Any:
+        async with new_lock() as lock:
+            previous = _current.set(lock)
+            try:
+                return await function(*args, **kwargs)
+            finally:
+                with contextlib.suppress(ValueError):  # the garbage collector closes a coroutine in another context
+                    _current.reset(previous)
+
+    return locked

@@ -1,0 +1,62 @@
+"""Which member to ask, and how long to wait for it."""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections.abc import Callable, Sequence
+
+from ._settings import Address
+
+RETRY_PAUSE = 0.1
+MIN_TIMEOUT = 1.0
+MAX_TIMEOUT = 22.5
+DISTRUST = 30.0  # for how long after a failure a member is not followed as the leader
+
+
+class Member:
+    def __init__(self, address: Address) -> None:
+        self.address = address
+        self.failures = 0
+        self.last_failure = 0  # its number among the failures of all members
+        self.failed_at = -math.inf
+        self.problem = ""
+
+
+class Members:
+    def __init__(self, addresses: Sequence[Address], log: Callable[[int, str], None]) -> None:
+        self.all = [Member(address) for address in addresses]
+        self.current = self.all[0]
+        self.failures = 0  # a reading of this counter is the `since` of the methods below
+        self.timeout = MIN_TIMEOUT  # for calls that wait for no lock
+        self._by_authority = {member.address.authority: member for member in self.all if not member.address.prefix}
+        self._log = log
+
+    def note_duration(self, seconds: float) -> None:
+        self.timeout = min(max(MIN_TIMEOUT, 4 * seconds), MAX_TIMEOUT)
+
+    def note_timeout(self) -> None:
+        self.timeout = min(2 * self.timeout, MAX_TIMEOUT)
+
+    def follow(self, leader: str, now: float) -> None:
+        member = self._by_authority.get(leader)
+        if member and now - member.failed_at >= DISTRUST:
+            self.current = member
+
+    def blame(self, member: Member, problem: str, now: float) -> None:
+        if now - member.failed_at >= DISTRUST:
+            self._log(logging.INFO, f"a call to {member.address} failed: {problem}")
+        self.failures += 1
+        member.failures += 1
+        member.last_failure, member.failed_at, member.problem = self.failures, now, problem
+        if member is self.current:  # otherwise another call has already moved on
+            self.current = self.all[(self.all.index(member) + 1) % len(self.all)]
+
+    def all_failed(self, since: int) -> bool:
+        return all(member.last_failure > since for member in self.all)
+
+    def problems(self, since: int) -> str:
+        return "; ".join(
+            f"{member.address}: {member.problem if member.last_failure > since else 'no answer yet'}"
+            for member in self.all
+        )

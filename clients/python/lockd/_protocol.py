@@ -1,0 +1,171 @@
+"""The JSON of `/v2/hold` (docs/batches.md), and of `/v1/hold` and `/v1/unhold` (docs/clients.md)."""
+
+from __future__ import annotations
+
+import json
+import math
+from typing import Any, NamedTuple
+
+from ._errors import Error
+from ._members import Member
+from ._ticket import NO_ID, Phase, Ticket
+
+MAX_ITEMS = 256
+MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
+
+_REFUSALS = ("INVALID", "DEFERRED")
+_STATES = {
+    Phase.SPARE: ("WAITING", *_REFUSALS),
+    Phase.WAITING: ("WAITING", "HELD", "BUSY", "LOST", *_REFUSALS),
+    Phase.HELD: ("HELD", "LOST", *_REFUSALS),
+    Phase.ENDING: ("RELEASED", *_REFUSALS),
+}
+
+
+class Call:
+    """An HTTP request. Without a body it is a GET. The deadline may be brought forward while the call is in flight."""
+
+    def __init__(self, member: Member, path: str, body: str, sent: float, timeout: float) -> None:
+        self.member = member
+        self.path = path
+        self.body = body
+        self.sent = sent
+        self.deadline = sent + timeout
+
+
+class Response(NamedTuple):
+    """The result of a call. If there was no answer, the status is 0, and `problem` says why."""
+
+    status: int
+    body: bytes = b""
+    problem: str = ""
+
+
+class Failure(Exception):
+    """A call has brought no usable answer."""
+
+    def __init__(self, message: str, status: int = 200) -> None:
+        super().__init__(message)
+        self.status = status
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the same call would be refused again."""
+        return self.status == 501 or (400 <= self.status < 500 and self.status not in (408, 429))
+
+    def as_error(self, member: Member, feature: str) -> Error:
+        if self.status in (404, 501):
+            return Error(f"{member.address} does not support {feature}: upgrade every lockd server ({self})")
+        return Error(f"{member.address}: {self}")
+
+
+class Answer(NamedTuple):
+    """The answer for one ticket. Times are seconds from when the call was sent."""
+
+    state: str
+    id: str
+    token: int
+    lease: float
+    next: float
+    message: str
+
+
+class Sent(NamedTuple):
+    """A ticket as it was when a call took it."""
+
+    ticket: Ticket
+    id: str
+    phase: Phase
+
+
+def encode_item(ticket: Ticket) -> str:
+    """Returns the ticket's item for `/v2/hold`. It is ASCII, so its length is its size."""
+    if not ticket.item:
+        ticket.item = _end_item(ticket) if ticket.phase is Phase.ENDING else _hold_item(ticket)
+    return ticket.item
+
+
+def _end_item(ticket: Ticket) -> str:
+    action = "CANCEL" if ticket.request.at_least and not ticket.accepted else "RELEASE"
+    return f'{{"ticket":"{ticket.id}","action":"{action}"}}'
+
+
+def _hold_item(ticket: Ticket) -> str:
+    request = ticket.request
+    item = f'{{"name":{json.dumps(request.name)},"ttlMs":{round(request.ttl * 1000)}'
+    item += f',"owner":{json.dumps(request.owner)}'
+    if ticket.id != NO_ID:
+        item += f',"ticket":"{ticket.id}"'
+    if ticket.token:
+        item += f',"token":"{ticket.token}"'
+    if request.wait == 0:
+        item += ',"noWait":true'
+    if request.value:
+        item += f',"value":{json.dumps(request.value)}'
+    if request.at_least:
+        item += f',"atLeastMs":{math.ceil(request.at_least * 1000)}'
+    return item + "}"
+
+
+def encode_batch(tickets: list[Ticket], *, wait: bool) -> tuple[str, str]:
+    """Returns the path and the body of a call with many tickets."""
+    items = ",".join(map(encode_item, tickets))
+    return "/v2/hold", f'{{"tickets":[{items}],"wait":{"true" if wait else "false"}}}'
+
+
+def encode_single(ticket: Ticket) -> tuple[str, str]:
+    """Returns the path and the body of a call to an old server."""
+    if ticket.phase is Phase.ENDING:
+        return "/v1/unhold", json.dumps({"ticket": ticket.id})
+    request = ticket.request
+    fields = {"name": request.name, "ttl": request.ttl, "noWait": request.wait == 0, "owner": request.owner}
+    return "/v1/hold", json.dumps({**fields, "value": request.value, "ticket": ticket.id, "token": str(ticket.token)})
+
+
+def decode_object(response: Response) -> dict[str, Any]:
+    """Returns the JSON object of a successful call, or raises Failure."""
+    if not response.status:
+        raise Failure(response.problem, 0)
+    try:
+        body = json.loads(response.body.decode())
+    except (ValueError, RecursionError):
+        body = None
+    if not isinstance(body, dict):
+        raise Failure(f"HTTP {response.status} without a JSON object: {response.body[:80]!r}", response.status)
+    if response.status != 200:
+        raise Failure(_message(body) or f"HTTP {response.status}", response.status)
+    return body
+
+
+def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:
+    """Returns the answers and the leader's address, or raises Failure."""
+    body = decode_object(response)
+    items, leader = body.get("tickets"), body.get("leader")
+    if not isinstance(items, list) or len(items) != len(sent):
+        raise Failure(f"the response does not have the {len(sent)} answers that were asked for")
+    return list(map(_decode_answer, items, sent)), leader if isinstance(leader, str) else ""
+
+
+def decode_single(response: Response, sent: Sent) -> Answer:
+    return _decode_answer(decode_object(response), sent)
+
+
+def _decode_answer(item: Any, sent: Sent) -> Answer:
+    try:
+        state, id, token = item["state"], item.get("ticket", NO_ID), int(item.get("token", 0))
+        lease, next = item.get("leaseMs", 0) / 1000, item.get("nextMs", 0) / 1000
+        fits = state in _STATES[sent.phase] and lease >= 0 and next >= 0
+        if state == "HELD":
+            fits = fits and id == sent.id != NO_ID and token > 0
+        elif state == "WAITING":
+            fits = fits and (id == sent.id or (sent.id == NO_ID and id.isascii() and id.isdigit() and len(id) <= 20))
+    except (LookupError, TypeError, ValueError, AttributeError, OverflowError):
+        fits = False
+    if not fits:
+        raise Failure(f"unexpected answer {item!r:.200}")
+    ttl = sent.ticket.request.ttl
+    return Answer(state, id, token, min(lease, ttl), min(next, ttl / 2), _message(item) if state in _REFUSALS else "")
+
+
+def _message(body: dict[str, Any]) -> str:
+    return str(body.get("message") or "")[:1000]

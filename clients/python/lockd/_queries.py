@@ -1,0 +1,112 @@
+"""Asks who holds a lock. Like the scheduler, this does no I/O."""
+
+from __future__ import annotations
+
+import math
+import urllib.parse
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ._errors import Error, Unavailable
+from ._members import RETRY_PAUSE, Members
+from ._protocol import Call, Failure, Response, decode_object
+
+PATIENCE = 5.0
+SLOTS = 4
+
+
+@dataclass(frozen=True)
+class Holder:
+    """The holder of a lock, at some moment during the call that has returned this."""
+
+    token: int
+    owner: str
+    value: str
+    waiters: int
+    """The length of the lock's queue at the servers."""
+    kept: bool
+    """Whether the holder is gone, and the lock stays taken only for its minimum time."""
+
+
+class Query:
+    def __init__(self, name: str, wake: Callable[[], None]) -> None:
+        self.name = name
+        self.wake = wake
+        self.outcome: Holder | Error | None = None
+        self.since = 0  # Members.failures at the start
+        self.give_up_at = math.inf
+
+    def finish(self, outcome: Holder | Error | None) -> None:
+        self.outcome = outcome
+        self.wake()
+
+    def result(self) -> Holder | None:
+        if isinstance(self.outcome, Error):
+            raise self.outcome
+        return self.outcome
+
+
+class Queries:
+    def __init__(self, members: Members) -> None:
+        self._members = members
+        self._ready: deque[Query] = deque()
+        self._in_flight: dict[Call, Query] = {}
+        self._paused_until = -math.inf
+
+    def is_idle(self) -> bool:
+        return not (self._ready or self._in_flight)
+
+    def add(self, query: Query, now: float) -> None:
+        query.since, query.give_up_at = self._members.failures, now + PATIENCE
+        self._ready.append(query)
+
+    def wake_at(self) -> float:
+        return self._paused_until if self._ready and len(self._in_flight) < SLOTS else math.inf
+
+    def calls(self, now: float) -> list[Call]:
+        calls = []
+        while now >= self.wake_at():
+            query = self._ready.popleft()
+            # Dots are escaped too, because proxies remove the path segments "." and "..".
+            path = "/v1/locks/" + urllib.parse.quote(query.name, safe="").replace(".", "%2E")
+            calls.append(Call(self._members.current, path, "", now, self._members.timeout))
+            self._in_flight[calls[-1]] = query
+        return calls
+
+    def complete(self, call: Call, response: Response, now: float) -> None:
+        query = self._in_flight.pop(call)
+        try:
+            query.finish(_decode_holder(response))
+        except Failure as failure:
+            if failure.is_final:
+                query.finish(failure.as_error(call.member, "queries"))
+                return
+            if now >= call.deadline:
+                self._members.note_timeout()
+            self._members.blame(call.member, str(failure), now)
+            self._paused_until = now + RETRY_PAUSE
+            self._ready.append(query)
+            self._give_up(now)
+
+    def abort(self, why: str) -> None:
+        for query in (*self._ready, *self._in_flight.values()):
+            query.finish(Unavailable(why))
+
+    def _give_up(self, now: float) -> None:
+        queries, self._ready = self._ready, deque()
+        for query in queries:
+            if now >= query.give_up_at and self._members.all_failed(query.since):
+                query.finish(Unavailable(f"no lockd server answers: {self._members.problems(query.since)}"))
+            else:
+                self._ready.append(query)
+
+
+def _decode_holder(response: Response) -> Holder | None:
+    body = decode_object(response)
+    try:
+        lock = body["lock"]
+        token, owner, value = int(lock["token"]), str(lock["owner"]), str(lock["value"])
+        return Holder(token, owner, value, int(lock["waiters"]), bool(lock.get("kept"))) if token else None
+    except (LookupError, TypeError, ValueError, OverflowError):
+        raise Failure(f"unexpected answer {body!r:.200}") from None

@@ -1,0 +1,170 @@
+"""The background thread, which runs the schedulers of all clients in the process.
+
+A signal handler can raise between any two bytecodes of a caller, and a finalizer can run on any thread. So callers
+share no mutex with this thread: they only post commands to it.
+"""
+
+from __future__ import annotations
+
+import atexit
+import functools
+import logging
+import math
+import os
+import sys
+import traceback
+from collections.abc import Callable
+
+from ._log import Log
+from ._network import Bell, Network
+from ._protocol import Call, Response
+from ._scheduler import MAX_DRAIN_TIME, Scheduler
+from ._settings import TLS, Settings, TLSFiles, parse_addresses
+from ._system import Worker, new_lock, now, thread_id
+
+
+class Cluster:
+    """One client's view of the servers."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.addresses = parse_addresses(settings)
+        self.tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
+        self.closed = False
+        # A scheduler belongs to the reactor that has made it, so a forked child never sees its parent's tickets.
+        self.scheduler: tuple[Reactor, Scheduler] | None = None
+
+
+class Reactor:
+    def __init__(self) -> None:
+        self._log = Log()
+        self._worker: Worker[Callable[[], None]] = Worker(self._serve)
+        self._network = Network(self._wake)
+        self._busy: dict[Cluster, Scheduler] = {}
+        self._thread = 0
+        self._bell: Bell | None = None
+        self._asleep = False
+
+    # For other threads.
+
+    def post(self, cluster: Cluster, command: Callable[[Scheduler, float], None]) -> None:
+        """Has the background thread call the command with the cluster's scheduler and the time."""
+        self._post(functools.partial(self._obey, cluster, command))
+
+    def can_answer(self) -> bool:
+        """Returns False where a finalizer would wait for ever: on the background thread, and after its death."""
+        return thread_id() != self._thread and not sys.is_finalizing()
+
+    def warn(self, message: str) -> None:
+        """Logs a warning without blocking."""
+        self._log.write(logging.WARNING, message)
+
+    def drain(self) -> None:
+        """Waits a short time for pending releases and log messages. Locks that are held stay held."""
+        if self._worker.serving.locked():
+            drained = new_lock(locked=True)
+            self._post(functools.partial(self._drain, drained.release))
+            drained.acquire(timeout=MAX_DRAIN_TIME)
+        self._log.flush(timeout=1)
+
+    def close_in_child(self) -> None:
+        self._network.close()
+        if self._bell:
+            self._bell.close()
+
+    def _wake(self) -> None:
+        self._post(lambda: None)
+
+    def _post(self, command: Callable[[], None]) -> None:
+        if sys.is_finalizing():
+            return
+        self._worker.post(command)
+        if self._asleep and (bell := self._bell):
+            bell.ring()
+
+    # The background thread.
+
+    def _serve(self) -> None:
+        self._thread = thread_id()
+        try:
+            while self._step():
+                pass
+        except BaseException as error:  # noqa: BLE001 - callers must not be left waiting, whatever the cause
+            self._abort(error)
+        finally:
+            self._thread, self._bell = 0, None
+
+    def _step(self) -> bool:
+        inbox = self._worker.inbox
+        for _ in range(inbox.qsize()):
+            inbox.get()()
+        wake_at = self._start_calls()
+        if not self._busy and self._network.is_idle():
+            return False
+        self._bell = self._bell or Bell()
+        self._asleep = True  # before the look at the inbox: a command is either seen, or rings
+        ready = self._network.sleep(self._bell, wake_at if inbox.empty() else 0)
+        self._asleep = False
+        self._network.run(ready)
+        return True
+
+    def _obey(self, cluster: Cluster, command: Callable[[Scheduler, float], None]) -> None:
+        if not cluster.scheduler or cluster.scheduler[0] is not self:
+            cluster.scheduler = self, Scheduler(cluster.addresses, self._log.write)
+        scheduler = self._busy[cluster] = cluster.scheduler[1]
+        if cluster.closed:
+            self._network.disconnect(scheduler.members.all)
+        command(scheduler, now())
+
+    def _drain(self, done: Callable[[], None]) -> None:
+        pending = set(self._busy.values())
+
+        def drained(scheduler: Scheduler) -> None:
+            pending.remove(scheduler)
+            if not pending:
+                done()
+
+        for scheduler in self._busy.values():
+            scheduler.drain(functools.partial(drained, scheduler), now())
+        if not self._busy:
+            done()
+
+    def _start_calls(self) -> float:
+        wake_at = math.inf
+        for cluster, scheduler in list(self._busy.items()):
+            for call in scheduler.calls(now()):
+                self._network.start(call, cluster.tls, functools.partial(self._finish, cluster))
+            if scheduler.is_idle():
+                del self._busy[cluster]
+            else:
+                wake_at = min(wake_at, scheduler.wake_at())
+        return wake_at
+
+    def _finish(self, cluster: Cluster, call: Call, response: Response) -> None:
+        self._obey(cluster, lambda scheduler, time: scheduler.complete(call, response, time))
+
+    def _abort(self, error: BaseException) -> None:
+        busy, self._busy = self._busy, {}
+        self._network.close()
+        self._network = Network(self._wake)
+        for cluster, scheduler in busy.items():
+            cluster.scheduler = None
+            scheduler.abort(f"the background thread of lockd failed: {error!r}")
+        self._log.write(logging.ERROR, f"the background thread failed\n{traceback.format_exc()}")
+
+
+_reactors: dict[int, Reactor] = {}  # by process ID, because a fork in C code runs no hook
+
+
+def current_reactor() -> Reactor:
+    pid = os.getpid()
+    return _reactors.get(pid) or _reactors.setdefault(pid, Reactor())
+
+
+def _after_fork() -> None:
+    while _reactors:
+        _reactors.popitem()[1].close_in_child()
+
+
+atexit.register(lambda: current_reactor().drain())
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_after_fork)

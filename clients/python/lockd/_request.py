@@ -1,0 +1,89 @@
+"""What a caller asks for. It is checked on the caller's side, so that a mistake never reaches a shared call."""
+
+from __future__ import annotations
+
+import functools
+import math
+import numbers
+import os
+import re
+import socket
+from typing import NamedTuple
+
+from ._errors import InvalidText
+
+DAY = 86400
+MAX_PATIENCE = 45
+
+_CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
+
+
+class Request(NamedTuple):
+    """Times are seconds."""
+
+    name: str
+    ttl: float
+    wait: float | None
+    at_least: float
+    owner: str
+    value: str
+
+    @property
+    def patience(self) -> float:
+        """The TTL as far as timeouts depend on it (rule 6 of docs/clients.md)."""
+        return min(self.ttl, MAX_PATIENCE)
+
+
+def make_request(name: str, ttl: float, wait: float | None, at_least: float, owner: str, value: str) -> Request:
+    if wait is not None:
+        wait = _seconds("wait", int(wait) if isinstance(wait, bool) else wait, 0, math.inf)
+    return Request(
+        check_name(name),
+        _seconds("ttl", ttl, 1, DAY),
+        wait,
+        _seconds("at_least", at_least, 0, DAY),
+        check_owner(owner) or _default_owner(os.getpid()),
+        "" if value is None else _text("value", value, 4096),
+    )
+
+
+def check_name(name: str) -> str:
+    if not _printable("name", name):
+        raise InvalidText("name must not be empty")
+    return name
+
+
+def check_owner(owner: str | None) -> str:
+    return "" if owner is None else _printable("owner", owner)
+
+
+@functools.lru_cache(maxsize=1)
+def _default_owner(pid: int) -> str:
+    return f"{socket.gethostname()}:{pid}"
+
+
+def _seconds(what: str, seconds: object, minimum: float, maximum: float) -> float:
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float, numbers.Real)):
+        raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}")
+    if not minimum <= float(seconds) <= maximum or math.isinf(seconds):
+        bounds = f"{minimum} to {maximum} seconds" if maximum < math.inf else "None, or finite and not negative"
+        raise ValueError(f"{what} must be {bounds}, not {seconds!r}")
+    return float(seconds)
+
+
+def _printable(what: str, text: str) -> str:
+    if _CONTROL.search(_text(what, text, 255)):
+        raise InvalidText(f"{what} must not contain control characters: {text!r}")
+    return text
+
+
+def _text(what: str, text: str, maximum: int) -> str:
+    if not isinstance(text, str):
+        raise TypeError(f"{what} must be a str, not {type(text).__name__}")
+    try:
+        size = len(text.encode())
+    except UnicodeEncodeError as error:
+        raise InvalidText(f"{what} has a lone surrogate at index {error.start}") from None
+    if size > maximum:
+        raise InvalidText(f"{what} has {size} bytes of UTF-8, and the limit is {maximum}")
+    return text

@@ -1,0 +1,435 @@
+"""Takes all tickets of one client through their lives, by the rules of docs/clients.md.
+
+The scheduler does no I/O and reads no clock. It is given commands, responses and the time, and says which calls to
+make and when it wants to run again. A ticket that needs a call is in exactly one place: behind another in `Turns`, in
+a timer, ready in the `Outbox`, or in flight.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections.abc import Callable, Sequence
+
+from ._errors import Busy, Error, Unavailable
+from ._members import RETRY_PAUSE, Members
+from ._outbox import HoldCall, Outbox
+from ._protocol import Answer, Call, Failure, Response, Sent, decode_batch, decode_single
+from ._queries import Queries, Query
+from ._request import Request
+from ._settings import Address
+from ._spares import Spares, spare_lifetime
+from ._ticket import NO_ID, Caller, Phase, Ticket
+from ._timers import Timers
+from ._turns import Turns
+
+MAX_GIVE_UP_DELAY = 1.0  # how long a caller that has no lock waits for its ticket to end
+MAX_RELEASE_TIME = 60.0
+OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
+MAX_DRAIN_TIME = 2.0
+
+NOBODY = Caller()
+
+
+class Scheduler:
+    def __init__(self, addresses: Sequence[Address], log: Callable[[int, str], None]) -> None:
+        self.members = Members(addresses, log)
+        self._log = log
+        self._tickets: dict[Ticket, None] = {}  # all that have a call ahead, oldest first
+        self._outbox = Outbox(self.members)
+        self._queries = Queries(self.members)
+        self._turns = Turns()
+        self._spares = Spares()
+        self._renewals: Timers[Ticket] = Timers()
+        self._sends: Timers[Ticket] = Timers()  # all other calls
+        self._expiries: Timers[Ticket] = Timers()  # when each phase ends, if no answer ends it
+        self._delays: Timers[Ticket] = Timers()  # when the listeners stop waiting
+        self._drains: list[tuple[float, Callable[[], None]]] = []
+        self._closed = False
+
+    # Commands.
+
+    def acquire(self, ticket: Ticket, now: float) -> None:
+        self._tickets[ticket] = None
+        ticket.phase, ticket.started, ticket.since = Phase.WAITING, now, self.members.failures
+        if self._closed or ticket.left:
+            self._revoke(ticket, "its client was closed" if self._closed else "it was released", now)
+            return
+        ticket.wants_spare = self._spares.note_use(ticket.request, now)
+        if ticket.request.wait:
+            self._expiries.set(ticket, now + ticket.request.wait)
+        if ticket.request.wait == 0 or self._turns.join(ticket):
+            self._begin(ticket)
+
+    def release(self, ticket: Ticket, listener: Callable[[], None] | None, now: float) -> None:
+        """Ends a ticket in any phase. It is idempotent."""
+        if listener:
+            ticket.listeners.append(listener)
+        if ticket.phase is Phase.HELD and ticket.lost:
+            self._expire(ticket, now)
+        if ticket.phase is Phase.WAITING:
+            self._revoke(ticket, "it was released", now)
+        elif ticket.phase in (Phase.HELD, Phase.LOST):
+            self._end(ticket, now)
+        elif ticket.phase is not Phase.ENDING or ticket.overdue:
+            _notify(ticket)
+
+    def query(self, query: Query, now: float) -> None:
+        self._queries.add(query, now)
+
+    def close(self, listener: Callable[[], None], now: float) -> None:
+        self._closed = True
+        self.drain(listener, now)
+        for ticket in reversed(list(self._tickets)):  # so that no turn passes
+            if ticket.phase in (Phase.WAITING, Phase.HELD):
+                self._revoke(ticket, "its client was closed", now)
+
+    def drain(self, listener: Callable[[], None], now: float) -> None:
+        """Releases the spares, and calls the listener when no release is pending, or after MAX_DRAIN_TIME."""
+        self._drains.append((now + MAX_DRAIN_TIME, listener))
+        for ticket in list(self._tickets):
+            if ticket.phase is Phase.SPARE:
+                self._end(ticket, now)
+
+    def abort(self, why: str) -> None:
+        """Fails all callers after a crash. It relies on as little state as it can, and is the last call."""
+        for ticket in self._tickets:
+            if ticket.phase is Phase.HELD:
+                _report_loss(ticket, why)
+            elif ticket.phase is Phase.WAITING:
+                ticket.error = Unavailable(why)
+            ticket.phase = Phase.LOST if ticket.phase is Phase.HELD else Phase.ENDED
+            ticket.call = None
+            ticket.caller.wake()
+            _notify(ticket)
+        for _, listener in self._drains:
+            listener()
+        self._queries.abort(why)
+
+    # Time.
+
+    def is_idle(self) -> bool:
+        return not self._tickets and not self._drains and self._outbox.is_idle() and self._queries.is_idle()
+
+    def wake_at(self) -> float:
+        return min(
+            self._renewals.earliest(),
+            self._sends.earliest(),
+            self._expiries.earliest(),
+            self._delays.earliest(),
+            self._queries.wake_at(),
+            self._drains[0][0] if self._drains else math.inf,
+        )
+
+    def calls(self, now: float) -> list[Call]:
+        """Does what is due, and returns the calls to start. Each must be passed to `complete`, by its deadline."""
+        if now >= self.wake_at():
+            self._run_timers(now)
+        if self._drains:
+            self._finish_drains(now)
+        return self._outbox.calls(now) + self._queries.calls(now)
+
+    def _run_timers(self, now: float) -> None:
+        while ticket := self._expiries.pop(now):
+            self._expire(ticket, now)
+        while ticket := self._delays.pop(now):
+            _notify(ticket)
+        while ticket := self._sends.pop(now):
+            self._send(ticket, now)
+        horizon = now
+        while ticket := self._renewals.pop(horizon):
+            if horizon == now and self._outbox.batches(now):
+                horizon += ticket.request.ttl / 12  # those that are nearly due go along
+            self._send(ticket, now)
+
+    def _expire(self, ticket: Ticket, now: float) -> None:
+        if ticket.phase is Phase.WAITING:
+            self._fail(ticket, self._why_not(self._turns.first(ticket)), now)
+        elif ticket.phase is Phase.HELD:
+            self._lose(ticket, f"its lease ran out ({self._obstacle(ticket)})", now)
+        elif ticket.phase is Phase.SPARE:
+            self._end(ticket, now)
+        else:
+            self._warn_of_release(ticket, "giving up, so it is freed when its TTL has passed")
+            self._forget(ticket)
+
+    def _finish_drains(self, now: float) -> None:
+        pending = any(ticket.phase is Phase.ENDING for ticket in self._tickets)
+        while self._drains and (not pending or now >= self._drains[0][0]):
+            self._drains.pop(0)[1]()
+
+    def _send(self, ticket: Ticket, now: float) -> None:
+        if ticket.phase is Phase.ENDING or not self._end_if_abandoned(ticket, now):
+            self._outbox.add(ticket)
+
+    def _send_at(self, ticket: Ticket, at: float, now: float) -> None:
+        if ticket.phase is Phase.HELD:
+            self._renewals.set(ticket, at)
+        elif at > now:
+            self._sends.set(ticket, at)
+        else:
+            self._send(ticket, now)
+
+    # Responses.
+
+    def complete(self, call: Call, response: Response, now: float) -> None:
+        if not isinstance(call, HoldCall):
+            self._queries.complete(call, response, now)
+            return
+        self._outbox.finish(call)
+        try:
+            if call.batch:
+                answers, leader = decode_batch(response, call.items)
+                self.members.follow(leader, now)
+            else:
+                answers = [decode_single(response, call.items[0])]
+        except Failure as failure:
+            if not call.replaced:
+                self._on_failure(call, failure, now)
+            return
+        if call.is_prompt:
+            self.members.note_duration(now - call.sent)
+        for sent, answer in zip(call.items, answers):
+            self._on_answer(call, sent, answer, now)
+
+    def _on_failure(self, call: HoldCall, failure: Failure, now: float) -> None:
+        if call.batch and failure.is_final:
+            self._fall_back(call, now)
+            if not call.tickets():
+                return
+        if call.is_prompt and now >= call.deadline:
+            self.members.note_timeout()
+        self.members.blame(call.member, str(failure), now)
+        self._outbox.evacuate(call.member, now)
+        for ticket in call.tickets():
+            ticket.call = None
+            if ticket.phase is Phase.WAITING and failure.is_final:
+                self._fail(ticket, failure.as_error(call.member, "at_least" if call.batch else "/v1/hold"), now)
+            else:
+                ticket.limit = str(failure) if failure.status == 429 else ticket.limit
+                self._retry(ticket, self.members.all_failed(ticket.since), now + RETRY_PAUSE, now)
+
+    def _fall_back(self, call: HoldCall, now: float) -> None:
+        self._outbox.fall_back(now)
+        for ticket in call.tickets():
+            if ticket.phase is Phase.SPARE:
+                self._forget(ticket)
+            elif not ticket.request.at_least:
+                ticket.call = None
+                self._outbox.add(ticket)
+
+    def _retry(self, ticket: Ticket, everywhere: bool, at: float, now: float) -> None:
+        """Handles a ticket whose call has achieved nothing. `everywhere` says that no other member would do better."""
+        ticket.queued, ticket.stalled_at = False, min(ticket.stalled_at, now)
+        if ticket.phase is Phase.SPARE:
+            self._forget(ticket)
+        elif ticket.phase is Phase.WAITING and everywhere and now >= ticket.stalled_at + ticket.request.patience:
+            self._give_up(ticket, now)
+        elif ticket.phase is Phase.ENDING and everywhere:
+            if not ticket.overdue:
+                ticket.overdue = True
+                self._warn_of_release(ticket, "retrying in the background")
+                _notify(ticket)
+            self._send_at(ticket, now + OVERDUE_PAUSE, now)
+        else:
+            self._send_at(ticket, at, now)
+
+    def _on_answer(self, call: HoldCall, sent: Sent, answer: Answer, now: float) -> None:
+        ticket = sent.ticket
+        if ticket.call is call:
+            ticket.call = None
+        elif ticket.phase is Phase.WAITING and ticket.id == sent.id and answer.state != "WAITING":
+            # News from a replaced call counts, or a stream of new waiters could keep it from ever arriving.
+            self._unschedule(ticket)
+        else:
+            if sent.id == NO_ID and answer.state == "WAITING":  # a new ticket, whose caller has left meanwhile
+                self._keep_spare(self._new_spare(ticket.request), answer.id, now)
+            return
+
+        if answer.state == "DEFERRED":
+            ticket.limit = answer.message or "a limit is reached"
+            self._retry(ticket, True, max(call.sent + answer.next, now + RETRY_PAUSE), now)
+            return
+        ticket.heard, ticket.since, ticket.stalled_at, ticket.limit = True, self.members.failures, math.inf, ""
+        if ticket.phase is Phase.WAITING:
+            self._answer_waiter(ticket, call, answer, now)
+        elif ticket.phase is Phase.HELD:
+            self._answer_holder(ticket, call, answer, now)
+        elif answer.state == "WAITING":
+            self._keep_spare(ticket, answer.id, now)
+        else:
+            if ticket.overdue and ticket.accepted:
+                self._log(logging.INFO, f"the lock {ticket.request.name!r} is released now")
+            self._forget(ticket)
+
+    def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
+        if answer.state == "INVALID":
+            self._fail(ticket, Error(f"lockd refuses the lock {ticket.request.name!r}: {answer.message}"), now)
+        elif answer.state == "BUSY":
+            self._fail(ticket, self._why_not(ticket), now)
+            _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
+        elif answer.state == "LOST":
+            ticket.identify(NO_ID)
+            ticket.queued = False
+            self._send_at(ticket, call.sent + answer.next, now)
+        elif answer.state == "WAITING":
+            ticket.queued = ticket.id != NO_ID
+            ticket.identify(answer.id)
+            self._send_at(ticket, now if ticket.queued and call.is_prompt else call.sent + answer.next, now)
+        else:
+            ticket.identify(answer.id, answer.token)
+            ticket.queued = False
+            if now >= call.sent + answer.lease:
+                self._send(ticket, now)
+            elif not self._end_if_abandoned(ticket, now):
+                self._pass_turn(ticket)
+                ticket.phase = Phase.HELD
+                self._extend(ticket, call, answer)
+                ticket.caller.wake()
+
+    def _answer_holder(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
+        if answer.state != "HELD" or answer.token != ticket.token:
+            self._lose(ticket, answer.message or "the servers say that it has expired, or was released by force", now)
+        elif not ticket.is_valid(now):
+            self._lose(ticket, "its lease ran out before the answer to its renewal arrived", now)
+        else:
+            self._extend(ticket, call, answer)
+
+    # Changes of the phase.
+
+    def _begin(self, ticket: Ticket) -> None:
+        if spare := self._spares.find(ticket.request):
+            ticket.identify(spare.id)
+            self._forget(spare)
+        self._outbox.add(ticket)
+
+    def _pass_turn(self, ticket: Ticket) -> None:
+        if successor := self._turns.leave(ticket):
+            successor.heard, successor.since, successor.limit = ticket.heard, ticket.since, ticket.limit
+            successor.stalled_at = max(ticket.stalled_at, successor.started)
+            self._begin(successor)
+
+    def _extend(self, ticket: Ticket, call: Call, answer: Answer) -> None:
+        ticket.deadline = call.sent + answer.lease
+        self._expiries.set(ticket, ticket.deadline)
+        self._renewals.set(ticket, call.sent + answer.next)
+
+    def _give_up(self, ticket: Ticket, now: float) -> None:
+        """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
+        for follower in self._turns.behind(ticket):
+            if now >= max(ticket.stalled_at, follower.started) + follower.request.patience:
+                self._fail(follower, self._why_not(ticket), now)
+        self._fail(ticket, self._why_not(ticket), now)
+
+    def _fail(self, ticket: Ticket, error: Error, now: float) -> None:
+        ticket.error = error
+        ticket.listeners.append(ticket.caller.wake)
+        self._pass_turn(ticket)
+        self._end(ticket, now)
+
+    def _lose(self, ticket: Ticket, why: str, now: float) -> None:
+        if ticket.left and not ticket.lost:  # it was released in time
+            self._end(ticket, now)
+            return
+        # The ticket ends only when the caller leaves. If the servers still count it, its block is protected for longer.
+        _report_loss(ticket, why)
+        self._log(logging.WARNING, str(ticket.loss_error()))
+        self._forget(ticket)
+        ticket.phase = Phase.LOST
+
+    def _end_if_abandoned(self, ticket: Ticket, now: float) -> bool:
+        if ticket.left:  # the caller was interrupted before it could post its command, or is about to post it
+            self.release(ticket, None, now)
+        elif ticket.caller.is_gone():
+            self._revoke(ticket, "its block can never end, for example because its event loop was closed", now)
+        else:
+            return False
+        return True
+
+    def _revoke(self, ticket: Ticket, why: str, now: float) -> None:
+        if ticket.phase is Phase.WAITING:
+            self._fail(ticket, Error(f"the wait for the lock {ticket.request.name!r} has ended: {why}"), now)
+            return
+        self._lose(ticket, why, now)
+        if ticket.phase is Phase.LOST:
+            self._end(ticket, now)
+
+    def _end(self, ticket: Ticket, now: float) -> None:
+        if ticket.id == NO_ID:
+            self._forget(ticket)
+            return
+        self._tickets[ticket] = None
+        self._unschedule(ticket)
+        ticket.phase, ticket.item, ticket.since, ticket.limit = Phase.ENDING, "", self.members.failures, ""
+        self._outbox.add(ticket)
+        self._expiries.set(ticket, now + min(ticket.request.ttl, MAX_RELEASE_TIME))
+        if not ticket.accepted:
+            self._delays.set(ticket, now + MAX_GIVE_UP_DELAY)
+        if ticket.wants_spare and self._outbox.batches(now) and self._has_use_for_spares():
+            self._outbox.add(self._new_spare(ticket.request))
+
+    def _forget(self, ticket: Ticket) -> None:
+        self._unschedule(ticket)
+        self._expiries.cancel(ticket)
+        self._delays.cancel(ticket)
+        ticket.phase = Phase.ENDED
+        _notify(ticket)
+        del self._tickets[ticket]
+
+    def _unschedule(self, ticket: Ticket) -> None:
+        if ticket.phase is Phase.SPARE:
+            self._spares.remove(ticket)
+        self._outbox.remove(ticket)
+        self._renewals.cancel(ticket)
+        self._sends.cancel(ticket)
+
+    # Spares.
+
+    def _has_use_for_spares(self) -> bool:
+        return not (self._closed or self._drains or self._spares.is_full())
+
+    def _new_spare(self, like: Request) -> Ticket:
+        spare = Ticket(Request(like.name, like.ttl, None, 0, like.owner, ""), NOBODY)
+        spare.phase = Phase.SPARE
+        self._tickets[spare] = None
+        return spare
+
+    def _keep_spare(self, spare: Ticket, id: str, now: float) -> None:
+        spare.identify(id)
+        if id != NO_ID and self._has_use_for_spares():
+            self._spares.add(spare)
+            self._expiries.set(spare, now + spare_lifetime(spare.request))
+        else:
+            self._end(spare, now)
+
+    # Explanations.
+
+    def _why_not(self, ticket: Ticket) -> Error:
+        name = ticket.request.name
+        if ticket.limit:
+            return Unavailable(f"lockd refuses the lock {name!r} for now: {ticket.limit}")
+        if ticket.heard and not self.members.all_failed(ticket.since):
+            return Busy(f"the lock {name!r} is busy")
+        return Unavailable(f"no lockd server answers: {self.members.problems(ticket.since)}")
+
+    def _obstacle(self, ticket: Ticket) -> str:
+        if ticket.limit:
+            return ticket.limit
+        if ticket.call or self.members.failures > ticket.since:
+            return self.members.problems(ticket.since)
+        return "this process was paused, or its GIL was held, for too long"
+
+    def _warn_of_release(self, ticket: Ticket, outlook: str) -> None:
+        if ticket.accepted:
+            message = f"the lock {ticket.request.name!r} could not be released ({self._obstacle(ticket)}); {outlook}"
+            self._log(logging.WARNING, message)
+
+
+def _notify(ticket: Ticket) -> None:
+    while ticket.listeners:
+        ticket.listeners.pop()()
+
+
+def _report_loss(ticket: Ticket, why: str) -> None:
+    ticket.loss, ticket.lost = why, True
+    ticket.caller.report_loss(ticket.loss_error())

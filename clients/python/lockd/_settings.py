@@ -1,0 +1,137 @@
+"""Addresses and TLS, from arguments and the environment."""
+
+from __future__ import annotations
+
+import functools
+import os
+import re
+import ssl
+import urllib.parse
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from ._log import logger
+
+DEV_URLS = "127.0.0.1:7402,127.0.0.1:7412,127.0.0.1:7422"
+
+
+class Address(NamedTuple):
+    secure: bool
+    host: str
+    port: int
+    prefix: str
+
+    @property
+    def authority(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+    def __str__(self) -> str:
+        return f"{'https' if self.secure else 'http'}://{self.authority}{self.prefix}"
+
+
+class TLSFiles(NamedTuple):
+    """The paths from the environment; each may be empty."""
+
+    ca: str = ""
+    cert: str = ""
+    key: str = ""
+
+
+class Settings(NamedTuple):
+    urls: str
+    tls: ssl.SSLContext | TLSFiles | None
+
+
+def read_settings(urls: Iterable[str] | None, tls: ssl.SSLContext | None) -> Settings:
+    if tls and not isinstance(tls, ssl.SSLContext) and not hasattr(tls, "wrap_bio"):  # gevent replaces the class
+        raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
+    return Settings(
+        join_urls(urls) or os.getenv("LOCKD_URLS", "").strip() or _dev_urls(), tls or _tls_from_environment()
+    )
+
+
+def parse_addresses(settings: Settings) -> list[Address]:
+    urls = settings.urls.replace(",", " ").split()
+    if not urls:
+        raise ValueError(f"there is no address in {settings.urls!r}")
+    scheme = "https://" if settings.tls else "http://"
+    return list(dict.fromkeys(_parse_address(url if "://" in url else scheme + url) for url in urls))
+
+
+def _parse_address(url: str) -> Address:
+    if "@" in url:  # not quoted, because it may have a password
+        raise ValueError("an address of lockd must not have a user name or a password")
+    try:
+        parts = urllib.parse.urlsplit(url)
+        host, port = (parts.hostname or "").encode("idna").decode(), parts.port
+    except ValueError as error:
+        raise ValueError(f"the address {url!r} is malformed: {error}") from None
+    well_formed = re.fullmatch(r"[\w.:%-]+", host) and re.fullmatch("[!-~]*", parts.path) and port != 0
+    if not well_formed or parts.scheme not in ("http", "https") or parts.query or parts.fragment:
+        raise ValueError(f"the address {url!r} is malformed: write [http[s]://]HOST[:PORT][/PREFIX]")
+    secure = parts.scheme == "https"
+    return Address(secure, host, port or (443 if secure else 80), parts.path.rstrip("/"))
+
+
+def join_urls(urls: Iterable[str] | None) -> str:
+    if urls is None or isinstance(urls, str):
+        return urls or ""
+    try:
+        return ",".join(urls)
+    except TypeError:
+        raise TypeError(f"urls must be a str or a list of str, not {urls!r}") from None
+
+
+def _dev_urls() -> str:
+    if os.getenv("LOCKD_ENDPOINTS"):
+        _warn_of_endpoints()
+    return DEV_URLS
+
+
+@functools.cache  # once in a process
+def _warn_of_endpoints() -> None:
+    logger.warning(
+        "using lockd on localhost (%s) although LOCKD_ENDPOINTS is set: that variable has gRPC addresses, and this "
+        "client needs the HTTP addresses in LOCKD_URLS",
+        DEV_URLS,
+    )
+
+
+def _tls_from_environment() -> TLSFiles | None:
+    files = TLSFiles(os.getenv("LOCKD_TLS_CA", ""), os.getenv("LOCKD_TLS_CERT", ""), os.getenv("LOCKD_TLS_KEY", ""))
+    if bool(files.cert) != bool(files.key):
+        raise ValueError("LOCKD_TLS_CERT and LOCKD_TLS_KEY must be set together")
+    switch = os.getenv("LOCKD_TLS", "").lower()
+    if switch not in ("", "0", "f", "false", "1", "t", "true"):
+        raise ValueError(f"LOCKD_TLS must be true or false, not {switch!r}")
+    return files if any(files) or switch in ("1", "t", "true") else None
+
+
+class TLS:
+    """Gives each new connection its context, and reloads files that have changed."""
+
+    def __init__(self, source: ssl.SSLContext | TLSFiles) -> None:
+        self._files = source if isinstance(source, TLSFiles) else TLSFiles()
+        try:
+            self._versions = self._read_versions()
+            self._context = self._load() if isinstance(source, TLSFiles) else source
+        except OSError as error:
+            names = ", ".join(f"LOCKD_TLS_{key.upper()}={path}" for key, path in self._files._asdict().items() if path)
+            raise ValueError(f"can't load {names}: {error}") from error
+
+    def context(self) -> ssl.SSLContext:
+        try:
+            if (versions := self._read_versions()) != self._versions:
+                self._context, self._versions = self._load(), versions
+        except OSError as error:  # a rotation may be half done
+            logger.warning("keeping the previous TLS certificates, because the new ones can't be loaded: %s", error)
+        return self._context
+
+    def _read_versions(self) -> list[tuple[int, int, int]]:
+        return [(file.st_ino, file.st_mtime_ns, file.st_size) for file in map(os.stat, filter(None, self._files))]
+
+    def _load(self) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self._files.ca or None)
+        if self._files.cert:
+            context.load_cert_chain(self._files.cert, self._files.key, password="")  # never prompt for one
+        return context

@@ -1,0 +1,54 @@
+"""Tickets that are fetched in advance, so that a lock and its release take two calls."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+
+from ._request import Request
+from ._ticket import Ticket
+
+MAX_SPARES = 256
+MAX_IDLE = 3.0
+
+
+def spare_lifetime(request: Request) -> float:
+    return min(request.ttl / 3, MAX_IDLE)
+
+
+class Spares:
+    """A spare fits every request of its kind, that is, with the same TTL and owner."""
+
+    def __init__(self) -> None:
+        self._by_kind: dict[tuple[float, str], list[Ticket]] = {}
+        self._count = 0
+        self._last_use: OrderedDict[tuple[float, str], float] = OrderedDict()
+
+    def note_use(self, request: Request, now: float) -> bool:
+        """Returns whether the kind was used so recently that a spare would have served this request."""
+        kind = request.ttl, request.owner
+        previous = self._last_use.pop(kind, None)
+        self._last_use[kind] = now
+        if len(self._last_use) > MAX_SPARES:
+            self._last_use.popitem(last=False)
+        return previous is not None and now - previous < spare_lifetime(request)
+
+    def is_full(self) -> bool:
+        return self._count >= MAX_SPARES
+
+    def add(self, spare: Ticket) -> None:
+        self._by_kind.setdefault((spare.request.ttl, spare.request.owner), []).append(spare)
+        self._count += 1
+
+    def find(self, request: Request) -> Ticket | None:
+        """Returns the newest spare that fits, so that a surplus grows old and is released."""
+        spares = self._by_kind.get((request.ttl, request.owner))
+        return spares[-1] if spares else None
+
+    def remove(self, spare: Ticket) -> None:
+        kind = spare.request.ttl, spare.request.owner
+        spares = self._by_kind.get(kind, [])
+        if spare in spares:
+            spares.remove(spare)
+            self._count -= 1
+            if not spares:
+                del self._by_kind[kind]

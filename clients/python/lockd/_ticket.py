@@ -1,0 +1,82 @@
+"""The state of one request for a lock, from the caller's first step until the servers have forgotten it."""
+
+from __future__ import annotations
+
+import enum
+import math
+from collections.abc import Callable
+
+from ._errors import Error, Lost
+from ._request import Request
+
+NO_ID = "0"
+
+
+class Phase(enum.Enum):
+    NEW = enum.auto()
+    SPARE = enum.auto()  # has no caller: it is fetched in advance, and gives its ID to a later ticket
+    WAITING = enum.auto()
+    HELD = enum.auto()
+    LOST = enum.auto()  # no call is made until the caller leaves
+    ENDING = enum.auto()
+    ENDED = enum.auto()
+
+
+class Caller:
+    """What the scheduler knows of the code that wants a lock. The methods neither block nor raise."""
+
+    def wake(self) -> None:
+        """The wait is over: the lock is granted, unless the ticket has an error."""
+
+    def report_loss(self, error: Lost) -> None:
+        """The lock is lost."""
+
+    def is_gone(self) -> bool:
+        """Returns whether the code that would release the lock can never run again."""
+        return False
+
+
+class Ticket:
+    """Only the background thread writes to a ticket, except for three flags, which never go back to false."""
+
+    def __init__(self, request: Request, caller: Caller) -> None:
+        self.request = request
+        self.caller = caller
+
+        # The flags.
+        self.accepted = False  # the grant has reached the caller
+        self.left = False  # the caller has released the lock, or has given up its wait
+        self.lost = False
+
+        # What the caller reads.
+        self.token = 0
+        self.deadline = math.inf
+        self.error: Error | None = None
+        self.loss = "its lease ran out"
+
+        self.phase = Phase.NEW
+        self.id = NO_ID
+        self.item = ""  # the JSON of the next call, kept for as long as it does not change
+        self.call: object = None  # the latest call in flight that carries the ticket
+        self.started = 0.0
+        self.wants_spare = False
+        self.queued = False  # known to be in the servers' queue
+        self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock
+        self.since = 0  # Members.failures at the last answer
+        self.stalled_at = math.inf  # the first failure since the last answer
+        self.limit = ""  # the limit of the service that the last refusal has named
+        self.listeners: list[Callable[[], None]] = []  # are called when the end is confirmed or overdue
+        self.overdue = False
+
+    def is_valid(self, now: float) -> bool:
+        """Returns whether the lock is neither lost nor left. Whoever sees the deadline pass makes the loss final."""
+        if now >= self.deadline and not self.left:
+            self.lost = True
+        return not (self.lost or self.left)
+
+    def identify(self, id: str, token: int = 0) -> None:
+        if id != self.id or token != self.token:
+            self.id, self.token, self.item = id, token, ""
+
+    def loss_error(self) -> Lost:
+        return Lost(f"the lock {self.request.name!r} with token {self.token} was lost: {self.loss}")
