@@ -1,124 +1,326 @@
-"""What the vectors can't show: threads, tasks, processes and sockets."""
+"""The public API, with threads and event loops."""
+
 import asyncio
-import http.server
-import json
-import os
+import concurrent.futures
+import functools
+import gc
+import logging
+import queue
 import socket
-import ssl
-import subprocess
-import sys
-import tempfile
 import threading
-import unittest
 from unittest import mock
 
+import pytest
+
 import lockd
-
-HANG = 60  # seconds after which a wait counts as a failure
-
-
-class Member(http.server.BaseHTTPRequestHandler):
-    """Answers each hold that has a ticket with its server's state."""
-
-    def do_POST(self):
-        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        state = "WAITING" if request["ticket"] == "0" else self.server.state
-        if self.path == "/v1/unhold":
-            self.server.unheld.set()
-        elif request["ticket"] != "0":
-            self.server.asked.set()
-        answer = dict(state=state, ticket="7", token="35" if state == "HELD" else "0", leaseMs=600_000, nextMs=10)
-        if state == "FULL" and self.path == "/v1/hold":
-            return self.wfile.write(b'HTTP/1.0 429 Too Many Requests\r\n\r\n{"message": "too many"}')
-        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(answer).encode())
+from lockd._scheduler import Scheduler
+from lockd.testing import dev_cluster
+from test_support import HANG
 
 
-class Locks(unittest.IsolatedAsyncioTestCase):
-    def serve(self, state, tls=None):
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Member)
-        server.state, server.asked, server.unheld = state, threading.Event(), threading.Event()
-        server.url = f"127.0.0.1:{server.server_port}"
-        server.handle_error = lambda *_: None  # a client may exit in the middle of a call
-        if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        return server
+def test_a_block_holds_the_lock(client, name):
+    with lockd.lock(name, owner="me", value="ä\n") as lock:
+        assert lock.held and lock.name == name
+        assert client.holder(name) == lockd.Holder(lock.token, "me", "ä\n", waiters=0, kept=False)
+    assert not lock.held and client.holder(name) is None
+    with pytest.raises(RuntimeError, match="anew"):
+        lock.acquire()
 
-    async def test_renews_while_the_loop_is_blocked(self):
-        server = self.serve("HELD")
-        async with lockd.lock("a", urls=server.url) as lock:
-            server.asked.clear()
-            self.assertTrue(server.asked.wait(HANG) and lock.held)
-        self.assertTrue(server.unheld.is_set() and not lock.held)
-        self.assertRaises(RuntimeError, lock.__enter__)
 
-    async def test_a_task_that_is_cancelled_again_and_again_ends_its_ticket(self):
-        async def work(lock):
-            async with lock:
-                await asyncio.Event().wait()
-        for state in "WAITING", "HELD":
-            server = self.serve(state)
-            task = asyncio.create_task(work(lock := lockd.lock("a", urls=server.url)))
-            await asyncio.to_thread(server.asked.wait, HANG)
-            while task.cancel():
-                await asyncio.sleep(0)
-            self.assertTrue(task.cancelled() and not lock.held and server.unheld.wait(HANG))
+@pytest.mark.parametrize("odd", ["..", "a/../b", "/a//", "a%2Fb ?#", "a/acquire", '"\\ä😀'])
+def test_a_name_may_be_any_text(client, odd):
+    with client.lock(odd) as lock:
+        assert client.holder(odd).token == lock.token
 
-    def test_a_limit_is_reported_as_a_limit(self):
-        with self.assertRaisesRegex(lockd.Unavailable, "refuses the lock 'a' for now: too many$"):
-            lockd.lock("a", urls=self.serve("FULL").url, ttl=1).__enter__()
 
-    async def test_a_loss_is_raised_but_hides_no_other_error(self):
-        for expected in lockd.Lost, KeyError:
-            server = self.serve("HELD")
-            with self.assertRaises(expected):
-                async with lockd.lock("a", urls=server.url) as lock:
-                    server.state = "LOST"
-                    lock._ended.wait(HANG)
-                    if expected is KeyError:
-                        raise KeyError()
+@pytest.mark.parametrize("wait", [0, False, 2])
+def test_a_taken_lock_is_busy(client, name, wait):
+    with client.lock(name):
+        with pytest.raises(lockd.Busy):
+            lockd.lock(name, wait=wait).acquire()
+        assert client.holder(name).waiters == 0
 
-    def test_a_bounded_wait_leaves_the_queue(self):
-        server = self.serve("WAITING")
-        with mock.patch("concurrent.futures.wait", lambda *_: server.asked.wait(HANG)):
-            self.assertRaises(lockd.Busy, lockd.lock("a", urls=server.url, wait=5).__enter__)
-        self.assertTrue(server.unheld.is_set())
 
-    async def test_a_bounded_wait_names_silent_servers(self):
-        with socket.create_server(("127.0.0.1", 0)) as silent:
-            url = f"127.0.0.1:{silent.getsockname()[1]}"
-            with self.assertRaisesRegex(lockd.Unavailable, f"{url}: no answer yet"):
-                lockd.lock("a", urls=url, ttl=45, wait=0.001).__enter__()
-            with self.assertRaisesRegex(lockd.Unavailable, f"{url}: no answer yet"):
-                await lockd.lock("a", urls=url, ttl=45, wait=0.001).__aenter__()
+def test_threads_exclude_each_other(client, name):
+    inside, tokens = threading.Lock(), []
 
-    def test_a_child_releases_nothing_and_a_holder_can_exit(self):
-        server = self.serve("HELD")
-        program = f"""import lockd, os, sys
-lock = lockd.lock("a", urls="{server.url}").__enter__()
-if os.fork() == 0:
-    assert not lock.held
-    sys.exit(lock.__exit__(None))
-assert os.wait()[1] == 0 and lock.held"""
-        subprocess.run([sys.executable, "-c", program], cwd=os.path.dirname(__file__), check=True, timeout=HANG)
-        self.assertFalse(server.unheld.is_set())
+    def work(number):
+        with (lockd.lock if number % 2 else client.lock)(name) as lock:
+            assert inside.acquire(blocking=False)
+            tokens.append(client.holder(name).token)
+            assert tokens[-1] == lock.token
+            inside.release()
 
-    def test_tls(self):
-        with tempfile.NamedTemporaryFile() as key, tempfile.NamedTemporaryFile() as cert:
-            command = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -addext subjectAltName=IP:127.0.0.1"
-            subprocess.run([*command.split(), "-keyout", key.name, "-out", cert.name], check=True, capture_output=True)
-            theirs, ours = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.create_default_context(cafile=cert.name)
-            theirs.load_cert_chain(cert.name, key.name)
-        with lockd.lock("a", urls=self.serve("HELD", theirs).url, tls=ours) as lock:
-            self.assertEqual(lock.token, 35)
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(work, range(100)))
+    assert tokens == sorted(set(tokens)) and len(tokens) == 100
 
-    def test_arguments(self):
-        with mock.patch.dict(os.environ, LOCKD_URLS=" a:1 , https://b:2,\r\n"):
-            self.assertEqual(lockd.lock("a")._urls, ["http://a:1", "https://b:2"])
-            self.assertEqual(lockd.lock("a", urls=["c:3"])._urls, ["http://c:3"])
-        with mock.patch.dict(os.environ, LOCKD_URLS=" "):
-            self.assertEqual(lockd.lock("a")._urls, [f"http://127.0.0.1:{port}" for port in (7402, 7412, 7422)])
-        for bad in {"ttl": 0}, {"ttl": float("nan")}, {"wait": -1}, {"urls": ","}:
-            self.assertRaises(ValueError, lockd.lock, "a", **bad)
+
+def test_many_tasks_wait_for_many_names(client, name):
+    async def wait_for(lock):
+        async with client.lock(lock.name) as second:
+            return second.token > lock.token
+
+    async def main():
+        locks = await asyncio.gather(*(lockd.lock(f"{name}{n}").acquire_async() for n in range(600)))
+        waiters = asyncio.gather(*map(wait_for, locks))
+        assert (await client.holder_async(locks[0].name)).token == locks[0].token
+        await asyncio.gather(*(lock.release_async() for lock in locks))
+        return await waiters
+
+    assert all(asyncio.run(main()))
+
+
+def test_plain_locks_work_with_servers_that_lack_the_second_version(client, name, monkeypatch):
+    monkeypatch.setattr("lockd._outbox.encode_batch", lambda *_, **__: ("/v9/hold", "{}"))
+    with client.lock(name, ttl=12.5, value="v") as lock:
+        assert (client.holder(name).token, client.holder(name).value) == (lock.token, "v")
+        with pytest.raises(lockd.Busy):
+            client.lock(name, wait=0).acquire()
+        with pytest.raises(lockd.Error, match="upgrade"):
+            client.lock(name + "2", at_least=1).acquire()
+    assert client.holder(name) is None
+
+
+def test_a_minimum_time_outlasts_the_release(client, name):
+    with client.lock(name, at_least=600):
+        pass
+    assert client.holder(name).kept
+
+
+def test_the_owner_of_a_client_is_the_default_of_its_locks(client, name):
+    with lockd.Client(owner="team") as ours, ours.lock(name), ours.lock(name + "2", owner="me"):
+        assert (client.holder(name).owner, client.holder(name + "2").owner) == ("team", "me")
+
+
+@pytest.mark.parametrize("enter", ["acquire", "__enter__"])
+def test_a_lock_that_is_acquired_by_hand_outlives_its_object(member, enter):
+    with lockd.Client() as client:
+        lock = client.lock("a")
+        assert hasattr(lock, "__exit__")
+        getattr(lock, enter)()
+        del lock
+        gc.collect()
+        assert [member.events.get(timeout=HANG) for _ in range(4)] == ["asked"] + ["renewed"] * 3
+
+
+def test_a_release_is_idempotent(client, name):
+    lock = client.lock(name)
+    lock.release()
+    with lock:
+        lock.release()
+        assert client.holder(name) is None
+    assert lock.__exit__(None) is None
+
+
+def test_closing_a_client_ends_its_locks_waits_and_connections(member):
+    client = lockd.Client()
+    lock = client.lock("a", ttl=600).acquire()
+    member.state = "DEFERRED"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        member.expect("asked")
+        waiter = pool.submit(client.lock("b", ttl=600).acquire)
+        member.expect("asked")
+        client.close()
+        assert "its client was closed" in str(waiter.exception(HANG))
+    member.expect("RELEASE")
+    member.expect("disconnected")
+    with pytest.raises(lockd.Lost, match="its client was closed"):
+        lock.release()
+    for use in client.lock("c").acquire, functools.partial(client.holder, "c"):
+        with pytest.raises(RuntimeError, match="closed"):
+            use()
+
+
+# Losses.
+
+
+@pytest.mark.parametrize("expected", [lockd.Lost, KeyError])
+def test_a_loss_is_raised_but_hides_no_other_error(member, expected):
+    losses = queue.Queue()
+    with pytest.raises(expected), lockd.lock("a", on_lost=losses.put) as lock:
+        member.state = "LOST"
+        assert "the servers say" in str(losses.get(timeout=HANG)) and not lock.held
+        if expected is KeyError:
+            raise KeyError
+
+
+def test_a_callback_that_blocks_delays_no_other_lock(member):
+    called, go_on = threading.Event(), threading.Event()
+    lockd.lock("a", on_lost=lambda _: (called.set(), go_on.wait())).acquire()
+    member.state = "LOST"
+    assert called.wait(HANG)
+    member.state = "HELD"
+    with lockd.lock("b"):
+        go_on.set()
+
+
+def test_a_handler_that_blocks_delays_no_other_lock(member, monkeypatch):
+    logged, go_on = threading.Event(), threading.Event()
+    handler = logging.Handler()
+    handler.emit = lambda record: (logged.set(), go_on.wait())
+    monkeypatch.setattr(logging.getLogger("lockd"), "handlers", [handler])
+    lockd.lock("a").acquire()
+    member.state = "LOST"
+    assert logged.wait(HANG)
+    member.state = "HELD"
+    with lockd.lock("b"):
+        go_on.set()
+
+
+def test_the_callback_of_an_async_lock_runs_on_its_loop(member):
+    async def main():
+        callers = asyncio.Queue()
+        async with lockd.lock("a", on_lost=lambda _: callers.put_nowait(threading.current_thread())):
+            member.state = "LOST"
+            assert await callers.get() is threading.main_thread()
+
+    with pytest.raises(lockd.Lost):
+        asyncio.run(main())
+
+
+def test_a_crash_of_the_background_thread_loses_its_locks_and_nothing_more(member):
+    losses = queue.Queue()
+    lock = lockd.lock("a", on_lost=losses.put).acquire()
+    with mock.patch.object(Scheduler, "_begin", side_effect=MemoryError):
+        with pytest.raises(lockd.Unavailable, match="MemoryError"):
+            lockd.lock("b").acquire()
+        assert "MemoryError" in str(losses.get(timeout=HANG)) and not lock.held
+    with lockd.lock("c") as after:
+        assert after.held
+    with pytest.raises(lockd.Lost):
+        lock.release()
+
+
+def test_silent_members_are_named():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"127.0.0.1:{silent.getsockname()[1]}"
+        with pytest.raises(lockd.Unavailable, match=f"{url}: no answer within 0.5 s"):
+            lockd.lock("a", urls=url, ttl=1).acquire()
+
+
+# Event loops.
+
+
+def test_a_lock_is_renewed_while_its_loop_is_blocked(member):
+    async def main():
+        async with lockd.Client() as client, client.lock("a") as lock:
+            member.expect("renewed")
+            return lock.held
+
+    assert asyncio.run(main())
+
+
+@pytest.mark.parametrize("state", ["WAITING", "HELD"])
+def test_a_task_that_is_cancelled_again_and_again_ends_its_ticket(member, state):
+    async def work():
+        async with lock:
+            await asyncio.Event().wait()
+
+    async def main():
+        task = asyncio.create_task(work())
+        await asyncio.to_thread(member.expect, "asked")
+        while task.cancel():
+            await asyncio.sleep(0)
+        return task.cancelled()
+
+    member.state, lock = state, lockd.lock("a")
+    assert asyncio.run(main()) and not lock.held
+    member.expect("RELEASE")
+
+
+def test_leaving_needs_no_executor(client, name):
+    async def main():
+        await asyncio.get_running_loop().shutdown_default_executor()
+        async with client.lock(name):
+            pass
+
+    asyncio.run(main())
+    assert client.holder(name) is None
+
+
+@pytest.mark.parametrize("state", ["WAITING", "HELD"])
+def test_a_ticket_ends_when_its_loop_is_closed(member, state):
+    async def work():
+        async with lockd.lock("a"):
+            await asyncio.Event().wait()
+
+    member.state, loop = state, asyncio.new_event_loop()
+    task = loop.create_task(work())
+    loop.run_until_complete(asyncio.to_thread(member.expect, "renewed" if state == "HELD" else "asked"))
+    loop.close()
+    member.expect("RELEASE")
+    task.get_coro().close()  # would raise if the exit awaited anything
+
+
+def test_a_lock_that_is_acquired_by_hand_outlives_its_loop(member):
+    lock = asyncio.run(lockd.lock("a").acquire_async())
+    assert [member.events.get(timeout=HANG) for _ in range(4)] == ["asked"] + ["renewed"] * 3
+    asyncio.run(lock.release_async())
+
+
+def test_trio_releases_in_a_cancelled_scope(client, name):
+    trio = pytest.importorskip("trio")
+
+    async def main():
+        with trio.CancelScope() as scope:
+            async with client.lock(name):
+                with trio.move_on_after(0.1):
+                    await client.lock(name).acquire_async()
+                scope.cancel()
+                await trio.sleep_forever()
+        return await client.holder_async(name)
+
+    assert trio.run(main) is None
+
+
+# Decorators.
+
+
+def test_a_decorator_takes_a_new_lock_for_each_call(client, name):
+    @client.lock(name)
+    def token(factor):
+        """Is documented."""
+        return factor * lockd.current_lock().token
+
+    @lockd.lock(name)
+    async def async_token():
+        return lockd.current_lock().token
+
+    assert 0 < token(1) < -token(factor=-1) < asyncio.run(async_token())
+    assert (token.__name__, token.__doc__, client.holder(name)) == ("token", "Is documented.", None)
+    with pytest.raises(RuntimeError, match="decorates"):
+        lockd.current_lock()
+
+
+def test_a_decorator_reads_the_environment_at_each_call(member, monkeypatch):
+    monkeypatch.setenv("LOCKD_URLS", f"{member.url}/import")
+    function = lockd.lock("a")(lambda: None)
+    monkeypatch.setenv("LOCKD_URLS", f"{member.url}/call")
+    function()
+    assert set(member.paths) == {"/call/v2/hold"}
+
+
+def test_a_decorator_refuses_work_that_would_run_after_the_release(member):
+    def generator():
+        yield
+
+    async def async_generator():
+        yield
+
+    for function in generator, async_generator:
+        with pytest.raises(TypeError, match="after the release"):
+            lockd.lock("a")(function)
+    for hidden in generator, async_generator, functools.partial(asyncio.sleep, 0):
+        with pytest.raises(TypeError, match="after the release"):
+            lockd.lock("a")(lambda hidden=hidden: hidden())()
+
+
+# The helper for tests.
+
+
+def test_a_cluster_that_does_not_start_says_why():
+    with pytest.raises(FileNotFoundError, match="name it in LOCKD"), dev_cluster("no-such-lockd"):
+        pass
+    with pytest.raises(lockd.Error, match="did not start"), dev_cluster("false"):
+        pass

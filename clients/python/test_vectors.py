@@ -1,98 +1,132 @@
-"""Runs ../vectors.json in one thread, with the clocks and the network replaced."""
-import io
+"""Runs ../vectors.json against the scheduler, with both versions of the protocol."""
+
 import json
 import pathlib
-import types
-import unittest
-from unittest import mock
+import sys
+
+import pytest
 
 import lockd
+from lockd import _outbox, _system
+from test_support import Bench, host, items
 
-ERRORS = {"lost": lockd.Lost, "busy": lockd.Busy, "refused": lockd.Error, "unavailable": lockd.Unavailable}
+VECTORS = json.loads((pathlib.Path(__file__).resolve().parents[1] / "vectors.json").read_text())
+ERRORS = {"busy": lockd.Busy, "refused": lockd.Error, "unavailable": lockd.Unavailable}
 
-
-class EndOfScript(Exception):
-    pass
+# In version 2 these statuses mean that version 1 is to be used. test_scheduler.py covers that.
+V1_ONLY = {400, 404, 501}
 
 
 class Script:
-    """Is the client's clock and its HTTP connection."""
+    """Plays a vector. The clock is the one that counts during a suspension, so `slept` and `setBack` don't matter."""
 
-    def __init__(self, test, vector):
-        self.test, self.vector = test, vector
-        self.now = self.slept = self.set_back = 0
-        self.lock = lockd.lock("a", ttl=vector["ttl"] / 1000, wait=0 if vector["noWait"] else None, urls="m0,m1,m2")
-        self.lock._ended.wait = self.wait
-        self.time = types.SimpleNamespace(
-            CLOCK_BOOTTIME="boot", CLOCK_MONOTONIC="steady",
-            clock_gettime=lambda clock: (self.now - (0 if clock == "boot" else self.slept)) / 1000,
-            monotonic=lambda: (self.now - self.slept) / 1000, time=lambda: (self.now - self.set_back) / 1000)
+    def __init__(self, vector):
+        self.vector, self.bench = vector, Bench()
+        self.ticket = self.bench.acquire(ttl=vector["ttl"] / 1000, wait=0 if vector["noWait"] else None)
 
-    def wait(self, seconds):
-        self.now += round(seconds * 1000)
-        return self.lock._ended.is_set()
+    def held(self):
+        return self.ticket.accepted and self.ticket.is_valid(self.bench.now)
 
-    def connect(self, host, timeout):
-        self.member, self.timeout = int(host[1:]), timeout * 1000
-        return self
+    def play(self):
+        for step in self.vector["holds"]:
+            call = self.next_call()
+            self.check_hold(call, step["send"])
+            for look in step.get("meanwhile", []):
+                self.bench.now = look["at"] / 1000
+                assert self.held() == look["held"], look
+            self.bench.now = step["answer"]["at"] / 1000
+            self.respond(call, step["answer"]["status"], step["answer"]["body"])
+        self.leave()
+        self.check_outcome()
 
-    def request(self, method, path, body, headers):
-        self.answer = {"/v1/hold": self.hold, "/v1/unhold": self.unhold}[path](json.loads(body))
+    def leave(self):
+        if self.ticket.accepted:
+            if self.vector["outcome"] == "lost":
+                assert self.bench.next_calls() == []
+            assert self.held() == (self.vector["outcome"] == "held")
+            self.bench.release(self.ticket)
+        for step in self.vector["unholds"]:
+            call = self.bench.next_call()
+            assert (host(call), self.released(call), self.held()) == (f"m{step['member']}", step["ticket"], False)
+            self.respond(call, step["status"], {"state": "RELEASED", "ticket": step["ticket"]})
+        assert self.bench.next_calls() == []
 
-    def getresponse(self):
-        status, body = self.answer["status"], self.answer.get("body", {})
-        if not status:
-            raise TimeoutError()
-        response = io.StringIO(body if isinstance(body, str) else json.dumps(body))
-        response.status = status
-        return response
-
-    def close(self):
-        pass
-
-    def hold(self, request):
-        if not self.vector["holds"]:
-            raise EndOfScript()
-        step = self.vector["holds"].pop(0)
-        self.test.assertEqual((request["ttl"] * 1000, request["noWait"]), (self.vector["ttl"], self.vector["noWait"]))
-        self.test.assertEqual(step["send"], dict(at=self.now, member=self.member, ticket=request["ticket"],
-                                                 token=request["token"], timeout=self.timeout, held=self.lock.held))
-        for look in step.get("meanwhile", []):
-            self.now, self.slept, self.set_back = look["at"], look.get("slept", 0), look.get("setBack", 0)
-            self.test.assertEqual(self.lock.held, look["held"], look)
-        self.now = step["answer"]["at"]
-        return step["answer"]
-
-    def unhold(self, request):
-        step = self.vector["unholds"].pop(0)
-        self.test.assertEqual((self.member, request["ticket"], self.lock.held), (step["member"], step["ticket"], False))
-        return step
-
-    def run_thread(self, target, **_):
-        try:
-            target()
-        except EndOfScript:
-            self.test.assertEqual(self.vector["outcome"], "held", "a call too many")
-        return mock.Mock()
+    def check_outcome(self):
+        error = self.ticket.error
+        assert self.ticket.caller.woken and (error and type(error)) is ERRORS.get(self.vector["outcome"])
+        assert str(self.ticket.token) == self.vector["token"]
+        assert len(self.ticket.caller.losses) == (self.vector["outcome"] == "lost")
+        assert all(word in str(error) for word in self.vector["says"])
 
 
-class Vectors(unittest.TestCase):
-    def test_vectors(self):
-        for vector in json.loads((pathlib.Path(__file__).resolve().parents[1] / "vectors.json").read_text()):
-            script = Script(self, vector)
-            with self.subTest(vector["name"]), mock.patch("lockd.time", script.time), \
-                    mock.patch("http.client.HTTPConnection", script.connect), \
-                    mock.patch("threading.Thread", script.run_thread):
-                self.check(script.lock, vector)
+class V1Script(Script):
+    def next_call(self):
+        call = self.bench.next_call()
+        if call.path == "/v2/hold":
+            self.bench.respond(call, 404, "404 page not found")
+            call = self.bench.call()
+        return call
 
-    def check(self, lock, vector):
-        error = None
-        try:
-            with lock:
-                self.assertEqual(lock.held, vector["outcome"] == "held")
-        except lockd.Error as raised:
-            error = raised
-        self.assertIs(error and type(error), ERRORS.get(vector["outcome"]))
-        self.assertEqual((str(lock.token), vector["holds"], vector["unholds"]), (vector["token"], [], []))
-        for word in vector["says"]:
-            self.assertIn(word, str(error))
+    def check_hold(self, call, expected):
+        body = json.loads(call.body)
+        assert (call.path, body["ttl"] * 1000, body["noWait"]) == (
+            "/v1/hold",
+            self.vector["ttl"],
+            self.vector["noWait"],
+        )
+        assert expected == {
+            "at": round(call.sent * 1000),
+            "member": int(host(call)[1:]),
+            "ticket": body["ticket"],
+            "token": body["token"],
+            "timeout": round((call.deadline - call.sent) * 1000),
+            "held": self.held(),
+        }
+
+    def released(self, call):
+        assert call.path == "/v1/unhold"
+        return json.loads(call.body)["ticket"]
+
+    def respond(self, call, status, body):
+        self.bench.respond(call, status, body)
+
+
+class V2Script(Script):
+    def next_call(self):
+        return self.bench.next_call()
+
+    def check_hold(self, call, expected):
+        (item,) = items(call)
+        assert (item["ttlMs"], item.get("noWait", False)) == (self.vector["ttl"], self.vector["noWait"])
+        assert (item.get("ticket", "0"), item.get("token", "0")) == (expected["ticket"], expected["token"])
+        assert (round(call.sent * 1000), host(call)) == (expected["at"], f"m{expected['member']}")
+        assert round((call.deadline - call.sent) * 1000) <= expected["timeout"]
+        assert self.held() == expected["held"]
+
+    def released(self, call):
+        (item,) = items(call)
+        assert item["action"] == "RELEASE"
+        return item["ticket"]
+
+    def respond(self, call, status, body):
+        self.bench.respond(call, status, {"tickets": [body]} if status == 200 and isinstance(body, dict) else body)
+
+
+def applies_to_v2(vector):
+    return not V1_ONLY & {step["answer"]["status"] for step in vector["holds"]}
+
+
+@pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
+def test_v1(vector, monkeypatch):
+    monkeypatch.setattr(_outbox, "FALLBACK", float("inf"))
+    V1Script(vector).play()
+
+
+@pytest.mark.parametrize("vector", list(filter(applies_to_v2, VECTORS)), ids=lambda vector: vector["name"])
+def test_v2(vector):
+    V2Script(vector).play()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the clock has this name on Linux only")
+def test_the_clock_counts_while_the_machine_is_suspended():
+    assert (_system.now.func, _system.now.args) == (_system.time.clock_gettime, (_system.time.CLOCK_BOOTTIME,))

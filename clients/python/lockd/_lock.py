@@ -8,6 +8,7 @@ import functools
 import inspect
 import itertools
 import ssl
+import types
 from collections.abc import Callable, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 F = TypeVar("F", bound=Callable[..., Any])
+
+_LAZY = types.CoroutineType, types.GeneratorType, types.AsyncGeneratorType
 
 _shared_cluster = functools.lru_cache(maxsize=64)(Cluster)
 _current: contextvars.ContextVar[Lock] = contextvars.ContextVar("lockd.current_lock")
@@ -217,9 +220,10 @@ def _wrap(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callabl
                 result = function(*args, **kwargs)
             finally:
                 _current.reset(previous)
-        if inspect.iscoroutine(result):  # another decorator hides that the function is async
-            result.close()
-            raise TypeError(f"{function!r} has returned a coroutine, which would run after the release")
+        if isinstance(result, _LAZY):  # another decorator may have hidden what kind of function this is
+            if inspect.iscoroutine(result):
+                result.close()
+            raise TypeError(f"{function!r} has returned {result!r}, which would run after the release")
         return result
 
     return locked

@@ -98,9 +98,12 @@ class Outbox:
     def _has_slot(self, lane: Lane, now: float) -> bool:
         # Calls that hang at a member which we have left take no slot.
         calls = [call for call in self._in_flight[lane] if call.member is self._members.current]
+        if not self.batches(now):
+            return len(calls) < SINGLE_SLOTS[lane]
         if lane is Lane.WAIT and sum(call.replaced for call in calls) >= MAX_REPLACED:
             return False
-        return len(calls) < (BATCH_SLOTS if self.batches(now) else SINGLE_SLOTS)[lane]
+        # Nor do calls from the time of a fallback, which may be waiting for locks.
+        return sum(call.batch for call in calls) < BATCH_SLOTS[lane]
 
     def _single(self, lane: Lane, now: float) -> HoldCall:
         ticket, _ = self._ready[lane].popitem(last=False)

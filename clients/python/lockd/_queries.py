@@ -66,7 +66,7 @@ class Queries:
 
     def calls(self, now: float) -> list[Call]:
         calls = []
-        while now >= self.wake_at():
+        while self._ready and now >= self.wake_at():
             query = self._ready.popleft()
             # Dots are escaped too, because proxies remove the path segments "." and "..".
             path = "/v1/locks/" + urllib.parse.quote(query.name, safe="").replace(".", "%2E")

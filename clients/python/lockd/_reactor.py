@@ -52,7 +52,7 @@ class Reactor:
 
     def can_answer(self) -> bool:
         """Returns False where a finalizer would wait for ever: on the background thread, and after its death."""
-        return thread_id() != self._thread and not sys.is_finalizing()
+        return not sys.is_finalizing() and thread_id() != self._thread
 
     def warn(self, message: str) -> None:
         """Logs a warning without blocking."""

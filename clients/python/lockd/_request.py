@@ -8,6 +8,7 @@ import numbers
 import os
 import re
 import socket
+import sys
 from typing import NamedTuple
 
 from ._errors import InvalidText
@@ -65,7 +66,7 @@ def _default_owner(pid: int) -> str:
 def _seconds(what: str, seconds: object, minimum: float, maximum: float) -> float:
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float, numbers.Real)):
         raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}")
-    if not minimum <= float(seconds) <= maximum or math.isinf(seconds):
+    if seconds < minimum or not seconds <= min(maximum, sys.float_info.max):  # NaN fails the second comparison
         bounds = f"{minimum} to {maximum} seconds" if maximum < math.inf else "None, or finite and not negative"
         raise ValueError(f"{what} must be {bounds}, not {seconds!r}")
     return float(seconds)

@@ -112,22 +112,18 @@ class Scheduler:
         return not self._tickets and not self._drains and self._outbox.is_idle() and self._queries.is_idle()
 
     def wake_at(self) -> float:
-        return min(
-            self._renewals.earliest(),
-            self._sends.earliest(),
-            self._expiries.earliest(),
-            self._delays.earliest(),
-            self._queries.wake_at(),
-            self._drains[0][0] if self._drains else math.inf,
-        )
+        return min(self._earliest_timer(), self._queries.wake_at(), self._drains[0][0] if self._drains else math.inf)
 
     def calls(self, now: float) -> list[Call]:
         """Does what is due, and returns the calls to start. Each must be passed to `complete`, by its deadline."""
-        if now >= self.wake_at():
+        if now >= self._earliest_timer():
             self._run_timers(now)
         if self._drains:
             self._finish_drains(now)
         return self._outbox.calls(now) + self._queries.calls(now)
+
+    def _earliest_timer(self) -> float:
+        return min(self._renewals.earliest, self._sends.earliest, self._expiries.earliest, self._delays.earliest)
 
     def _run_timers(self, now: float) -> None:
         while ticket := self._expiries.pop(now):

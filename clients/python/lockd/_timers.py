@@ -14,6 +14,7 @@ class Timers(Generic[K]):
     """Keeps at most one time for each key."""
 
     def __init__(self) -> None:
+        self.earliest = math.inf  # no key is due before this; it is exact after `pop` has returned None
         # A cancelled entry stays in the heap, without its key, until it surfaces or most of the heap is cancelled.
         self._heap: list[tuple[float, int]] = []
         self._keys: dict[int, K] = {}
@@ -25,6 +26,7 @@ class Timers(Generic[K]):
         serial = self._serials[key] = next(self._counter)
         self._keys[serial] = key
         heapq.heappush(self._heap, (at, serial))
+        self.earliest = min(self.earliest, at)
         if len(self._heap) > 2 * len(self._keys) + 64:
             self._heap = sorted(entry for entry in self._heap if entry[1] in self._keys)
 
@@ -32,16 +34,12 @@ class Timers(Generic[K]):
         if key in self._serials:
             del self._keys[self._serials.pop(key)]
 
-    def earliest(self) -> float:
-        if not self._keys:
-            return math.inf
-        while self._heap[0][1] not in self._keys:
-            heapq.heappop(self._heap)
-        return self._heap[0][0]
-
     def pop(self, now: float) -> K | None:
         """Removes and returns the earliest key, if it is due."""
-        if self.earliest() > now:
+        while self._heap and self._heap[0][1] not in self._keys:
+            heapq.heappop(self._heap)
+        self.earliest = self._heap[0][0] if self._heap else math.inf
+        if self.earliest > now:
             return None
         key = self._keys.pop(heapq.heappop(self._heap)[1])
         del self._serials[key]

@@ -1,0 +1,469 @@
+"""The scheduler with many tickets, on a fake clock."""
+
+import json
+import math
+import random
+
+import pytest
+
+import lockd
+from lockd._queries import Query
+from lockd._timers import Timers
+from test_support import Bench, host, items, names, waits
+
+
+def fail_until(bench, condition, status=503, body=""):
+    while not condition():
+        for call in bench.next_calls():
+            bench.respond(call, status, body)
+
+
+# Calls.
+
+
+def test_a_lock_and_its_release_take_two_calls_in_the_steady_state(bench):
+    counts = []
+    for name in "abcde":
+        ticket = bench.acquire(name)
+        calls = bench.settle()
+        bench.release(ticket)
+        counts.append(len(calls + bench.settle()))
+    assert counts == [3, 3, 2, 2, 2]
+
+
+def test_a_contended_lock_is_asked_for_in_a_waiting_call(bench):
+    bench.acquire()
+    bench.answer(bench.call())
+    assert waits(bench.call())
+
+
+def test_what_comes_while_calls_are_in_flight_shares_the_next_call(bench):
+    for number in range(64):
+        bench.acquire(str(number))
+        bench.calls()
+    assert len(bench.flying) == 2
+    bench.answer(bench.flying[0])
+    assert max(len(items(call)) for call in bench.calls()) == 62
+
+
+@pytest.mark.parametrize("value", ["", "\x01" * 4096], ids=["small", "large"])
+def test_calls_stay_within_the_limits(bench, value):
+    tickets = [bench.acquire(str(number), value=value) for number in range(600)]
+    calls = bench.settle()
+    assert all(len(items(call)) <= 256 and len(call.body.encode()) <= 65536 for call in calls)
+    assert all(ticket.accepted for ticket in tickets)
+
+
+def test_renewals_that_are_nearly_due_go_along(bench):
+    for bench.now, name in (0, "a"), (0.5, "b"), (2, "c"):
+        bench.hold(name)
+    assert names(bench.next_call()) == ["a", "b"]
+
+
+def test_a_renewal_does_not_wait_behind_other_work(bench):
+    bench.hold("held", ttl=1)
+    for number in range(2000):
+        bench.acquire(str(number))
+    bench.calls()
+    assert (names(bench.next_call()), bench.now) == (["held"], 0.333)
+
+
+def test_an_invalid_item_fails_alone(bench):
+    bad, good = bench.acquire("bad"), bench.acquire("good")
+    bench.answer(bench.call(), "INVALID", "WAITING", message="no good")
+    bench.settle()
+    assert type(bad.error) is lockd.Error and "no good" in str(bad.error) and good.accepted
+
+
+@pytest.mark.parametrize(
+    "body",
+    ["", "[]", "[" * 100_000, {}, {"tickets": 1}, {"tickets": []}, {"tickets": [{}, {}]}, {"tickets": [None]}],
+    ids=lambda body: str(body)[:24],
+)
+def test_a_malformed_response_is_a_failure_of_the_member(bench, body):
+    bench.acquire()
+    bench.respond(bench.call(), 200, body)
+    assert host(bench.next_call()) == "m1"
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{"ticket": "9"}, {"token": "0"}, {"token": []}, {"leaseMs": "1"}, {"leaseMs": math.nan}, {"state": "NEW"}],
+    ids=str,
+)
+def test_a_malformed_grant_is_not_reported(bench, fields):
+    ticket, call = bench.enqueue()
+    bench.answer(call, **fields)
+    assert host(bench.next_call()) == "m1" and not ticket.accepted
+
+
+def test_a_lease_is_never_longer_than_the_ttl(bench):
+    ticket, call = bench.enqueue()
+    bench.answer(call, leaseMs=10**9)
+    assert ticket.deadline == 10
+
+
+# Waiting.
+
+
+def test_a_new_waiter_joins_the_waiting_call(bench):
+    _, old = bench.enqueue("a")
+    _, new = bench.enqueue("b")
+    assert names(new) == ["a", "b"]
+    bench.answer(old, "WAITING")
+    assert bench.calls() == []
+
+
+def test_a_grant_in_a_replaced_call_counts_from_when_that_call_was_sent(bench):
+    ticket, old = bench.enqueue("a")
+    bench.now = 0.5
+    _, new = bench.enqueue("b")
+    bench.answer(old, "HELD")
+    assert ticket.accepted and ticket.deadline == 10
+    bench.answer(new, "WAITING")
+    assert names(bench.call()) == ["b"] and ticket.is_valid(bench.now)
+
+
+def test_a_replaced_call_that_hangs_is_dropped_without_blame(bench):
+    _, old = bench.enqueue("a")
+    bench.enqueue("b")
+    bench.time_out(old)
+    assert (bench.now, bench.scheduler.members.failures) == (1, 0)
+
+
+def test_a_late_grant_does_not_revive_a_ticket(bench):
+    ticket, call = bench.enqueue()
+    bench.release(ticket)
+    bench.settle()
+    bench.answer(call, "HELD")
+    assert not ticket.accepted and bench.next_calls() == [] and bench.scheduler.is_idle()
+
+
+def test_a_ticket_that_arrives_after_its_caller_has_left_is_released(bench):
+    ticket = bench.acquire()
+    call = bench.call()
+    assert bench.release(ticket)
+    bench.answer(call, ticket="7")
+    assert items(bench.next_call()) == [{"ticket": "7", "action": "RELEASE"}]
+
+
+def test_giving_up_delays_the_caller_by_a_second_at_most(bench):
+    ticket, _ = bench.enqueue(wait=2)
+    bench.next_call()
+    assert (bench.now, ticket.caller.woken) == (2, False)
+    bench.now = 3
+    bench.calls()
+    assert ticket.caller.woken and isinstance(ticket.error, lockd.Busy)
+
+
+def test_a_limited_wait_names_silent_members(bench):
+    ticket = bench.acquire(wait=0.5)
+    bench.call()
+    bench.next_calls()
+    assert isinstance(ticket.error, lockd.Unavailable) and "m0:80: no answer yet" in str(ticket.error)
+
+
+def test_a_lasting_deferral_is_reported_with_its_message(bench):
+    ticket = bench.acquire()
+    while not ticket.error:
+        bench.answer(bench.next_call(), "DEFERRED", message="too many sessions", nextMs=100)
+    assert isinstance(ticket.error, lockd.Unavailable) and "too many sessions" in str(ticket.error)
+    assert 10 <= bench.now < 10.2
+
+
+def test_a_lasting_429_is_reported_as_a_limit(bench):
+    ticket = bench.acquire()
+    fail_until(bench, lambda: ticket.error, 429, {"message": "too many"})
+    assert str(ticket.error) == "lockd refuses the lock 'a' for now: too many"
+
+
+def test_a_grant_for_a_caller_that_is_gone_is_cancelled(bench):
+    ticket, call = bench.enqueue(at_least=60)
+    ticket.caller.gone = True
+    bench.answer(call, "HELD")
+    assert items(bench.call())[0]["action"] == "CANCEL"
+
+
+def test_a_grant_that_has_reached_its_caller_keeps_its_minimum_time(bench):
+    bench.release(bench.hold(at_least=60))
+    assert items(bench.call())[0]["action"] == "RELEASE"
+
+
+# Turns.
+
+
+def test_callers_of_one_name_take_turns_in_order(bench):
+    tickets = [bench.acquire() for _ in range(4)]
+    for granted in range(4):
+        assert [ticket.accepted for ticket in tickets] == [number < granted for number in range(4)]
+        for _ in "open", "ask":
+            call = bench.call()
+            assert len(items(call)) == 1
+            bench.answer(call)
+
+
+def test_trying_once_skips_the_turn(bench):
+    bench.enqueue()
+    ticket = bench.acquire(wait=0)
+    bench.answer(bench.call())
+    bench.answer(bench.call(), "BUSY")
+    assert ticket.caller.woken and isinstance(ticket.error, lockd.Busy)
+
+
+def test_the_turn_passes_when_the_first_gives_up(bench):
+    first, _ = bench.enqueue()
+    second = bench.acquire()
+    bench.release(first)
+    bench.settle()
+    assert second.accepted
+
+
+def test_a_wait_that_ends_in_the_process_says_why(bench):
+    _, call = bench.enqueue()
+    busy, unavailable = bench.acquire(wait=1), bench.acquire(wait=3)
+    bench.now = 1
+    bench.respond(call, 503)
+    fail_until(bench, lambda: unavailable.error)
+    assert (type(busy.error), type(unavailable.error)) == (lockd.Busy, lockd.Unavailable)
+
+
+def test_an_outage_fails_all_callers_of_a_name_together(bench):
+    tickets = [bench.acquire() for _ in range(100)]
+    while not tickets[0].error:
+        bench.time_out(bench.next_call())
+    assert all(isinstance(ticket.error, lockd.Unavailable) for ticket in tickets)
+
+
+# Spares.
+
+
+def warm_up(bench, **arguments):
+    for _ in range(2):
+        bench.release(bench.hold(**arguments))
+        bench.settle()
+
+
+def test_one_lock_leaves_nothing_behind(bench):
+    bench.release(bench.hold())
+    bench.settle()
+    assert bench.scheduler.is_idle()
+
+
+@pytest.mark.parametrize(("ttl", "idle"), [(3, 1), (600, 3)])
+def test_an_idle_spare_is_released(bench, ttl, idle):
+    warm_up(bench, ttl=ttl)
+    call = bench.next_call()
+    assert (bench.now, items(call)[0]["action"]) == (idle, "RELEASE")
+    bench.answer(call)
+    assert bench.scheduler.is_idle()
+
+
+@pytest.mark.parametrize("other", [{"ttl": 20}, {"owner": "you"}], ids=str)
+def test_a_spare_fits_only_its_ttl_and_owner(bench, other):
+    warm_up(bench)
+    bench.acquire(**other)
+    assert "ticket" not in items(bench.call())[0]
+
+
+def test_a_spare_serves_one_lock(bench):
+    warm_up(bench)
+    assert bench.hold("a").id != bench.hold("b").id
+
+
+def test_a_spare_that_has_expired_is_replaced(bench):
+    warm_up(bench)
+    ticket = bench.acquire()
+    bench.answer(bench.call(), "LOST")
+    assert len(bench.settle()) == 2 and ticket.accepted
+
+
+def test_the_memory_of_owners_is_limited(bench):
+    for number in range(1000):
+        bench.release(bench.acquire(owner=str(number)))
+    assert len(bench.scheduler._spares._last_use) == 256
+
+
+# Members.
+
+
+def test_calls_that_fail_together_move_on_by_one_member(bench):
+    for name in "ab":
+        bench.acquire(name)
+        bench.call()
+    for call in list(bench.flying):
+        bench.time_out(call)
+    assert host(bench.next_call()) == "m1"
+
+
+@pytest.mark.parametrize(("leader", "expected"), [("m2:80", "m2"), ("elsewhere:80", "m0"), (7, "m0")])
+def test_only_a_configured_leader_is_followed(bench, leader, expected):
+    bench.acquire()
+    bench.answer(bench.call(), leader=leader)
+    assert host(bench.call()) == expected
+
+
+def test_a_leader_that_has_failed_is_not_followed_for_30_seconds(bench):
+    bench.hold()
+    bench.respond(bench.next_call(), 503)
+    while host(call := bench.next_call()) == "m1":
+        bench.answer(call, leader="m0:80")
+    assert 33 < bench.now < 41
+
+
+def test_the_timeout_adapts(bench):
+    bench.acquire(ttl=45, wait=600)
+    timeouts = []
+    for duration in None, None, None, 0.5, 0.01, None:
+        call = bench.next_call()
+        timeouts.append(round(call.deadline - call.sent, 3))
+        if duration:
+            bench.now += duration
+            bench.answer(call, "DEFERRED")
+        else:
+            bench.time_out(call)
+    assert timeouts == [1, 2, 4, 8, 2, 1]
+
+
+def test_waiters_leave_a_member_that_has_failed(bench):
+    bench.enqueue("waiter", ttl=45)
+    bench.acquire("other")
+    bench.time_out(bench.call())
+    call = bench.call()
+    assert (host(call), names(call), bench.now) == ("m1", ["waiter"], 1)
+
+
+# Old servers.
+
+
+@pytest.mark.parametrize("status", [400, 404, 405, 501])
+def test_old_servers_get_a_call_for_each_ticket_for_a_minute(bench, status):
+    bench.acquire("a")
+    bench.acquire("b")
+    bench.respond(bench.call(), status)
+    assert [(host(call), call.path) for call in bench.calls()] == [("m0", "/v1/hold")] * 2
+    bench.now = 60
+    bench.acquire("c")
+    assert bench.call().path == "/v2/hold"
+
+
+def test_a_minimum_time_never_falls_back(bench):
+    for _ in "before the fallback", "during it":
+        ticket = bench.acquire(at_least=5)
+        call = bench.call()
+        bench.respond(call, 404)
+        assert call.path == "/v2/hold" and "at_least: upgrade every lockd server" in str(ticket.error)
+
+
+# Losses and releases.
+
+
+def test_a_lease_that_runs_out_is_reported_once_with_the_errors(bench):
+    ticket = bench.hold()
+    fail_until(bench, lambda: ticket.lost, 503, {"message": "no leader"})
+    bench.release(ticket)
+    (loss,) = ticket.caller.losses
+    assert bench.now == 10 and "its lease ran out" in loss and "m2:80: no leader" in loss and loss in bench.log
+
+
+def test_a_deferred_renewal_adds_no_time(bench):
+    ticket = bench.hold()
+    bench.answer(bench.next_call(), "DEFERRED", leaseMs=10_000)
+    assert ticket.deadline == 10 and bench.next_calls()
+
+
+def test_a_release_in_time_is_no_loss_however_late_its_command_comes(bench):
+    ticket = bench.hold()
+    ticket.left, bench.now = True, 11
+    assert items(bench.call())[0]["action"] == "RELEASE" and not ticket.lost
+
+
+def test_a_lock_whose_caller_is_gone_is_released_instead_of_renewed(bench):
+    ticket = bench.hold()
+    ticket.caller.gone = True
+    assert items(bench.next_call())[0]["action"] == "RELEASE" and ticket.lost
+
+
+@pytest.mark.parametrize(("ttl", "limit"), [(10, 10), (600, 60)])
+def test_a_failed_release_is_logged_and_retried_for_a_limited_time(bench, ttl, limit):
+    done = bench.release(bench.hold(ttl=ttl))
+    fail_until(bench, lambda: done)
+    assert done == [0.2] and "could not be released" in bench.log[-1]
+    fail_until(bench, bench.scheduler.is_idle)
+    assert bench.now == limit and "giving up" in bench.log[-1]
+
+
+def test_a_drain_releases_spares_but_no_locks(bench):
+    held, done = bench.hold("held", ttl=20), []
+    warm_up(bench)
+    bench.scheduler.drain(lambda: done.append(bench.now), bench.now)
+    call = bench.call()
+    assert len(items(call)) == 1 and not done
+    bench.answer(call)
+    assert bench.calls() == [] and done and held.is_valid(bench.now)
+
+
+def test_a_drain_is_limited(bench):
+    done = []
+    bench.release(bench.hold())
+    bench.scheduler.drain(lambda: done.append(bench.now), bench.now)
+    fail_until(bench, lambda: done)
+    assert done == [2]
+
+
+# Queries.
+
+
+def test_a_query_tries_all_members_and_then_fails(bench):
+    query = Query("a", lambda: None)
+    bench.scheduler.query(query, bench.now)
+    fail_until(bench, lambda: query.outcome, 200, {"lock": None})
+    assert isinstance(query.outcome, lockd.Unavailable) and 5 <= bench.now < 5.2 and bench.scheduler.is_idle()
+
+
+# All together.
+
+
+def test_cancelled_timers_do_not_accumulate():
+    timers = Timers()
+    for at in range(1000):
+        timers.set("key", at)
+    assert len(timers._heap) < 100 and (timers.pop(998), timers.pop(999)) == (None, "key")
+
+
+def respond_at_random(bench, call, rng):
+    if rng.random() < 0.2:
+        bench.respond(call, rng.choice([0, 0, 200, 404, 429, 503]))
+    elif call.path == "/v2/hold":
+        rare = ["WAITING", "LOST", "BUSY", "DEFERRED", "INVALID"]
+        bench.answer(call, *(rng.choice(rare) if rng.random() < 0.2 else None for _ in items(call)))
+    else:
+        state = "RELEASED" if call.path == "/v1/unhold" else rng.choice(["WAITING", "HELD", "HELD", "LOST"])
+        ticket = str(int(json.loads(call.body)["ticket"]) or 7)
+        bench.respond(call, 200, {"state": state, "ticket": ticket, "token": ticket, "leaseMs": 900, "nextMs": 300})
+
+
+@pytest.mark.parametrize("seed", range(100))
+def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
+    rng, bench, tickets = random.Random(seed), Bench(), []
+    for _ in range(400):
+        event = rng.random()
+        if event < 0.2:
+            settings = rng.choice([1, 10]), rng.choice([None, None, 0, 1]), rng.choice([0, 0, 5])
+            tickets.append(bench.acquire(rng.choice("abcdef"), *settings))
+        elif event < 0.3 and tickets:
+            bench.release(rng.choice(tickets[-10:]))
+        elif event < 0.31 and tickets:
+            rng.choice(tickets).caller.gone = True
+        elif event < 0.4:
+            bench.now += rng.choice([0.01, 0.1, 0.1, 2])
+        elif bench.flying:
+            respond_at_random(bench, rng.choice(bench.flying), rng)
+        bench.calls()
+        assert bench.scheduler.wake_at() > bench.now
+    if seed % 2:
+        bench.scheduler.close(lambda: None, bench.now)
+    releases = [bench.release(ticket) for ticket in tickets]
+    while bench.flying or bench.next_calls():
+        respond_at_random(bench, bench.flying[0], rng)
+    assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
+    assert bench.scheduler.is_idle() and not bench.scheduler._turns._queues and not bench.scheduler._spares._count
