@@ -15,7 +15,7 @@ import pytest
 import lockd
 from lockd._scheduler import Scheduler
 from lockd.testing import dev_cluster
-from test_support import HANG
+from test_support import HANG, run_program
 
 
 def test_a_block_holds_the_lock(client, name):
@@ -251,6 +251,35 @@ def test_a_ticket_ends_when_its_loop_is_closed(member, state):
     loop.close()
     member.expect("RELEASE")
     task.get_coro().close()  # would raise if the exit awaited anything
+
+
+def test_a_lock_is_released_when_its_loop_is_dropped(member):
+    program = """
+        async def work():
+            async with lockd.lock("a", ttl=600):
+                asyncio.get_running_loop().call_soon(asyncio.get_running_loop().stop)
+                await asyncio.sleep(600)
+        loop = asyncio.new_event_loop()
+        loop.create_task(work())
+        loop.run_forever()
+        del loop
+        gc.collect()
+    """
+    run_program(program)
+    assert "RELEASE" in member.events.queue
+
+
+def test_a_task_that_cannot_take_its_grant_gives_it_up_and_asks_again(member):
+    async def main():
+        task = asyncio.create_task(lockd.lock("a", ttl=2, on_lost=losses.append).acquire_async())
+        await asyncio.sleep(0)
+        member.expect("RELEASE")  # blocks the loop
+        await (await task).release_async()
+        member.expect("RELEASE")
+
+    losses = []
+    asyncio.run(main())
+    assert losses == []
 
 
 def test_a_lock_that_is_acquired_by_hand_outlives_its_loop(member):

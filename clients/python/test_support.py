@@ -192,8 +192,7 @@ class MockMember(http.server.ThreadingHTTPServer):
         return b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body), False
 
     def handle_error(self, *_):
-        if not isinstance(sys.exc_info()[1], OSError):  # a client may hang up in the middle of a call
-            raise AssertionError("the mock member has failed")
+        assert isinstance(sys.exc_info()[1], OSError)  # a client may hang up in the middle of a call
 
     def expect(self, event):
         for _ in range(HANG * 50):

@@ -41,10 +41,16 @@ class Claim(Caller):
         self._reactor.post(self._cluster, lambda scheduler, time: scheduler.acquire(self.ticket, time))
 
     def accept(self) -> int:
-        """Returns the token after the wait, or raises the reason why there is none."""
+        """Returns the token after the wait, or raises the reason why there is none.
+
+        Returns 0 if the caller has been delayed for so long that the grant is lost. It must ask again then.
+        """
         if error := self.ticket.error:
             self.ticket.left, self._block = True, None
             raise error
+        if not self.ticket.is_valid(now()) and self.ticket.lost:
+            self.leave()
+            return 0
         self.ticket.accepted = True
         logger.debug("acquired the lock %r with token %d", self.ticket.request.name, self.ticket.token)
         return self.ticket.token
@@ -98,7 +104,7 @@ class Claim(Caller):
     def report_loss(self, error: Lost) -> None:
         if not self._on_lost:
             return
-        callback = functools.partial(_call_back, self._on_lost, error)
+        callback = functools.partial(self._call_back, error)
         with contextlib.suppress(RuntimeError):  # the caller's loop is closed
             self._waiter.dispatch(callback)
             return
@@ -107,9 +113,9 @@ class Claim(Caller):
         except RuntimeError as cause:
             self._reactor.warn(f"on_lost can't be called ({cause}): {error}")
 
-
-def _call_back(on_lost: Callable[[Lost], object], error: Lost) -> None:
-    try:
-        on_lost(error)
-    except Exception:
-        logger.exception("on_lost has raised an exception")
+    def _call_back(self, error: Lost) -> None:
+        try:
+            if self._on_lost and self.ticket.accepted:
+                self._on_lost(error)
+        except Exception:
+            logger.exception("on_lost has raised an exception")

@@ -105,33 +105,32 @@ class Lock:
             Unavailable: no server answered, or the service has reached a limit.
             Error: the servers refuse the request.
         """
-        waiter = blocking_waiter()
-        claim = self._new_claim(waiter)
+        self._use()
         try:
-            claim.start()
-            waiter.wait()
-            self.token = claim.accept()
+            while not self.token:
+                waiter = blocking_waiter()
+                claim = self._start(waiter)
+                waiter.wait()
+                self.token = claim.accept()
             return self
         except BaseException:
-            if not claim.ticket.left:
-                claim.leave_and_wait()
+            if self._claim and not self._claim.ticket.left:
+                self._claim.leave_and_wait()
             raise
 
     async def acquire_async(self) -> Self:
         """Is `acquire` for asyncio and trio. A task that is cancelled leaves the queue."""
-        waiter = task_waiter()
-        claim = self._new_claim(waiter)
+        self._use()
         try:
-            claim.start()
-            await waiter.wait()
-            self.token = claim.accept()
+            while not self.token:
+                waiter = task_waiter()
+                claim = self._start(waiter)
+                await waiter.wait()
+                self.token = claim.accept()
             return self
-        except GeneratorExit:  # forbids any further await
-            claim.leave()
-            raise
-        except BaseException:
-            if not claim.ticket.left:
-                await claim.leave_and_wait_async()
+        except BaseException as error:
+            if self._claim and not self._claim.ticket.left:
+                await self._exit_async(failed=type(error))
             raise
 
     def release(self) -> None:
@@ -172,13 +171,16 @@ class Lock:
         wrap = _wrap_async if inspect.iscoroutinefunction(function) else _wrap
         return cast(F, functools.wraps(function)(wrap(function, new_lock)))
 
-    def _new_claim(self, waiter: Waiter) -> Claim:
+    def _use(self) -> None:
         if next(self._uses):
             raise RuntimeError("a Lock is for one grant: call lockd.lock() anew for each block")
+
+    def _start(self, waiter: Waiter) -> Claim:
         if self._cluster.closed:
             raise RuntimeError("the client is closed")
         self._claim = Claim(self._cluster, self._request, waiter, self._on_lost)
         self._claim.bind_to_block(self)
+        self._claim.start()
         return self._claim
 
     def _exit(self, failed: object) -> None:
@@ -196,7 +198,7 @@ class Lock:
             claim.leave()
 
         async def confirm() -> None:
-            if claim and failed is not GeneratorExit:
+            if claim and failed is not GeneratorExit:  # which forbids any further await
                 await claim.leave_and_wait_async()
                 if report:
                     claim.raise_if_lost()

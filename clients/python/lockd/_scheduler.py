@@ -279,7 +279,7 @@ class Scheduler:
                 self._send(ticket, now)
             elif not self._end_if_abandoned(ticket, now):
                 self._pass_turn(ticket)
-                ticket.phase = Phase.HELD
+                ticket.phase, ticket.granted_at = Phase.HELD, now
                 self._extend(ticket, call, answer)
                 ticket.caller.wake()
 
@@ -338,6 +338,8 @@ class Scheduler:
             self.release(ticket, None, now)
         elif ticket.caller.is_gone():
             self._revoke(ticket, "its block can never end, for example because its event loop was closed", now)
+        elif not ticket.accepted and now >= ticket.granted_at + ticket.request.patience:
+            self._revoke(ticket, "its caller has not taken the grant; it will ask again if it ever runs", now)
         else:
             return False
         return True

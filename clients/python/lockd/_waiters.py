@@ -9,6 +9,7 @@ import abc
 import contextlib
 import importlib
 import sys
+import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
@@ -76,28 +77,36 @@ class GeventWaiter(Waiter):
 
 
 class AsyncioWaiter(Waiter):
+    """After its wait it does not keep the loop alive: a loop that the program has dropped counts as closed."""
+
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop = loop
-        self._woken: asyncio.Future[None] = loop.create_future()
+        self._loop = weakref.ref(loop)
+        self._woken: asyncio.Future[None] | None = loop.create_future()
 
     async def wait(self) -> None:
-        await self._woken
+        try:
+            if self._woken:
+                await self._woken
+        finally:
+            self._woken = None
 
-    async def wait_for_cleanup(self) -> None:
-        await self._woken
+    wait_for_cleanup = wait
 
     def wake(self) -> None:
         with contextlib.suppress(RuntimeError):
             self.dispatch(self._set)
 
     def dispatch(self, function: Callable[[], None]) -> None:
-        self._loop.call_soon_threadsafe(function)
+        if not (loop := self._loop()):
+            raise RuntimeError("the event loop is gone")
+        loop.call_soon_threadsafe(function)
 
     def is_closed(self) -> bool:
-        return self._loop.is_closed()
+        loop = self._loop()
+        return loop is None or loop.is_closed()
 
     def _set(self) -> None:
-        if not self._woken.done():
+        if self._woken and not self._woken.done():
             self._woken.set_result(None)
 
 
