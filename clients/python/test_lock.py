@@ -263,6 +263,7 @@ def test_a_lock_is_released_when_its_loop_is_dropped(member):
         loop.create_task(work())
         loop.run_forever()
         del loop
+        lockd.lock("b").acquire()  # now the background thread has returned from waking the loop
         gc.collect()
     """
     run_program(program)
