@@ -26,6 +26,7 @@ class Bell:
     """Ends a sleep from another thread. It is closed by its last reference, so nobody rings a recycled descriptor."""
 
     def __init__(self) -> None:
+        self.rang = False
         self._ends: tuple[_socket.socket, ...] = ()
         self._ends = getattr(_socket, "socketpair", socket.socketpair)()
         for end in self._ends:
@@ -39,8 +40,9 @@ class Bell:
             self._ends[1].send(b"\0")
 
     def silence(self) -> None:
-        with contextlib.suppress(BlockingIOError):
-            self._ends[0].recv(4096)
+        if self.rang:
+            with contextlib.suppress(BlockingIOError):
+                self._ends[0].recv(4096)
 
     def close(self) -> None:
         for end in self._ends:
@@ -125,8 +127,7 @@ class Network:
         if self._kept:
             until = min(until, self._kept[0].expiry)
         ready = _poll(events, 0 if self._finished else min(max(0, until - now()), MAX_SLEEP))
-        if bell.fileno() in ready:
-            bell.silence()
+        bell.rang = bell.fileno() in ready
         return ready
 
     def run(self, ready: Collection[int]) -> None:

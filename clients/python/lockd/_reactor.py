@@ -101,6 +101,7 @@ class Reactor:
         if not self._busy and self._network.is_idle():
             return False
         self._bell = self._bell or Bell()
+        self._bell.silence()  # only now, so that the calls above have not waited for it
         self._asleep = True  # before the look at the inbox: a command is either seen, or rings
         ready = self._network.sleep(self._bell, wake_at if inbox.empty() else 0)
         self._asleep = False

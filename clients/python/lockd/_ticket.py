@@ -12,7 +12,7 @@ from ._request import Request
 NO_ID = "0"
 
 
-class Phase(enum.Enum):
+class Phase(enum.IntEnum):
     NEW = enum.auto()
     SPARE = enum.auto()  # has no caller: it is fetched in advance, and gives its ID to a later ticket
     WAITING = enum.auto()
