@@ -352,5 +352,5 @@ def test_a_decorator_refuses_work_that_would_run_after_the_release(member):
 def test_a_cluster_that_does_not_start_says_why():
     with pytest.raises(FileNotFoundError, match="name it in LOCKD"), dev_cluster("no-such-lockd"):
         pass
-    with pytest.raises(lockd.Error, match="did not start"), dev_cluster("false"):
+    with pytest.raises(RuntimeError, match="did not start"), dev_cluster("false"):
         pass

@@ -12,8 +12,6 @@ import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ._errors import Error
-
 __all__ = ["DevCluster", "dev_cluster"]
 
 _ATTEMPTS = 20
@@ -50,7 +48,7 @@ def dev_cluster(binary: str | os.PathLike[str] | None = None) -> Iterator[DevClu
             problem = log.read().strip()
         if "--base-port" not in problem:  # which lockd suggests if a port is taken
             break
-    raise Error(f"{path} dev did not start: {problem}")
+    raise RuntimeError(f"{path} dev did not start: {problem}")
 
 
 @contextlib.contextmanager
