@@ -1,7 +1,7 @@
 // Speaks docs/protocol.md for the TypeScript client: node driver.mjs
 import { createInterface } from "node:readline";
 
-const lockd = await import("./dist/index.js").catch((cause) => {
+const lockd = await import("./dist/index.mjs").catch((cause) => {
   throw new Error("compile the client first: clients/build npm", { cause });
 });
 let lock;

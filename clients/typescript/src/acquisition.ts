@@ -1,0 +1,148 @@
+import { AsyncResource } from "node:async_hooks";
+import { runIsolated } from "./callbacks.js";
+import type { Channel, Operation } from "./channel.js";
+import { Now } from "./clock.js";
+import { LockError, messageOf } from "./errors.js";
+import { Lease } from "./lease.js";
+import type { News, Request } from "./messages.js";
+import type { Lock, LockOptions } from "./types.js";
+
+/** "expired" means that the lease is over, and the worker has yet to say why. */
+type State = "waiting" | "abandoned" | "held" | "expired" | "lost" | "released";
+
+/** The caller's side of one lock, from the request to the release. */
+export class Acquisition implements Operation {
+  readonly #grant = deferred<Lock>();
+  readonly #end = deferred<void>();
+  readonly #lease = new Lease();
+  readonly #id: number;
+  readonly #name: string;
+  readonly #waitSignal: AbortSignal | undefined;
+  readonly #onLost: LockOptions["onLost"];
+  #state: State = "waiting";
+  #loss: LockError | undefined;
+  /** Controls the lock's signal. Few callers use that, and aborting one is slow, so it is made on demand. */
+  #controller: AbortController | undefined;
+  #releaseCalled = false;
+
+  constructor(
+    private readonly channel: Channel,
+    request: Request,
+    { signal, onLost }: LockOptions,
+  ) {
+    this.#name = request.name;
+    this.#waitSignal = signal;
+    this.#onLost = onLost && AsyncResource.bind(onLost);
+    this.#id = channel.begin(this);
+    channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory });
+    signal?.addEventListener("abort", this.#onAbort);
+  }
+
+  get granted(): Promise<Lock> {
+    return this.#grant.promise;
+  }
+
+  receive(news: News): void {
+    if (news.type === "granted") {
+      this.#accept(BigInt(news.token));
+    } else if (news.type === "lost") {
+      if (this.#lose(news.reason)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
+    } else {
+      if (news.problem) this.#abandon(new LockError(news.problem.code, `${this.#name}: ${news.problem.detail}`));
+      this.#end.resolve();
+    }
+  }
+
+  interrupt(reason: string): void {
+    if (this.#state === "waiting") this.#abandon(new LockError("unavailable", `${this.#name}: ${reason}`));
+    else if (this.#lose(reason)) this.channel.send({ type: "release", id: this.#id });
+  }
+
+  readonly #onAbort = (): void => this.#abandon(this.#waitSignal?.reason);
+
+  #abandon(error: unknown): void {
+    if (!this.#stopWaiting("abandoned")) return;
+    this.channel.send({ type: "cancel", id: this.#id });
+    this.#grant.reject(error);
+  }
+
+  #accept(token: bigint): void {
+    if (!this.#stopWaiting("held")) return;
+    this.channel.allowExit(this.#id);
+    const acquisition = this;
+    const release = () => this.#release();
+    this.#grant.resolve({
+      token,
+      get held() {
+        return acquisition.#isHeld();
+      },
+      get signal() {
+        return acquisition.#signal();
+      },
+      release,
+      [Symbol.asyncDispose]: release,
+    });
+  }
+
+  /** Moves on to `next`, and returns false if the wait had ended before. */
+  #stopWaiting(next: State): boolean {
+    if (this.#state !== "waiting") return false;
+    this.#state = next;
+    this.#waitSignal?.removeEventListener("abort", this.#onAbort);
+    return true;
+  }
+
+  #isHeld(): boolean {
+    if (this.#state === "held" && this.#lease.isOver(new Now())) {
+      this.#state = "expired";
+      this.channel.send({ type: "expire", id: this.#id });
+    }
+    return this.#state === "held";
+  }
+
+  #signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#state === "lost" || this.#state === "released") this.#controller.abort(this.#loss);
+    return this.#controller.signal;
+  }
+
+  /** Tells the holder of the loss, and returns false if there is no holder. */
+  #lose(reason: string): boolean {
+    if (this.#state !== "held" && this.#state !== "expired") return false;
+    const loss = new LockError("lost", `${this.#name}: ${reason}`);
+    this.#state = "lost";
+    this.#loss = loss;
+    this.#controller?.abort(loss);
+    void runIsolated(
+      () => this.#onLost?.(loss),
+      (error) => this.channel.warn(`onLost of ${this.#name} threw: ${messageOf(error)}`),
+    );
+    return true;
+  }
+
+  async #release(): Promise<void> {
+    const isFirst = !this.#releaseCalled;
+    this.#releaseCalled = true;
+    if (this.#isHeld()) {
+      this.#state = "released";
+      this.#controller?.abort(); // before the command, so that listeners stop their work while the lock is still taken
+      this.channel.send({ type: "release", id: this.#id });
+    }
+    this.channel.keepAlive(this.#id);
+    await this.#end.promise;
+    if (isFirst && this.#loss) throw this.#loss;
+  }
+}
+
+interface Deferred<Value> {
+  promise: Promise<Value>;
+  resolve(value: Value): void;
+  reject(error: unknown): void;
+}
+
+/** Node 20 lacks Promise.withResolvers. */
+function deferred<Value>(): Deferred<Value> {
+  const result = {} as Deferred<Value>;
+  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
+  return result;
+}

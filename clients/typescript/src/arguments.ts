@@ -1,0 +1,66 @@
+// Checks what callers pass, so that a mistake fails its own call and never reaches the worker.
+
+import { LockError } from "./errors.js";
+import type { Request } from "./messages.js";
+import type { LockOptions } from "./types.js";
+
+const DAY_MS = 86_400_000;
+const CONTROL_CHARACTER = /\p{Cc}/u;
+const LONE_SURROGATE = /\p{Cs}/u;
+
+export function wrongType(what: string, expected: string, given: unknown): TypeError {
+  return new TypeError(`lockd: ${what} must be ${expected}, not ${given === null ? "null" : typeof given}`);
+}
+
+export function checkObject(what: string, given: unknown): void {
+  if (typeof given !== "object" || given === null) throw wrongType(what, "an object", given);
+}
+
+export function checkFunction(what: string, given: unknown): void {
+  if (typeof given !== "function") throw wrongType(what, "a function", given);
+}
+
+export function checkName(name: unknown): string {
+  if (name === "") throw new LockError("refused", "the name is empty");
+  return checkLabel("the name", name);
+}
+
+/** Checks a name or an owner. */
+export function checkLabel(what: string, given: unknown): string {
+  const label = checkText(what, given, 255);
+  if (CONTROL_CHARACTER.test(label)) throw new LockError("refused", `${what} has a control character`);
+  return label;
+}
+
+/** Text that the servers would refuse gets the same code here as it would from them. */
+function checkText(what: string, text: unknown, maxBytes: number): string {
+  if (typeof text !== "string") throw wrongType(what, "a string", text);
+  const bytes = Buffer.byteLength(text);
+  if (bytes > maxBytes) throw new LockError("refused", `${what} has ${bytes} bytes, and the limit is ${maxBytes}`);
+  if (LONE_SURROGATE.test(text)) throw new LockError("refused", `${what} has a lone surrogate, so it is not Unicode`);
+  return text;
+}
+
+function checkDuration(what: string, ms: unknown, min: number, max: number, range: string): number {
+  if (typeof ms !== "number") throw wrongType(what, "a number", ms);
+  if (!(ms >= min && ms <= max)) throw new RangeError(`lockd: ${what} is ${ms}, not ${range}`);
+  return Math.ceil(ms);
+}
+
+export function checkRequest(name: unknown, options: LockOptions, defaultOwner: string): Request {
+  checkObject("the options", options);
+  const { signal, onLost } = options;
+  if (onLost != null) checkFunction("onLost", onLost);
+  // A signal may come from another realm or from a polyfill, so its class says nothing.
+  if (signal != null && !(typeof signal.addEventListener === "function" && "aborted" in signal)) {
+    throw wrongType("signal", "an AbortSignal", signal);
+  }
+  return {
+    name: checkName(name),
+    ttlMs: checkDuration("ttlMs", options.ttlMs ?? 10_000, 1000, DAY_MS, "1 s to 24 h"),
+    waitMs: checkDuration("waitMs", options.waitMs ?? Infinity, 0, Infinity, "0 or more"),
+    atLeastMs: checkDuration("atLeastMs", options.atLeastMs ?? 0, 0, DAY_MS, "0 to 24 h"),
+    owner: options.owner == null ? defaultOwner : checkLabel("the owner", options.owner),
+    value: checkText("the value", options.value ?? "", 4096),
+  };
+}

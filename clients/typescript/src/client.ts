@@ -1,0 +1,107 @@
+import { hostname } from "node:os";
+import { Acquisition } from "./acquisition.js";
+import { checkFunction, checkLabel, checkName, checkObject, checkRequest } from "./arguments.js";
+import { runIsolated } from "./callbacks.js";
+import { Channel } from "./channel.js";
+import { LockError } from "./errors.js";
+import { findSettings } from "./settings.js";
+import type { ClientOptions, Holder, Lock, LockOptions, Work } from "./types.js";
+
+/** A client of one cluster. Its locks share connections and renewals. It connects when it is first used. */
+export class Client implements AsyncDisposable {
+  readonly #channel: Channel;
+  readonly #owner: string;
+  #isClosed = false;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: ClientOptions = {}) {
+    checkObject("the options", options);
+    const warn = warnerFor(options.logger);
+    this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
+    this.#channel = new Channel(findSettings(options, warn), warn);
+  }
+
+  /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
+  async lock(name: string, options: LockOptions = {}): Promise<Readonly<Lock>> {
+    const request = checkRequest(name, options, this.#owner);
+    if ("urls" in options && options.urls != null)
+      throw new TypeError("lockd: give urls to new Client, not to its lock");
+    this.#checkOpen();
+    if (options.signal?.aborted) throw options.signal.reason;
+    return new Acquisition(this.#channel, request, options).granted;
+  }
+
+  /**
+   * Takes the lock, runs `work`, releases the lock, and returns the result of `work`. It rejects with the error of
+   * `work` if there is one, and otherwise with the code "lost" if the lock was lost meanwhile.
+   */
+  using<Result>(name: string, work: Work<Result>): Promise<Result>;
+  using<Result>(name: string, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
+  using<Result>(name: string, ...rest: UsingArguments<LockOptions, Result>): Promise<Result> {
+    return runLocked((options) => this.lock(name, options), rest);
+  }
+
+  /** Returns who holds the lock, or undefined if it is free. The answer may be out of date when it arrives. */
+  async holder(name: string): Promise<Holder | undefined> {
+    checkName(name);
+    this.#checkOpen();
+    return new Promise((resolve, reject) => {
+      const id = this.#channel.begin({
+        receive(news) {
+          if (news.type !== "ended") return;
+          if (news.problem) reject(new LockError(news.problem.code, `${name}: ${news.problem.detail}`));
+          else resolve(news.holder);
+        },
+        interrupt: (reason) => reject(new LockError("unavailable", `${name}: ${reason}`)),
+      });
+      this.#channel.send({ type: "query", id, name });
+    });
+  }
+
+  /** Ends all waits and frees all locks, which their holders see as a loss. The client can't be used afterwards. */
+  close(): Promise<void> {
+    this.#isClosed = true; // first, because closing runs the holders' callbacks
+    this.#closing ??= this.#channel.close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new Error("lockd: the client is closed");
+  }
+}
+
+export type UsingArguments<Options, Result> = [Work<Result>] | [Options | undefined, Work<Result>];
+
+/** Implements `using` on a function that takes the lock. */
+export async function runLocked<Options, Result>(
+  take: (options?: Options) => Promise<Readonly<Lock>>,
+  given: UsingArguments<Options, Result>,
+): Promise<Result> {
+  const [options, work] = given.length === 1 ? [undefined, given[0]] : given;
+  checkFunction("the last argument of using", work);
+  const lock = await take(options);
+  let result: Result;
+  try {
+    result = await work(lock);
+  } catch (error) {
+    await lock.release().catch(() => {}); // a loss must not hide the error of the work
+    throw error;
+  }
+  await lock.release();
+  return result;
+}
+
+function warnerFor(logger: ClientOptions["logger"]): (message: string) => void {
+  const emit = (message: string) => process.emitWarning(`lockd: ${message}`, "LockdWarning");
+  if (logger == null) return emit;
+  checkFunction("logger.warn", logger.warn);
+  return (message) =>
+    void runIsolated(
+      () => logger.warn(`lockd: ${message}`),
+      () => emit(message),
+    );
+}

@@ -1,0 +1,42 @@
+// The two clocks of a lease (rule 2 of docs/clients.md). The steady one is never set, but stops while the machine is
+// suspended. The sleepless one keeps counting, but may be the time of day. Both are read in ways that avoid the fake
+// clocks of test frameworks, even those that were installed before this file was loaded.
+
+import { platform, uptime } from "node:os";
+import { performance } from "node:perf_hooks";
+import { runInNewContext } from "node:vm";
+
+/** The readings of both clocks, in milliseconds. */
+export interface Instant {
+  readonly steady: number;
+  readonly sleepless: number;
+}
+
+/** The resolution of the sleepless clock. */
+export const TICK_MS = 10;
+
+// Frameworks replace the global `performance`, or shadow its method, but leave its prototype alone.
+export const steady: () => number = (Object.getPrototypeOf(performance).now ?? performance.now).bind(performance);
+
+// Deno, Bun and other systems count the uptime in whole seconds. A new context has a Date that nobody has replaced.
+const hasFineUptime = platform() === "linux" && !("deno" in process.versions || "bun" in process.versions);
+const sleepless: () => number = hasFineUptime ? fromSeconds(uptime) : runInNewContext("Date.now");
+
+function fromSeconds(clock: () => number): () => number {
+  return () => clock() * 1000;
+}
+
+/** The present time. The sleepless clock takes system calls, so it is read at its first use. */
+export class Now implements Instant {
+  readonly steady: number;
+  #sleepless: number | undefined;
+
+  constructor(steadyOffset = 0) {
+    this.steady = steady() + steadyOffset;
+  }
+
+  get sleepless(): number {
+    this.#sleepless ??= sleepless();
+    return this.#sleepless;
+  }
+}

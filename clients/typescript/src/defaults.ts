@@ -1,0 +1,47 @@
+// The module's functions. Calls with the same addresses and the same environment share a client.
+
+import { checkObject } from "./arguments.js";
+import { Client, runLocked, type UsingArguments } from "./client.js";
+import { DEV_ADDRESSES, readEnvironment, splitAddresses } from "./settings.js";
+import type { Holder, Lock, Options, Work } from "./types.js";
+
+const MAX_CLIENTS = 64;
+
+const clients = new Map<string, Client>();
+
+/** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
+export async function lock(name: string, options: Options = {}): Promise<Readonly<Lock>> {
+  const client = clientFor(options);
+  const { ttlMs, waitMs, atLeastMs, owner, value, signal, onLost } = options;
+  return client.lock(name, { ttlMs, waitMs, atLeastMs, owner, value, signal, onLost });
+}
+
+/**
+ * Takes the lock, runs `work`, releases the lock, and returns the result of `work`. It rejects with the error of `work`
+ * if there is one, and otherwise with the code "lost" if the lock was lost meanwhile.
+ */
+export function using<Result>(name: string, work: Work<Result>): Promise<Result>;
+export function using<Result>(name: string, options: Options | undefined, work: Work<Result>): Promise<Result>;
+export function using<Result>(name: string, ...rest: UsingArguments<Options, Result>): Promise<Result> {
+  return runLocked((options) => lock(name, options), rest);
+}
+
+/** Returns who holds the lock, or undefined if it is free. The answer may be out of date when it arrives. */
+export async function holder(name: string, options: Pick<Options, "urls"> = {}): Promise<Holder | undefined> {
+  return clientFor(options).holder(name);
+}
+
+function clientFor(options: Pick<Options, "urls">): Client {
+  checkObject("the options", options);
+  const given = options.urls == null ? undefined : splitAddresses(options.urls);
+  const urls = given?.length === 0 ? DEV_ADDRESSES : given;
+  const key = JSON.stringify([urls, readEnvironment()]);
+  let client = clients.get(key);
+  if (!client) {
+    client = new Client({ urls });
+    // A client that is forgotten keeps its locks, and gives up its connections when it has become idle.
+    if (clients.size === MAX_CLIENTS) clients.clear();
+    clients.set(key, client);
+  }
+  return client;
+}

@@ -1,0 +1,4 @@
+// The ES module wraps the CommonJS build, so a program that loads both has one worker thread and one LockError.
+
+export type { ClientOptions, Holder, Lock, LockOptions, Options } from "./index.js";
+export { Client, holder, LockError, lock, using } from "./index.js";

@@ -1,0 +1,65 @@
+// What the caller's thread and the worker send to each other. All of it is plain data that has been validated.
+
+import type { Code } from "./errors.js";
+import type { Holder } from "./types.js";
+
+export type Pem = { text: string } | { path: string };
+
+export interface Settings {
+  /** Each has a scheme, and no slash at its end. */
+  urls: string[];
+  tls: { ca?: Pem; cert?: Pem; key?: Pem };
+}
+
+export interface Request {
+  name: string;
+  ttlMs: number;
+  waitMs: number;
+  atLeastMs: number;
+  owner: string;
+  value: string;
+}
+
+export interface Problem {
+  code: Code;
+  detail: string;
+}
+
+/** A command for one client's scheduler. `id` names an operation: a lock, a query, or the closing of the client. */
+export type Command =
+  | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer }
+  | { type: "release"; id: number }
+  /** The caller has stopped waiting, and will not be told of a grant. */
+  | { type: "cancel"; id: number }
+  /** The caller has found that the lease is over. */
+  | { type: "expire"; id: number }
+  | { type: "query"; id: number; name: string }
+  | { type: "close"; id: number };
+
+/** News of an operation. Each operation's last news is "ended". */
+export type News =
+  | { type: "granted"; id: number; token: string }
+  | { type: "lost"; id: number; reason: string }
+  | { type: "ended"; id: number; problem?: Problem; holder?: Holder };
+
+export type Report =
+  | News
+  | { type: "warning"; message: string }
+  /** The scheduler has nothing to do and may be dropped. Its successor should begin with `member`. */
+  | { type: "idle"; member: number };
+
+export type Order =
+  | { type: "open"; client: number; settings: Settings; member: number }
+  | { type: "command"; client: number; command: Command }
+  | { type: "drop"; client: number }
+  /** The process is about to exit. The worker notifies `done` when it has no ticket left to release. */
+  | { type: "exit"; done: SharedArrayBuffer };
+
+/** `sentAt` is the reading of the sender's steady clock. */
+export type ToWorker = Order & { sentAt: number };
+
+export type FromWorker =
+  | { type: "ready" }
+  | { type: "reports"; client: number; reports: Report[] }
+  /** The worker has had no scheduler for a while. */
+  | { type: "vacant" };

@@ -1,0 +1,97 @@
+// Finds a client's addresses and TLS settings in its options and in the environment.
+
+import { resolve } from "node:path";
+import { createSecureContext } from "node:tls";
+import { checkObject, wrongType } from "./arguments.js";
+import { messageOf } from "./errors.js";
+import type { Pem, Settings } from "./messages.js";
+import { loadTls } from "./tls.js";
+import type { ClientOptions } from "./types.js";
+
+export const DEV_ADDRESSES = ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:7422"];
+
+const PEM_HEADER = "-----BEGIN ";
+
+/** Returns the variables on which a client's settings depend. An empty variable counts as absent. */
+export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert" | "key", string>> {
+  const { env } = process;
+  return {
+    urls: env.LOCKD_URLS || undefined,
+    tls: env.LOCKD_TLS || undefined,
+    ca: env.LOCKD_TLS_CA || undefined,
+    cert: env.LOCKD_TLS_CERT || undefined,
+    key: env.LOCKD_TLS_KEY || undefined,
+  };
+}
+
+export function findSettings(options: ClientOptions, warn: (message: string) => void): Settings {
+  const environment = readEnvironment();
+  if (options.tls != null) checkObject("tls", options.tls);
+  const tls = {
+    ca: toPem("tls.ca", options.tls?.ca ?? environment.ca),
+    cert: toPem("tls.cert", options.tls?.cert ?? environment.cert),
+    key: toPem("tls.key", options.tls?.key ?? environment.key),
+  };
+  const secure = Boolean(isSwitchedOn(environment.tls) || options.tls || tls.ca || tls.cert || tls.key);
+  const addresses = findAddresses(options.urls, environment.urls, warn);
+  const urls = [...new Set(addresses.map((address) => toUrl(address, secure ? "https" : "http")))];
+
+  const plain = urls.find((url) => url.startsWith("http:"));
+  if (options.tls && plain) throw new TypeError(`lockd: tls is given, but ${plain} does not use it`);
+  if (urls.some((url) => url.startsWith("https:"))) checkTls(tls);
+  return { urls, tls };
+}
+
+export function splitAddresses(urls: unknown): string[] {
+  return [urls].flat().flatMap((part) => {
+    if (typeof part !== "string" && !(part instanceof URL)) throw wrongType("urls", "a string or strings", part);
+    return String(part).match(/[^\s,]+/g) ?? [];
+  });
+}
+
+function findAddresses(option: unknown, variable: string | undefined, warn: (message: string) => void): string[] {
+  const addresses = splitAddresses(option ?? variable ?? "");
+  if (addresses.length > 0) return addresses;
+  if (option != null) throw new TypeError("lockd: urls has no address");
+  if (process.env.LOCKD_ENDPOINTS) {
+    warn("using 127.0.0.1, because LOCKD_ENDPOINTS has gRPC addresses: put the members' HTTP addresses in LOCKD_URLS");
+  }
+  return DEV_ADDRESSES;
+}
+
+function toUrl(address: string, defaultScheme: string): string {
+  const text = address.includes("://") ? address : `${defaultScheme}://${address}`;
+  // The address is not quoted here, because errors are logged.
+  if (/^[^/]*\/\/[^/]*@/.test(text)) throw new TypeError("lockd: an address can't have a user name or a password");
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (!url || !["http:", "https:"].includes(url.protocol) || url.port === "0" || url.search || url.hash) {
+    throw new TypeError(`lockd: ${JSON.stringify(address)} is not an address like host:7402 or https://host:7402/path`);
+  }
+  return url.origin + url.pathname.replace(/\/+$/, "");
+}
+
+function isSwitchedOn(variable = "false"): boolean {
+  if (/^(1|t|true)$/i.test(variable)) return true;
+  if (/^(0|f|false)$/i.test(variable)) return false;
+  throw new TypeError(`lockd: LOCKD_TLS is ${JSON.stringify(variable)}, not true or false`);
+}
+
+function toPem(what: string, given: unknown): Pem | undefined {
+  if (given === undefined) return undefined;
+  if (ArrayBuffer.isView(given)) return { text: new TextDecoder().decode(given as Uint8Array) };
+  if (typeof given !== "string") throw wrongType(what, "a path or PEM data", given);
+  return given.includes(PEM_HEADER) ? { text: given } : { path: resolve(given) };
+}
+
+function checkTls(tls: Settings["tls"]): void {
+  try {
+    if (!tls.cert !== !tls.key) throw new Error("a certificate and its key must be given together");
+    const loaded = loadTls(tls);
+    for (const [field, text] of Object.entries(loaded)) {
+      if (text !== undefined && !text.includes(PEM_HEADER)) throw new Error(`${field} is not in the PEM format`);
+    }
+    createSecureContext(loaded);
+  } catch (cause) {
+    throw new Error(`lockd: the TLS settings can't be used: ${messageOf(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,2 @@
+export type { Cluster } from "./testing.js";
+export { startCluster } from "./testing.js";

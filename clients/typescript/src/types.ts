@@ -1,0 +1,64 @@
+import type { LockError } from "./errors.js";
+
+export interface ClientOptions {
+  /** The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, or else `lockd dev`. */
+  urls?: string | readonly string[];
+  /**
+   * Turns on TLS. Each field is PEM data, or the path of a file that is read again for each new connection. The
+   * defaults are `LOCKD_TLS_CA`, `LOCKD_TLS_CERT` and `LOCKD_TLS_KEY`.
+   */
+  tls?: { ca?: string | Uint8Array; cert?: string | Uint8Array; key?: string | Uint8Array };
+  /** The `owner` of locks that name none. The default is the host's name and the process ID. */
+  owner?: string;
+  /** Receives warnings, such as that of a failed release. The default is `process.emitWarning`. */
+  logger?: { warn(message: string): unknown };
+}
+
+export interface LockOptions {
+  /** The time after which the lock is freed if its holder stops renewing it: 1 s to 24 h. The default is 10 s. */
+  ttlMs?: number;
+  /** How long to wait for the lock. 0 does not queue. By default only `signal` ends the wait. */
+  waitMs?: number;
+  /** The lock stays taken for this long after its grant, even if it is released or its holder dies. */
+  atLeastMs?: number;
+  /** Tells others who holds the lock: up to 255 bytes. */
+  owner?: string;
+  /** Text that others can read while the lock is held: up to 4,096 bytes. */
+  value?: string;
+  /** Ends the wait with its reason. It has no effect after the grant. */
+  signal?: AbortSignal;
+  /** Is called once if the lock is lost before its release. */
+  onLost?: (error: LockError) => unknown;
+}
+
+/** The options of the module's `lock` and `using`. */
+export type Options = LockOptions & {
+  /** The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, or else `lockd dev`. */
+  urls?: string | string[];
+};
+
+/** A lock that was granted. It is renewed until it is released or lost. */
+export type Lock = AsyncDisposable & {
+  /** The fencing token. Send it to the resource with each read and each write. */
+  token: bigint;
+  /** Reads the clock, so it is correct even while the event loop is blocked. Once false, it stays false. */
+  held: boolean;
+  /** Aborts when the lock is lost or released. */
+  signal: AbortSignal;
+  /** Frees the lock. The first call rejects with the code "lost" if the lock was lost before. */
+  release(): Promise<void>;
+};
+
+/** What `using` runs while it holds a lock. */
+export type Work<Result> = (lock: Readonly<Lock>) => Result | PromiseLike<Result>;
+
+/** Who held a lock at some moment during the query. */
+export interface Holder {
+  token: bigint;
+  owner: string;
+  value: string;
+  /** The length of the lock's queue at the servers. */
+  waiters: number;
+  /** The holder is gone, and the lock stays taken for the rest of its minimum time. */
+  kept: boolean;
+}

@@ -1,0 +1,53 @@
+// The worker thread. It makes all calls of all clients, so that renewals go on while the caller's event loop is blocked,
+// and nothing that the program does to its own `fetch`, HTTP agents or timers affects them.
+
+import { parentPort } from "node:worker_threads";
+import { Now, steady } from "../clock.js";
+import type { FromWorker, ToWorker } from "../messages.js";
+import { Runner } from "./runner.js";
+
+/** A worker without clients is kept for this long, because starting another one is slow. */
+const LINGER_MS = 5000;
+
+const runners = new Map<number, Runner>();
+let lingering: NodeJS.Timeout | undefined;
+
+/**
+ * Deadlines are on the steady clock of the caller's thread, and in Deno and Bun each thread's clock starts at zero.
+ * Each message shows a time that the caller's clock has passed. So this offset errs only towards shorter leases.
+ */
+let offset = -Infinity;
+
+function now(): Now {
+  return new Now(offset);
+}
+
+function post(message: FromWorker): void {
+  parentPort?.postMessage(message);
+}
+
+function receive(order: ToWorker): void {
+  offset = Math.max(offset, order.sentAt - steady());
+  if (order.type === "command") {
+    runners.get(order.client)?.command(order.command);
+  } else if (order.type === "open") {
+    const { client, settings, member } = order;
+    runners.set(client, new Runner(settings, member, now, (reports) => post({ type: "reports", client, reports })));
+    clearTimeout(lingering);
+  } else if (order.type === "drop") {
+    runners.get(order.client)?.stop();
+    runners.delete(order.client);
+    if (runners.size === 0) lingering = setTimeout(() => post({ type: "vacant" }), LINGER_MS);
+  } else {
+    void exit(new Int32Array(order.done));
+  }
+}
+
+async function exit(done: Int32Array): Promise<void> {
+  await Promise.all([...runners.values()].map((runner) => runner.exit()));
+  Atomics.store(done, 0, 1);
+  Atomics.notify(done, 0);
+}
+
+parentPort?.on("message", receive);
+post({ type: "ready" });

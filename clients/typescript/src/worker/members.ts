@@ -1,0 +1,57 @@
+const MIN_TIMEOUT_MS = 1000;
+const MAX_TIMEOUT_MS = 30_000;
+/** For this long after a failure, a member is not chosen for being the leader. */
+const DISTRUST_MS = 30_000;
+
+export class Member {
+  /** Why its last call failed, if it did. */
+  error: string | undefined;
+  failedAt = -Infinity;
+  readonly authority: string;
+
+  constructor(
+    readonly index: number,
+    readonly url: string,
+  ) {
+    const { hostname, port, protocol } = new URL(url);
+    this.authority = `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
+  }
+}
+
+/** Knows which member to call, and how long a call that waits for no lock should take. */
+export class Members {
+  readonly all: Member[];
+  current: Member;
+  timeoutMs = MIN_TIMEOUT_MS;
+
+  constructor(urls: string[], first: number) {
+    this.all = urls.map((url, index) => new Member(index, url));
+    this.current = this.all[first];
+  }
+
+  /** Adapts the timeout to the duration of a successful call. */
+  measure(durationMs: number): void {
+    this.timeoutMs = Math.min(Math.max(MIN_TIMEOUT_MS, 4 * durationMs), MAX_TIMEOUT_MS);
+  }
+
+  /** Calls go to the leader if it is one of the configured members, which saves the relay. */
+  follow(leader: string | undefined, now: number): void {
+    if (leader === this.current.authority) return;
+    const member = this.all.find(({ authority }) => authority === leader);
+    if (member && now - member.failedAt >= DISTRUST_MS) this.current = member;
+  }
+
+  fail(member: Member, error: string, timedOut: boolean, now: number): void {
+    member.error = error;
+    member.failedAt = now;
+    // Calls that fail together move on once, so that they don't skip a member that works.
+    if (member !== this.current) return;
+    this.current = this.all[(member.index + 1) % this.all.length];
+    if (timedOut) this.timeoutMs = Math.min(2 * this.timeoutMs, MAX_TIMEOUT_MS);
+  }
+
+  /** Lists the members with their errors. */
+  describe(): string {
+    return this.all.map(({ url, error }) => `${url}: ${error ?? "no answer yet"}`).join("; ");
+  }
+}

@@ -1,0 +1,132 @@
+// The calls of docs/clients.md and docs/batches.md. A proxy may answer with anything, so all responses are checked.
+
+import type { Holder } from "../types.js";
+
+export const NONE = "0";
+export const MAX_ITEMS = 256;
+/** The limit of a body is 64 KiB, of which the envelope takes a little. */
+export const MAX_ITEM_BYTES = 64 * 1024 - 64;
+/** The pause between a failed call and the next one. */
+export const RETRY_MS = 100;
+
+/** Returns the TTL as far as timeouts depend on it (rule 6 of docs/clients.md). */
+export function patienceMs(ttlMs: number): number {
+  return Math.min(ttlMs, 45_000);
+}
+
+export interface Item {
+  action?: "RELEASE" | "CANCEL";
+  name?: string;
+  ticket: string;
+  token?: string;
+  ttlMs?: number;
+  atLeastMs?: number;
+  noWait?: boolean;
+  owner?: string;
+  value?: string;
+}
+
+export interface Answer {
+  state: string;
+  ticket: string;
+  token: string;
+  leaseMs: number;
+  nextMs: number;
+  message: string;
+}
+
+/** A GET, or with a body a POST. */
+export interface HttpRequest {
+  path: string;
+  body?: string;
+}
+
+/** The outcome of a request. Without a response, `status` is 0 and `error` says why. */
+export interface Reply {
+  status: number;
+  json?: unknown;
+  error?: string;
+  timedOut?: boolean;
+}
+
+export interface Failure {
+  /** "refusal" would be repeated by every member, "limit" passes with time, and "fault" is this member's. */
+  kind: "refusal" | "limit" | "fault";
+  message: string;
+}
+
+export function batchRequest(encodedItems: string[], wait: boolean): HttpRequest {
+  return { path: "/v2/hold", body: `{"tickets":[${encodedItems.join(",")}]${wait ? ',"wait":true' : ""}}` };
+}
+
+export function singleRequest({ action, ttlMs = 0, ...fields }: Item): HttpRequest {
+  if (action) return { path: "/v1/unhold", body: JSON.stringify(fields) };
+  return { path: "/v1/hold", body: JSON.stringify({ ...fields, ttl: ttlMs / 1000 }) };
+}
+
+export function holderRequest(name: string): HttpRequest {
+  return { path: `/v1/locks/${encodeURIComponent(name)}?limit=1` };
+}
+
+/** Returns an answer for each item, or undefined if the response is not what `/v2/hold` would say to them. */
+export function parseBatch(json: unknown, items: Item[]): { answers: Answer[]; leader?: string } | undefined {
+  const { tickets, leader } = fieldsOf(json);
+  if (!Array.isArray(tickets) || tickets.length !== items.length) return undefined;
+  const answers = items.map((item, index) => parseAnswer(tickets[index], item));
+  return answers.every((answer) => answer !== undefined) ? { answers, leader: textOf(leader) } : undefined;
+}
+
+/** Returns undefined if the response is not a possible answer to the item. */
+export function parseAnswer(json: unknown, item: Item): Answer | undefined {
+  const { state, ticket = NONE, token = NONE, leaseMs = 0, nextMs = 0, message, code } = fieldsOf(json);
+  if (!isNumeral(ticket) || !isNumeral(token) || !isDuration(leaseMs) || !isDuration(nextMs)) return undefined;
+  const answer = { state: textOf(state), ticket, token, leaseMs, nextMs, message: textOf(message ?? code) };
+  return fits(answer, item) ? answer : undefined;
+}
+
+function fits({ state, ticket, token }: Answer, item: Item): boolean {
+  if (state === "INVALID" || state === "DEFERRED") return true;
+  if (item.action) return state === "RELEASED";
+  if (item.ticket === NONE) return state === "WAITING" && ticket !== NONE;
+  if (state === "HELD") return ticket === item.ticket && token !== NONE;
+  return state === "LOST" || state === "BUSY" || (state === "WAITING" && ticket === item.ticket);
+}
+
+/** Returns undefined if the response does not describe a lock, and no `holder` if the lock is free. */
+export function parseHolder(json: unknown): { holder?: Holder } | undefined {
+  const { token, owner, value, waiters, kept } = fieldsOf(fieldsOf(json).lock);
+  if (!isNumeral(token)) return undefined;
+  if (token === NONE && kept !== true) return {};
+  const length = typeof waiters === "number" ? waiters : 0;
+  return {
+    holder: { token: BigInt(token), owner: textOf(owner), value: textOf(value), waiters: length, kept: kept === true },
+  };
+}
+
+/** Describes a reply that brought no usable answer. */
+export function parseFailure({ status, json, error }: Reply): Failure {
+  const { message, state } = fieldsOf(json);
+  const fallback = status === 200 ? "the response is not a valid answer of lockd" : `HTTP ${status}`;
+  const text = error ?? (state === "NOT_RENEWED" ? "the member knows no leader" : textOf(message) || fallback);
+  if (status === 404 || status === 501) {
+    return { kind: "refusal", message: `the call is not supported, upgrade every lockd server: ${text}` };
+  }
+  if (status === 429) return { kind: "limit", message: text };
+  return { kind: status >= 400 && status < 500 && status !== 408 ? "refusal" : "fault", message: text };
+}
+
+function fieldsOf(json: unknown): Record<string, unknown> {
+  return typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
+}
+
+function textOf(json: unknown): string {
+  return typeof json === "string" ? json.slice(0, 4096) : "";
+}
+
+function isNumeral(json: unknown): json is string {
+  return typeof json === "string" && /^(0|[1-9]\d{0,19})$/.test(json);
+}
+
+function isDuration(json: unknown): json is number {
+  return typeof json === "number" && json >= 0 && json <= 86_400_000;
+}

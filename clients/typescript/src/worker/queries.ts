@@ -1,0 +1,86 @@
+import type { Problem } from "../messages.js";
+import type { Holder } from "../types.js";
+import { Timer } from "./agenda.js";
+import type { Context } from "./context.js";
+import type { Call } from "./dispatcher.js";
+import type { Member } from "./members.js";
+import { Outage } from "./outage.js";
+import { holderRequest, parseFailure, parseHolder, RETRY_MS, type Reply } from "./protocol.js";
+
+const MAX_CALLS = 16;
+/** A query fails if it has no answer after this time, which is enough for an election or for two silent members. */
+const PATIENCE_MS = 10_000;
+
+interface Query {
+  id: number;
+  name: string;
+  outage: Outage;
+  retry: Timer;
+  deadline: Timer;
+}
+
+/** Asks who holds locks. */
+export class Queries {
+  readonly #open = new Set<Query>();
+  readonly #due = new Set<Query>();
+  #inFlight = 0;
+
+  constructor(private readonly context: Context) {}
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0;
+  }
+
+  start(id: number, name: string): void {
+    const { agenda, members, now } = this.context;
+    const outage = new Outage(members);
+    const retry = new Timer(() => this.#due.add(query));
+    const deadline = new Timer(() => this.#end(query, { problem: { code: "unavailable", detail: outage.describe() } }));
+    const query: Query = { id, name, outage, retry, deadline };
+    this.#open.add(query);
+    this.#due.add(query);
+    agenda.set(deadline, now.steady + PATIENCE_MS);
+  }
+
+  /** Ends all queries. Their callers have been told why. */
+  clear(): void {
+    for (const query of this.#open) this.#end(query, {});
+  }
+
+  takeCalls(): Call[] {
+    const { current: member, timeoutMs } = this.context.members;
+    const calls: Call[] = [];
+    for (const query of this.#due) {
+      if (this.#inFlight === MAX_CALLS) break;
+      this.#inFlight++;
+      this.#due.delete(query);
+      calls.push({ ...holderRequest(query.name), member, timeoutMs, finish: (r) => this.#land(query, member, r) });
+    }
+    return calls;
+  }
+
+  #land(query: Query, member: Member, reply: Reply): void {
+    const { agenda, members, now } = this.context;
+    this.#inFlight--;
+    const answer = reply.status === 200 ? parseHolder(reply.json) : undefined;
+    const failure = parseFailure(reply);
+    if (answer) {
+      member.error = undefined;
+      this.#end(query, answer);
+    } else if (failure.kind === "refusal") {
+      this.#end(query, { problem: { code: "refused", detail: failure.message } });
+    } else {
+      members.fail(member, failure.message, reply.timedOut ?? false, now.steady);
+      query.outage.add(failure, now.steady);
+      if (this.#open.has(query)) agenda.set(query.retry, now.steady + RETRY_MS);
+    }
+  }
+
+  #end(query: Query, outcome: { holder?: Holder; problem?: Problem }): void {
+    if (!this.#open.delete(query)) return;
+    this.#due.delete(query);
+    this.context.agenda.clear(query.retry);
+    this.context.agenda.clear(query.deadline);
+    this.context.report({ type: "ended", id: query.id, ...outcome });
+  }
+}

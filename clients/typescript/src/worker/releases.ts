@@ -1,0 +1,119 @@
+import type { Request } from "../messages.js";
+import { Timer } from "./agenda.js";
+import type { Context } from "./context.js";
+import type { Dispatcher, Job } from "./dispatcher.js";
+import { Outage } from "./outage.js";
+import { type Answer, type Failure, type Item, patienceMs, RETRY_MS } from "./protocol.js";
+
+const MAX_RETRY_TIME_MS = 60_000;
+const MAX_BACKOFF_MS = 1000;
+
+export interface Ending {
+  ticket: string;
+  request: Pick<Request, "name" | "ttlMs" | "atLeastMs">;
+  /** The caller was never told of a grant, so a minimum time need not be kept. */
+  unreported?: boolean;
+  /** The ticket may be blocking others, so a failure deserves a warning. */
+  matters?: boolean;
+  /** Is called once: when the release is confirmed, or when every member has failed. */
+  onSettled?: () => void;
+}
+
+/** The tickets that are being ended. A release that fails is retried until its ticket has expired, or for a minute. */
+export class Releases {
+  readonly #pending = new Set<Release>();
+
+  constructor(
+    private readonly context: Context,
+    private readonly dispatcher: Dispatcher,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  /** Tells whether each release is confirmed, or has failed at every member. */
+  get areSettled(): boolean {
+    for (const release of this.#pending) if (!release.isSettled) return false;
+    return true;
+  }
+
+  start(ending: Ending): void {
+    const release = new Release(this.context, this.dispatcher, ending, () => this.#pending.delete(release));
+    this.#pending.add(release);
+  }
+}
+
+class Release implements Job {
+  isSettled = false;
+  readonly #outage: Outage;
+  readonly #retry = new Timer(() => this.dispatcher.submit(this, "prompt"));
+  readonly #deadline = new Timer(() => this.#giveUp(this.#outage.describe()));
+  #backoffMs = RETRY_MS;
+
+  constructor(
+    private readonly context: Context,
+    private readonly dispatcher: Dispatcher,
+    private readonly ending: Ending,
+    private readonly onDone: () => void,
+  ) {
+    this.#outage = new Outage(context.members);
+    context.agenda.set(this.#deadline, context.now.steady + Math.min(ending.request.ttlMs, MAX_RETRY_TIME_MS));
+    dispatcher.submit(this, "prompt");
+  }
+
+  get timeoutMs(): number {
+    return patienceMs(this.ending.request.ttlMs) / 4;
+  }
+
+  get needsBatch(): boolean {
+    return this.ending.request.atLeastMs > 0;
+  }
+
+  item(): Item {
+    return { action: this.ending.unreported && this.needsBatch ? "CANCEL" : "RELEASE", ticket: this.ending.ticket };
+  }
+
+  answered({ state, message }: Answer): void {
+    if (state === "RELEASED") this.#finish();
+    else if (state === "INVALID") this.#giveUp(message);
+    else this.failed({ kind: "limit", message });
+  }
+
+  failed(failure: Failure): void {
+    const { agenda, now } = this.context;
+    this.#outage.add(failure, now.steady);
+    if (!this.#outage.isTotal) {
+      this.dispatcher.submit(this, "prompt");
+      return;
+    }
+    if (!this.isSettled) this.#warn(`failed, and is retried in the background: ${this.#outage.describe()}`);
+    this.#settle();
+    agenda.set(this.#retry, now.steady + this.#backoffMs);
+    this.#backoffMs = Math.min(2 * this.#backoffMs, MAX_BACKOFF_MS);
+  }
+
+  #giveUp(reason: string): void {
+    this.#warn(`is given up, and the lock is freed by its TTL: ${reason}`);
+    this.#finish();
+  }
+
+  #warn(what: string): void {
+    const { matters, request } = this.ending;
+    if (matters) this.context.report({ type: "warning", message: `the release of ${request.name} ${what}` });
+  }
+
+  #settle(): void {
+    if (this.isSettled) return;
+    this.isSettled = true;
+    this.ending.onSettled?.();
+  }
+
+  #finish(): void {
+    this.context.agenda.clear(this.#retry);
+    this.context.agenda.clear(this.#deadline);
+    this.dispatcher.withdraw(this);
+    this.onDone();
+    this.#settle();
+  }
+}

@@ -1,0 +1,144 @@
+import type { Instant } from "../clock.js";
+import { Lease } from "../lease.js";
+import type { Command, Report, Request } from "../messages.js";
+import { Agenda, Timer } from "./agenda.js";
+import { Claim, type Services } from "./claim.js";
+import type { Context } from "./context.js";
+import { type Call, Dispatcher } from "./dispatcher.js";
+import { Line } from "./line.js";
+import { Members } from "./members.js";
+import { Outage } from "./outage.js";
+import type { Reply } from "./protocol.js";
+import { Queries } from "./queries.js";
+import { Releases } from "./releases.js";
+import { Spares } from "./spares.js";
+
+/** After this time without work, the scheduler offers to be dropped. */
+const IDLE_MS = 30_000;
+/**
+ * Timers stop while the machine is suspended, and nothing announces that it has resumed. So leases are checked this
+ * often, or the holder of a lock with a long TTL would hear of its loss only at the next renewal.
+ */
+const SUSPEND_CHECK_MS = 5000;
+
+/** What the scheduler wants done. */
+export interface Step {
+  calls: Call[];
+  reports: Report[];
+  /** When to call `advance` again, on the steady clock, unless a command or a reply comes first. */
+  wakeAt: number;
+}
+
+/**
+ * Owns all tickets of one client. It does no I/O and reads no clock: it is given commands, replies and the time, and
+ * `advance` says what follows from them.
+ */
+export class Scheduler {
+  readonly #context: Context;
+  readonly #services: Services;
+  readonly #queries: Queries;
+  readonly #claims = new Map<number, Claim>();
+  readonly #lines = new Map<string, Line<Claim>>();
+  readonly #idleTimer = new Timer(() => this.#reportIdle());
+  readonly #suspendTimer = new Timer(() => this.#checkLeases());
+  #reports: Report[] = [];
+  /** The ID of the command "close", until it is answered. */
+  #closeId: number | undefined;
+  #isClosed = false;
+
+  constructor(urls: string[], member: number, now: Instant) {
+    const report = (report: Report) => void this.#reports.push(report);
+    const context = { now, agenda: new Agenda(), members: new Members(urls, member), report };
+    const dispatcher = new Dispatcher(context);
+    const releases = new Releases(context, dispatcher);
+    const spares = new Spares(context, dispatcher, releases);
+    this.#context = context;
+    this.#services = { context, dispatcher, releases, spares, forget: (id) => this.#claims.delete(id) };
+    this.#queries = new Queries(context);
+  }
+
+  /** Tells whether every release is confirmed, or has failed at all members. */
+  get isSettled(): boolean {
+    const { dispatcher, releases } = this.#services;
+    return releases.areSettled && !dispatcher.isPrompting;
+  }
+
+  command(command: Command, now: Instant): void {
+    this.#context.now = now;
+    this.#context.agenda.clear(this.#idleTimer);
+    if (command.type === "acquire") this.#acquire(command.id, command.request, new Lease(command.lease));
+    else if (command.type === "query") this.#queries.start(command.id, command.name);
+    else if (command.type === "close") this.#close(command.id);
+    else this.#claims.get(command.id)?.[command.type]();
+  }
+
+  reply(call: Call, reply: Reply, now: Instant): void {
+    this.#context.now = now;
+    call.finish(reply);
+  }
+
+  /** Ends all waits and releases the spares, because the process exits. Locks that are held run out by their TTL. */
+  exit(now: Instant): void {
+    this.#context.now = now;
+    for (const line of this.#lines.values()) for (const claim of line.waiters) claim.cancel();
+    this.#services.spares.clear();
+  }
+
+  advance(now: Instant): Step {
+    const { agenda } = this.#context;
+    this.#context.now = now;
+    agenda.run(now.steady);
+    const calls = [...this.#services.dispatcher.takeCalls(), ...this.#queries.takeCalls()];
+    this.#keepHouse();
+    const reports = this.#reports;
+    this.#reports = [];
+    return { calls, reports, wakeAt: agenda.next };
+  }
+
+  #acquire(id: number, request: Request, lease: Lease): void {
+    // A caller that would not wait does not wait for its turn either.
+    const line = request.waitMs === 0 ? new Line<Claim>(new Outage(this.#context.members)) : this.#lineOf(request.name);
+    const claim = new Claim(this.#services, id, request, lease, line);
+    this.#claims.set(id, claim);
+    line.join(claim);
+  }
+
+  #lineOf(name: string): Line<Claim> {
+    let line = this.#lines.get(name);
+    if (!line) {
+      line = new Line(new Outage(this.#context.members), () => this.#lines.delete(name));
+      this.#lines.set(name, line);
+    }
+    return line;
+  }
+
+  /** The caller's side has ended each claim before it sends this command. */
+  #close(id: number): void {
+    this.#closeId = id;
+    this.#isClosed = true;
+    this.#queries.clear();
+    this.#services.spares.clear();
+  }
+
+  #keepHouse(): void {
+    const { agenda, now } = this.#context;
+    if (this.#closeId !== undefined && this.isSettled) {
+      this.#context.report({ type: "ended", id: this.#closeId });
+      this.#closeId = undefined;
+    }
+    if (this.#claims.size > 0) {
+      if (this.#suspendTimer.index < 0) agenda.set(this.#suspendTimer, now.steady + SUSPEND_CHECK_MS);
+    } else if (this.#queries.isEmpty && this.#services.releases.isEmpty && this.#closeId === undefined) {
+      if (this.#isClosed) this.#reportIdle();
+      else if (this.#idleTimer.index < 0) agenda.set(this.#idleTimer, now.steady + IDLE_MS);
+    }
+  }
+
+  #checkLeases(): void {
+    for (const claim of this.#claims.values()) claim.checkLease();
+  }
+
+  #reportIdle(): void {
+    this.#context.report({ type: "idle", member: this.#context.members.current.index });
+  }
+}
