@@ -1,0 +1,383 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { held, released, Simulation, waiting } from "./simulation.mjs";
+
+const range = (length) => Array.from({ length }, (_, index) => index);
+const ticketsOf = (call) => call.tickets.map(({ ticket }) => ticket);
+const down = { status: 503, json: { message: "no leader" } };
+
+/** Requests a lock that is taken, and returns its ID and the waiting call that carries its ticket. */
+function queue(simulation, name, ticket, options) {
+  const id = simulation.acquire(name, { waitMs: 9000, ...options });
+  simulation.answer(simulation.one(), waiting(ticket));
+  simulation.answer(simulation.one(), waiting(ticket, 3333));
+  return [id, simulation.one()];
+}
+
+function cycle(simulation, name, options) {
+  const id = simulation.acquire(name, options);
+  const calls = simulation.serve();
+  simulation.command("release", id);
+  return [...calls, ...simulation.serve()];
+}
+
+function failFor(simulation, ms, reply = down) {
+  simulation.pass(ms, () => {
+    while (simulation.calls.length > 0) simulation.reply(simulation.calls.shift(), reply);
+  });
+}
+
+describe("calls", () => {
+  test("requests that come while two calls are in flight share the next one", () => {
+    const simulation = new Simulation();
+    const inFlight = range(10).flatMap((index) => {
+      simulation.acquire(`n${index}`);
+      return simulation.take();
+    });
+    assert.equal(inFlight.length, 2);
+    simulation.answer(inFlight[0], waiting("1"));
+    assert.equal(simulation.one().tickets.length, 9);
+  });
+
+  test("a call has at most 256 items and 64 KiB", () => {
+    const simulation = new Simulation();
+    const small = range(600).map((index) => simulation.acquire(`small${index}`));
+    const large = range(20).map((index) => simulation.acquire(`large${index}`, { value: "\0".repeat(4096) }));
+    const calls = simulation.serve();
+    assert.equal(Math.max(...calls.map(({ tickets }) => tickets.length)), 256);
+    assert.ok(calls.every(({ body }) => Buffer.byteLength(body) <= 65_536));
+    assert.ok([...small, ...large].every((id) => simulation.isHeld(id)));
+  });
+
+  test("locks that were granted at different times are renewed together", () => {
+    const simulation = new Simulation();
+    const ids = range(1000).map((index) => {
+      simulation.pass(3);
+      return simulation.hold(`n${index}`);
+    });
+    let calls = 0;
+    simulation.pass(30_000, () => (calls += simulation.serve().length));
+    assert.ok(calls <= 70, `${calls} calls`);
+    assert.ok(ids.every((id) => simulation.isHeld(id)));
+  });
+
+  test("a renewal does not wait for calls that hang", () => {
+    const simulation = new Simulation();
+    simulation.hold("a");
+    for (const name of ["b", "c", "d"]) {
+      simulation.acquire(name);
+      simulation.take();
+    }
+    assert.deepEqual(ticketsOf(simulation.next()), ["1"]);
+  });
+
+  test("a refused item fails alone", () => {
+    const simulation = new Simulation();
+    const [bad, good] = [simulation.acquire("a"), simulation.acquire("b")];
+    simulation.answer(simulation.one(), { state: "INVALID", message: "wrong" }, waiting("7"));
+    simulation.serve();
+    assert.deepEqual(simulation.news(bad, "ended").problem, { code: "refused", detail: "wrong" });
+    assert.ok(simulation.isHeld(good));
+  });
+
+  test("a limit is reported if it lasts", () => {
+    const simulation = new Simulation();
+    const id = simulation.acquire("a");
+    const deferred = { status: 200, json: { tickets: [{ state: "DEFERRED", message: "disk full", nextMs: 100 }] } };
+    failFor(simulation, 9900, deferred);
+    assert.equal(simulation.news(id, "ended"), undefined);
+    failFor(simulation, 200, deferred);
+    assert.deepEqual(simulation.news(id, "ended").problem, { code: "unavailable", detail: "disk full" });
+  });
+
+  test("responses that make no sense are failures of the member", () => {
+    const nonsense = [
+      ...[undefined, null, 7, [], { tickets: {} }, { tickets: [] }, { tickets: [held("7"), held("7")] }],
+      ...[null, held("8"), held("7", "0"), held("7", 1), held("7", "1x"), released].map((one) => ({ tickets: [one] })),
+      ...[{ leaseMs: "9" }, { nextMs: -1 }, { state: "NEW" }].map((one) => ({ tickets: [{ ...held("7"), ...one }] })),
+    ];
+    for (const json of nonsense) {
+      const simulation = new Simulation();
+      const id = simulation.acquire("a");
+      simulation.answer(simulation.one(), waiting("7"));
+      simulation.reply(simulation.one(), { status: 200, json });
+      assert.deepEqual([simulation.isHeld(id), simulation.next().member.index], [false, 1], JSON.stringify(json));
+    }
+  });
+});
+
+describe("waiting", () => {
+  test("a contended lock needs no call besides the waiting one", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a");
+    simulation.answer(simulation.one(), waiting("7"));
+    assert.equal(simulation.one().wait, true);
+  });
+
+  test("a new waiter replaces the waiting call, whose grant still counts", () => {
+    const simulation = new Simulation();
+    const [first, oldCall] = queue(simulation, "a", "7");
+    const [, newCall] = queue(simulation, "b", "8");
+    assert.deepEqual([newCall.wait, ticketsOf(newCall).sort()], [true, ["7", "8"]]);
+    simulation.answer(oldCall, held("7"));
+    assert.ok(simulation.isHeld(first));
+    simulation.answer(newCall, ...ticketsOf(newCall).map((ticket) => waiting(ticket)));
+    assert.deepEqual([ticketsOf(simulation.one()), simulation.isHeld(first)], [["8"], true]);
+  });
+
+  test("callers of one name take turns in their order", () => {
+    const simulation = new Simulation();
+    const ids = range(3).map(() => simulation.acquire("a"));
+    for (const [index, id] of ids.entries()) {
+      simulation.answer(simulation.one(), waiting(`1${index}`));
+      simulation.answer(simulation.one(), held(`1${index}`));
+      assert.ok(simulation.isHeld(id));
+    }
+  });
+
+  test("a caller that would not wait skips the turn", () => {
+    const simulation = new Simulation();
+    queue(simulation, "a", "7");
+    simulation.acquire("a", { waitMs: 0 });
+    assert.equal(simulation.one().tickets[0].noWait, true);
+  });
+
+  test("a wait that ends before its turn tells a busy lock from silent members", () => {
+    const busy = new Simulation();
+    queue(busy, "a", "7");
+    const silent = new Simulation();
+    silent.acquire("a");
+    for (const [code, simulation] of Object.entries({ busy, unavailable: silent })) {
+      const id = simulation.acquire("a", { waitMs: 300 });
+      simulation.pass(300);
+      assert.equal(simulation.news(id, "ended").problem.code, code);
+    }
+  });
+
+  test("all callers of a name give up after one TTL of failures", () => {
+    const simulation = new Simulation();
+    const ids = range(50).map(() => simulation.acquire("a"));
+    failFor(simulation, 10_200);
+    assert.ok(ids.every((id) => simulation.news(id, "ended")?.problem.code === "unavailable"));
+  });
+
+  test("giving up delays the caller by a second at most", () => {
+    const simulation = new Simulation();
+    const [id] = queue(simulation, "a", "7", { waitMs: 500 });
+    simulation.pass(1499);
+    assert.deepEqual([simulation.one().tickets[0].action, simulation.news(id, "ended")], ["RELEASE", undefined]);
+    simulation.pass(1);
+    assert.equal(simulation.news(id, "ended").problem.code, "busy");
+  });
+
+  test("a grant that arrives after the caller has given up is not reported", () => {
+    const simulation = new Simulation();
+    const [id, call] = queue(simulation, "a", "7");
+    simulation.command("cancel", id);
+    simulation.answer(call, held("7"));
+    simulation.answer(simulation.one(), released);
+    simulation.pass(60_000);
+    assert.deepEqual([simulation.news(id, "granted"), simulation.calls], [undefined, []]);
+  });
+
+  test("a ticket that arrives after the caller has given up is released", () => {
+    const simulation = new Simulation();
+    const id = simulation.acquire("a");
+    const call = simulation.one();
+    simulation.command("cancel", id);
+    simulation.answer(call, waiting("7"));
+    assert.deepEqual(simulation.one().tickets, [{ action: "RELEASE", ticket: "7" }]);
+  });
+
+  test("a minimum time is kept only if the caller got the lock", () => {
+    for (const [command, action] of Object.entries({ release: "RELEASE", cancel: "CANCEL" })) {
+      const simulation = new Simulation();
+      simulation.command(command, simulation.hold("a", { atLeastMs: 5000 }));
+      assert.equal(simulation.one().tickets[0].action, action);
+    }
+  });
+});
+
+describe("holding", () => {
+  test("a lease that runs out is reported in time, with the members' errors", () => {
+    const simulation = new Simulation();
+    const id = simulation.hold("a");
+    failFor(simulation, 9980);
+    assert.match(simulation.news(id, "lost").reason, /ran out.*m0:1: no leader.*m1:1: no leader.*m2:1: no leader/);
+  });
+
+  test("a deferred renewal adds no time", () => {
+    const simulation = new Simulation();
+    const id = simulation.hold("a");
+    const deferred = { ...held("1"), state: "DEFERRED", message: "too many calls", nextMs: 100 };
+    failFor(simulation, 9980, { status: 200, json: { tickets: [deferred] } });
+    assert.match(simulation.news(id, "lost").reason, /too many calls/);
+  });
+
+  test("a loss during a suspension is noticed before the next renewal", () => {
+    const simulation = new Simulation();
+    const id = simulation.hold("a", { ttlMs: 3_600_000 });
+    Object.assign(simulation.clock, { at: 4_000_000, slept: 4_000_000 });
+    simulation.pass(5000);
+    assert.match(simulation.news(id, "lost").reason, /ran out/);
+  });
+});
+
+describe("spares", () => {
+  test("a single lock leaves no ticket behind", () => {
+    const simulation = new Simulation();
+    assert.deepEqual(cycle(simulation, "a").at(-1).tickets, [{ action: "RELEASE", ticket: "1" }]);
+  });
+
+  test("in the steady state a lock and its release take two calls", () => {
+    const simulation = new Simulation();
+    const calls = range(5).map((index) => cycle(simulation, `n${index}`).length);
+    assert.deepEqual(calls, [3, 3, 2, 2, 2]);
+  });
+
+  test("a spare serves only its own TTL and owner", () => {
+    const simulation = new Simulation();
+    for (const name of ["a", "b"]) cycle(simulation, name);
+    simulation.acquire("c", { ttlMs: 5000 });
+    simulation.acquire("d", { owner: "other" });
+    assert.deepEqual(ticketsOf(simulation.one()), ["0", "0"]);
+  });
+
+  test("an idle spare is released, and later the scheduler offers to go", () => {
+    const simulation = new Simulation();
+    for (const name of ["a", "b"]) cycle(simulation, name);
+    simulation.pass(3000);
+    assert.deepEqual(simulation.serve()[0].tickets, [{ action: "RELEASE", ticket: "3" }]);
+    simulation.pass(30_000);
+    assert.deepEqual(simulation.reports.at(-1), { type: "idle", member: 0 });
+  });
+
+  test("a spare that has expired is replaced", () => {
+    const simulation = new Simulation();
+    for (const name of ["a", "b"]) cycle(simulation, name);
+    const id = simulation.acquire("c");
+    simulation.answer(simulation.one(), { state: "LOST", ticket: "3" });
+    simulation.serve();
+    assert.equal(simulation.news(id, "granted").token, "4");
+  });
+
+  test("closing waits for the release of a spare that is on its way", () => {
+    const simulation = new Simulation();
+    cycle(simulation, "a");
+    simulation.command("release", simulation.hold("b"));
+    const call = simulation.one();
+    simulation.command("close", 99);
+    simulation.answer(call, released, waiting("7"));
+    assert.equal(simulation.news(99, "ended"), undefined);
+    assert.deepEqual(simulation.serve()[0].tickets, [{ action: "RELEASE", ticket: "7" }]);
+    assert.ok(simulation.news(99, "ended"));
+  });
+});
+
+describe("members", () => {
+  test("calls that fail together move on by one member", () => {
+    const simulation = new Simulation();
+    const calls = ["a", "b"].map((name) => simulation.acquire(name) && simulation.one());
+    for (const call of calls) simulation.timeOut(call);
+    assert.equal(simulation.next().member.index, 1);
+  });
+
+  test("the timeout doubles up to the limit of rule 6, and follows the last duration", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a", { ttlMs: 12_000, waitMs: 12_000 });
+    const timeouts = range(3).map(() => {
+      const call = simulation.next();
+      simulation.timeOut(call);
+      return call.timeoutMs;
+    });
+    const slow = simulation.next();
+    simulation.clock.at += 400;
+    simulation.answer(slow, waiting("7"));
+    assert.deepEqual([...timeouts, slow.timeoutMs, simulation.one().timeoutMs], [1000, 2000, 4000, 6000, 1600]);
+  });
+
+  test("the leader is followed if it is configured and has not failed lately", () => {
+    const simulation = new Simulation();
+    simulation.hold("a", { ttlMs: 30_000 });
+    const follow = (leader) => {
+      const call = simulation.next();
+      simulation.reply(call, { status: 200, json: { tickets: [held("1", "1", 30_000)], leader } });
+      return call.member.index;
+    };
+    assert.deepEqual(["elsewhere:1", "m2:1"].map(follow), [0, 0]);
+    simulation.reply(simulation.next(), down);
+    assert.deepEqual(Array(6).fill("m2:1").map(follow), [0, 0, 0, 0, 0, 2]);
+  });
+});
+
+describe("old servers", () => {
+  test("/v2/hold is tried again after a minute", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a", { ttlMs: 180_000 });
+    simulation.reply(simulation.one(), { status: 501 });
+    simulation.reply(simulation.one(), { status: 200, json: waiting("7") });
+    const ask = simulation.one();
+    simulation.reply(ask, { status: 200, json: held("7", "1", 180_000) });
+    assert.deepEqual([ask.path, ask.ttl, simulation.next().path], ["/v1/hold", 180, "/v2/hold"]);
+  });
+
+  test("a minimum time never falls back", () => {
+    const simulation = new Simulation();
+    simulation.hold("a", { atLeastMs: 5000 });
+    const id = simulation.acquire("b", { atLeastMs: 5000 });
+    simulation.reply(simulation.one(), { status: 404 });
+    assert.match(simulation.news(id, "ended").problem.detail, /atLeastMs.*upgrade/);
+    assert.equal(simulation.next().path, "/v2/hold");
+  });
+
+  test("waiters don't delay other requests", () => {
+    const simulation = new Simulation();
+    for (const index of range(100)) simulation.acquire(`n${index}`);
+    simulation.reply(simulation.one(), { status: 404 });
+    let asks = 0;
+    while (simulation.calls.length > 0) {
+      const call = simulation.calls.shift();
+      if (call.ticket === "0") simulation.reply(call, { status: 200, json: waiting("7") });
+      else asks++;
+    }
+    assert.equal(asks, 100);
+  });
+});
+
+describe("releases", () => {
+  test("the caller waits until every member has failed, and the release is retried", () => {
+    const simulation = new Simulation();
+    const id = simulation.hold("a");
+    simulation.command("release", id);
+    for (const _ of range(3)) {
+      assert.equal(simulation.news(id, "ended"), undefined);
+      simulation.reply(simulation.one(), down);
+    }
+    assert.ok(simulation.news(id, "ended"));
+    simulation.answer(simulation.next(), released);
+    simulation.pass(100_000);
+    assert.deepEqual([simulation.warnings.length, simulation.calls], [1, []]);
+    assert.match(simulation.warnings[0], /release of a failed.*no leader/);
+  });
+
+  test("retries end after a minute", () => {
+    const simulation = new Simulation();
+    simulation.command("release", simulation.hold("a", { ttlMs: 600_000 }));
+    failFor(simulation, 60_000);
+    simulation.pass(600_000);
+    assert.deepEqual(simulation.calls, []);
+    assert.match(simulation.warnings[1], /given up/);
+  });
+});
+
+describe("queries", () => {
+  test("a query turns to the next member, and fails in the end", () => {
+    const simulation = new Simulation();
+    simulation.command("query", 1, { name: "a/b?" });
+    simulation.reply(simulation.one(), down);
+    const { member, path } = simulation.next();
+    assert.deepEqual([member.index, path], [1, "/v1/locks/a%2Fb%3F?limit=1"]);
+    simulation.pass(10_000);
+    assert.match(simulation.news(1, "ended").problem.detail, /m0:1: no leader/);
+  });
+});

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { connect, mockMember, runProgram } from "./support.mjs";
+
+const scratch = mkdtempSync(join(tmpdir(), "lockd-tls-"));
+after(() => rmSync(scratch, { recursive: true }));
+
+/** Writes the certificates of a cluster, and returns the paths of a client's files and the data of a member's. */
+function setUp(name) {
+  const into = join(scratch, name);
+  execFileSync(process.env.LOCKD || "lockd", ["setup", "127.0.0.1", "--into", into]);
+  const paths = (directory, ca, name) => {
+    const path = (file) => join(into, directory, file);
+    return { ca: path(ca), cert: path(`${name}.pem`), key: path(`${name}.key`) };
+  };
+  return {
+    client: paths("client", "member-ca.pem", "client"),
+    member: contents(paths("member-1", "client-ca.pem", "member")),
+  };
+}
+
+function contents(paths) {
+  return Object.fromEntries(Object.entries(paths).map(([field, path]) => [field, readFileSync(path)]));
+}
+
+const ours = setUp("ours");
+const secureMember = (t) => mockMember(t, "HELD", createServer({ ...ours.member, requestCert: true }));
+
+test("a client certificate comes from files, from data or from the environment", async (t) => {
+  const { urls } = await secureMember(t);
+  for (const tls of [ours.client, contents(ours.client)]) {
+    assert.equal(await connect(t, { urls, tls }).using("a", (lock) => lock.held), true);
+  }
+  const { ca, cert, key } = ours.client;
+  const variables = { LOCKD_URLS: urls, LOCKD_TLS_CA: ca, LOCKD_TLS_CERT: cert, LOCKD_TLS_KEY: key };
+  const program = runProgram(t, `import { lock } from "lockd"; console.log((await lock("a")).held)`, variables);
+  assert.equal(await program.line(), "true");
+});
+
+test("a server of another CA is refused, and replaced files are picked up", async (t) => {
+  const { urls } = await secureMember(t);
+  const tls = setUp("other").client;
+  const client = connect(t, { urls, tls });
+  await assert.rejects(client.lock("a", { ttlMs: 2000 }), { code: "unavailable", message: /certificate/ });
+  for (const field of ["ca", "cert", "key"]) cpSync(ours.client[field], tls[field]);
+  assert.equal(await client.using("a", (lock) => lock.held), true);
+});

@@ -1,0 +1,78 @@
+// Runs clients/vectors.json against the scheduler: exactly with /v1/hold, and as far as it applies with /v2/hold.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { released, Simulation } from "./simulation.mjs";
+
+const vectors = JSON.parse(readFileSync(new URL("../../vectors.json", import.meta.url)));
+
+const v1 = {
+  /** Returns the next call and its item. The servers don't know /v2/hold. */
+  next(simulation) {
+    for (;;) {
+      const call = simulation.next();
+      if (call.path.startsWith("/v1/")) return [call, { ...call, action: call.path === "/v1/unhold" && "RELEASE" }];
+      simulation.reply(call, { status: 404 });
+    }
+  },
+  wrap: (body) => body,
+  checkTiming: (call, { at, timeout }) => assert.deepEqual([call.at, call.timeoutMs], [at, timeout]),
+};
+
+const v2 = {
+  next(simulation) {
+    const call = simulation.next();
+    return [call, call.tickets[0]];
+  },
+  wrap: (body) => (body?.state ? { tickets: [body] } : body),
+  /** A call may be earlier and less patient. The scripts' leases count from their own times, so it is delayed. */
+  checkTiming(call, { at, timeout }) {
+    assert.ok(call.at <= at && call.timeoutMs <= timeout, `at ${call.at}, with a timeout of ${call.timeoutMs}`);
+  },
+};
+
+function run(vector, protocol, sleepless) {
+  const simulation = new Simulation({ sleepless });
+  const id = simulation.acquire("a", { ttlMs: vector.ttl, waitMs: vector.noWait ? 0 : Infinity });
+  for (const { send, meanwhile = [], answer } of vector.holds) {
+    if (protocol === v2) simulation.clock.at = send.at;
+    const [call, { ticket, token }] = protocol.next(simulation);
+    const actual = [call.member.index, ticket, token, simulation.isHeld(id)];
+    assert.deepEqual(actual, [send.member, send.ticket, send.token, send.held]);
+    protocol.checkTiming(call, send);
+    for (const look of meanwhile) {
+      Object.assign(simulation.clock, look);
+      assert.equal(simulation.isHeld(id), look.held, `held at ${look.at}`);
+    }
+    simulation.clock.at = answer.at;
+    simulation.scheduler.reply(call, { status: answer.status, json: protocol.wrap(answer.body) }, simulation.now);
+  }
+  simulation.step();
+  assert.equal(simulation.isHeld(id), vector.outcome === "held");
+  simulation.command("release", id);
+  for (const { member, ticket, status } of vector.unholds) {
+    const [call, item] = protocol.next(simulation);
+    const actual = [call.member.index, item.action, item.ticket, simulation.isHeld(id)];
+    assert.deepEqual(actual, [member, "RELEASE", ticket, false]);
+    simulation.reply(call, { status, json: protocol.wrap(released) });
+  }
+  simulation.pass(1e6);
+  assert.deepEqual(simulation.calls, []);
+
+  const { problem } = simulation.news(id, "ended");
+  assert.equal(problem?.code ?? (simulation.news(id, "lost") ? "lost" : "held"), vector.outcome);
+  assert.equal(simulation.news(id, "granted")?.token ?? "0", vector.token);
+  for (const word of vector.says) assert.ok(problem.detail.includes(word), problem.detail);
+}
+
+/** After a refusal of /v2/hold the client turns to /v1/hold, so those scripts apply only there. */
+function hasRefusal({ holds }) {
+  return holds.some(({ answer }) => [400, 404, 501].includes(answer.status));
+}
+
+for (const vector of vectors) {
+  for (const sleepless of ["uptime", "wall"]) {
+    test(`v1, ${sleepless}: ${vector.name}`, () => run(vector, v1, sleepless));
+    if (!hasRefusal(vector)) test(`v2, ${sleepless}: ${vector.name}`, () => run(vector, v2, sleepless));
+  }
+}
