@@ -5,6 +5,7 @@ import { Now } from "./clock.js";
 import { LockError, messageOf } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { News, Request } from "./messages.js";
+import { onAbort } from "./signals.js";
 import type { Lock, LockOptions } from "./types.js";
 
 /** "expired" means that the lease is over, and the worker has yet to say why. */
@@ -17,7 +18,7 @@ export class Acquisition implements Operation {
   readonly #lease = new Lease();
   readonly #id: number;
   readonly #name: string;
-  readonly #waitSignal: AbortSignal | undefined;
+  readonly #stopWatchingSignal: (() => void) | undefined;
   readonly #onLost: LockOptions["onLost"];
   #state: State = "waiting";
   #loss: LockError | undefined;
@@ -31,11 +32,10 @@ export class Acquisition implements Operation {
     { signal, onLost }: LockOptions,
   ) {
     this.#name = request.name;
-    this.#waitSignal = signal;
-    this.#onLost = onLost && AsyncResource.bind(onLost);
+    this.#onLost = onLost && AsyncResource.bind(onLost); // it runs in the context of its caller, not of the worker
     this.#id = channel.begin(this);
     channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory });
-    signal?.addEventListener("abort", this.#onAbort);
+    if (signal) this.#stopWatchingSignal = onAbort(signal, () => this.#abandon(signal.reason));
   }
 
   get granted(): Promise<Lock> {
@@ -57,8 +57,6 @@ export class Acquisition implements Operation {
     if (this.#state === "waiting") this.#abandon(new LockError("unavailable", `${this.#name}: ${reason}`));
     else if (this.#lose(reason)) this.channel.send({ type: "release", id: this.#id });
   }
-
-  readonly #onAbort = (): void => this.#abandon(this.#waitSignal?.reason);
 
   #abandon(error: unknown): void {
     if (!this.#stopWaiting("abandoned")) return;
@@ -88,7 +86,7 @@ export class Acquisition implements Operation {
   #stopWaiting(next: State): boolean {
     if (this.#state !== "waiting") return false;
     this.#state = next;
-    this.#waitSignal?.removeEventListener("abort", this.#onAbort);
+    this.#stopWatchingSignal?.();
     return true;
   }
 

@@ -1,4 +1,4 @@
-/** Runs a user's callback. If it throws or its promise rejects, `onError` gets the error and nothing else is affected. */
+/** Runs a user's callback. If it throws or rejects, `onError` gets the error, and nothing else is affected. */
 export async function runIsolated(callback: () => unknown, onError: (error: unknown) => void): Promise<void> {
   try {
     await callback();

@@ -1,5 +1,6 @@
 // Arguments, signals, callbacks and connections, with members that the tests control.
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { getEventListeners, once } from "node:events";
 import { test } from "node:test";
 import { Client, holder, LockError, lock, using } from "lockd";
@@ -61,6 +62,26 @@ test("an abort takes effect at once, and leaves the queue and no listener", asyn
   await assert.rejects(client.lock("a", { signal: controller.signal }), (reason) => reason === "enough");
   await client.close();
   assert.deepEqual(member.released, ["1"]);
+});
+
+test("many waits share one listener of their signal", async (t) => {
+  const client = connect(t, { urls: (await mockMember(t, "WAITING")).urls });
+  const controller = new AbortController();
+  const waits = Array.from({ length: 20 }, () => client.lock("a", controller).catch((reason) => reason));
+  assert.equal(getEventListeners(controller.signal, "abort").length, 1);
+  controller.abort("enough");
+  assert.deepEqual(await Promise.all(waits), Array(20).fill("enough"));
+});
+
+test("onLost runs in the asynchronous context of its caller", async (t) => {
+  const member = await mockMember(t);
+  const storage = new AsyncLocalStorage();
+  const seen = [];
+  const onLost = () => seen.push(storage.getStore());
+  const mine = await storage.run("request", () => connect(t, { urls: member.urls }).lock("a", { onLost }));
+  member.state = "LOST";
+  await once(mine.signal, "abort");
+  assert.deepEqual(seen, ["request"]);
 });
 
 test("a wrong argument fails its own call, before anything is sent", async (t) => {

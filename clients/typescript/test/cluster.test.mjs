@@ -92,7 +92,8 @@ test("closing ends waits and frees locks", async (t) => {
 
 test("it works inside a worker thread", async () => {
   const source = `const { parentPort, workerData } = require("node:worker_threads");
-    require(workerData.path).using("nested", workerData, (lock) => lock.held).then((held) => parentPort.postMessage(held))`;
+    require(workerData.path).using("nested", workerData, (lock) => lock.held)
+      .then((held) => parentPort.postMessage(held))`;
   const worker = new Worker(source, { eval: true, workerData: { urls, path: require.resolve("lockd") } });
   assert.deepEqual(await Promise.all([once(worker, "message"), once(worker, "exit")]), [[true], [0]]);
 });

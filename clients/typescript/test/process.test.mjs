@@ -37,7 +37,9 @@ const fakes = `
   for (const clock of [Date, performance]) mock.method(clock, "now", () => fakeTime);
   process.hrtime = Object.assign(() => [fakeTime, 0], { bigint: () => BigInt(fakeTime) });
   globalThis.performance = { now: () => fakeTime };
-  for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"]) globalThis[name] = forbidden;
+  for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"]) {
+    globalThis[name] = forbidden;
+  }
   http.request = forbidden;`;
 const load = `const { lock } = await import("lockd");`;
 

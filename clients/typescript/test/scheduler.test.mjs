@@ -49,6 +49,14 @@ describe("calls", () => {
     assert.ok([...small, ...large].every((id) => simulation.isHeld(id)));
   });
 
+  test("in a flood of requests, tickets are used before more are requested", () => {
+    const simulation = new Simulation();
+    for (const index of range(2000)) simulation.acquire(`n${index}`);
+    const [first] = simulation.take();
+    simulation.answer(first, ...range(256).map((index) => waiting(String(index + 1))));
+    assert.ok(!ticketsOf(simulation.one()).includes("0"));
+  });
+
   test("locks that were granted at different times are renewed together", () => {
     const simulation = new Simulation();
     const ids = range(1000).map((index) => {
@@ -219,7 +227,7 @@ describe("holding", () => {
     const id = simulation.hold("a", { ttlMs: 3_600_000 });
     Object.assign(simulation.clock, { at: 4_000_000, slept: 4_000_000 });
     simulation.pass(5000);
-    assert.match(simulation.news(id, "lost").reason, /ran out/);
+    assert.match(simulation.news(id, "lost").reason, /ran out.*paused/);
   });
 });
 

@@ -38,7 +38,10 @@ export async function mockMember(t, state = "HELD", server = createServer()) {
     if (!member.intercept?.(request, response)) response.end(JSON.stringify({ tickets: tickets.map(decide) }));
   });
   await once(member.listen(0, "127.0.0.1"), "listening");
-  t.after(() => member.close().closeAllConnections());
+  t.after(() => {
+    member.close();
+    member.closeAllConnections();
+  });
   return Object.assign(member, { urls: `127.0.0.1:${member.address().port}` });
 }
 

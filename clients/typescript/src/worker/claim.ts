@@ -103,7 +103,9 @@ export class Claim implements Job {
   /** Ends a claim whose lease has run out. */
   expire(): void {
     if (this.#state !== "holding") return;
-    this.#lose(`the lease ran out before it could be renewed: ${this.#deferral ?? this.#context.members.describe()}`);
+    const { members } = this.#context;
+    const cause = members.haveErrors ? members.describe() : "no call failed, so the process was paused or overloaded";
+    this.#lose(`the lease ran out before it could be renewed: ${this.#deferral ?? cause}`);
   }
 
   checkLease(): void {
@@ -127,6 +129,7 @@ export class Claim implements Job {
 
   failed(failure: Failure): void {
     const retryAt = this.#context.now.steady + RETRY_MS;
+    this.#deferral = undefined;
     if (this.#state === "holding") this.#callAt(retryAt, "renewal");
     else if (failure.kind === "refusal") this.#giveUp({ code: "refused", detail: this.#explainRefusal(failure) });
     else this.#retry(failure, retryAt);

@@ -25,7 +25,7 @@ export class Connections {
     this.#agent = isSecure ? secureAgent(files) : new http.Agent(AGENT_OPTIONS);
   }
 
-  /** Makes the request, and calls `done` exactly once. The timeout covers everything from the lookup to the last byte. */
+  /** Makes the request, and calls `done` exactly once. The timeout runs from the lookup to the last byte. */
   send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
     let current: http.ClientRequest | undefined;
     let isDone = false;

@@ -16,6 +16,7 @@ import {
   type Item,
   MAX_ITEM_BYTES,
   MAX_ITEMS,
+  NONE,
   parseAnswer,
   parseBatch,
   parseFailure,
@@ -73,6 +74,11 @@ interface Flight extends Trip {
 
 export class Dispatcher {
   readonly #queues: Record<Lane, Set<Job>> = { renewal: new Set(), prompt: new Set(), waiting: new Set() };
+  /**
+   * The requests for new tickets. They go into prompt calls after all else, because in a flood of requests the first
+   * tickets would otherwise expire before they are used.
+   */
+  readonly #ticketless = new Set<Job>();
   readonly #flights: Record<Lane, Set<Flight>> = { renewal: new Set(), prompt: new Set(), waiting: new Set() };
   /** The call from which each job expects its answer. */
   readonly #carriers = new Map<Job, Flight>();
@@ -88,9 +94,10 @@ export class Dispatcher {
     return this.context.now.steady >= this.#fallbackUntil;
   }
 
-  /** Tells whether a prompt call is due or in flight. Only those bring new tickets. */
-  get isPrompting(): boolean {
-    return this.#queues.prompt.size > 0 || this.#flights.prompt.size > 0;
+  /** Tells whether a request for a new ticket is due or in flight. */
+  get expectsTickets(): boolean {
+    const inFlight = [...this.#flights.prompt].flatMap(({ items }) => items);
+    return this.#ticketless.size > 0 || inFlight.some(({ ticket }) => ticket === NONE);
   }
 
   isInWaitingCall(job: Job): boolean {
@@ -98,12 +105,14 @@ export class Dispatcher {
   }
 
   submit(job: Job, lane: Lane): void {
-    // `/v1/hold` has no way to ask for a lock without waiting for it.
-    this.#queues[job.mayQueue && !this.batches ? "waiting" : lane].add(job);
+    const mustWait = job.mayQueue && !this.batches; // `/v1/hold` can't join a queue without waiting there
+    if (job.item().ticket === NONE) this.#ticketless.add(job);
+    else this.#queues[mustWait ? "waiting" : lane].add(job);
   }
 
   withdraw(job: Job): void {
     this.#carriers.delete(job);
+    this.#ticketless.delete(job);
     for (const queue of Object.values(this.#queues)) queue.delete(job);
   }
 
@@ -123,7 +132,7 @@ export class Dispatcher {
   /** Saves a call if the lock is taken. The server answers at once if any lock of the call is free. */
   #letPatientJobsWait(): void {
     const { prompt, waiting } = this.#queues;
-    if (this.#flights.waiting.size > 0 || this.#flights.prompt.size > 0 || waiting.size > 0) return;
+    if (this.#flights.waiting.size + this.#flights.prompt.size + this.#ticketless.size + waiting.size > 0) return;
     for (const job of prompt) if (!job.isPatient) return;
     for (const job of prompt) waiting.add(job);
     prompt.clear();
@@ -149,9 +158,14 @@ export class Dispatcher {
 
   #fill(lane: Lane, calls: Call[]): void {
     const limit = (this.batches ? MAX_CALLS : MAX_SINGLE_CALLS)[lane];
-    while (this.#queues[lane].size > 0 && (limit === Infinity || this.#countCalls(lane) < limit)) {
+    while (!this.#due(lane).next().done && (limit === Infinity || this.#countCalls(lane) < limit)) {
       calls.push(this.#launch(lane));
     }
+  }
+
+  *#due(lane: Lane): Generator<Job> {
+    yield* this.#queues[lane];
+    if (lane === "prompt") yield* this.#ticketless;
   }
 
   /** Calls that hang at a member which the client has left don't count. */
@@ -163,7 +177,7 @@ export class Dispatcher {
 
   #launch(lane: Lane): Call {
     const { now, members } = this.context;
-    const { jobs, items, encoded } = pack(this.#queues[lane], this.batches ? MAX_ITEMS : 1);
+    const { jobs, items, encoded } = pack(this.#due(lane), this.batches ? MAX_ITEMS : 1);
     const isBatch = this.batches || jobs[0].needsBatch;
     const waited = lane === "waiting";
     const sent = { steady: now.steady, sleepless: now.sleepless };
@@ -172,7 +186,7 @@ export class Dispatcher {
 
     let timeoutMs = isBatch && !waited ? members.timeoutMs : Infinity;
     for (const job of jobs) {
-      this.#queues[lane].delete(job);
+      if (!this.#queues[lane].delete(job)) this.#ticketless.delete(job);
       this.#carriers.set(job, flight);
       timeoutMs = Math.min(timeoutMs, job.timeoutMs);
     }

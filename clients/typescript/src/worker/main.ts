@@ -1,5 +1,5 @@
-// The worker thread. It makes all calls of all clients, so that renewals go on while the caller's event loop is blocked,
-// and nothing that the program does to its own `fetch`, HTTP agents or timers affects them.
+// The worker thread. It makes all calls of all clients, so that renewals go on while the caller's event loop is
+// blocked, and nothing that the program does to its own `fetch`, HTTP agents or timers affects them.
 
 import { parentPort } from "node:worker_threads";
 import { Now, steady } from "../clock.js";

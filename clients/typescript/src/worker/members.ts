@@ -54,4 +54,8 @@ export class Members {
   describe(): string {
     return this.all.map(({ url, error }) => `${url}: ${error ?? "no answer yet"}`).join("; ");
   }
+
+  get haveErrors(): boolean {
+    return this.all.some(({ error }) => error !== undefined);
+  }
 }

@@ -60,7 +60,7 @@ export class Scheduler {
   /** Tells whether every release is confirmed, or has failed at all members. */
   get isSettled(): boolean {
     const { dispatcher, releases } = this.#services;
-    return releases.areSettled && !dispatcher.isPrompting;
+    return releases.areSettled && !dispatcher.expectsTickets;
   }
 
   command(command: Command, now: Instant): void {

@@ -1,0 +1,30 @@
+// All waits that share a signal share one listener, because Node warns of a leak if a signal has more than ten.
+
+interface Watcher {
+  callbacks: Set<() => void>;
+  listener: () => void;
+}
+
+const watchers = new WeakMap<AbortSignal, Watcher>();
+
+/** Calls `callback` when the signal aborts, until the returned function is called. */
+export function onAbort(signal: AbortSignal, callback: () => void): () => void {
+  const { callbacks, listener } = watchers.get(signal) ?? watch(signal);
+  callbacks.add(callback);
+  return () => {
+    callbacks.delete(callback);
+    if (callbacks.size > 0) return;
+    signal.removeEventListener("abort", listener);
+    watchers.delete(signal);
+  };
+}
+
+function watch(signal: AbortSignal): Watcher {
+  const callbacks = new Set<() => void>();
+  const listener = () => {
+    for (const callback of callbacks) callback();
+  };
+  signal.addEventListener("abort", listener);
+  watchers.set(signal, { callbacks, listener });
+  return { callbacks, listener };
+}
