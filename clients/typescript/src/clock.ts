@@ -15,12 +15,16 @@ export interface Instant {
 /** The resolution of the sleepless clock. */
 export const TICK_MS = 10;
 
-// Frameworks replace the global `performance`, or shadow its method, but leave its prototype alone.
-export const steady: () => number = (Object.getPrototypeOf(performance).now ?? performance.now).bind(performance);
+const isNode = !("deno" in process.versions || "bun" in process.versions);
+
+// Frameworks replace the global `performance` or shadow its method, but leave its prototype alone. In early versions of
+// Node 20 even that calls process.hrtime, which they replace too, so Node uses the uptime of the process.
+export const steady: () => number = isNode
+  ? fromSeconds(process.uptime)
+  : (Object.getPrototypeOf(performance).now ?? performance.now).bind(performance);
 
 // Deno, Bun and other systems count the uptime in whole seconds. A new context has a Date that nobody has replaced.
-const hasFineUptime = platform() === "linux" && !("deno" in process.versions || "bun" in process.versions);
-const sleepless: () => number = hasFineUptime ? fromSeconds(uptime) : runInNewContext("Date.now");
+const sleepless: () => number = isNode && platform() === "linux" ? fromSeconds(uptime) : runInNewContext("Date.now");
 
 function fromSeconds(clock: () => number): () => number {
   return () => clock() * 1000;
