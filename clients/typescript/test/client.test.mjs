@@ -166,10 +166,16 @@ test("a broken response moves the client to the next member", async (t) => {
   }
 });
 
+test("a response that ends with its connection is accepted", async (t) => {
+  const member = await mockMember(t);
+  member.intercept = ({ socket }) => socket.end('HTTP/1.0 200 OK\r\n\r\n{"lock": {"token": "5"}}');
+  for (const name of ["a", "b"]) assert.equal((await holder(name, { urls: member.urls })).token, 5n);
+});
+
 test("an error names each member's failure", async (t) => {
   const [a, b] = [await mockMember(t), await mockMember(t)];
   a.intercept = (_, response) => response.writeHead(503).end('{"message": "no leader"}');
   b.intercept = ({ socket }) => socket.destroy();
-  const message = new RegExp(`${a.urls}: no leader; .*${b.urls}: socket hang up`);
+  const message = new RegExp(`${a.urls}: no leader; .*${b.urls}: the connection was closed`);
   await assert.rejects(lock("a", { urls: [a.urls, b.urls], ttlMs: 2000 }), { code: "unavailable", message });
 });

@@ -1,102 +1,172 @@
-import http from "node:http";
-import https from "node:https";
+// HTTP/1.1 on kept sockets. node:http would take about as much processor time for a call as all the rest of the client.
+
+import net from "node:net";
 import tls from "node:tls";
+import { steady } from "../clock.js";
 import { messageOf } from "../errors.js";
 import type { Settings } from "../messages.js";
 import { loadTls } from "../tls.js";
 import type { HttpRequest, Reply } from "./protocol.js";
+import { parseResponse, type Response } from "./response.js";
 
 const MAX_RESPONSE_BYTES = 1024 * 1024;
-/** Firewalls forget idle connections without telling either end, so those are closed in time. */
-const AGENT_OPTIONS = { keepAlive: true, timeout: 30_000 };
+const MAX_IDLE_CONNECTIONS = 64;
+/** Firewalls forget idle connections without telling either end, so older ones are not used again. */
+const MAX_IDLE_MS = 30_000;
 
-/** The kept HTTP connections to one member. */
+/** The connections to one member. */
 export class Connections {
-  readonly #agent: http.Agent;
-  readonly #request: typeof http.request;
+  readonly #open = new Set<Connection>();
+  /** The one that was used last is at the end. */
+  readonly #idle: { connection: Connection; since: number }[] = [];
   readonly #url: URL;
   readonly #prefix: string;
 
-  constructor(url: string, files: Settings["tls"]) {
+  constructor(
+    url: string,
+    private readonly files: Settings["tls"],
+  ) {
     this.#url = new URL(url);
     this.#prefix = url.slice(this.#url.origin.length);
-    const isSecure = this.#url.protocol === "https:";
-    this.#request = isSecure ? https.request : http.request;
-    this.#agent = isSecure ? secureAgent(files) : new http.Agent(AGENT_OPTIONS);
   }
 
   /** Makes the request, and calls `done` exactly once. The timeout runs from the lookup to the last byte. */
   send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
-    let current: http.ClientRequest | undefined;
-    let isDone = false;
+    const text = this.#encode(request);
+    let connection: Connection | undefined;
+    const timer = setTimeout(() => {
+      connection?.close();
+      done({ status: 0, error: `no answer within ${Math.round(timeoutMs)} ms`, timedOut: true });
+    }, timeoutMs);
     const finish = (reply: Reply) => {
-      if (isDone) return;
-      isDone = true;
       clearTimeout(timer);
-      if (reply.status === 0) current?.destroy();
       done(reply);
     };
-    const fail = (error: unknown) => finish({ status: 0, error: describe(error) });
-    const timer = setTimeout(
-      () => finish({ status: 0, error: `no answer within ${Math.round(timeoutMs)} ms`, timedOut: true }),
-      timeoutMs,
-    );
-    const attempt = () => {
+    const attempt = (kept: Connection | undefined) => {
       try {
-        const outgoing = this.#open(request);
-        current = outgoing;
-        let hasResponse = false;
-        outgoing.on("response", (response) => {
-          hasResponse = true;
-          read(response, finish, fail);
-        });
-        // The server may close a kept connection at any time, which is no fault of the member.
-        outgoing.on("error", (error) => (outgoing.reusedSocket && !hasResponse && !isDone ? attempt() : fail(error)));
-        outgoing.end(request.body);
+        connection = kept ?? this.#connect();
       } catch (error) {
-        fail(error);
+        return finish({ status: 0, error: describe(error) });
       }
+      const used = connection;
+      used.exchange(text, (outcome) => {
+        if ("status" in outcome) {
+          this.#keep(used, outcome);
+          finish({ status: outcome.status, json: parseJson(outcome.body) });
+        } else if (kept && outcome.wasSilent) {
+          attempt(undefined); // a server may close a kept connection at any time, which is no fault of the member
+        } else {
+          finish({ status: 0, error: describe(outcome.error) });
+        }
+      });
     };
-    attempt();
+    attempt(this.#takeIdle());
   }
 
   close(): void {
-    this.#agent.destroy();
+    for (const connection of this.#open) connection.close();
   }
 
-  #open({ path, body }: HttpRequest): http.ClientRequest {
-    const { hostname, port } = this.#url;
-    return this.#request({
-      agent: this.#agent,
-      host: hostname.startsWith("[") ? hostname.slice(1, -1) : hostname,
-      port,
-      method: body ? "POST" : "GET",
-      path: this.#prefix + path,
-      headers: body ? { "Content-Type": "application/json", "Content-Length": Buffer.byteLength(body) } : {},
-    });
+  #encode({ path, body }: HttpRequest): string {
+    const target = `${this.#prefix}${path} HTTP/1.1\r\nHost: ${this.#url.host}\r\n`;
+    if (!body) return `GET ${target}\r\n`;
+    return `POST ${target}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
+  }
+
+  #takeIdle(): Connection | undefined {
+    for (let idle = this.#idle.pop(); idle; idle = this.#idle.pop()) {
+      if (this.#open.has(idle.connection) && steady() - idle.since < MAX_IDLE_MS) return idle.connection;
+      idle.connection.close();
+    }
+    return undefined;
+  }
+
+  #keep(connection: Connection, { isReusable }: Response): void {
+    if (isReusable) this.#idle.push({ connection, since: steady() });
+    else connection.close();
+    if (this.#idle.length > MAX_IDLE_CONNECTIONS) this.#idle.shift()?.connection.close();
+  }
+
+  /** Reads the TLS files each time, so that it picks up renewed certificates. */
+  #connect(): Connection {
+    const isSecure = this.#url.protocol === "https:";
+    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
+    const port = Number(this.#url.port) || (isSecure ? 443 : 80);
+    const socket = isSecure
+      ? tls.connect({ host, port, servername: net.isIP(host) ? undefined : host, ...loadTls(this.files) })
+      : net.connect({ host, port });
+    const connection = new Connection(socket, () => this.#open.delete(connection));
+    this.#open.add(connection);
+    return connection;
   }
 }
 
-/** Returns an agent that reads the files for each new connection, so that it picks up renewed certificates. */
-function secureAgent(files: Settings["tls"]): https.Agent {
-  const agent = new https.Agent(AGENT_OPTIONS);
-  agent.createConnection = (options) => tls.connect({ ...(options as tls.ConnectionOptions), ...loadTls(files) });
-  return agent;
+/** `wasSilent` means that no byte of a response has arrived. */
+type Outcome = Response | { error: unknown; wasSilent: boolean };
+
+/** A socket that carries one request at a time. */
+class Connection {
+  #received: Buffer | undefined;
+  #onOutcome: ((outcome: Outcome) => void) | undefined;
+
+  constructor(
+    private readonly socket: net.Socket,
+    private readonly onClose: () => void,
+  ) {
+    socket.setNoDelay(true);
+    socket.on("data", (chunk: Buffer) => this.#receive(chunk));
+    socket.on("error", (error) => this.#fail(error));
+    socket.on("end", () => this.#ended());
+    socket.on("close", () => this.#ended());
+  }
+
+  exchange(request: string, onOutcome: (outcome: Outcome) => void): void {
+    this.#onOutcome = onOutcome;
+    this.socket.write(request);
+  }
+
+  /** Closes the socket. A request that is in flight gets no outcome. */
+  close(): void {
+    this.#onOutcome = undefined;
+    this.socket.destroy();
+    this.onClose();
+  }
+
+  #receive(chunk: Buffer): void {
+    this.#received = this.#received ? Buffer.concat([this.#received, chunk]) : chunk;
+    if (!this.#onOutcome)
+      this.close(); // nobody has asked, so the next request would get the wrong response
+    else if (this.#received.length > MAX_RESPONSE_BYTES) this.#fail(new Error("the response has more than 1 MiB"));
+    else this.#parse(false);
+  }
+
+  #ended(): void {
+    this.#parse(true);
+    this.#fail(new Error("the connection was closed before the answer"));
+  }
+
+  #parse(isClosed: boolean): void {
+    let response: Response | undefined;
+    try {
+      response = this.#received && parseResponse(this.#received, isClosed);
+    } catch (error) {
+      this.#fail(error);
+    }
+    if (!response) return;
+    const onOutcome = this.#onOutcome;
+    this.#onOutcome = undefined;
+    this.#received = undefined;
+    onOutcome?.(response);
+  }
+
+  #fail(error: unknown): void {
+    const onOutcome = this.#onOutcome;
+    this.close();
+    onOutcome?.({ error, wasSilent: !this.#received });
+  }
 }
 
-function read(response: http.IncomingMessage, finish: (reply: Reply) => void, fail: (error: unknown) => void): void {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  response.on("data", (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes > MAX_RESPONSE_BYTES) fail(new Error("the response has more than 1 MiB"));
-    else chunks.push(chunk);
-  });
-  response.on("error", fail);
-  response.on("end", () => finish({ status: response.statusCode ?? 0, json: parse(Buffer.concat(chunks)) }));
-}
-
-function parse(body: Buffer): unknown {
+function parseJson(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString());
   } catch {
