@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"lockd/internal/product/socket"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -90,7 +91,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		MaxHeaderBytes:    maxHeader,
 		ErrorLog:          slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug), // malformed requests are not worth more
 	}}
-	listener := config.Listener
+	var listener net.Listener = rawListener{config.Listener}
 	if config.TLS != nil {
 		listener = tls.NewListener(listener, config.TLS)
 	}
@@ -99,6 +100,17 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		_ = h.server.Serve(listener) // returns only after Close: it retries a failed accept
 	}()
 	return h
+}
+
+// rawListener accepts connections that are cheaper to read and write: see package socket.
+type rawListener struct{ net.Listener }
+
+func (l rawListener) Accept() (net.Conn, error) {
+	connection, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return socket.Raw(connection), nil
 }
 
 // routes returns the handlers beside the service, and the paths that need no client certificate. These include all

@@ -123,7 +123,7 @@ func reset(connection net.Conn) {
 	if secure, is := connection.(*tls.Conn); is {
 		connection = secure.NetConn()
 	}
-	if tcp, is := connection.(*net.TCPConn); is {
+	if tcp, is := connection.(interface{ SetLinger(int) error }); is {
 		_ = tcp.SetLinger(0) // it fails only if the connection is broken
 	}
 	_ = connection.Close() // it is closed on purpose
