@@ -69,6 +69,13 @@ install_databases() {
   installed initdb mariadbd || skip "the tests that need a server of PostgreSQL or MariaDB (Debian: postgresql, mariadb-server)"
 }
 
+install_ruff() {
+  if ! command -v ruff >/dev/null && installed micromamba; then
+    micromamba create --quiet --yes --prefix "$scratch/ruff" --channel conda-forge ruff=0.16.9 >/dev/null
+    PATH=$PATH:$scratch/ruff/bin
+  fi
+}
+
 install_s3_server() { installed versitygw || go install github.com/versity/versitygw/cmd/versitygw@v1.8.0; }
 
 # check_system GOOS vets the libraries for that system, and builds lockd with all that it imports.

@@ -14,8 +14,9 @@ import (
 
 // The Redis locks that are the peers of lockd's clients.
 const (
-	redisPy     = "redis-py"
-	nodeRedlock = "node-redlock"
+	redisPy      = "redis-py"
+	redisAsyncio = "redis.asyncio"
+	nodeRedlock  = "node-redlock"
 )
 
 // Names of the metrics.
@@ -47,8 +48,9 @@ type lockLibrary struct {
 
 var lockLibraries = []lockLibrary{
 	{"Python", "`with lockd.lock(name, urls=urls)`, a thread per caller", runtimes.python, redisPy, allThreads},
-	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task per caller", runtimes.python, redisPy, allThreads},
+	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task per caller", runtimes.python, redisAsyncio, allThreads},
 	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread per caller", runtimes.python, "", ""},
+	{redisAsyncio, "`async with client.lock(name, timeout=10)` on one client, a task per caller", runtimes.python, "", ""},
 	{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads},
 	{nodeRedlock, "`await redlock.acquire([name], 10000)` and `release()` on one client", runtimes.node, "", ""},
 }
@@ -152,8 +154,9 @@ func callersWorkload() report.Workload {
 		Name: "callers", Case: "callers",
 		About: "The callers share one process, and each acquires and releases its own lock in a closed loop. lockd's " +
 			"clients get the addresses of all three members, and the Go callers share a connection. The peer of " +
-			"Python and asyncio is redis-py, and that of TypeScript is node-redlock; both use one Redis. Each " +
-			"figure of Python or Node is from a new process, which first warms up for as long as it is measured.",
+			"Python is redis-py, that of asyncio is redis-py's module redis.asyncio, and that of TypeScript is " +
+			"node-redlock; all use one Redis. Each figure of Python or Node is from a new process, which first " +
+			"warms up for as long as it is measured.",
 		Metrics: []report.Metric{
 			{Name: workload.PairsPerSecond}, {Name: rateOverPeer}, {Name: workload.ClientCPU, Lower: true},
 		},

@@ -68,7 +68,7 @@ func (r runtimes) python(ctx context.Context, library string) (callers, error) {
 		return callers{}, fmt.Errorf("%s is %w: name another Python in PYTHON", python, errNotInstalled)
 	}
 	version := "this commit"
-	if library == redisPy {
+	if library == redisPy || library == redisAsyncio {
 		if version, err = output(ctx, python, "-c", "import redis; print(redis.__version__)"); err != nil {
 			return callers{}, fmt.Errorf("it is %w for %s: apt-get install -y python3-redis", errNotInstalled, python)
 		}

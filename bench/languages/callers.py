@@ -100,8 +100,8 @@ async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usa
 
 
 def connect(library: str, addresses: str) -> NewLock:
-    if library == "redis-py":
-        redis = importlib.import_module("redis")  # it is optional, and has no type annotations
+    if library.startswith("redis"):
+        redis = importlib.import_module(library.removesuffix("-py"))  # it is optional, and has no type annotations
         return functools.partial(redis.Redis.from_url(f"redis://{addresses}").lock, timeout=10)
     return functools.partial(lockd.lock, urls=addresses.split(","))
 
@@ -110,7 +110,7 @@ def main(library: str, workload: str, count: str, seconds: str, addresses: str) 
     threads_before = count_threads()
     new_lock = connect(library, addresses)
     names = [f"{os.getpid()}-{number}" for number in range(int(count))]
-    if library == "asyncio":
+    if library.endswith("asyncio"):
         usage = asyncio.run({"pairs": async_pairs, "idle": async_idle}[workload](new_lock, names, float(seconds)))
     else:
         usage = {"pairs": pairs, "idle": idle}[workload](new_lock, names, float(seconds))

@@ -38,7 +38,7 @@ peer-cert: $CONFIG_DIR/member.pem
 peer-key: $CONFIG_DIR/member.key
 peer-ca: $CONFIG_DIR/member-ca.pem
 
-# TLS for clients. Without client-ca they need no certificate, which the TypeScript client can't present.
+# TLS for clients. Without client-ca they need no certificate.
 client-cert: $CONFIG_DIR/member.pem
 client-key: $CONFIG_DIR/member.key
 client-ca: $CONFIG_DIR/client-ca.pem

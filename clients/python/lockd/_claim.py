@@ -60,7 +60,8 @@ class Claim(Caller):
         if self._is_ours():
             self.ticket.is_valid(now())  # decides whether the lock has lasted until now
             self.ticket.left = True
-            self._reactor.post(self._cluster, lambda scheduler, time: scheduler.release(self.ticket, listener, time))
+            done = listener and functools.partial(self._reactor.wake_last, listener)
+            self._reactor.post(self._cluster, lambda scheduler, time: scheduler.release(self.ticket, done, time))
         self._block = None
 
     def leave_and_wait(self) -> None:
@@ -94,7 +95,7 @@ class Claim(Caller):
     # For the background thread.
 
     def wake(self) -> None:
-        self._waiter.wake()
+        self._reactor.wake_last(self._waiter.wake)
 
     def is_gone(self) -> bool:
         if block := self._block:

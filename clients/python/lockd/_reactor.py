@@ -43,6 +43,7 @@ class Reactor:
         self._thread = 0
         self._bell: Bell | None = None
         self._asleep = False
+        self._wakes: list[Callable[[], None]] = []
 
     # For other threads.
 
@@ -83,6 +84,15 @@ class Reactor:
 
     # The background thread.
 
+    def wake_last(self, wake: Callable[[], None]) -> None:
+        """Wakes a caller just before this thread sleeps. Any earlier, it would only wait again, for the GIL."""
+        self._wakes.append(wake)
+
+    def _wake_callers(self) -> None:
+        wakes, self._wakes = self._wakes, []
+        for wake in wakes:
+            wake()
+
     def _serve(self) -> None:
         self._thread = thread_id()
         try:
@@ -92,6 +102,7 @@ class Reactor:
             self._abort(error)
         finally:
             self._thread, self._bell = 0, None
+            self._wake_callers()
 
     def _step(self) -> bool:
         inbox = self._worker.inbox
@@ -103,6 +114,7 @@ class Reactor:
         self._bell = self._bell or Bell()
         self._bell.silence()  # only now, so that the calls above have not waited for it
         self._asleep = True  # before the look at the inbox: a command is either seen, or rings
+        self._wake_callers()
         ready = self._network.sleep(self._bell, wake_at if inbox.empty() else 0)
         self._asleep = False
         self._network.run(ready)
