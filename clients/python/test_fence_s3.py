@@ -333,6 +333,12 @@ class Writes(OnFakeStore):
         self.fail_next("PUT", self.lost_answer(then=self.later_write))
         self.assertRaises(fence.UnknownOutcome, found.write, b"new")
 
+    def test_a_write_after_an_unknown_outcome_is_unknown_too(self):
+        found = self.held()
+        self.fail_next("PUT", self.lost_answer(then=self.later_write))
+        self.assertRaises(fence.UnknownOutcome, found.write, b"new")
+        self.assertRaisesRegex(fence.UnknownOutcome, "read the object again", found.write, b"new")
+
     def test_refusal_of_a_retry_does_not_decide_the_first_attempt(self):
         found = self.held()
         self.fail_next("PUT", self.delayed(), self.overtaken(self.later_write))

@@ -27,6 +27,14 @@ def test_a_block_holds_the_lock(client, name):
         lock.acquire()
 
 
+def test_a_block_takes_over_an_acquired_lock_once(client, name):
+    with client.lock(name).acquire() as lock:
+        with pytest.raises(RuntimeError, match="anew"), lock:
+            pass
+        assert lock.held
+    assert client.holder(name) is None
+
+
 @pytest.mark.parametrize("odd", ["..", "a/../b", "/a//", "a%2Fb ?#", "a/acquire", '"\\ä😀'])
 def test_a_name_may_be_any_text(client, odd):
     with client.lock(odd) as lock:

@@ -202,6 +202,18 @@ def test_callers_of_one_name_take_turns_in_order(bench):
             bench.answer(call)
 
 
+def test_limited_waits_have_places_of_their_own_up_to_a_bound(bench):
+    bench.enqueue()
+    tickets = [bench.acquire(wait=5) for _ in range(100)]
+    opening = bench.call()
+    assert len(items(opening)) == 64
+    bench.answer(opening)
+    bench.answer(bench.call(), "HELD")
+    assert [ticket.accepted for ticket in tickets] == [True] * 64 + [False] * 36
+    bench.acquire(wait=5)
+    assert len(items(bench.call())) == 1
+
+
 def test_trying_once_skips_the_turn(bench):
     bench.enqueue()
     ticket = bench.acquire(wait=0)
@@ -220,6 +232,8 @@ def test_the_turn_passes_when_the_first_gives_up(bench):
 
 def test_a_wait_that_ends_in_the_process_says_why(bench):
     _, call = bench.enqueue()
+    for _ in range(64):
+        bench.acquire(wait=60)
     busy, unavailable = bench.acquire(wait=1), bench.acquire(wait=3)
     bench.now = 1
     bench.respond(call, 503)
@@ -346,6 +360,25 @@ def test_old_servers_get_a_call_for_each_ticket_for_a_minute(bench, status):
     assert bench.call().path == "/v2/hold"
 
 
+def test_waiters_at_old_servers_do_not_keep_another_lock_from_being_asked_for(bench):
+    for number in range(300):
+        bench.acquire(str(number))
+    for call in bench.calls():
+        bench.respond(call, 404)
+    while opening := [call for call in bench.calls() if json.loads(call.body)["ticket"] == "0"]:
+        for call in opening:
+            bench.respond(call, 200, {"state": "WAITING", "ticket": "7"})
+    assert len(bench.flying) == 300
+
+
+def test_calls_that_time_out_together_double_the_timeout_once(bench):
+    for name in "abcd":
+        bench.scheduler.query(Query(name, lambda _: None), bench.now)
+    for call in bench.calls():
+        bench.time_out(call)
+    assert {round(call.deadline - call.sent) for call in bench.next_calls()} == {2}
+
+
 def test_a_minimum_time_never_falls_back(bench):
     for _ in "before the fallback", "during it":
         ticket = bench.acquire(at_least=5)
@@ -466,4 +499,5 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
     while bench.flying or bench.next_calls():
         respond_at_random(bench, bench.flying[0], rng)
     assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
-    assert bench.scheduler.is_idle() and not bench.scheduler._turns._queues and not bench.scheduler._spares._count
+    assert bench.scheduler.is_idle() and not bench.scheduler._spares._count
+    assert not bench.scheduler._turns._queues and not bench.scheduler._turns._own_places

@@ -26,7 +26,8 @@ class Lane(enum.IntEnum):
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
 BATCH_SLOTS = {Lane.RENEW: 4, Lane.END: 2, Lane.ASK: 2, Lane.OPEN: 2, Lane.WAIT: 256}
-SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: 256, Lane.OPEN: 16, Lane.WAIT: 256}
+# A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking.
+SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: math.inf, Lane.OPEN: 16, Lane.WAIT: math.inf}
 
 
 class HoldCall(Call):

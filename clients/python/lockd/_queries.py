@@ -70,7 +70,7 @@ class Queries:
             query = self._ready.popleft()
             # Dots are escaped too, because proxies remove the path segments "." and "..".
             path = "/v1/locks/" + urllib.parse.quote(query.name, safe="").replace(".", "%2E")
-            calls.append(Call(self._members.current, path, "", now, self._members.timeout))
+            calls.append(Call(self._members.current, path, "", now, min(self._members.timeout, PATIENCE)))
             self._in_flight[calls[-1]] = query
         return calls
 
@@ -83,7 +83,7 @@ class Queries:
                 query.finish(failure.as_error(call.member, "queries"))
                 return
             if now >= call.deadline:
-                self._members.note_timeout()
+                self._members.note_timeout(call.member)
             self._members.blame(call.member, str(failure), now)
             self._paused_until = now + RETRY_PAUSE
             self._ready.append(query)

@@ -143,6 +143,16 @@ describe("waiting", () => {
     }
   });
 
+  test("callers with a limited wait have places of their own, up to a bound", () => {
+    const simulation = new Simulation();
+    queue(simulation, "a", "7");
+    for (const _ of range(100)) simulation.acquire("a", { waitMs: 500 });
+    assert.equal(simulation.one().tickets.length, 64);
+    simulation.pass(500);
+    simulation.acquire("a", { waitMs: 500 });
+    assert.equal(simulation.one().tickets.length, 1);
+  });
+
   test("a caller that would not wait skips the turn", () => {
     const simulation = new Simulation();
     queue(simulation, "a", "7");
@@ -156,6 +166,7 @@ describe("waiting", () => {
     const silent = new Simulation();
     silent.acquire("a");
     for (const [code, simulation] of Object.entries({ busy, unavailable: silent })) {
+      for (const _ of range(64)) simulation.acquire("a", { waitMs: 60_000 });
       const id = simulation.acquire("a", { waitMs: 300 });
       simulation.pass(300);
       assert.equal(simulation.news(id, "ended").problem.code, code);

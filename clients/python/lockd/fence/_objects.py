@@ -114,6 +114,7 @@ class S3Object:
         self._bucket = bucket
         self._key = key
         self._version = version
+        self._undecided = False
 
     @property
     def document(self) -> bytes | None:
@@ -123,7 +124,8 @@ class S3Object:
     def write(self, document: bytes) -> None:
         """Replaces the document, if nobody has changed the object since it was read or written through this one.
 
-        After Stale, Conflict or StoreError the document was not written. After UnknownOutcome it may have been.
+        After Stale, Conflict or StoreError the document was not written. After UnknownOutcome it may have been, and
+        each further write raises UnknownOutcome, too: read the object again to find out.
         """
         self._replace(_as_bytes(document))
 
@@ -132,6 +134,15 @@ class S3Object:
         self._replace(None)
 
     def _replace(self, document: bytes | None) -> None:
+        if self._undecided:  # a Conflict with that write would say that nothing was written
+            raise UnknownOutcome(f"an earlier write of {self._key!r} may have taken effect: read the object again")
+        try:
+            self._send(document)
+        except UnknownOutcome:
+            self._undecided = True
+            raise
+
+    def _send(self, document: bytes | None) -> None:
         # Every attempt has the same bytes and the same condition, so at most one of them takes effect.
         content = Content(self._version.content.mark, document)
         write = _Write(self._bucket, self._key)

@@ -20,6 +20,8 @@ const IDLE_MS = 30_000;
  * often, or the holder of a lock with a long TTL would hear of its loss only at the next renewal.
  */
 const SUSPEND_CHECK_MS = 5000;
+/** How many callers with a limited wait ask the servers for one name at a time. Further ones take turns. */
+const MAX_OWN_PLACES = 64;
 
 /** What the scheduler wants done. */
 export interface Step {
@@ -39,6 +41,7 @@ export class Scheduler {
   readonly #queries: Queries;
   readonly #claims = new Map<number, Claim>();
   readonly #lines = new Map<string, Line<Claim>>();
+  readonly #ownLines = new Map<string, Set<Line<Claim>>>();
   readonly #idleTimer = new Timer(() => this.#reportIdle());
   readonly #suspendTimer = new Timer(() => this.#checkLeases());
   #reports: Report[] = [];
@@ -80,7 +83,8 @@ export class Scheduler {
   /** Ends all waits and releases the spares, because the process exits. Locks that are held run out by their TTL. */
   exit(now: Instant): void {
     this.#context.now = now;
-    for (const line of this.#lines.values()) for (const claim of line.waiters) claim.cancel();
+    const lines = [...this.#lines.values(), ...[...this.#ownLines.values()].flatMap((own) => [...own])];
+    for (const line of lines) for (const claim of line.waiters) claim.cancel();
     this.#services.spares.clear();
   }
 
@@ -96,14 +100,28 @@ export class Scheduler {
   }
 
   #acquire(id: number, request: Request, lease: Lease): void {
-    // A caller that would not wait does not wait for its turn either.
-    const line = request.waitMs === 0 ? new Line<Claim>(new Outage(this.#context.members)) : this.#lineOf(request.name);
+    const line = this.#lineFor(request);
     const claim = new Claim(this.#services, id, request, lease, line);
     this.#claims.set(id, claim);
     line.join(claim);
   }
 
-  #lineOf(name: string): Line<Claim> {
+  /**
+   * A caller with a limited wait has a line, and so a place at the servers, of its own. If it got its turn with most of
+   * its wait spent, it would give up at the end of their queue, as would each one after it.
+   */
+  #lineFor({ name, waitMs }: Request): Line<Claim> {
+    if (waitMs === 0) return new Line(new Outage(this.#context.members));
+    const own = this.#ownLines.get(name) ?? new Set();
+    if (waitMs === Infinity || own.size >= MAX_OWN_PLACES) return this.#sharedLine(name);
+    const line = new Line<Claim>(new Outage(this.#context.members), () => {
+      if (own.delete(line) && own.size === 0) this.#ownLines.delete(name);
+    });
+    this.#ownLines.set(name, own.add(line));
+    return line;
+  }
+
+  #sharedLine(name: string): Line<Claim> {
     let line = this.#lines.get(name);
     if (!line) {
       line = new Line(new Outage(this.#context.members), () => this.#lines.delete(name));
