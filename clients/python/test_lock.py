@@ -27,6 +27,11 @@ def test_a_block_holds_the_lock(client, name):
         lock.acquire()
 
 
+def test_a_longer_name_is_another_lock(client, name):
+    with client.lock(name + "/part"):
+        assert client.holder(name) is None
+
+
 def test_a_block_takes_over_an_acquired_lock_once(client, name):
     with client.lock(name).acquire() as lock:
         with pytest.raises(RuntimeError, match="anew"), lock:

@@ -449,7 +449,7 @@ def test_a_drain_is_limited(bench):
 def test_a_query_tries_all_members_and_then_fails(bench):
     query = Query("a", lambda: None)
     bench.scheduler.query(query, bench.now)
-    fail_until(bench, lambda: query.outcome, 200, {"lock": None})
+    fail_until(bench, lambda: query.outcome, 200, {"locks": None})
     assert isinstance(query.outcome, lockd.Unavailable) and 5 <= bench.now < 5.2 and bench.scheduler.is_idle()
 
 

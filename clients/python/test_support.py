@@ -162,7 +162,7 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
         self.server.events.put("disconnected")
 
     def do_GET(self):
-        response, self.close_connection = self.server.frame(b'{"lock": {"token": "0", "owner": "", "value": ""}}')
+        response, self.close_connection = self.server.frame(b'{"locks": []}')
         self.wfile.write(response)
 
     def do_POST(self):

@@ -18,7 +18,7 @@ Steps = Generator[int, None, T]
 
 READ, WRITE = 1, 4  # POLLIN and POLLOUT
 MAX_HEAD = 64 * 1024
-MAX_RESPONSE = 16 * 1024 * 1024  # the description of a lock lists its waiters
+MAX_RESPONSE = 16 * 1024 * 1024
 
 _NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)  # a program may have restored that signal's default action
 _STATUS = re.compile(rb"HTTP/1\.([01]) ([1-9]\d\d)\b")
@@ -60,7 +60,9 @@ class Connection:
                 raise ValueError(f"the response is not HTTP: {head[:40]!r}")
             persistent, status = line[1] == b"1", int(line[2])
         headers = dict(_FRAMING.findall(head.lower()))
-        if b"chunked" in headers.get(b"transfer-encoding", b""):
+        if status in (204, 304):
+            body = b""
+        elif b"chunked" in headers.get(b"transfer-encoding", b""):
             body = yield from self._read_chunks()
         elif b"content-length" in headers:
             body = yield from self._read(int(headers[b"content-length"]))

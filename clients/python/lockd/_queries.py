@@ -68,16 +68,16 @@ class Queries:
         calls = []
         while self._ready and now >= self.wake_at():
             query = self._ready.popleft()
-            # Dots are escaped too, because proxies remove the path segments "." and "..".
-            path = "/v1/locks/" + urllib.parse.quote(query.name, safe="").replace(".", "%2E")
-            calls.append(Call(self._members.current, path, "", now, min(self._members.timeout, PATIENCE)))
+            # Proxies rewrite paths such as "a//b" and "a/../b", so the name is sent as the prefix of a listing.
+            path = "/v1/locks?limit=1&prefix=" + urllib.parse.quote(query.name, safe="")
+            calls.append(Call(self._members.current, path, "", now, self._members.timeout))
             self._in_flight[calls[-1]] = query
         return calls
 
     def complete(self, call: Call, response: Response, now: float) -> None:
         query = self._in_flight.pop(call)
         try:
-            query.finish(_decode_holder(response))
+            query.finish(_decode_holder(response, query.name))
         except Failure as failure:
             if failure.is_final:
                 query.finish(failure.as_error(call.member, "queries"))
@@ -102,10 +102,12 @@ class Queries:
                 self._ready.append(query)
 
 
-def _decode_holder(response: Response) -> Holder | None:
+def _decode_holder(response: Response, name: str) -> Holder | None:
     body = decode_object(response)
     try:
-        lock = body["lock"]
+        lock = next(iter(body["locks"]), None)
+        if lock is None or lock["name"] != name:
+            return None
         token, owner, value = int(lock["token"]), str(lock["owner"]), str(lock["value"])
         return Holder(token, owner, value, int(lock["waiters"]), bool(lock.get("kept"))) if token else None
     except (LookupError, TypeError, ValueError, OverflowError):

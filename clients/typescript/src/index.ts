@@ -1,6 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-export { Client } from "./client.js";
-export { holder, lock, using } from "./defaults.js";
-export { LockError } from "./errors.js";
+import { Client } from "./client.js";
+import { holder, lock, using } from "./defaults.js";
+import { LockError } from "./errors.js";
+
 export type { ClientOptions, Holder, Lock, LockOptions, Options } from "./types.js";
+export { Client, holder, LockError, lock, using };
+export default { Client, holder, LockError, lock, using };

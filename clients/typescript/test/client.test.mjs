@@ -127,8 +127,10 @@ test("the module's functions follow LOCKD_URLS, and keep a connection", async (t
   t.after(() => delete process.env.LOCKD_URLS);
   for (const member of [await mockMember(t, "BUSY"), await mockMember(t, "BUSY")]) {
     process.env.LOCKD_URLS = ` ${member.urls}/prefix/ ,\r\n`;
-    member.intercept = (request, response) => response.end(`{"lock":{"token":"1","value":"${request.url}"}}`);
-    for (const name of ["a", "b"]) assert.equal((await holder(name)).value, `/prefix/v1/locks/${name}?limit=1`);
+    member.intercept = (request, response) =>
+      response.end(`{"locks":[{"name":"ab","token":"1","value":"${request.url}"}]}`);
+    assert.equal((await holder("ab")).value, "/prefix/v1/locks?limit=1&prefix=ab");
+    assert.equal(await holder("a"), undefined);
     assert.equal(member.accepted, 1);
   }
 });
@@ -168,8 +170,36 @@ test("a broken response moves the client to the next member", async (t) => {
 
 test("a response that ends with its connection is accepted", async (t) => {
   const member = await mockMember(t);
-  member.intercept = ({ socket }) => socket.end('HTTP/1.0 200 OK\r\n\r\n{"lock": {"token": "5"}}');
-  for (const name of ["a", "b"]) assert.equal((await holder(name, { urls: member.urls })).token, 5n);
+  member.intercept = ({ socket }) => socket.end('HTTP/1.0 200 OK\r\n\r\n{"locks": [{"name": "a", "token": "5"}]}');
+  for (const name of ["a", "a"]) assert.equal((await holder(name, { urls: member.urls })).token, 5n);
+});
+
+test("after a timeout no kept connection is used again", async (t) => {
+  const member = await mockMember(t);
+  const client = connect(t, { urls: member.urls });
+  const known = new Set();
+  const held = [];
+  member.intercept = ({ socket }, response) => {
+    known.add(socket);
+    if (held.push(response) === 4) for (const each of held) each.end('{"locks": []}');
+    return true;
+  };
+  await Promise.all(["a", "b", "c", "d"].map((name) => client.holder(name)));
+  let unanswered = 0;
+  member.intercept = ({ socket }, response) => (known.has(socket) ? ++unanswered : response.end('{"locks": []}'));
+  await client.holder("a");
+  assert.equal(unanswered, 1);
+});
+
+test("an error has the text of a proxy's page", async (t) => {
+  const member = await mockMember(t);
+  member.intercept = (_, response) => response.writeHead(400).end("<html>\n<h1>No certificate was sent</h1></html>");
+  await assert.rejects(lock("a", { urls: member.urls }), { message: /HTTP 400: No certificate was sent/ });
+});
+
+test("the default export has all that the module has", async () => {
+  const { default: whole, ...named } = await import("lockd");
+  assert.deepEqual(whole, named);
 });
 
 test("an error names each member's failure", async (t) => {

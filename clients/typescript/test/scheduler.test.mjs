@@ -145,7 +145,9 @@ describe("waiting", () => {
 
   test("callers with a limited wait have places of their own, up to a bound", () => {
     const simulation = new Simulation();
-    queue(simulation, "a", "7");
+    simulation.acquire("a");
+    simulation.answer(simulation.one(), waiting("7"));
+    simulation.one();
     for (const _ of range(100)) simulation.acquire("a", { waitMs: 500 });
     assert.equal(simulation.one().tickets.length, 64);
     simulation.pass(500);
@@ -162,7 +164,9 @@ describe("waiting", () => {
 
   test("a wait that ends before its turn tells a busy lock from silent members", () => {
     const busy = new Simulation();
-    queue(busy, "a", "7");
+    busy.acquire("a");
+    busy.answer(busy.one(), waiting("7"));
+    busy.one();
     const silent = new Simulation();
     silent.acquire("a");
     for (const [code, simulation] of Object.entries({ busy, unavailable: silent })) {
@@ -395,7 +399,7 @@ describe("queries", () => {
     simulation.command("query", 1, { name: "a/b?" });
     simulation.reply(simulation.one(), down);
     const { member, path } = simulation.next();
-    assert.deepEqual([member.index, path], [1, "/v1/locks/a%2Fb%3F?limit=1"]);
+    assert.deepEqual([member.index, path], [1, "/v1/locks?limit=1&prefix=a%2Fb%3F"]);
     simulation.pass(10_000);
     assert.match(simulation.news(1, "ended").problem.detail, /m0:1: no leader/);
   });

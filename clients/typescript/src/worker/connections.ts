@@ -36,6 +36,8 @@ export class Connections {
     let connection: Connection | undefined;
     const timer = setTimeout(() => {
       connection?.close();
+      // If a firewall or a balancer has forgotten this connection, each kept one would cost another timeout.
+      for (const idle of this.#idle.splice(0)) idle.connection.close();
       done({ status: 0, error: `no answer within ${Math.round(timeoutMs)} ms`, timedOut: true });
     }, timeoutMs);
     const finish = (reply: Reply) => {
@@ -52,7 +54,7 @@ export class Connections {
       used.exchange(text, (outcome) => {
         if ("status" in outcome) {
           this.#keep(used, outcome);
-          finish({ status: outcome.status, json: parseJson(outcome.body) });
+          finish(toReply(outcome));
         } else if (kept && outcome.wasSilent) {
           attempt(undefined); // a server may close a kept connection at any time, which is no fault of the member
         } else {
@@ -166,11 +168,17 @@ class Connection {
   }
 }
 
-function parseJson(body: Buffer): unknown {
+function toReply({ status, body }: Response): Reply {
   try {
-    return JSON.parse(body.toString());
+    return { status, json: JSON.parse(body.toString()) };
   } catch {
-    return undefined; // the status says all that there is to know
+    // A proxy's page may name the cause, such as a missing client certificate.
+    const text = body
+      .toString("utf8", 0, 1024)
+      .replace(/(<[^<>]*>|\s)+/g, " ")
+      .trim()
+      .slice(0, 120);
+    return { status, json: status !== 200 && text ? { message: `HTTP ${status}: ${text}` } : undefined };
   }
 }
 

@@ -64,8 +64,9 @@ export function singleRequest({ action, ttlMs = 0, ...fields }: Item): HttpReque
   return { path: "/v1/hold", body: JSON.stringify({ ...fields, ttl: ttlMs / 1000 }) };
 }
 
+/** Proxies rewrite paths such as "a//b" and "a/../b", so the name is sent as the prefix of a listing. */
 export function holderRequest(name: string): HttpRequest {
-  return { path: `/v1/locks/${encodeURIComponent(name)}?limit=1` };
+  return { path: `/v1/locks?limit=1&prefix=${encodeURIComponent(name)}` };
 }
 
 /** Returns an answer for each item, or undefined if the response is not what `/v2/hold` would say to them. */
@@ -92,9 +93,12 @@ function fits({ state, ticket, token }: Answer, item: Item): boolean {
   return state === "LOST" || state === "BUSY" || (state === "WAITING" && ticket === item.ticket);
 }
 
-/** Returns undefined if the response does not describe a lock, and no `holder` if the lock is free. */
-export function parseHolder(json: unknown): { holder?: Holder } | undefined {
-  const { token, owner, value, waiters, kept } = fieldsOf(fieldsOf(json).lock);
+/** Returns undefined if the response is no listing, and no `holder` if the lock is free. */
+export function parseHolder(json: unknown, wanted: string): { holder?: Holder } | undefined {
+  const { locks } = fieldsOf(json);
+  if (!Array.isArray(locks)) return undefined;
+  const { name, token, owner, value, waiters, kept } = fieldsOf(locks[0]);
+  if (name !== wanted) return {};
   if (!isNumeral(token)) return undefined;
   if (token === NONE && kept !== true) return {};
   const length = typeof waiters === "number" ? waiters : 0;

@@ -62,7 +62,7 @@ export class Queries {
   #land(query: Query, member: Member, reply: Reply): void {
     const { agenda, members, now } = this.context;
     this.#inFlight--;
-    const answer = reply.status === 200 ? parseHolder(reply.json) : undefined;
+    const answer = reply.status === 200 ? parseHolder(reply.json, query.name) : undefined;
     const failure = parseFailure(reply);
     if (answer) {
       member.error = undefined;
