@@ -5,6 +5,7 @@ import collections
 import hashlib
 import http.server
 import os
+import socket
 import threading
 import unittest
 import uuid
@@ -253,11 +254,19 @@ class Reads(OnFakeStore):
             (error(403, "AccessDenied"), "s3://documents/doc.*AccessDenied"),
             (Answer(200, {"etag": 'W/"1"'}), "weak ETag"),
             (Answer(200), "weak ETag or none"),
-            (Answer(200, {"etag": '"1"', "content-length": 99}, b"fence 1 M D present\n"), "GET"),
         ):
             self.fail_next("GET", answer)
             self.assertRaisesRegex(fence.StoreError, says, self.guard.read, "doc", 34)
         self.assertEqual(self.puts(), [])
+
+    def test_truncated_body_is_read_again_and_is_no_document(self):
+        self.held()
+        truncated = Answer(200, {"etag": '"1"', "content-length": 99}, b"fence 1 M D present\n")
+        self.fail_next("GET", *[truncated] * 10)
+        self.assertRaisesRegex(fence.StoreError, "GET", self.guard.read, "doc", 34)
+        self.assertEqual([request.method for request in self.store.requests], ["GET"] * 10)
+        self.fail_next("GET", *[truncated] * 9)
+        self.assertEqual(self.guard.read("doc", 34).document, b"old")
 
     def test_bad_arguments_send_nothing(self):
         for token, expected in BAD_TOKENS:
@@ -265,6 +274,8 @@ class Reads(OnFakeStore):
             self.assertRaisesRegex(expected, "token", self.guard.create, "doc", token, b"")
         self.assertRaisesRegex(TypeError, "key", self.guard.read, b"doc", 34)
         self.assertRaisesRegex(ValueError, "key", self.guard.peek, "")
+        self.assertRaisesRegex(ValueError, "key.*UTF-8", self.guard.create, "\udc80", 34, b"")
+        self.assertRaisesRegex(ValueError, "prefix.*UTF-8", fence.S3Guard, self.client, "documents", prefix="\udc80")
         self.assertRaisesRegex(TypeError, "bytes, not str", self.guard.create, "doc", 34, "text")
         self.assertRaisesRegex(TypeError, "function", self.guard.update, "doc", 34, b"new")
         self.assertRaisesRegex(TypeError, "bucket", fence.S3Guard, self.client, None)
@@ -447,6 +458,28 @@ class Creation(OnFakeStore):
         self.fail_next("PUT", error(403), *[self.delayed()] * 10)
         self.assertRaises(fence.StoreError, self.guard.create, "doc", 34, b"new")
         self.assertRaises(fence.UnknownOutcome, self.guard.create, "doc", 34, b"new")
+
+    def test_error_before_the_request_is_sent_is_reported_at_once(self):
+        self.held()
+        for event in ("before-parameter-build.s3.PutObject", "before-sign.s3.PutObject"):
+            failing = mock.Mock(side_effect=library("botocore.exceptions").NoCredentialsError)
+            self.client.meta.events.register(event, lambda failing=failing, **_: failing())
+            self.assertRaisesRegex(fence.StoreError, "credentials", self.guard.create, "new", 34, b"new")
+            failing.assert_called_once()
+            failing.side_effect = lambda: None
+
+    def test_error_after_the_answer_does_not_hide_the_write(self):
+        self.held()
+        self.client.meta.events.register("after-call.s3.PutObject", lambda **_: 1 / 0)
+        self.guard.create("new", 34, b"new")
+        self.assertEqual(self.other.peek("new"), b"new")
+
+    def test_failure_to_connect_is_retried_and_is_no_unknown_outcome(self):
+        self.held()
+        for failure in (ConnectionRefusedError, socket.timeout):
+            with mock.patch("urllib3.util.connection.create_connection", side_effect=failure) as connecting:
+                self.assertRaisesRegex(fence.StoreError, "onnect", self.guard.create, "new", 34, b"new")
+            self.assertGreaterEqual(connecting.call_count, 10)
 
 
 class Throttling(OnFakeStore):

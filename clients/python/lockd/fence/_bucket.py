@@ -49,12 +49,15 @@ class Bucket:
         """Returns the body and the ETag of an object, or None for both if it is missing."""
         try:
             response = self._client.get_object(**self._address(key))
-            with contextlib.closing(response["Body"]) as stream:
-                body = stream.read()
         except Exception as error:
             if status_and_code(response_of(error)) == (404, "NoSuchKey"):
                 return None, None
             raise self._failed_read("GET", key, error) from error
+        try:
+            with contextlib.closing(response["Body"]) as stream:
+                body = stream.read()
+        except Exception as error:  # the client's retries end with the headers of the answer
+            raise Failure(self._describe("GET", key, error), Kind.DISCONNECTED) from error
         return body, self._etag("GET", key, response, Kind.REJECTED)
 
     def put(self, key: str, body: bytes, etag: str | None) -> str:
@@ -64,15 +67,16 @@ class Bucket:
         else:
             headers = {**self._metadata(key), "if-match": etag if self._unquoted_etags else f'"{etag}"'}
         digest = base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()
+        put = _hooks.Put(headers)
         try:
             response = self._client.put_object(
-                **self._address(key), Body=body, ContentMD5=digest, **{_hooks.PARAMETER: headers}
+                **self._address(key), Body=body, ContentMD5=digest, **{_hooks.PARAMETER: put}
             )
         except _hooks.ErrorAnswer as answer:
             cause = self._client.exceptions.ClientError(answer.response, "PutObject")
             raise Failure(self._describe("PUT", key, cause), kind_of_put(answer.response), answer.response) from cause
         except Exception as error:
-            raise Failure(self._describe("PUT", key, error), Kind.UNANSWERED) from error
+            raise Failure(self._describe("PUT", key, error), _kind_without_answer(put)) from error
         return self._etag("PUT", key, response, Kind.UNANSWERED)
 
     def _metadata(self, key: str) -> dict[str, str]:
@@ -106,6 +110,12 @@ class Bucket:
 
     def _describe(self, verb: str, key: str, reason: object) -> str:
         return f"{verb} s3://{self._name}/{self._prefix}{key}: {reason}"
+
+
+def _kind_without_answer(put: _hooks.Put) -> Kind:
+    if not put.signed:
+        return Kind.REJECTED
+    return Kind.DISCONNECTED if put.connect_failed else Kind.UNANSWERED
 
 
 def _is_kept(name: str, value: str) -> bool:

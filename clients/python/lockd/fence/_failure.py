@@ -16,6 +16,7 @@ _IMPOSSIBLE_KEY_CODES = ("ObjectParentIsFile", "ExistingObjectIsDirectory")
 class Kind(enum.Enum):
     REFUSED = enum.auto()  # the condition does not hold; the write never takes effect
     REJECTED = enum.auto()  # the write never takes effect, for another reason
+    DISCONNECTED = enum.auto()  # the connection has failed before a write or during a read; another attempt may succeed
     UNANSWERED = enum.auto()  # the write may have taken effect, or may do so later
 
 

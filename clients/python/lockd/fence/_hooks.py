@@ -8,9 +8,22 @@ A client without the handlers refuses that parameter, so it never sends the PUT 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
-PARAMETER = "LockdFenceHeaders"
+PARAMETER = "LockdFencePut"
+
+# botocore raises these only while it connects. Its errors of TLS and of proxies may also come after the request.
+_CONNECT_ERRORS = ("EndpointConnectionError", "ConnectTimeoutError")
+
+
+@dataclass
+class Put:
+    """The value of PARAMETER: the headers to add, and what the handlers have seen of the request."""
+
+    headers: Mapping[str, str]
+    signed: bool = False  # an error before that has kept the request from being sent
+    connect_failed: bool = False
 
 
 class ErrorAnswer(Exception):
@@ -29,6 +42,8 @@ def register(client: Any) -> None:
         ("needs-retry", _prevent_retry),
     ):
         client.meta.events.register_first(f"{event}.s3.PutObject", handler, unique_id=f"lockd-fence-{event}")
+    # The signer handles this event for the whole service, so a handler for PutObject alone would run before it.
+    client.meta.events.register_last("request-created.s3", _note_signature, unique_id="lockd-fence-request-created")
 
 
 def _take_parameter(params: dict[str, Any], context: dict[str, Any], **_: object) -> None:
@@ -40,9 +55,14 @@ def _add_headers(params: dict[str, Any], context: dict[str, Any], **_: object) -
     if PARAMETER not in context:
         return
     given = {name.lower() for name in params["headers"]}  # by the user's own handlers
-    params["headers"].update({name: value for name, value in context[PARAMETER].items() if name not in given})
+    params["headers"].update({name: value for name, value in context[PARAMETER].headers.items() if name not in given})
     # Not every server knows botocore's default checksum, or the chunked body that carries it. All know Content-MD5.
     context.get("checksum", {}).pop("request_algorithm", None)
+
+
+def _note_signature(request: Any, **_: object) -> None:
+    if PARAMETER in request.context:
+        request.context[PARAMETER].signed = True
 
 
 def _prevent_retry(
@@ -52,6 +72,7 @@ def _prevent_retry(
     if PARAMETER not in request_dict["context"]:
         return
     if caught_exception is not None:
+        request_dict["context"][PARAMETER].connect_failed = type(caught_exception).__name__ in _CONNECT_ERRORS
         raise caught_exception
     http, parsed = response
     if http.status_code >= 300:

@@ -31,8 +31,7 @@ class S3Guard:
 
     def __init__(self, client: Any, bucket: str, *, prefix: str = "", unquoted_etags: bool = False) -> None:
         _check_name("bucket", bucket)
-        if not isinstance(prefix, str):
-            raise TypeError(f"a prefix is a str, not {type(prefix).__name__}")
+        _check_text("prefix", prefix)
         self._bucket = Bucket(client, bucket, prefix, unquoted_etags)
         self._probed = False
 
@@ -221,10 +220,18 @@ def _check_head(key: str, content: Content) -> None:
 
 
 def _check_name(what: str, name: object) -> None:
-    if not isinstance(name, str):
-        raise TypeError(f"a {what} is a str, not {type(name).__name__}")
+    _check_text(what, name)
     if not name:
         raise ValueError(f"the {what} is empty")
+
+
+def _check_text(what: str, text: object) -> None:
+    if not isinstance(text, str):
+        raise TypeError(f"a {what} is a str, not {type(text).__name__}")
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        raise ValueError(f"the {what} {text!r} has a surrogate, which UTF-8 can't encode") from None
 
 
 def _as_bytes(document: object) -> bytes:
