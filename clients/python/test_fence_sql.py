@@ -137,6 +137,11 @@ class AnyDatabase:
         self.assertRaisesRegex(LookupError, "2 rows", guard.run, "old", 34, self.fail)
         self.assertEqual(self.query("SELECT fence FROM document"), [0, 0])
 
+    def test_null_mark_is_an_error(self):
+        self.query("ALTER TABLE document ADD nullable BIGINT")
+        guard = fence.SQLGuard(self.connection, marks=DOCUMENTS._replace(mark="nullable"))
+        self.assertRaisesRegex(ValueError, "document.nullable of 'a' is NULL", guard.run, "a", 34, self.fail)
+
     def test_replaced_row_keeps_its_mark(self):
         def replace(cursor):
             cursor.execute("DELETE FROM document WHERE id = 'a'")
@@ -308,6 +313,21 @@ class Psycopg(AnyPostgreSQL, unittest.TestCase):
     def serializable(self):
         return self.driver.IsolationLevel.SERIALIZABLE
 
+    def test_transaction_has_the_connections_modes(self):
+        def modes(cursor):
+            names = ("isolation", "read_only", "deferrable")
+            return [cursor.execute(f"SHOW transaction_{name}").fetchone()[0] for name in names]
+
+        self.connection.execute("SET default_transaction_read_only = on")
+        self.connection.commit()
+        self.connection.isolation_level = self.serializable()
+        self.connection.read_only, self.connection.deferrable = False, True
+        self.assertEqual(self.guard.run("a", 34, modes), ["serializable", "off", "on"])
+
+    def test_read_only_connection_writes_nothing(self):
+        self.connection.read_only = True
+        self.assertRaises(self.driver.errors.ReadOnlySqlTransaction, self.guard.run, "a", 34, self.fail)
+
 
 class Psycopg2(AnyPostgreSQL, unittest.TestCase):
     library = "psycopg2"
@@ -329,6 +349,30 @@ class AnyMariaDB(AnyServer):
 
     def dictionaries(self):
         return self.open(self.autocommit, cursorclass=library(self.library + ".cursors").SSDictCursor)
+
+    def test_engine_without_transactions_is_refused(self):
+        for engine in ("MyISAM", "Aria", "MEMORY"):
+            self.query(f"ALTER TABLE fence ENGINE={engine}")
+            for guard in (self.guard, fence.SQLGuard(self.dictionaries())):
+                self.assertRaisesRegex(RuntimeError, f"fence has the engine {engine},", guard.run, "a", 34, self.fail)
+        self.query("ALTER TABLE fence ENGINE=InnoDB")
+        self.assertEqual(self.guard.run("a", 34, read), "old")
+
+    def test_engine_is_found_under_any_spelling_of_the_table(self):
+        self.query("CREATE OR REPLACE TABLE `a.b ``c` ENGINE=MyISAM SELECT * FROM document")
+        self.addCleanup(self.query, "DROP TABLE `a.b ``c`")
+        self.query("ALTER TABLE document ENGINE=MyISAM")
+        self.guard.run("a", 34, lambda cursor: cursor.execute("SET sql_mode = 'ANSI'"))
+        self.guard.run("a", 34, lambda cursor: cursor.execute("USE mysql"))
+        for table in ("test.document", '"test" . "document"', "`test`.`a.b ``c`"):
+            guard = fence.SQLGuard(self.connection, marks=DOCUMENTS._replace(table=table))
+            self.assertRaisesRegex(RuntimeError, "MyISAM", guard.run, "a", 34, self.fail)
+
+    def test_engine_is_checked_once(self):
+        with mock.patch("lockd.fence._drivers._MySQL.engine_without_transactions", return_value=None) as check:
+            self.guard.run("a", 34, read)
+            self.guard.run("b", 34, read)
+        check.assert_called_once()
 
     def test_implicit_commit_is_reported(self):
         with self.assertRaisesRegex(RuntimeError, "ended the guard's transaction"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import contextlib
 import inspect
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -35,6 +36,10 @@ class Driver(abc.ABC):
         """Whether this error of a COMMIT proves that nothing was committed."""
         return self.is_contention(error)
 
+    def engine_without_transactions(self, table: str) -> str | None:
+        """Returns the storage engine of a table, whose name is as in a statement, if that engine locks no rows."""
+        return None
+
     def begin(self) -> None:
         self.execute("BEGIN")
 
@@ -58,11 +63,11 @@ class Driver(abc.ABC):
         with self._executed(statement, arguments) as cursor:
             return int(cursor.rowcount)
 
-    def numbers(self, query: str, *arguments: object) -> list[int]:
+    def values(self, query: str, *arguments: object) -> list[Any]:
         """Returns the result of a query for one column."""
         with self._executed(query, arguments) as cursor:
             rows = [list(row.values()) if isinstance(row, Mapping) else row for row in cursor.fetchall()]
-        return [int(row[0]) for row in rows]
+        return [row[0] for row in rows]
 
     def escape(self, name: str) -> str:
         """Returns a name as it must be written in a statement with arguments."""
@@ -97,7 +102,7 @@ class _Psycopg2(Driver):
 
     def begin(self) -> None:
         if self.connection.autocommit:  # otherwise the driver begins it
-            self.execute("BEGIN" + self._isolation())
+            self.execute(" ".join(["BEGIN", *self._modes()]))
 
     def is_contention(self, error: Exception) -> bool:
         return self._state(error) in ("40001", "40P01")  # serialization failure, deadlock
@@ -109,8 +114,8 @@ class _Psycopg2(Driver):
         state = self._state(error)
         return state not in ("", "40003") and not state.startswith(self._INCONCLUSIVE)  # 40003: completion unknown
 
-    def _isolation(self) -> str:
-        return ""  # under autocommit psycopg2 makes the connection's level the default of the session
+    def _modes(self) -> list[str]:
+        return []  # under autocommit psycopg2 makes the connection's modes the defaults of the session
 
     def _state(self, error: Exception) -> str:
         return (error.diag.sqlstate or "") if self._raised(error) and hasattr(error, "diag") else ""
@@ -122,9 +127,15 @@ class _Psycopg3(_Psycopg2):
         if any(base.__name__ == "RawCursor" for base in getattr(connection.cursor_factory, "__mro__", ())):
             self.placeholder = "$1"
 
-    def _isolation(self) -> str:
-        level = self.connection.isolation_level
-        return "" if level is None else f" ISOLATION LEVEL {level.name.replace('_', ' ')}"
+    def _modes(self) -> list[str]:
+        connection, modes = self.connection, []
+        if connection.isolation_level is not None:
+            modes.append("ISOLATION LEVEL " + connection.isolation_level.name.replace("_", " "))
+        if connection.read_only is not None:
+            modes.append("READ ONLY" if connection.read_only else "READ WRITE")
+        if connection.deferrable is not None:
+            modes.append("DEFERRABLE" if connection.deferrable else "NOT DEFERRABLE")
+        return modes
 
     def _cursor(self) -> Any:
         return self.connection.cursor(row_factory=lambda _: tuple)
@@ -137,6 +148,12 @@ class _MySQL(Driver):
     _DEADLOCK = 1213  # SQLSTATE 40001, which not every driver reports
     _NO_SAVEPOINT = 1305
     _IN_TRANSACTION = 1568
+
+    _IDENTIFIER = re.compile(r'(?:`[^`]*`)+|(?:"[^"]*")+|[^.\s]+')
+    _ENGINE_WITHOUT_TRANSACTIONS = (
+        "SELECT engine FROM information_schema.tables JOIN information_schema.engines USING (engine) "
+        "WHERE table_schema = COALESCE(%s, DATABASE()) AND table_name = %s AND transactions <> 'YES'"
+    )
 
     def in_transaction(self) -> bool:
         # Not every driver knows it, and MySQL has no variable for it. This statement fails in a transaction.
@@ -153,6 +170,12 @@ class _MySQL(Driver):
 
     def is_lost_savepoint(self, error: Exception) -> bool:
         return self._number(error) == self._NO_SAVEPOINT
+
+    def engine_without_transactions(self, table: str) -> str | None:
+        *_, schema, name = None, *map(_unquote, self._IDENTIFIER.findall(table))
+        for engine in self.values(self._ENGINE_WITHOUT_TRANSACTIONS, schema, name):
+            return engine if isinstance(engine, str) else str(engine, "ascii")  # some connections return bytes
+        return None
 
     def _ignored_end(self) -> bool:
         return False
@@ -223,6 +246,11 @@ def closing(cursor: Any) -> Iterator[Any]:
             cursor.close()
         raise
     cursor.close()
+
+
+def _unquote(identifier: str) -> str:
+    quote = identifier[0]
+    return identifier[1:-1].replace(2 * quote, quote) if quote in '`"' else identifier
 
 
 def _packages(value: object) -> list[str]:

@@ -40,8 +40,8 @@ class _NoRow(LookupError):
 class SQLGuard:
     """Runs transactions on a DB-API connection, and refuses those of earlier holders.
 
-    The marks are in the table `fence`, unless `marks` names a column. A guard has no state of its own, so one can be
-    made for each connection from a pool. Nothing else may use the connection while run is running.
+    The marks are in the table `fence`, unless `marks` names a column. A guard is cheap, so one can be made for each
+    connection from a pool. Nothing else may use the connection while run is running.
     """
 
     def __init__(self, connection: Any, *, marks: Column | None = None) -> None:
@@ -49,7 +49,9 @@ class SQLGuard:
             raise TypeError(f"marks is a Column with three names, not {marks!r}")
         self._driver = driver_for(connection)
         self._own_table = marks is None
-        self._marks = Column(*map(self._driver.escape, marks or ("fence", "name", "token")))
+        self._names = marks or Column("fence", "name", "token")
+        self._marks = Column(*map(self._driver.escape, self._names))
+        self._engine_checked = False
 
     def run(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         """Raises the mark of `resource` to `token`, calls `work` with a cursor, commits, and returns work's result.
@@ -115,6 +117,7 @@ class SQLGuard:
     def _attempt(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         with self._begun():
             self._raise_mark(resource, token)
+            self._check_engine()  # only now is the table known to exist
             result = self._work(work)
             if not self._own_table:
                 self._keep_mark(resource, token)
@@ -133,13 +136,28 @@ class SQLGuard:
         if mark > token:
             raise Stale(resource, token, mark)
 
+    def _check_engine(self) -> None:
+        if self._engine_checked:
+            return
+        table = self._names.table
+        if engine := self._driver.engine_without_transactions(table):
+            raise RuntimeError(
+                f"the table {table} has the engine {engine}, which has no transactions and can't keep a mark locked: "
+                f"run ALTER TABLE {table} ENGINE=InnoDB"
+            )
+        self._engine_checked = True
+
     def _read_mark(self, resource: object) -> int | None:
         table, key, column = self._marks
         query = f"SELECT {column} FROM {table} WHERE {key} = {self._driver.placeholder}{self._driver.for_update}"
-        marks = self._driver.numbers(query, resource)
+        marks = self._driver.values(query, resource)
         if len(marks) > 1:
             raise LookupError(f"{len(marks)} rows of {table} have the {key} {resource!r}: which one is the resource?")
-        return marks[0] if marks else None
+        if not marks:
+            return None
+        if marks[0] is None:
+            raise ValueError(f"the mark {table}.{column} of {resource!r} is NULL: declare it BIGINT NOT NULL DEFAULT 0")
+        return int(marks[0])
 
     def _work(self, work: Callable[[Any], _T]) -> _T:
         # If the work swallows an error, PostgreSQL turns the COMMIT into a rollback, and no driver says so. After a
