@@ -96,3 +96,18 @@ func TestACommitThatAConstraintRefusesHasAKnownOutcome(t *testing.T) {
 		require.NoError(t, execute(t, guard, 34, "DROP TABLE note"))
 	})
 }
+
+func TestNoMarkIsCreatedInAnEngineWithoutTransactions(t *testing.T) {
+	each(t, func(t *testing.T, d database) {
+		if d.dialect != sqlfence.MySQL {
+			t.Skip("all tables have transactions")
+		}
+		guard := sqlfence.Guard{DB: d.open(t, ""), Dialect: d.dialect}
+		d.fill(t, guard.DB)
+		for _, engine := range []string{"MyISAM", "Aria", "MEMORY"} {
+			_, err := guard.DB.Exec("ALTER TABLE fence ENGINE=" + engine)
+			require.NoError(t, err)
+			require.ErrorContains(t, execute(t, guard, 35), "has the engine "+engine)
+		}
+	})
+}

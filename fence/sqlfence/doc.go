@@ -12,10 +12,13 @@
 // By default the marks are stored in a table, which has to be created once:
 //
 //	CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL);    -- PostgreSQL, SQLite
-//	CREATE TABLE fence (name VARBINARY(255) PRIMARY KEY, token BIGINT NOT NULL);  -- MySQL, MariaDB
+//	CREATE TABLE fence (name VARBINARY(255) PRIMARY KEY, token BIGINT NOT NULL) ENGINE=InnoDB;  -- MySQL, MariaDB
 //
 // The column is binary in MySQL and MariaDB because their text comparisons are case-insensitive. The guard inserts the
 // row of a resource when it is first used.
+//
+// In MySQL and MariaDB, marks and data need an engine with transactions: MyISAM, Aria and MEMORY lock no row. The guard
+// checks the engine only of the table fence, before it inserts a row there.
 //
 // If a resource is one row of a table, its mark can be in a column of that row: see [Column]. The row must exist before
 // it is first used.

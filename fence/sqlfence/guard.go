@@ -173,8 +173,28 @@ func (t transaction) createMark(ctx context.Context) error {
 	if t.create == "" {
 		return fmt.Errorf("sqlfence: no row of %s has the key %v: %w", t.Marks.Table, t.resource, sql.ErrNoRows)
 	}
+	if err := t.checkEngine(ctx); err != nil {
+		return err
+	}
 	if _, err := t.DB.ExecContext(ctx, t.create, t.resource); err != nil {
 		return err
 	}
 	return errRepeat
+}
+
+// checkEngine refuses a table of marks that can't keep a row locked. A Guard has no state in which to remember the
+// answer, so it asks only for a new mark.
+func (t transaction) checkEngine(ctx context.Context) error {
+	if t.Dialect != MySQL {
+		return nil
+	}
+	var engine string
+	switch err := t.DB.QueryRowContext(ctx, engineWithoutTransactions).Scan(&engine); {
+	case errors.Is(err, sql.ErrNoRows):
+		return nil
+	case err != nil:
+		return err
+	}
+	return fmt.Errorf("sqlfence: the table fence has the engine %s, which has no transactions and can't keep a mark "+
+		"locked: run ALTER TABLE fence ENGINE=InnoDB", engine)
 }

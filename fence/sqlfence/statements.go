@@ -17,6 +17,11 @@ const (
 // ownTable has a mark for each resource that was ever used. The documentation of the package has its definition.
 var ownTable = Column{Table: "fence", Key: "name", Mark: "token"}
 
+// engineWithoutTransactions returns the storage engine of ownTable in MySQL, if that engine locks no rows.
+const engineWithoutTransactions = `SELECT engine
+	FROM information_schema.tables JOIN information_schema.engines USING (engine)
+	WHERE table_schema = DATABASE() AND table_name = 'fence' AND transactions <> 'YES'`
+
 // statements are those of one guard. A question mark stands for an argument, in all dialects but that of PostgreSQL.
 type statements struct {
 	raise  string // arguments: token, resource, token
