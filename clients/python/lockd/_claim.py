@@ -55,19 +55,19 @@ class Claim(Caller):
         logger.debug("acquired the lock %r with token %d", self.ticket.request.name, self.ticket.token)
         return self.ticket.token
 
-    def leave(self, listener: Callable[[], None] | None = None) -> None:
+    def leave(self, waiter: Waiter | None = None) -> None:
         """Starts the end of the ticket. It does not block, and is safe to repeat and to interrupt."""
         if self._is_ours():
             self.ticket.is_valid(now())  # decides whether the lock has lasted until now
             self.ticket.left = True
-            done = listener and functools.partial(self._reactor.wake_last, listener)
+            done = functools.partial(self._reactor.wake_last, waiter) if waiter else None
             self._reactor.post(self._cluster, lambda scheduler, time: scheduler.release(self.ticket, done, time))
         self._block = None
 
     def leave_and_wait(self) -> None:
         if self._is_ours() and self._reactor.can_answer():
             waiter = blocking_waiter()
-            self.leave(waiter.wake)
+            self.leave(waiter)
             waiter.wait()
         else:
             self.leave()
@@ -78,7 +78,7 @@ class Claim(Caller):
         except RuntimeError:  # the garbage collector is closing the coroutine
             self.leave()
             return
-        self.leave(waiter.wake)
+        self.leave(waiter)
         if self._is_ours():
             await waiter.wait_for_cleanup()
 
@@ -95,7 +95,7 @@ class Claim(Caller):
     # For the background thread.
 
     def wake(self) -> None:
-        self._reactor.wake_last(self._waiter.wake)
+        self._reactor.wake_last(self._waiter)
 
     def is_gone(self) -> bool:
         if block := self._block:

@@ -21,6 +21,7 @@ from ._protocol import Call, Response
 from ._scheduler import MAX_DRAIN_TIME, Scheduler
 from ._settings import TLS, Settings, TLSFiles, parse_addresses
 from ._system import Worker, new_lock, now, thread_id
+from ._waiters import Waiter, wake_all
 
 
 class Cluster:
@@ -42,8 +43,8 @@ class Reactor:
         self._busy: dict[Cluster, Scheduler] = {}
         self._thread = 0
         self._bell: Bell | None = None
-        self._asleep = False
-        self._wakes: list[Callable[[], None]] = []
+        self._unrung: list[Bell] = []  # a new list for each sleep, which a caller empties after it has rung
+        self._wakes: list[Waiter] = []
 
     # For other threads.
 
@@ -79,19 +80,21 @@ class Reactor:
         if sys.is_finalizing():
             return
         self._worker.post(command)
-        if self._asleep and (bell := self._bell):
+        unrung = self._unrung
+        for bell in unrung:
             bell.ring()
+            unrung.clear()
 
     # The background thread.
 
-    def wake_last(self, wake: Callable[[], None]) -> None:
+    def wake_last(self, waiter: Waiter) -> None:
         """Wakes a caller just before this thread sleeps. Any earlier, it would only wait again, for the GIL."""
-        self._wakes.append(wake)
+        self._wakes.append(waiter)
 
     def _wake_callers(self) -> None:
-        wakes, self._wakes = self._wakes, []
-        for wake in wakes:
-            wake()
+        if self._wakes:
+            waiters, self._wakes = self._wakes, []
+            wake_all(waiters)
 
     def _serve(self) -> None:
         self._thread = thread_id()
@@ -101,7 +104,7 @@ class Reactor:
         except BaseException as error:  # noqa: BLE001 - callers must not be left waiting, whatever the cause
             self._abort(error)
         finally:
-            self._thread, self._bell = 0, None
+            self._thread, self._bell, self._unrung = 0, None, []
             self._wake_callers()
 
     def _step(self) -> bool:
@@ -113,10 +116,10 @@ class Reactor:
             return False
         self._bell = self._bell or Bell()
         self._bell.silence()  # only now, so that the calls above have not waited for it
-        self._asleep = True  # before the look at the inbox: a command is either seen, or rings
+        self._unrung = [self._bell]  # before the look at the inbox: a command is either seen, or rings
         self._wake_callers()
         ready = self._network.sleep(self._bell, wake_at if inbox.empty() else 0)
-        self._asleep = False
+        self._unrung = []
         self._network.run(ready)
         return True
 

@@ -81,6 +81,7 @@ class AsyncioWaiter(Waiter):
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = weakref.ref(loop)
+        self.loop_key = id(self._loop)  # all plain weak references to a loop are one object
         self._woken: asyncio.Future[None] | None = loop.create_future()
 
     async def wait(self) -> None:
@@ -93,8 +94,17 @@ class AsyncioWaiter(Waiter):
     wait_for_cleanup = wait
 
     def wake(self) -> None:
+        self.wake_together([self])
+
+    def wake_together(self, waiters: list[AsyncioWaiter]) -> None:
+        """Wakes tasks of this waiter's event loop with one system call."""
+
+        def set_all() -> None:
+            for waiter in waiters:
+                waiter._set()
+
         with contextlib.suppress(RuntimeError):
-            self.dispatch(self._set)
+            self.dispatch(set_all)
 
     def dispatch(self, function: Callable[[], None]) -> None:
         if not (loop := self._loop()):
@@ -129,6 +139,17 @@ class TrioWaiter(Waiter):
 
     def dispatch(self, function: Callable[[], None]) -> None:
         self._token.run_sync_soon(function)
+
+
+def wake_all(waiters: list[Waiter]) -> None:
+    by_loop: dict[int, list[AsyncioWaiter]] = {}
+    for waiter in waiters:
+        if isinstance(waiter, AsyncioWaiter):
+            by_loop.setdefault(waiter.loop_key, []).append(waiter)
+        else:
+            waiter.wake()
+    for together in by_loop.values():
+        together[0].wake_together(together)
 
 
 def blocking_waiter() -> ThreadWaiter | GeventWaiter:
