@@ -66,7 +66,7 @@ type contender struct {
 func languages(ctx context.Context, arguments []string) error {
 	choices := choices{
 		subjects: []string{goClient}, workloads: []string{"callers", "idle-locks"},
-		duration: 2 * time.Second, locks: 2000, targets: true,
+		duration: 3 * time.Second, locks: 2000, targets: true,
 	}
 	for _, l := range lockLibraries {
 		choices.subjects = append(choices.subjects, l.name)
