@@ -226,8 +226,9 @@ func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
 	w := report.Workload{
 		Name: "idle-locks", Case: "client",
 		About: fmt.Sprintf("One process acquires %d locks one after the other, with the default TTL of %v, and then "+
-			"only holds them for %v. The figures are its processor time meanwhile, its threads at the end, and how "+
-			"many of them it did not have before it used the client. There is one round.",
+			"only holds them: for %v as a warm-up, and for as long again. The figures are its processor time in that "+
+			"second part, its threads at the end, and how many of them it did not have before it used the client. "+
+			"There is one round.",
 			b.locks, service.TTL, duration),
 		Metrics: []report.Metric{
 			{Name: shareOfCore, Lower: true}, {Name: allThreads, Lower: true}, {Name: addedThreads, Lower: true},

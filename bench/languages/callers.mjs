@@ -39,6 +39,7 @@ async function pairs(acquire, names, ms) {
 async function idle(acquire, names, ms) {
   const locks = [];
   for (const name of names) locks.push(await acquire(name));
+  await sleep(ms); // the warm-up, in which Node compiles the renewals and collects the garbage of the acquisitions
   const readMeter = startMeter();
   await sleep(ms);
   const usage = { ...readMeter(), threads: countThreads(), held: locks.filter((lock) => lock.held).length };

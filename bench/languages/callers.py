@@ -84,6 +84,7 @@ async def async_pairs(new_lock: NewLock, names: list[str], seconds: float) -> Us
 def idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
     with contextlib.ExitStack() as stack:
         locks = [stack.enter_context(new_lock(name)) for name in names]
+        time.sleep(seconds)  # the warm-up
         meter = Meter()
         time.sleep(seconds)
         usage = meter.read(threads=count_threads(), held=sum(lock.held for lock in locks))
@@ -93,6 +94,7 @@ def idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
 async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
     async with contextlib.AsyncExitStack() as stack:
         locks = [await stack.enter_async_context(new_lock(name)) for name in names]
+        await asyncio.sleep(seconds)  # the warm-up
         meter = Meter()
         await asyncio.sleep(seconds)
         usage = meter.read(threads=count_threads(), held=sum(lock.held for lock in locks))
