@@ -19,7 +19,7 @@ def test_an_exception_at_any_instruction_leaves_no_lock_behind(client, name, kin
             def trace(frame, event, _):
                 if not frame.f_globals["__name__"].startswith(("lockd", "__main__")):
                     return None
-                if frame.f_code.co_name == "_set":  # asyncio swallows what a callback raises
+                if frame.f_code.co_name in ("set_all", "_set"):  # asyncio swallows what a callback raises
                     return None
                 frame.f_trace_opcodes = True
                 if event == "opcode" and next(steps) == step:

@@ -100,8 +100,12 @@ class AsyncioWaiter(Waiter):
         """Wakes tasks of this waiter's event loop with one system call."""
 
         def set_all() -> None:
-            for waiter in waiters:
-                waiter._set()
+            try:
+                for waiter in waiters:
+                    waiter._set()
+            except BaseException:  # from a signal handler; the other tasks must not wait for ever
+                self.wake_together(waiters)
+                raise
 
         with contextlib.suppress(RuntimeError):
             self.dispatch(set_all)
