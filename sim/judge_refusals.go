@@ -178,7 +178,8 @@ func (j *judge) checkCallLimits(m *member) {
 		case server.Show, server.List, server.Sessions:
 			pages++
 		case lockfsm.Acquire:
-			if c.idleAt != 0 && !c.erratic { // the copies of a request do not count
+			// The copies of a request do not count, nor does one that waits for its version to come into force.
+			if c.idleAt != 0 && !c.erratic && m.server.Machine().Version() >= c.traits.Since {
 				waits++
 			}
 		}
