@@ -42,9 +42,11 @@ func (s *Server) obstacle(command lockfsm.Command) limitRefusal {
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
 // the last eighth of the calls in flight, or the second half of the entries that may be uncommitted.
 func (s *Server) crowdsOut(command lockfsm.Command) bool {
-	return addsToState(command) &&
-		(8*s.inFlight() >= 7*s.config.MaxCalls || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
+	return addsToState(command) && (s.onlyReserveIsLeft() || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
 }
+
+// onlyReserveIsLeft tells whether the calls in flight have reached the last eighth of MaxCalls.
+func (s *Server) onlyReserveIsLeft() bool { return 8*s.inFlight() >= 7*s.config.MaxCalls }
 
 // isNew tells whether a command is an Acquire that may add a lock or a waiter, whatever it acknowledges.
 func (s *Server) isNew(command lockfsm.Command) bool {

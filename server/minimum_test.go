@@ -218,3 +218,25 @@ func TestAHeldCallGoesOnWhenItsVersionIsInForce(t *testing.T) {
 	require.Equal(t, lockfsm.OK, c.answers[held].(lockfsm.Result).Status)
 	require.Equal(t, lockfsm.Newest-1, leader.server.machine.Version())
 }
+
+func TestCallsThatWaitForAVersionLeaveRoomForRenewals(t *testing.T) {
+	c := newCluster(t, 3, withOldProgram(1, 2, 3))
+	session := c.open(time.Hour)
+	for _, m := range c.members {
+		require.NoError(t, c.install(m, lockfsm.Newest))
+	}
+	c.members[0].cut = true
+	c.until(func() bool { return c.leader() != nil && c.leader().server.versionUpgrade.appliedAll })
+	leader := c.leader()
+	leader.server.config.MaxCalls = 16
+	var last CallID
+	for range 16 {
+		last = c.send(leader, Hold{Name: "a"})
+	}
+	renewal := c.send(leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}})
+	c.settle()
+	require.Len(t, leader.server.versionUpgrade.held, 14)
+	require.Equal(t, Overloaded, c.answers[last].(Refusal).Reason)
+	c.until(func() bool { return c.answers[renewal] != nil })
+	require.Equal(t, lockfsm.OK, c.answers[renewal].(lockfsm.Result).Status)
+}

@@ -60,17 +60,20 @@ func (s *Server) proposeUpgrade() {
 // version has added would change its meaning.
 //
 // While a later version may be in force or about to come, the command is held. A refusal could contradict an earlier
-// leader, which has executed the same command.
+// leader, which has executed the same command. Held commands leave room for the renewals and releases of sessions,
+// which need no version.
 func (s *Server) handleUnsupported(call Call) {
-	if s.awaitsVersion() {
-		u := &s.versionUpgrade
+	switch u := &s.versionUpgrade; {
+	case !s.awaitsVersion():
+		s.reply(call.ID, lockfsm.Result{Status: lockfsm.Unsupported})
+	case s.onlyReserveIsLeft():
+		s.refuse(call.ID, Overloaded, crowded)
+	default:
 		u.weight += call.weight()
 		if u.held = append(u.held, call); len(u.held) == 1 {
 			u.heldIn = s.machine.Version()
 		}
-		return
 	}
-	s.reply(call.ID, lockfsm.Result{Status: lockfsm.Unsupported})
 }
 
 // awaitsVersion tells whether this leader may soon know of a later version in force. There is none after the latest

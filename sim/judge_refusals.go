@@ -89,7 +89,11 @@ func (j *judge) isAtLimit(m *member, c *call) bool {
 			calls = k.calls / 2
 		}
 	}
-	held := j.stateAt(min(m.serving.unsettled-1, c.committed)).time < j.world.formerLease
+	oldest := j.stateAt(min(m.serving.unsettled-1, c.committed)) // that the member may have decided by
+	if oldest.version < c.traits.Since {
+		calls = min(calls, k.calls*7/8)
+	}
+	held := oldest.time < j.world.formerLease
 	return m.serving.load > calls || m.unsettledBytes() >= bytes || grows && (held || j.mayLackMemory(m))
 }
 
@@ -170,8 +174,12 @@ func (j *judge) checkCallLimits(m *member) {
 	if len(m.calls) <= most/8 {
 		return
 	}
-	var all, waits, pages int
+	var all, waits, pages, early int
 	for _, c := range m.calls {
+		supported := m.server.Machine().Version() >= c.traits.Since
+		if !supported && m.serving.leader == m.id {
+			early++
+		}
 		switch c.request.(type) {
 		case server.Transfer, server.ChangeMembers:
 			continue
@@ -179,7 +187,7 @@ func (j *judge) checkCallLimits(m *member) {
 			pages++
 		case lockfsm.Acquire:
 			// The copies of a request do not count, nor does one that waits for its version to come into force.
-			if c.idleAt != 0 && !c.erratic && m.server.Machine().Version() >= c.traits.Since {
+			if c.idleAt != 0 && !c.erratic && supported {
 				waits++
 			}
 		}
@@ -188,6 +196,9 @@ func (j *judge) checkCallLimits(m *member) {
 	// Waits that an earlier leader has accepted are resumed whatever their number is.
 	if all > most || pages > (most+7)/8 || waits > (3*most+3)/4+j.world.knobs.scripts {
 		j.fail(Bounded, "server %d has %d calls in flight, %d of them listings and %d waits, and may have %d in all", m.id, all, pages, waits, most)
+	}
+	if early > (7*most+7)/8 {
+		j.fail(Bounded, "server %d holds %d of at most %d calls for a later version, which leaves too few for renewals", m.id, early, most)
 	}
 }
 
