@@ -28,7 +28,7 @@ func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws
 	config := &j.world.config
 	for i := range times {
 		failed, err := catchAssertion(oracle, func() error { return run(draw.New(config.Seed, what+" in "+config.Profile, i)) })
-		if err != nil && config.hears(oracle) {
+		if err != nil && (failed == Assertion || config.hears(oracle)) { // as an assertion in the cluster does
 			fail(failed, "in a drill of %s, %v", what, err)
 		}
 	}

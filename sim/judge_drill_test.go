@@ -22,3 +22,14 @@ func TestEachFailureOfADrillSaysThatItIsOne(t *testing.T) {
 		}))
 	require.PanicsWithValue(t, "a bug of the drill", drill(func(draw.Draws) error { panic("a bug of the drill") }))
 }
+
+func TestAnAssertionInADrillCountsUnderAnyOracle(t *testing.T) {
+	j := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 3, Duration: second, Judge: Bounded}).judge
+	require.NotPanics(t, func() { j.drill("a part", Protocol, 1, func(draw.Draws) error { return errors.New("it differs") }) })
+	require.Panics(t, func() {
+		j.drill("a part", Protocol, 1, func(draw.Draws) error {
+			lockfsm.New().Advance(0, 0, &lockfsm.Applied{})
+			return nil
+		})
+	})
+}
