@@ -32,11 +32,12 @@ def test_a_longer_name_is_another_lock(client, name):
         assert client.holder(name) is None
 
 
-def test_a_block_takes_over_an_acquired_lock_once(client, name):
-    with client.lock(name).acquire() as lock:
-        with pytest.raises(RuntimeError, match="anew"), lock:
-            pass
-        assert lock.held
+def test_a_block_does_not_enter_a_lock_that_other_code_has_acquired(client, name):
+    lock = client.lock(name).acquire()
+    with pytest.raises(RuntimeError, match="anew"), lock:
+        pass
+    assert lock.held
+    lock.release()
     assert client.holder(name) is None
 
 

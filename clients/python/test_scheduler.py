@@ -453,6 +453,12 @@ def test_a_query_tries_all_members_and_then_fails(bench):
     assert isinstance(query.outcome, lockd.Unavailable) and 5 <= bench.now < 5.2 and bench.scheduler.is_idle()
 
 
+def test_a_query_waits_at_most_five_seconds_for_each_silent_member(bench):
+    bench.scheduler.members.note_duration(60)
+    bench.scheduler.query(Query("a", lambda: None), bench.now)
+    assert bench.call().deadline == bench.now + 5
+
+
 # All together.
 
 

@@ -84,7 +84,7 @@ class Lock:
         self._resolve = resolve
         self._request, self._cluster = resolve()
         self._on_lost = on_lost
-        self._uses, self._entries = itertools.count(), itertools.count()
+        self._uses = itertools.count()
         self._claim: Claim | None = None
         self.name = self._request.name
         self.token = 0
@@ -148,10 +148,10 @@ class Lock:
         await self._exit_async(failed=None)
 
     def __enter__(self) -> Self:
-        return self if self._enter_acquired() else self.acquire()
+        return self.acquire()
 
     async def __aenter__(self) -> Self:
-        return self if self._enter_acquired() else await self.acquire_async()
+        return await self.acquire_async()
 
     @exit_method
     def __exit__(self, failed: object, *_: object) -> None:
@@ -171,16 +171,9 @@ class Lock:
         wrap = _wrap_async if inspect.iscoroutinefunction(function) else _wrap
         return cast(F, functools.wraps(function)(wrap(function, new_lock)))
 
-    def _enter_acquired(self) -> bool:
-        """Lets the first block take over a lock that was acquired before, as in `with lock.acquire():`."""
-        if next(self._entries) or not (self.token and self._claim) or self._claim.ticket.left:
-            return False
-        self._claim.bind_to_block(self)
-        return True
-
     def _use(self) -> None:
         if next(self._uses):
-            raise RuntimeError("a Lock is for one grant: call lockd.lock() anew for each block")
+            raise RuntimeError("a Lock is for one grant: call lockd.lock() anew for each `with` or `acquire`")
 
     def _start(self, waiter: Waiter) -> Claim:
         if self._cluster.closed:

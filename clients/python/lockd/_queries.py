@@ -13,6 +13,7 @@ from ._members import RETRY_PAUSE, Members
 from ._protocol import Call, Failure, Response, decode_object
 
 PATIENCE = 5.0
+MAX_TIMEOUT = 5.0  # of one call; the timeout for locks keeps doubling while members are silent
 SLOTS = 4
 
 
@@ -70,7 +71,7 @@ class Queries:
             query = self._ready.popleft()
             # Proxies rewrite paths such as "a//b" and "a/../b", so the name is sent as the prefix of a listing.
             path = "/v1/locks?limit=1&prefix=" + urllib.parse.quote(query.name, safe="")
-            calls.append(Call(self._members.current, path, "", now, self._members.timeout))
+            calls.append(Call(self._members.current, path, "", now, min(self._members.timeout, MAX_TIMEOUT)))
             self._in_flight[calls[-1]] = query
         return calls
 
