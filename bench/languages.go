@@ -46,12 +46,19 @@ type lockLibrary struct {
 	threads string // the metric that maxThreads bounds: Node has more threads than that without any library
 }
 
+// isClient tells whether it is a client of lockd, and so has targets.
+func (l lockLibrary) isClient() bool { return l.threads != "" }
+
+const bareCalls = "the two calls of `/v2/hold` on a socket per caller, without renewals, timeouts or retries"
+
 var lockLibraries = []lockLibrary{
 	{"Python", "`with lockd.lock(name, urls=urls)`, a thread per caller", runtimes.python, redisPy, allThreads},
 	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task per caller", runtimes.python, redisAsyncio, allThreads},
+	{"(Python socket)", bareCalls, runtimes.python, redisPy, ""},
 	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread per caller", runtimes.python, "", ""},
 	{redisAsyncio, "`async with client.lock(name, timeout=10)` on one client, a task per caller", runtimes.python, "", ""},
 	{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads},
+	{"(Node socket)", bareCalls, runtimes.node, nodeRedlock, ""},
 	{nodeRedlock, "`await redlock.acquire([name], 10000)` and `release()` on one client", runtimes.node, "", ""},
 }
 
@@ -156,7 +163,8 @@ func callersWorkload() report.Workload {
 			"clients get the addresses of all three members, and the Go callers share a connection. The peer of " +
 			"Python is redis-py, that of asyncio is redis-py's module redis.asyncio, and that of TypeScript is " +
 			"node-redlock; all use one Redis. Each figure of Python or Node is from a new process, which first " +
-			"warms up for as long as it is measured.",
+			"warms up for as long as it is measured. The rows in parentheses use no library: they show what the servers " +
+			"and the language leave for any client.",
 		Metrics: []report.Metric{
 			{Name: workload.PairsPerSecond}, {Name: rateOverPeer}, {Name: workload.ClientCPU, Lower: true},
 		},
@@ -186,8 +194,10 @@ func (b *bench) busyCallers(ctx context.Context, lockd *service.Cluster, contend
 		}
 	}
 	for _, c := range contenders {
-		if c.peer != "" {
+		if c.isClient() {
 			setRateTargets(&w, c.lockLibrary)
+		} else {
+			relate(&w, rateOverPeer, workload.PairsPerSecond, c.name, c.peer)
 		}
 	}
 	b.report.Workloads = append(b.report.Workloads, w)
@@ -236,8 +246,8 @@ func (b *bench) idleLocks(ctx context.Context, contenders []contender) {
 		},
 	}
 	for _, c := range contenders {
-		if c.peer == "" {
-			continue // a Redis lock does not renew itself
+		if !c.isClient() {
+			continue // it does not renew its locks
 		}
 		b.measure(ctx, &w, "lockd", c.name, 0, func() (workload.Figures, error) {
 			return c.idle(ctx, b.locks, duration)

@@ -2,6 +2,7 @@
 //
 // It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails.
 import { readdirSync } from "node:fs";
+import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const countThreads = () => readdirSync("/proc/self/task").length;
@@ -47,7 +48,45 @@ async function idle(acquire, names, ms) {
   return usage;
 }
 
+/** Returns a function that calls `/v2/hold` on a new socket. On loopback, each response arrives in one piece. */
+function bareCaller(address, sockets) {
+  const [host, port] = address.split(":");
+  const socket = createConnection({ host, port: Number(port), noDelay: true });
+  sockets.push(socket);
+  let answer;
+  socket.on("data", (data) => answer(JSON.parse(data.toString("utf8", data.indexOf("\r\n\r\n")))));
+  return (...tickets) =>
+    new Promise((resolve) => {
+      answer = resolve;
+      const body = JSON.stringify({ tickets });
+      socket.write(`POST /v2/hold HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+    });
+}
+
+/** The least that any client has to do for a lock and its release. */
+function bareClient(addresses) {
+  const sockets = [];
+  const locks = new Map();
+  async function open(name) {
+    const first = await bareCaller(addresses.split(",")[0], sockets)({ name });
+    const lock = { call: bareCaller(first.leader, sockets), ticket: first.tickets[0].ticket };
+    lock.release = async () => {
+      lock.ticket = (await lock.call({ ticket: lock.ticket, action: "RELEASE" }, { name })).tickets[1].ticket;
+    };
+    locks.set(name, lock);
+    return lock;
+  }
+  async function acquire(name) {
+    const lock = locks.get(name) ?? (await open(name));
+    const [{ state }] = (await lock.call({ name, ticket: lock.ticket })).tickets;
+    if (state !== "HELD") throw new Error(`the lock was not granted: ${state}`);
+    return lock;
+  }
+  return { acquire, close: () => sockets.map((socket) => socket.destroy()) };
+}
+
 async function connect(library, addresses) {
+  if (library === "(Node socket)") return bareClient(addresses);
   if (library === "node-redlock") {
     const { default: Redis } = await import("ioredis");
     const { default: Redlock } = await import("redlock");

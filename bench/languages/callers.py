@@ -9,6 +9,7 @@ import functools
 import importlib
 import json
 import os
+import socket
 import sys
 import threading
 import time
@@ -101,7 +102,40 @@ async def async_idle(new_lock: NewLock, names: list[str], seconds: float) -> Usa
     return usage
 
 
+class BareLock:
+    """The least that any client has to do for a lock and its release."""
+
+    def __init__(self, addresses: str, name: str) -> None:
+        self._name = name
+        self._connect(addresses.split(",")[0])
+        first = self._call({"name": name})
+        self._socket.close()
+        self._connect(first["leader"])
+        self._ticket = first["tickets"][0]["ticket"]
+
+    def __enter__(self) -> None:
+        answer = self._call({"name": self._name, "ticket": self._ticket})["tickets"][0]
+        if answer["state"] != "HELD":
+            raise RuntimeError(f"the lock was not granted: {answer}")
+
+    def __exit__(self, *_: object) -> None:
+        response = self._call({"ticket": self._ticket, "action": "RELEASE"}, {"name": self._name})
+        self._ticket = response["tickets"][1]["ticket"]
+
+    def _connect(self, address: str) -> None:
+        host, _, port = address.rpartition(":")
+        self._socket = socket.create_connection((host, int(port)))
+
+    def _call(self, *tickets: dict[str, str]) -> Any:
+        body = json.dumps({"tickets": tickets})
+        head = f"POST /v2/hold HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}"
+        self._socket.sendall(f"{head}\r\n\r\n{body}".encode())
+        return json.loads(self._socket.recv(4096).partition(b"\r\n\r\n")[2])  # on loopback it arrives in one piece
+
+
 def connect(library: str, addresses: str) -> NewLock:
+    if library == "(Python socket)":
+        return functools.cache(functools.partial(BareLock, addresses))
     if library.startswith("redis"):
         redis = importlib.import_module(library.removesuffix("-py"))  # it is optional, and has no type annotations
         return functools.partial(redis.Redis.from_url(f"redis://{addresses}").lock, timeout=10)
