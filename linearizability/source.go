@@ -84,3 +84,12 @@ func (t tears) appendLostCalls(calls []int, count int) []int {
 	}
 	return append(calls, slices.Repeat([]int{t.earliest}, count)...)
 }
+
+// Source returns the name of the file that Load has read the operation from, and the lines of its call and its return.
+// The second line is zero if there is no return. All are zero for an operation that is from no file.
+func (o *Operation) Source() (file string, lines [2]int) {
+	if o.source == nil || o.source.file == nil {
+		return "", lines
+	}
+	return o.source.file.Name, o.source.lines
+}

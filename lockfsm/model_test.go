@@ -18,7 +18,7 @@ func (s rapidSource) Below(n int) int { return rapid.IntRange(0, n-1).Draw(s.t, 
 // a replica that was restored on the way and the machine of a recovered cluster.
 func TestMachineMatchesModel(t *testing.T) {
 	reached := &lockdrill.Reached{}
-	rapid.Check(t, func(t *rapid.T) { require.NoError(t, lockdrill.Run(rapidSource{t}, reached)) })
+	rapid.Check(t, func(t *rapid.T) { require.NoError(t, lockdrill.Run(rapidSource{t}, reached, nil)) })
 	for _, status := range []lockfsm.Status{
 		lockfsm.OK, lockfsm.Waiting, lockfsm.Busy, lockfsm.TimedOut, lockfsm.Canceled,
 		lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.ZeroToken, lockfsm.WrongName,

@@ -2,6 +2,8 @@ package schedule
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +35,9 @@ func (s Schedule) Check() error {
 	case s.Duration <= 0 || s.Duration > MaxDuration:
 		return fieldError("duration", "duration is up to %v, not %v", time.Duration(MaxDuration), s.Duration)
 	}
+	if err := s.checkOperations(); err != nil {
+		return &Error{Field: "operations", Err: err}
+	}
 	seen := map[occasion]int{}
 	for i, strike := range s.Faults {
 		if err := s.check(strike); err != nil {
@@ -46,6 +51,18 @@ func (s Schedule) Check() error {
 			return &Error{Fault: i + 1, Err: fmt.Errorf("%v number %d at %s is fault %d already", this.fault, this.number, this.place, first)}
 		}
 		seen[this] = i + 1
+	}
+	return nil
+}
+
+func (s Schedule) checkOperations() error {
+	for _, name := range slices.Sorted(maps.Keys(s.Operations)) {
+		if !strings.HasPrefix(name, "c") || s.checkName(name, name) != nil {
+			return fmt.Errorf("operations names %q, and the clients are \"c1\" to \"c%d\"", name, s.Clients)
+		}
+		if s.Operations[name] < 0 {
+			return fmt.Errorf("the operations of %s can't be %d", name, s.Operations[name])
+		}
 	}
 	return nil
 }

@@ -25,7 +25,8 @@
 // be another run than intended, and its pass would look like a fixed bug. A mistake has its line (file.go).
 //
 // Shrink (shrink.go) removes faults for as long as a run of the rest still fails: systematically, the largest parts
-// first (shrink_drop.go), and at random, for failures that are coincidences (shrink_random.go).
+// first (shrink_drop.go), and at random, for failures that are coincidences (shrink_random.go). It also cuts out time
+// (shrink_time.go), and lets the clients ask for fewer locks (shrink_load.go).
 //
 // # What is absent
 //

@@ -16,6 +16,9 @@ type Ending struct {
 	At Duration
 	// Faults are the faults that had come about by then. With these alone the run is the same.
 	Faults []Strike
+	// Operations says how many locks each client had asked for while there were faults. It is nil if the program that
+	// runs the schedule does not follow Schedule.Operations.
+	Operations []int
 }
 
 // Effort bounds a Shrink, and receives its progress.
@@ -41,15 +44,15 @@ type Shrunk struct {
 //
 // Faults that had not come about when the run failed are removed at once, and again after each failure that is found.
 // Then come large parts: whole kinds of faults, all faults at one place, windows of time down to an eighth of the
-// faults, members and clients. Then random parts are tried (shrink_random.go), and then ever shorter windows, down to
-// single faults. The remaining faults are made shorter, and cut fewer links. All this is repeated until nothing smaller
-// fails.
+// faults, members, clients, their load (shrink_load.go), and spans of time (shrink_time.go). Then random parts are
+// tried (shrink_random.go), and then ever shorter windows, down to single faults. The remaining faults are made
+// shorter and cut fewer links, and the clients ask for fewer locks. All this is repeated until nothing smaller fails.
 //
 // Going from 5,000 faults to the three that matter takes about a hundred runs if each run is the same but for what was
 // removed. Real runs are not: removing a fault changes everything after it. So later faults are removed before earlier
 // ones, which keeps most of a run as it was, and a failure need only come from the same judge.
 func Shrink(s Schedule, known Ending, effort Effort, run func(Schedule) Ending) Shrunk {
-	x := &search{smallest: s.until(known), at: known.At, effort: effort, run: run, tried: map[[sha256.Size]byte]bool{}, drops: allDrops()}
+	x := &search{smallest: s.until(known), at: known.At, operations: known.Operations, effort: effort, run: run, tried: map[[sha256.Size]byte]bool{}, drops: allDrops()}
 	x.tried[x.smallest.digest()] = true
 	// A run that is short, or has no faults, makes all others cheaper.
 	x.endSooner()
@@ -59,6 +62,8 @@ func Shrink(s Schedule, known Ending, effort Effort, run func(Schedule) Ending) 
 		x.dropRandomly()
 		x.repeat(x.dropAll)
 		x.weaken()
+		x.idleClients(everything)
+		x.fewerOperations()
 	})
 	return Shrunk{Schedule: x.smallest, Runs: x.runs, Minimal: !x.ended}
 }
@@ -73,15 +78,16 @@ func (s Schedule) until(e Ending) Schedule {
 
 // search is the state of one Shrink.
 type search struct {
-	smallest Schedule
-	at       Duration // when the smallest one fails
-	effort   Effort
-	run      func(Schedule) Ending
-	runs     int
-	ended    bool                       // the effort is used up
-	found    int                        // counts the smaller schedules that failed
-	tried    map[[sha256.Size]byte]bool // digests of the schedules that were run; none is run again, so the search ends
-	drops    []drop
+	smallest   Schedule
+	at         Duration // when the smallest one fails
+	operations []int    // of its clients
+	effort     Effort
+	run        func(Schedule) Ending
+	runs       int
+	ended      bool                       // the effort is used up
+	found      int                        // counts the smaller schedules that failed
+	tried      map[[sha256.Size]byte]bool // digests of the schedules that were run; none is run again, so the search ends
+	drops      []drop
 }
 
 // try runs a smaller schedule, and keeps it if it fails.
@@ -100,6 +106,7 @@ func (x *search) try(smaller Schedule) bool {
 		return false
 	}
 	x.smallest, x.at, x.found = smaller.until(ending), ending.At, x.found+1
+	x.operations = ending.Operations
 	x.tried[x.smallest.digest()] = true
 	if x.effort.Tell != nil {
 		x.effort.Tell(x.runs, x.smallest)

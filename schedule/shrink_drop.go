@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -10,10 +11,12 @@ import (
 
 // dropLots tries to remove large parts: an eighth of the faults at least.
 func (x *search) dropLots() {
+	x.repeat(x.cutTime)
 	x.dropParts(4, Strike.kind)
 	x.dropParts(4, Strike.where)
 	x.dropStrikes(8)
 	x.fewerPlaces()
+	x.idleClients(2)
 	x.endSooner()
 }
 
@@ -141,9 +144,11 @@ func (x *search) fewerPlaces() {
 	}
 }
 
-// withoutMissingPlaces returns the schedule without the faults of places that it does not have.
+// withoutMissingPlaces returns the schedule without the faults and the operations of places that it does not have.
 func (s Schedule) withoutMissingPlaces() Schedule {
 	s.Faults = slices.DeleteFunc(slices.Clone(s.Faults), func(strike Strike) bool { return s.check(strike) != nil })
+	s.Operations = maps.Clone(s.Operations)
+	maps.DeleteFunc(s.Operations, func(name string, _ int) bool { return s.checkName(name, name) != nil })
 	return s
 }
 

@@ -54,6 +54,7 @@ type client struct {
 	leaseUntil                 time.Duration
 
 	workers        []*worker
+	operations     int // locks that it has asked for while there were faults
 	lastHandle     session.Handle
 	sessionsOpened uint64 // counts its sessions
 
@@ -64,6 +65,8 @@ type client struct {
 	directCalls     map[uint64]int              // calls past the session, by their IDs
 	lastDirectCall  uint64
 	unnumberedToken lockfsm.Token // of the lock acquired without a sequence number; zero: not held
+
+	beliefs []belief // of each worker and ticket, if the run is recorded
 }
 
 func newClient(w *world, place int) *client {
@@ -131,6 +134,15 @@ func (c *client) deliver(e environment.Event) {
 }
 
 func (c *client) handle(e environment.Event) {
+	log := c.world.Log()
+	log.Resume(e.Cause) // it may have waited for the end of a pause
+	c.dispatch(e)
+	if log != nil {
+		c.traceBeliefs()
+	}
+}
+
+func (c *client) dispatch(e environment.Event) {
 	if index := int(e.From) - len(c.workers); (e.Kind == workerActs || e.Kind == resourceAnswers) && index >= 0 && index < len(c.tickets) {
 		c.tickets[index].handle(e)
 		return
@@ -177,6 +189,9 @@ func (c *client) step(input session.Input) {
 	if c.session == nil {
 		return
 	}
+	if c.world.Log() != nil {
+		c.traceInput(input)
+	}
 	c.session.Step(c.now(), input)
 	c.drain(input)
 }
@@ -184,6 +199,9 @@ func (c *client) step(input session.Input) {
 // drain sends the calls that an input has led to, and hands the session's events to the workers.
 func (c *client) drain(input session.Input) {
 	if until := c.session.Until(); until > c.leaseUntil {
+		if c.world.Log() != nil {
+			c.traceLease(until)
+		}
 		c.checkLeaseExtended()
 		c.leaseUntil, c.leaseTotals, c.renewalPending = until, c.renewalTotals, false
 	}
@@ -195,6 +213,9 @@ func (c *client) drain(input session.Input) {
 		c.frames[member] = append(c.frames[member], wire.Call{ID: uint64(send.Correlation), Request: send.Command})
 	}
 	c.sendFrames()
+	if c.world.Log() != nil {
+		c.traceOutput()
+	}
 	if c.world.knobs.Scrutiny {
 		c.checkSession(input)
 	}
@@ -219,7 +240,7 @@ func (c *client) sendFrames() {
 					Kind: environment.RepliesArrive, Place: int32(c.place), From: int32(member), Number: uint64(generation), Bytes: wire.EncodeReplies(nil, refused),
 				})
 			}
-			c.world.Network.Call(c.place, member, frame)
+			c.call(member, frame)
 		}
 		c.frames[member] = calls[:0]
 	}
@@ -288,11 +309,15 @@ func (c *client) eventPlace() int32 { return int32(c.world.config.Members + c.pl
 func (c *client) receive(e environment.Event) {
 	l := c.world.Network.Link(c.place, int(e.From))
 	if l.Broken() || !l.Is(uint32(e.Number)) {
+		c.world.Lose(environment.ConnectionEnded)
 		return
 	}
 	replies, err := wire.DecodeReplies(e.Bytes)
 	must(err)
 	for _, reply := range replies {
+		if c.world.Log() != nil {
+			c.traceReply(e.From, reply)
+		}
 		switch {
 		case reply.ID == 0:
 			continue // the answer to a stray release, for which nobody waits
@@ -415,7 +440,7 @@ func (c *client) worker(handle session.Handle) *worker {
 
 // pause stops the client. Events wait in its backlog.
 func (c *client) pause(lasts time.Duration) {
-	c.world.Tell("client %d is paused for %v", c.place+1, lasts)
+	c.world.TellFault("client %d is paused for %v", c.place+1, lasts)
 	c.paused, c.pauseAtRenewal = true, 0
 	c.world.Plan(c.world.Now()+lasts, environment.Event{Kind: clientResumes, Place: c.eventPlace(), Boot: c.boot})
 }
@@ -440,4 +465,7 @@ func (c *client) crash() {
 		t.reset()
 	}
 	c.restart()
+	if c.world.Log() != nil {
+		c.traceBeliefs()
+	}
 }

@@ -72,7 +72,7 @@ func (c *client) callDirectly(member int, request server.Request, o linearizabil
 	if len(refused) > 0 {
 		panic("sim: a client made a call that can't be carried")
 	}
-	c.world.Network.Call(c.place, member, frame)
+	c.call(member, frame)
 }
 
 // staleLeader returns a member that still believes it leads, while another member leads a later term; nil: there is

@@ -20,6 +20,9 @@ func (w *world) recordCall(o linearizability.Operation) int {
 		w.history.Operations = slices.Grow(w.history.Operations, n+1024) // doubled, since there may be very many
 	}
 	w.history.Operations = append(w.history.Operations, o)
+	if log := w.Log(); log != nil {
+		w.tracedOperations = append(w.tracedOperations, log.Last()+1) // the call is recorded next
+	}
 	return len(w.history.Operations) - 1
 }
 
@@ -28,6 +31,9 @@ func (w *world) recordReturn(number int, outcome linearizability.Outcome) *linea
 	w.historyOrder++
 	o := &w.history.Operations[number]
 	o.Return, o.Returned, o.Outcome = w.historyOrder, w.Now(), outcome
+	if log := w.Log(); log != nil {
+		w.tracedOperations[number] = log.Last()
+	}
 	return o
 }
 

@@ -104,6 +104,11 @@ func (t *ticketClient) act() {
 	case t.spare:
 		t.useSpare()
 	case t.stage == idle, over && t.request.Ticket == 0:
+		if pause, allowed := t.client.takeOperation(); !allowed {
+			t.stage, t.sent = idle, sentHold{}
+			t.actAfter(pause)
+			return
+		}
 		t.chooseLock()
 		t.drawBatching()
 	case over, t.stage == holding && !t.believes():
@@ -145,7 +150,7 @@ func (t *ticketClient) send() {
 		}
 	}
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{ID: id, Request: request}})
-	t.client.world.Network.Call(t.client.place, t.member, frame)
+	t.client.call(t.member, frame)
 }
 
 // noteSent notes that a call is made for its ticket, and plans that call's timeout.
@@ -248,6 +253,9 @@ func (t *ticketClient) held(answer server.Holding) {
 		return // lost is final
 	}
 	t.deadline, t.totals = t.sent.at.client+answer.Lease, t.sent.totals
+	if w.Log() != nil {
+		t.traceLease()
+	}
 	if t.stage == waiting {
 		t.granted(answer.Token)
 	}
@@ -277,5 +285,5 @@ func (t *ticketClient) callResource(d resourceCall) {
 	c := t.client
 	d.token, d.worker, d.boot, d.lock = t.request.Token, t.number(), c.boot, lockNumber(t.request.Name, c.place)
 	d.operation = c.world.recordCall(d.asOperation(t.asOperation(linearizability.Read)))
-	c.world.sendToResource(c, d)
+	c.world.sendToResource(c, d, t.request.Name)
 }

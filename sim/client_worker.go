@@ -69,6 +69,10 @@ func (w *worker) actAfter(pause time.Duration) {
 func (w *worker) act() {
 	switch w.stage {
 	case idle:
+		if pause, allowed := w.client.takeOperation(); !allowed {
+			w.actAfter(pause)
+			return
+		}
 		w.acquire()
 		if w.client.session != nil {
 			w.client.makeMistake()
@@ -342,7 +346,7 @@ func (w *worker) callResource(d resourceCall) {
 	d.token, d.worker, d.boot = w.token, w.number, c.boot
 	d.lock = lockNumber(w.name, c.place)
 	d.operation = w.recordResourceCall(d)
-	c.world.sendToResource(c, d)
+	c.world.sendToResource(c, d, w.name)
 }
 
 // recordResourceCall adds a call to the history. Calls to the unfenced resource are not judged.

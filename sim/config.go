@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 	"lockd/schedule"
 )
@@ -29,6 +30,9 @@ type Config struct {
 	Until uint64
 	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
 	Tell func(at time.Duration, sentence string)
+	// Trace, when not nil, makes the run record its events, and decides which of them Tell receives. It is for chaos:
+	// no other module can name its type.
+	Trace *trace.Options
 	// Cancel, when not nil, is called before each event with its true time. If it returns true, the run ends as
 	// Unknown, by Cancelled. With History, the history so far is checked first.
 	Cancel func(at time.Duration) bool
@@ -89,6 +93,7 @@ type Report struct {
 	Grants     uint64 // locks granted, as the clients learned
 	Releases   uint64 // locks released
 	Contended  uint64 // grants of locks that several clients compete for
+	Asked      []int  // for each client, the locks that it asked for while there were faults
 	Simulated  time.Duration
 	Faults     [schedule.Faults]Count // by kind; the array grows when a release adds a kind
 	Probes     []Probe
@@ -96,6 +101,7 @@ type Report struct {
 	Strikes []schedule.Strike       // if Config.Record
 	History linearizability.History // if Config.History
 	State   string                  // if Config.Until
+	Trace   *trace.Log              // if Config.Trace
 }
 
 // Count is how often a fault was injected, and how often it made a difference.

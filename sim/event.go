@@ -7,7 +7,7 @@ import (
 )
 
 // These are the kinds of events beside those of the packages environment and cluster. Their numbers enter the hash of
-// a run, so they never change. A number that is used twice does not compile, since world.handle has a case for each.
+// a run, so they never change. A number that is used twice does not compile, since world.dispatch has a case for each.
 const (
 	memberResumes    environment.Kind = 12
 	clientTimer      environment.Kind = 13

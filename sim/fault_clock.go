@@ -84,7 +84,7 @@ func (n *nemesis) isolateSlowLeader(a *attack, follower int) bool {
 			}
 		}
 	}
-	w.Tell("server %d, whose clock runs slow, is cut off with server %d", m.id, follower+1)
+	w.TellFault("server %d, whose clock runs slow, is cut off with server %d", m.id, follower+1)
 	n.world.Network.BeginPartition(cut)
 	return true
 }
@@ -101,7 +101,7 @@ func (n *nemesis) delaySlowLeader(a *attack) bool {
 	if !n.beginClockFault(a, environment.ClockFault{Rate: 100_000}) {
 		return false
 	}
-	w.Tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
+	w.TellFault("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
 	muted := environment.Partition{Fault: schedule.ClockFreeze, Begins: w.Now() + heard, Until: w.Now() + a.lasts}
 	for other := range w.members {
 		if other != m.place {
@@ -133,7 +133,7 @@ func (n *nemesis) jumpWall(a *attack) bool {
 		by = time.Duration(a.Amount)
 	}
 	a.Amount = int64(by)
-	w.Tell("the wall clock of client %d is set by %v", c.place+1, by)
+	w.TellFault("the wall clock of client %d is set by %v", c.place+1, by)
 	c.wall += by
 	return true
 }

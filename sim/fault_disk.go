@@ -70,10 +70,10 @@ func (n *nemesis) rotWhatIsNeeded(a *attack) bool {
 // restartWithoutLeader kills a member, which mostly hears no leader when it is back.
 func (n *nemesis) restartWithoutLeader(a *attack) {
 	w, m, d := n.world, a.member, a.draws
-	w.Tell("server %d is killed", m.id)
+	w.TellFault("server %d is killed", m.id)
 	m.Kill(m.BriefDowntime())
 	if leader := w.leader(); leader != nil && (d.Chance(2*draw.Million/3) || w.knobs.aimsRot) {
-		w.Tell("server %d does not hear server %d, which leads", m.id, leader.id)
+		w.TellFault("server %d does not hear server %d, which leads", m.id, leader.id)
 		n.muteMember(schedule.BitRot, leader, 1<<m.place, 4*n.drawOutage(d))
 	}
 }

@@ -241,7 +241,7 @@ func TestFaultAtlasIsAMinority(t *testing.T) {
 	for members, size := range map[int]int{1: 0, 3: 1, 4: 1, 5: 2} {
 		config := small(1)
 		config.Members = members
-		w := newWorld(config)
+		w := newWorld(config, nil)
 		count := func() (count int) {
 			for _, fragile := range w.cluster.Atlas() {
 				if fragile {

@@ -15,7 +15,7 @@ func (n *nemesis) dismiss(a *attack) bool {
 		return false
 	}
 	id := c.session.ID()
-	w.Tell("an operator closes session %d of client %d", id, c.place+1)
+	w.TellFault("an operator closes session %d of client %d", id, c.place+1)
 	w.judge.dismissing[id] = true
 	w.recordCall(linearizability.Operation{Kind: linearizability.Close, Client: int32(c.place + 1), Session: uint64(id)})
 	leader.ask(lockfsm.Close{Session: id})

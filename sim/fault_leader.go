@@ -29,7 +29,7 @@ func (n *nemesis) onElected(m *member) {
 	m.strikeSite.RecordOccurred()
 	w.Plan(w.Now()+soon, environment.Event{Kind: leaderStruck, Place: int32(m.place), Boot: m.Boot(), Number: d.Uint64()})
 	if confined {
-		w.Tell("server %d, just elected, is heard by few for %v", m.id, lasts)
+		w.TellFault("server %d, just elected, is heard by few for %v", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, some|others, lasts) // one member in four hears it
 	}
 }
@@ -46,16 +46,16 @@ func (n *nemesis) strikeLeader(m *member, choice uint64) {
 	}
 	switch how {
 	case 0:
-		w.Tell("server %d is killed, soon after its election", m.id)
+		w.TellFault("server %d is killed, soon after its election", m.id)
 		m.Kill(5*millisecond + d.Exponential(w.knobs.election))
 	case 1:
-		w.Tell("server %d loses power, soon after its election", m.id)
+		w.TellFault("server %d loses power, soon after its election", m.id)
 		m.LosePower()
 	case 2:
-		w.Tell("server %d is cut off for %v, soon after its election", m.id, lasts)
+		w.TellFault("server %d is cut off for %v, soon after its election", m.id, lasts)
 		n.muteMember(schedule.LeaderStruck, m, ^uint64(0), lasts)
 	case 3:
-		w.Tell("server %d is paused for %v, soon after its election", m.id, lasts)
+		w.TellFault("server %d is paused for %v, soon after its election", m.id, lasts)
 		m.Pause()
 		w.Plan(w.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.Boot()})
 	}
@@ -70,7 +70,7 @@ func (n *nemesis) onFirstCommit(m *member) {
 	}
 	lasts := n.drawOutage(m.muteSite.Draws())
 	m.muteSite.RecordOccurred()
-	n.world.Tell("server %d is not heard by other servers for %v, just as it commits", m.id, lasts)
+	n.world.TellFault("server %d is not heard by other servers for %v, just as it commits", m.id, lasts)
 	n.muteMember(schedule.LeaderMuted, m, ^uint64(0), lasts)
 }
 
@@ -86,7 +86,7 @@ func (n *nemesis) onMembershipProposed(m *member) {
 	}
 	lasts := n.drawOutage(m.muteSite.Draws())
 	m.muteSite.RecordOccurred()
-	n.world.Tell("server %d is not heard by the voters for %v, just as it changes the membership", m.id, lasts)
+	n.world.TellFault("server %d is not heard by the voters for %v, just as it changes the membership", m.id, lasts)
 	n.muteMember(schedule.LeaderMuted, m, voters, lasts)
 }
 

@@ -13,7 +13,7 @@ import (
 // worldWith returns a run with a leader, and with these faults alone. Each accident happens on every occasion; attacks
 // come only when a test makes them.
 func worldWith(t *testing.T, faults ...schedule.Fault) (*world, *member) {
-	w := newWorld(small(1))
+	w := newWorld(small(1), nil)
 	w.knobs.Enabled = [schedule.Faults]bool{}
 	for _, f := range faults {
 		w.knobs.Enabled[f], w.knobs.Chance[f] = true, draw.Million

@@ -16,7 +16,7 @@ func (n *nemesis) cutOffOldLeader(a *attack) {
 	if !w.knobs.attacksLeases || m.server.Node().Role() != raft.Leader || !a.draws.Chance(800_000) {
 		return
 	}
-	w.Tell("server %d hears no other server from now on", m.id)
+	w.TellFault("server %d hears no other server from now on", m.id)
 	n.isolate(schedule.Handover, m, nil, false)
 }
 
@@ -30,7 +30,7 @@ func (n *nemesis) delayLeader(a *attack) bool {
 	timeout := k.timeout(len(w.members))
 	lag := a.draws.Between(timeout/4, 3*timeout/4)
 	heard := lag + a.draws.Between(0, timeout)
-	w.Tell("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
+	w.TellFault("messages to server %d arrive %v late, and after %v no other server hears it", m.id, lag, heard)
 	muted := environment.Partition{Fault: schedule.SlowLink, Begins: w.Now() + heard, Until: w.Now() + heard + 3*timeout}
 	for other := range w.members {
 		if other != m.place {
@@ -51,7 +51,7 @@ func (n *nemesis) killPromisedVoter(a *attack) bool {
 		return false
 	}
 	other := n.thirdMember(leader, voter)
-	w.Tell("server %d is cut off from server %d, which leads", other.id, leader.id)
+	w.TellFault("server %d is cut off from server %d, which leads", other.id, leader.id)
 	w.Network.ClosePeer(leader.place, other.place, schedule.Kill, w.knobs.MinDelay)
 	n.isolate(schedule.Kill, leader, other, true)
 	timeout := w.knobs.timeout(len(w.members))
@@ -76,7 +76,7 @@ func (n *nemesis) killVoterNow(voter, leader *member) {
 	if w.Healed() || voter.Paused() {
 		return
 	}
-	w.Tell("server %d is killed, just when server %d is cut off from all", voter.id, leader.id)
+	w.TellFault("server %d is killed, just when server %d is cut off from all", voter.id, leader.id)
 	n.isolate(schedule.Kill, leader, nil, true)
 	voter.Kill(millisecond)
 }

@@ -82,7 +82,7 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 		change = raft.Change{Add: []raft.Member{inside[d.Below(len(inside))]}}
 		change.Add[0].Address = fmt.Sprint("moved at ", w.Now())
 	}
-	w.Tell("server %d is asked to add %v, promote %v and remove %v", m.id, consensus.IDs(change.Add), change.Promote, change.Remove)
+	w.TellFault("server %d is asked to add %v, promote %v and remove %v", m.id, consensus.IDs(change.Add), change.Promote, change.Remove)
 	m.askImpatiently(server.ChangeMembers{Change: change}, d)
 }
 
@@ -99,7 +99,7 @@ func has(list []raft.Member, id raft.ID) bool {
 // node.
 func (m *member) replaceDisk() {
 	w := m.world
-	w.Tell("server %d, which does not belong to the cluster, gets a new disk", m.id)
+	w.TellFault("server %d, which does not belong to the cluster, gets a new disk", m.id)
 	w.CountObserved(schedule.Members)
 	w.hit(nodeReplaced)
 	m.ReplaceDisk()

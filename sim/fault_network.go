@@ -18,7 +18,7 @@ func (n *nemesis) slowLink(a *attack) bool {
 	if n.delayLeader(a) {
 		return true
 	}
-	w.Tell("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
+	w.TellFault("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
 	w.Network.SlowPeer(a.member.place, to, w.Now()+a.lasts)
 	return true
 }
@@ -31,10 +31,10 @@ func (n *nemesis) slowClient(a *attack) bool {
 	lag := a.draws.Between(10*millisecond, draw.Pick(a.draws, 100*millisecond, k.ttlLow/8, k.ttlLow/2))
 	silences, away := a.draws.Chance(draw.Million/2), a.draws.Exponential(k.ttlHigh)
 	until, deadUntil := w.Now()+a.lasts, time.Duration(0)
-	w.Tell("messages to and from client %d take %v longer for %v", a.client.place+1, lag, a.lasts)
+	w.TellFault("messages to and from client %d take %v longer for %v", a.client.place+1, lag, a.lasts)
 	if silences {
 		deadUntil = until + k.ttlLow + away
-		w.Tell("after that nothing gets through for %v", deadUntil-until)
+		w.TellFault("after that nothing gets through for %v", deadUntil-until)
 	}
 	w.Network.SlowClient(a.client.place, lag, until, deadUntil)
 	return true
@@ -52,7 +52,7 @@ func (n *nemesis) resetPeer(a *attack) bool {
 		}
 	}
 	if closed {
-		w.Tell("connections on which server %d sends are closed", m.id)
+		w.TellFault("connections on which server %d sends are closed", m.id)
 	}
 	return closed
 }

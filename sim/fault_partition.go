@@ -22,7 +22,7 @@ func (n *nemesis) partitionLinks(a *attack) bool {
 	if len(pairs) == 0 {
 		return false
 	}
-	w.Tell("%v for %v: %s", a.Fault, a.lasts, n.shorten(a.Cut))
+	w.TellFault("%v for %v: %s", a.Fault, a.lasts, n.shorten(a.Cut))
 	broken := environment.Partition{Fault: a.Fault, Pairs: pairs, Until: w.Now() + a.lasts}
 	if a.Fault == schedule.Flapping {
 		broken.FlapInterval = draw.Pick(a.draws, 10*millisecond, 100*millisecond, w.knobs.election) + a.draws.Exponential(50*millisecond)

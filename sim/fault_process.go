@@ -15,7 +15,7 @@ func (n *nemesis) powerLoss(a *attack) bool {
 	if !a.member.Alive() {
 		return false
 	}
-	n.world.Tell("server %d loses power", a.member.id)
+	n.world.TellFault("server %d loses power", a.member.id)
 	n.world.CountObserved(schedule.PowerLoss)
 	a.member.LosePower()
 	return true
@@ -30,7 +30,7 @@ func (n *nemesis) kill(a *attack) bool {
 	if n.killPromisedVoter(a) {
 		return true
 	}
-	n.world.Tell("server %d is killed", a.member.id)
+	n.world.TellFault("server %d is killed", a.member.id)
 	a.member.Kill(a.member.Downtime())
 	return true
 }
@@ -56,7 +56,7 @@ func (n *nemesis) pause(a *attack) bool {
 }
 
 func (n *nemesis) pauseMember(m *member, lasts time.Duration) {
-	n.world.Tell("server %d is paused for %v", m.id, lasts)
+	n.world.TellFault("server %d is paused for %v", m.id, lasts)
 	m.Pause()
 	n.world.Plan(n.world.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.Boot()})
 }
@@ -64,7 +64,7 @@ func (n *nemesis) pauseMember(m *member, lasts time.Duration) {
 func (n *nemesis) slowNode(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
-	n.world.Tell("everything at server %d is slow for %v", a.member.id, a.lasts)
+	n.world.TellFault("everything at server %d is slow for %v", a.member.id, a.lasts)
 	a.member.Slow(n.world.Now() + a.lasts)
 	return true
 }
@@ -72,7 +72,7 @@ func (n *nemesis) slowNode(a *attack) bool {
 func (n *nemesis) slowDisk(a *attack) bool {
 	a.recordMember()
 	a.recordDuration()
-	n.world.Tell("the disk of server %d is slow for %v", a.member.id, a.lasts)
+	n.world.TellFault("the disk of server %d is slow for %v", a.member.id, a.lasts)
 	a.member.SlowDisk(n.world.Now() + a.lasts)
 	return true
 }
@@ -81,7 +81,7 @@ func (n *nemesis) hangDisk(a *attack) bool {
 	a.recordMember()
 	a.lasts = min(a.lasts, n.world.config.Duration-n.world.Now()+1) // the healing can't end an fsync that has begun
 	a.recordDuration()
-	n.world.Tell("the disk of server %d hangs for %v", a.member.id, a.lasts)
+	n.world.TellFault("the disk of server %d hangs for %v", a.member.id, a.lasts)
 	a.member.HangDisk(n.world.Now() + a.lasts)
 	return true
 }
@@ -94,7 +94,7 @@ func (n *nemesis) handOver(a *attack) bool {
 	}
 	if m.server.Node().Role() == raft.Leader {
 		n.world.CountObserved(schedule.Handover)
-		n.world.Tell("server %d is asked to hand leadership over", m.id)
+		n.world.TellFault("server %d is asked to hand leadership over", m.id)
 	}
 	m.NoteTrouble()
 	n.cutOffOldLeader(a)
@@ -120,7 +120,7 @@ func (n *nemesis) pauseClient(a *attack) bool {
 		return false
 	}
 	if a.Amount != 0 {
-		n.world.Tell("client %d will be paused for %v after its next renewal", c.place+1, a.lasts)
+		n.world.TellFault("client %d will be paused for %v after its next renewal", c.place+1, a.lasts)
 		c.pauseAtRenewal = a.lasts
 		return true
 	}
@@ -134,7 +134,7 @@ func (n *nemesis) crashClient(a *attack) bool {
 		return false
 	}
 	n.world.CountObserved(schedule.ClientCrash)
-	n.world.Tell("client %d crashes", a.client.place+1)
+	n.world.TellFault("client %d crashes", a.client.place+1)
 	a.client.crash()
 	return true
 }
@@ -145,7 +145,7 @@ func (w *world) resumeMember(m *member, boot uint32) {
 		if m.HasBacklog() {
 			w.CountObserved(schedule.Pause)
 		}
-		w.Tell("server %d goes on", m.id)
+		w.TellFault("server %d goes on", m.id)
 		m.Resume()
 	}
 }
@@ -155,7 +155,7 @@ func (w *world) resumeClient(c *client, boot uint32) {
 		if len(c.backlog) > 0 {
 			w.CountObserved(schedule.ClientPause)
 		}
-		w.Tell("client %d goes on", c.place+1)
+		w.TellFault("client %d goes on", c.place+1)
 		c.resume()
 	}
 }

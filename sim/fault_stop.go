@@ -23,7 +23,7 @@ func (n *nemesis) stopGracefully(a *attack) bool {
 	if !m.Running() || m.Paused() || m.stopping {
 		return false
 	}
-	w.Tell("server %d is asked to stop", m.id)
+	w.TellFault("server %d is asked to stop", m.id)
 	m.NoteTrouble()
 	m.stopping, m.exitDelay = true, a.draws.Exponential(10*millisecond)
 	m.mustHandOver = m.server.Node().Role() == raft.Leader && len(m.server.Node().Status().Membership.Members) > 1

@@ -89,7 +89,7 @@ func (m *member) enter(entered window) {
 	boot, soon := victim.Boot(), draw.Pick(d, 0, 0, w.knobs.MeanDelay, w.knobs.SyncTime, 2*(w.knobs.SyncTime+w.knobs.MeanDelay))
 	w.after(d.Exponential(soon+1), func() {
 		if victim.Boot() == boot && victim.Running() && !victim.Paused() && !w.Healed() {
-			w.Tell("a trap for server %d strikes when %s", m.id, windowNames[entered])
+			w.TellFault("a trap for server %d strikes when %s", m.id, windowNames[entered])
 			w.CountObserved(schedule.Trap)
 			w.nemesis.spring(victim, d)
 		}
@@ -101,17 +101,17 @@ func (n *nemesis) spring(m *member, d draw.Draws) {
 	w, lasts := n.world, n.drawOutage(d)
 	switch d.Below(6) {
 	case 0:
-		w.Tell("server %d is killed", m.id)
+		w.TellFault("server %d is killed", m.id)
 		m.Kill(draw.Pick(d, millisecond, lasts))
 	case 1, 2:
-		w.Tell("server %d loses power", m.id)
+		w.TellFault("server %d loses power", m.id)
 		m.CrashDisk()
 		m.StopProcess(draw.Pick(d, millisecond, lasts))
 	case 3:
-		w.Tell("server %d is not heard for %v", m.id, lasts)
+		w.TellFault("server %d is not heard for %v", m.id, lasts)
 		n.muteMember(schedule.Trap, m, ^uint64(0), lasts)
 	case 4:
-		w.Tell("server %d is cut off", m.id)
+		w.TellFault("server %d is cut off", m.id)
 		n.isolate(schedule.Trap, m, nil, true)
 	case 5:
 		n.pauseMember(m, lasts)

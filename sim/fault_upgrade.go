@@ -72,7 +72,7 @@ func (n *nemesis) installProgram(a *attack) bool {
 		}
 	}
 	if version := lockfsm.Version(a.Amount); version != m.supports && m.Running() && version <= lockfsm.Newest {
-		n.world.Tell("server %d gets a program that supports version %d", m.id, version)
+		n.world.TellFault("server %d gets a program that supports version %d", m.id, version)
 		m.Kill(m.Downtime())
 		m.supports = version
 		return true
@@ -91,7 +91,7 @@ func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	}
 	if struck != nil {
 		struck.upgradeSite.RecordOccurred()
-		n.world.Tell("server %d gets an old program while server %d proposes a version that it can't read", struck.id, leader.id)
+		n.world.TellFault("server %d gets an old program while server %d proposes a version that it can't read", struck.id, leader.id)
 		struck.Kill(struck.BriefDowntime())
 		struck.supports = lockfsm.Oldest
 	}

@@ -34,7 +34,7 @@ func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
 
 // upgradedCluster returns a calm cluster of three in which the newest version is in force, and its leader.
 func upgradedCluster(t *testing.T) (*world, *member) {
-	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
+	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil)
 	w.begin()
 	w.runUntil(10*second, func() bool { return w.judge.model.Version == lockfsm.Newest })
 	require.Equal(t, lockfsm.Newest, w.judge.model.Version)
@@ -107,7 +107,7 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 // Members use the latest version that both support, whatever is in force. Messages for a binary that was replaced
 // since are lost. A binary that does not support the version in force is refused, and stops.
 func TestMessagesBetweenVersions(t *testing.T) {
-	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
+	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil)
 	w.begin()
 	w.runUntil(second, func() bool { return w.members[0].Running() && w.members[1].Running() })
 	one, other := w.members[0], w.members[1]

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"time"
 
 	"lockd/lockfsm"
@@ -105,8 +106,14 @@ func (j *judge) checkState(m *member, machine *lockfsm.Machine) {
 		j.fail(InForce, "at server %d version %d is in force after entry %d, and should be version %d", m.id, machine.Version(), revision, should.version)
 	}
 	if machine.Digest() != should.digest || machine.Counts() != should.counts || machine.Bytes() != should.bytes || machine.Time() != should.time {
-		j.fail(StateMachine, "the state of server %d after entry %d is wrong", m.id, revision)
+		j.fail(StateMachine, "the state of server %d after entry %d has %s, and should have %s", m.id, revision,
+			describeState(machine.Digest(), machine.Counts(), machine.Bytes(), machine.Time()),
+			describeState(should.digest, should.counts, should.bytes, should.time))
 	}
+}
+
+func describeState(digest uint64, counts lockfsm.Counts, bytes int64, at time.Duration) string {
+	return fmt.Sprintf("the digest %016x, %+v, %d bytes and the cluster time %v", digest, counts, bytes, at)
 }
 
 // fail ends the run with a violation. If Config.Judge names one oracle, the others are not heard.

@@ -51,7 +51,7 @@ func judgeThatFires(do func()) (fired Oracle) {
 // modelWithWaiters returns a lock model with three sessions. The first one holds lock a, and the two others wait for
 // it.
 func modelWithWaiters() *lockJudge {
-	b := newWorld(Config{Seed: 1, Profile: Calm, Judge: Guarantees, Members: 3, Clients: 3, Duration: second}).judge.model
+	b := newWorld(Config{Seed: 1, Profile: Calm, Judge: Guarantees, Members: 3, Clients: 3, Duration: second}, nil).judge.model
 	for i, command := range []lockfsm.Command{
 		lockfsm.Open{Nonce: 1, TTL: 5 * second}, lockfsm.Open{Nonce: 2, TTL: 5 * second}, lockfsm.Open{Nonce: 3, TTL: 5 * second},
 		acquire(2, 1), acquire(3, 1), acquire(4, 1),
@@ -205,7 +205,7 @@ func writesInVersion(version lockfsm.Version, commands ...lockfsm.Command) func(
 // resourceWrite returns a case in which the resource accepts a write under token 4, from a client that read 7.
 func resourceWrite(mark lockfsm.Token, value uint64) func() {
 	return func() {
-		newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}).judge.checkWrite(
+		newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil).judge.checkWrite(
 			&register{mark: mark, value: value}, resourceCall{token: 4, base: 7})
 	}
 }
@@ -214,7 +214,7 @@ func resourceWrite(mark lockfsm.Token, value uint64) func() {
 // the leader asked it to.
 func replacesLeader(told bool, change func(w *world)) func() {
 	return func() {
-		w := newWorld(Config{Seed: 1, Profile: Calm, Judge: Stability, Members: 3, Clients: 1, Duration: second})
+		w := newWorld(Config{Seed: 1, Profile: Calm, Judge: Stability, Members: 3, Clients: 1, Duration: second}, nil)
 		for place := range w.knobs.flush {
 			w.knobs.flush[place] = 50 * millisecond
 		}
@@ -236,7 +236,7 @@ func replacesLeader(told bool, change func(w *world)) func() {
 
 // expiresWhilePaused expires the session of a paused client that holds a lock.
 func expiresWhilePaused() {
-	w := newWorld(Config{Seed: 1, Profile: Calm, Judge: Belief, Members: 3, Clients: 3, Duration: second})
+	w := newWorld(Config{Seed: 1, Profile: Calm, Judge: Belief, Members: 3, Clients: 3, Duration: second}, nil)
 	w.begin()
 	var holder *client
 	d := draw.New(1, "calibration")

@@ -33,8 +33,9 @@ func (j *judge) Proposed(at consensus.Member, e *raft.Entry) {
 
 // Committed applies an entry to the model.
 func (j *judge) Committed(e *raft.Entry) {
-	id := proposalID{e.Index, e.Term}
+	id, cause := proposalID{e.Index, e.Term}, j.world.Log().Current()
 	state := j.model.apply(e, j.proposals[id])
+	j.world.Log().Resume(cause)
 	delete(j.proposals, id)
 	if state.digest == j.states[len(j.states)-1].digest {
 		j.fail(StateMachine, "the digest does not cover entry %d, so members that differ there would not notice", e.Index)

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 
 	"lockd/internal/harness/lockdrill"
+	"lockd/internal/harness/trace"
 	"lockd/sim/draw"
 	"lockd/sim/internal/codec"
 	"lockd/sim/internal/contract"
@@ -19,28 +20,35 @@ func (j *judge) runDrills() {
 	if !j.world.knobs.Scrutiny {
 		return
 	}
-	j.drill("the lock machine", Protocol, 1, func(d draw.Draws) error { return lockdrill.Run(d, &lockdrill.Reached{}) })
-	j.drill("a session", Protocol, sessionDrills, contract.Drill)
-	j.drill("the encodings", Encoding, 1, codec.Drill)
+	j.drill("the lock machine", Protocol, 1, func(d draw.Draws, steps *trace.Steps) error {
+		return lockdrill.Run(d, &lockdrill.Reached{}, machineSteps(steps))
+	})
+	j.drill("a session", Protocol, sessionDrills, func(d draw.Draws, steps *trace.Steps) error {
+		return contract.Drill(d, sessionSteps(steps))
+	})
+	j.drill("the encodings", Encoding, 1, func(d draw.Draws, _ *trace.Steps) error { return codec.Drill(d) })
 }
 
-func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws) error) {
-	config := &j.world.config
+func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws, *trace.Steps) error) {
+	config, log := &j.world.config, j.world.Log()
 	for i := range times {
-		failed, err := catchAssertion(oracle, func() error { return run(draw.New(config.Seed, what+" in "+config.Profile, i)) })
+		steps := log.NewSteps()
+		failed, err := catchAssertion(oracle, steps, func() error { return run(draw.New(config.Seed, what+" in "+config.Profile, i), steps) })
 		if err != nil && (failed == Assertion || config.hears(oracle)) { // as an assertion in the cluster does
+			log.AddSteps(steps)
 			fail(failed, "in a drill of %s, %v", what, err)
 		}
 	}
 }
 
 // catchAssertion returns the error of a function with its oracle, or a panic of the product with the oracle Assertion.
-func catchAssertion(oracle Oracle, run func() error) (failed Oracle, err error) {
+func catchAssertion(oracle Oracle, steps *trace.Steps, run func() error) (failed Oracle, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			if !panicsInProduct(fmt.Sprint(cause), string(debug.Stack())) {
 				panic(cause)
 			}
+			steps.AddPanic(string(debug.Stack()))
 			failed, err = Assertion, fmt.Errorf("%v", cause)
 		}
 	}()

@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 )
 
@@ -19,12 +20,23 @@ func (j *judge) checkHistory(h *linearizability.History) {
 	verdict := j.verdict(h)
 	switch {
 	case verdict.Result == linearizability.Fail:
-		j.fail(Oracle(verdict.Violation.Oracle), "%s", verdict.Violation.Message)
+		j.failHistory(verdict.Violation)
 	case verdict.Result == linearizability.Undecided:
 		fail(Undecided, "the checkers of the history gave up after %d steps", steps)
 	}
 	if verdict.Skipped > 0 {
 		j.world.hit(historyLeftToSweep)
+	}
+}
+
+// failHistory is like fail. The causes are the two operations that contradict each other, which may be long past.
+func (j *judge) failHistory(v *linearizability.Violation) {
+	found := violation{oracle: Oracle(v.Oracle), message: v.Message}
+	if events := j.world.tracedOperations; events != nil {
+		found.causes = [2]trace.ID{events[v.Operations[0]], events[v.Operations[1]]}
+	}
+	if j.world.config.hears(found.oracle) {
+		panic(found)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -23,6 +24,7 @@ type lockJudge struct {
 	holdersBefore []*lockmodel.Holder // before the present entry
 	renewals      map[lockfsm.SessionID]renewal
 	grants        map[lockfsm.Token]grant // all grants ever made
+	grantSpans    map[lockfsm.Token]*trace.Span
 }
 
 // renewal bounds, in true time, when a session was last renewed.
@@ -43,6 +45,7 @@ type grant struct {
 func newLockJudge(w *world) *lockJudge {
 	l := &lockJudge{
 		world: w, replica: w.firstMachine(), renewals: map[lockfsm.SessionID]renewal{}, grants: map[lockfsm.Token]grant{},
+		grantSpans: map[lockfsm.Token]*trace.Span{},
 	}
 	l.Model = lockmodel.New(w.epoch, l.replica.Version(), l.replica.Settings(), l)
 	return l
@@ -50,6 +53,9 @@ func newLockJudge(w *world) *lockJudge {
 
 // apply executes an entry, and returns the state after it.
 func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
+	if l.world.Log() != nil {
+		l.traceEntry(e)
+	}
 	if e.Time < l.Time {
 		l.world.judge.fail(Monotonic, "cluster time falls from %v to %v at entry %d", l.Time, e.Time, e.Index)
 	}
@@ -120,6 +126,9 @@ func (l *lockJudge) Renewed(id lockfsm.SessionID) {
 }
 
 func (l *lockJudge) Expires(s *lockmodel.Session) {
+	if l.world.Log() != nil {
+		l.traceExpiry(s)
+	}
 	if renewed := l.renewals[s.ID].proposed; l.tooEarly(renewed, s.TTL) {
 		l.world.judge.fail(EarlyExpiry, "session %d, of %v, expires %v after its last renewal was proposed", s.ID, s.TTL, l.world.Now()-renewed.at)
 	}
@@ -138,6 +147,9 @@ func (l *lockJudge) Upgraded(to lockfsm.Version) {
 }
 
 func (l *lockJudge) Granted(h *lockmodel.Holder) {
+	if l.world.Log() != nil {
+		l.traceGrant(h)
+	}
 	l.world.judge.checkOldLeasesOver(h.Token)
 	l.grants[h.Token] = grant{name: h.Name, session: h.Session, minimum: h.Minimum, proposed: l.proposed, committedAt: l.world.Now()}
 	l.world.judge.checkTicketGrant(h)
@@ -155,7 +167,12 @@ func (l *lockJudge) MinimumEnds(h *lockmodel.Holder) {
 	}
 }
 
-func (l *lockJudge) GrantEnds(h *lockmodel.Holder) { l.world.judge.checkTicketGrantEnded(h.Token) }
+func (l *lockJudge) GrantEnds(h *lockmodel.Holder) {
+	if l.world.Log() != nil {
+		l.traceGrantEnd(h.Name, h.Token)
+	}
+	l.world.judge.checkTicketGrantEnded(h.Token)
+}
 
 func (l *lockJudge) Passed(from, to *lockmodel.Holder) {
 	l.world.hit(waiterServed)

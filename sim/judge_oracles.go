@@ -1,8 +1,12 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
 
-// Oracle names a check. Each stands for one sentence that must hold in every run.
+	"lockd/internal/harness/trace"
+)
+
+// Oracle names a check. Each stands for one sentence that must hold in every run (judge_guarantees.go).
 type Oracle string
 
 // The oracles.
@@ -81,8 +85,9 @@ var Judges = []Oracle{
 type violation struct {
 	oracle  Oracle
 	message string
+	causes  [2]trace.ID // zero: it follows from the current event
 }
 
 func fail(oracle Oracle, format string, arguments ...any) {
-	panic(violation{oracle, fmt.Sprintf(format, arguments...)})
+	panic(violation{oracle: oracle, message: fmt.Sprintf(format, arguments...)})
 }

@@ -12,7 +12,7 @@ import (
 
 // uniformWorld returns a run without faults, in which all links are equally long and all disks about equally slow.
 func uniformWorld(seed uint64, oneWay, flush time.Duration) *world {
-	w := newWorld(Config{Seed: seed, Profile: Calm, Members: 3, Clients: 8, Duration: time.Minute})
+	w := newWorld(Config{Seed: seed, Profile: Calm, Members: 3, Clients: 8, Duration: time.Minute}, nil)
 	w.knobs.think, w.knobs.hold, w.knobs.contention = 10*millisecond, millisecond, 0
 	w.knobs.MinDelay, w.knobs.MeanDelay, w.knobs.ClientDelay, w.knobs.Linger = 20*microsecond, 50*microsecond, 100*microsecond, 20*microsecond
 	for from := range w.config.Members {

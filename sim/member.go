@@ -102,6 +102,9 @@ func (m *member) Input(input any) {
 		m.stepped, m.firstInputAt, m.clusterAheadThen, m.inputs = true, m.world.Now(), m.world.judge.clusterAhead, 0
 	}
 	m.inputs, m.knowsDeadline = m.inputs+1, false
+	if m.world.Log() != nil {
+		m.traceInput(input)
+	}
 	if f, is := input.(forged); is {
 		m.dropForged(f)
 	} else {

@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -21,6 +22,7 @@ type call struct {
 	refused server.Answer // the status or the reason with which it must be refused; nil: it is valid
 	erratic bool          // it may be invalid or not
 	place   lockfsm.Place // in the queue, if the server has told it
+	traced  trace.ID      // its last event, if the run is recorded
 	arrival               // for the judge
 }
 
@@ -84,6 +86,7 @@ func (m *member) Serve(e environment.Event) {
 func (m *member) receiveCalls(e environment.Event) {
 	anyConnection := e.Duplicate || e.Late
 	if !anyConnection && !m.world.Network.Link(int(e.From), m.place).Is(uint32(e.Number)) {
+		m.world.Lose(environment.ConnectionEnded)
 		return
 	}
 	calls, refused, err := wire.DecodeCalls(e.Bytes)
@@ -123,10 +126,14 @@ func (m *member) dropCalls(client int32, generation uint32) {
 // Reply sends each client its replies in one frame, after the judge has checked them.
 func (m *member) Reply() {
 	m.replies = m.replies[:0]
+	if m.world.Log() != nil {
+		m.traceReplies()
+	}
 	m.noteLoad()
 	for _, queued := range m.output.Queued {
 		m.noteQueued(queued)
 	}
+	cause := m.world.Log().Current()
 	for _, reply := range m.output.Replies {
 		c := m.takeCall(reply)
 		switch {
@@ -137,12 +144,20 @@ func (m *member) Reply() {
 			m.addReply(c.caller, reply.Answer)
 		}
 	}
-	for _, f := range m.replies {
-		m.world.Network.Reply(m.place, int(f.client), f.generation, wire.EncodeReplies(nil, f.replies))
-	}
+	m.sendReplies()
+	m.world.Log().Resume(cause)
 	m.world.judge.checkServer(m)
 	m.stopWhenHandedOver()
 	m.watchForTraps()
+}
+
+func (m *member) sendReplies() {
+	for _, f := range m.replies {
+		if m.world.Log() != nil {
+			m.traceFrame(&f)
+		}
+		m.world.Network.Reply(m.place, int(f.client), f.generation, wire.EncodeReplies(nil, f.replies))
+	}
 }
 
 func (m *member) noteQueued(queued server.Queued) {
@@ -157,6 +172,9 @@ func (m *member) noteQueued(queued server.Queued) {
 // takeCall removes and returns the call that a reply is for; nil: its caller has just hung up.
 func (m *member) takeCall(reply server.Reply) *call {
 	c := m.calls[reply.Call]
+	if c != nil {
+		m.world.Log().Resume(c.traced)
+	}
 	if m.world.knobs.Scrutiny {
 		m.world.judge.checkAnswer(m, c, reply)
 	}

@@ -13,7 +13,7 @@ import (
 // reads an intact disk after a restart.
 func TestRotAtRestIsReplacedBeforeItIsRead(t *testing.T) {
 	for name, found := range map[string]probe{"0000000000000001.segment": segmentScrubbed, "snapshot-0000000000000001": snapshotScrubbed} {
-		w := newWorld(small(1))
+		w := newWorld(small(1), nil)
 		w.knobs.Enabled = [schedule.Faults]bool{}
 		w.knobs.snapshotBytes, w.knobs.Scrub = 1<<30, second
 		w.begin()

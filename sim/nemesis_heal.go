@@ -56,7 +56,7 @@ func (n *nemesis) drawCore() {
 	majority := len(w.members)/2 + 1
 	size := majority + d.Below(len(w.members)-majority+1)
 	first := d.Below(len(w.members))
-	w.Tell("a majority heals")
+	w.TellFault("a majority heals")
 	doubt := w.needsEverybody()
 	for i := range w.members {
 		m, how := w.members[(first+i)%len(w.members)], permanentFault(d.Below(int(permanentFaults)))
@@ -81,7 +81,7 @@ func (n *nemesis) drawCore() {
 
 func (n *nemesis) breakForGood(m *member, how permanentFault) {
 	w := n.world
-	w.Tell("server %d %s", m.id, permanentFaultNames[how])
+	w.TellFault("server %d %s", m.id, permanentFaultNames[how])
 	m.staysBroken = true
 	for other := range len(w.members) + len(w.clients) {
 		if other != m.place && (how == isolated || how == deaf) {

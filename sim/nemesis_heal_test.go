@@ -14,7 +14,7 @@ func TestTheMajorityServesEverybody(t *testing.T) {
 	for seed := range uint64(40) {
 		config := small(seed)
 		config.Profile, config.Duration = Default, second
-		w := newWorld(config)
+		w := newWorld(config, nil)
 		w.begin()
 		w.runUntil(config.Duration, func() bool { return false })
 		w.nemesis.heal()
@@ -61,10 +61,10 @@ func TestTimeoutCoversAThousandClients(t *testing.T) {
 	slow := Config{Seed: 272062296128843, Profile: Thousand, Members: 5, Clients: 1000, Duration: 20 * second}
 	report := Run(slow)
 	require.Equal(t, Pass, report.Verdict, report.Message)
-	w := newWorld(slow)
+	w := newWorld(slow, nil)
 	w.clients = []*client{{workers: make([]*worker, slow.Clients)}}
 	require.Greater(t, w.livenessTimeout(), 110*second)
-	require.Equal(t, 90*second, newWorld(small(1)).livenessTimeout(), "a few clients have no more time than ever")
+	require.Equal(t, 90*second, newWorld(small(1), nil).livenessTimeout(), "a few clients have no more time than ever")
 }
 
 // A member that has lost its vote leaps over all terms in which it may have voted. That counts as one election, from

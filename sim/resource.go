@@ -94,7 +94,11 @@ var unfencedNumber = lockNumber(unfenced, 0)
 
 // sendToResource sends a call to the resource, which can always be reached.
 // Some calls take so long that the sender has released the lock meanwhile.
-func (w *world) sendToResource(c *client, d resourceCall) {
+func (w *world) sendToResource(c *client, d resourceCall, lock string) {
+	defer w.Log().Resume(w.Log().Current())
+	if w.Log() != nil {
+		c.traceResourceCall(d, lock)
+	}
 	delay, accident := w.Network.ClientDelay(c.place), &c.lateDemandSite
 	late := accident.Occurs()
 	if late {
@@ -119,8 +123,12 @@ func (w *world) serveResource(e environment.Event) {
 	if fenced && r.mark <= w.resource.formerToken && w.resource.formerToken < d.token && w.epoch != 0 {
 		r.oldHolderReturns(w, d.lock)
 	}
+	refuses := fenced && d.token < r.mark
+	if w.Log() != nil {
+		w.traceResource(e.From, r, refuses)
+	}
 	switch {
-	case fenced && d.token < r.mark:
+	case refuses:
 		d.verb = refusal
 		w.hit(oldTokenFenced)
 	case d.verb == reads:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -43,6 +44,10 @@ type world struct {
 	history      linearizability.History
 	historyOrder uint64 // of the last event in the history
 
+	// If the run is recorded.
+	tracedCalls      tracedCalls
+	tracedOperations []trace.ID // for each operation of the history, the event of its answer, or else of its call
+
 	probes      probeHits
 	grants      uint64
 	releases    uint64
@@ -59,13 +64,13 @@ func Run(config Config) (report Report) {
 	if config.Profile == Raft {
 		return runBare(config)
 	}
-	w := newWorld(config)
+	w := newWorld(config, trace.New(config.Trace, config.Tell))
 	defer func() {
 		w.verdict(recover(), &report)
 		w.report(&report)
 	}()
 	if w.knobs.recovered {
-		w.takeOver(runPredecessor(config))
+		w.takeOver(runPredecessor(w))
 	}
 	if config.Profile == Reinstalled {
 		w.reinstall()
@@ -103,12 +108,13 @@ func Run(config Config) (report Report) {
 	return report
 }
 
-func newWorld(config Config) *world {
-	w := &world{config: config, knobs: drawKnobs(config), planned: map[uint64]func(){}}
+// newWorld returns a run that has not begun. The log is nil unless the run is recorded.
+func newWorld(config Config, log *trace.Log) *world {
+	w := &world{config: config, knobs: drawKnobs(config), planned: map[uint64]func(){}, tracedCalls: tracedCalls{}}
 	w.Environment = environment.New(environment.Config{
 		Seed: config.Seed, Members: config.Members, Clients: config.Clients, Process: w.process,
 		Conditions: &w.knobs.Conditions, Distance: &w.knobs.distance,
-		Record: config.Record, Trace: config.Tell, BeforeEvent: w.checkCanceled,
+		Record: config.Record, Trace: config.Tell, Log: log, BeforeEvent: w.checkCanceled,
 	})
 	var opened func(int, wal.Identity, raft.Membership)
 	if config.Profile == Orchestrated {
@@ -137,6 +143,7 @@ func newWorld(config Config) *world {
 
 // begin bootstraps the cluster and starts all members and clients.
 func (w *world) begin() {
+	w.StartLog()
 	w.nemesis = newNemesis(w)
 	if w.knobs.Enabled[schedule.Drift] {
 		w.CountInjected(schedule.Drift)
@@ -196,10 +203,15 @@ func (w *world) handle(e environment.Event) {
 	if e.Kind == faultStrikes && !w.nemesis.attack(e.Number) {
 		return // nothing happened
 	}
-	if w.CountEvent() == w.config.Until {
+	number := w.CountEvent()
+	w.HashEvent(&e)
+	w.dispatch(e)
+	if number == w.config.Until {
 		panic(runStopped{})
 	}
-	w.HashEvent(&e)
+}
+
+func (w *world) dispatch(e environment.Event) {
 	switch e.Kind {
 	case environment.PeerMessage:
 		if m := w.members[e.Place]; e.Number&isHello != 0 {

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/sim/internal/bare"
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
@@ -15,6 +16,7 @@ func runBare(config Config) (report Report) {
 	w := bare.New(bare.Config{
 		Environment: environment.Config{
 			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell,
+			Log: trace.New(config.Trace, config.Tell),
 			BeforeEvent: func(at time.Duration) {
 				if config.Cancel != nil && config.Cancel(at) {
 					fail(Cancelled, "no oracle has fired so far")
@@ -29,7 +31,7 @@ func runBare(config Config) (report Report) {
 		},
 		Reached: func(s consensus.Situation) { hits[consensusProbes[s]]++ },
 		Timed:   func(s conduct.Situation) { hits[conductProbes[s]]++ },
-		BeforeEvent: func(number uint64) {
+		AfterEvent: func(number uint64) {
 			if number == config.Until {
 				panic(runStopped{})
 			}

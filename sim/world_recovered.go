@@ -29,9 +29,9 @@ const predecessorTime = 4 * second
 
 // runPredecessor runs another cluster, with faults and oracles of its own, until all its servers but one are lost. It
 // is a function of the seed alone, so that shrinking a schedule does not change it.
-func runPredecessor(config Config) predecessorState {
-	luck := draw.New(config.Seed, "succession")
-	w := newPredecessor(config, luck.Uint64())
+func runPredecessor(successor *world) predecessorState {
+	luck := draw.New(successor.config.Seed, "succession")
+	w := newPredecessor(successor, luck.Uint64())
 	w.begin()
 	w.runUntil(predecessorTime, func() bool { return false })
 	for {
@@ -47,12 +47,13 @@ func runPredecessor(config Config) predecessorState {
 	}
 }
 
-// newPredecessor returns the run of a cluster that comes before the one that config describes.
-func newPredecessor(config Config, seed uint64) *world {
+// newPredecessor returns the run of a cluster that comes before another one.
+func newPredecessor(successor *world, seed uint64) *world {
+	config := &successor.config
 	return newWorld(Config{
 		Seed: seed, Profile: Default, Judge: config.Judge, Members: config.Members, Clients: config.Clients,
 		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel,
-	})
+	}, successor.Log())
 }
 
 // recoverFrom does what an operator does with the disk of the last server. It may be done several times: then

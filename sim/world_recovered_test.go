@@ -28,7 +28,7 @@ func TestRecoveredClustersPass(t *testing.T) {
 // Each old holder writes after the first new holder was there, and is refused.
 func TestOldHoldersAreRefused(t *testing.T) {
 	config := recoveredWorld(12)
-	w := newWorld(config)
+	w := newWorld(config, nil)
 	w.knobs.Enabled = [schedule.Faults]bool{}
 	w.takeOver(runPredecessor(config))
 	w.begin()
@@ -55,6 +55,6 @@ func TestRecoveryWithoutAnEpochIsNoticed(t *testing.T) {
 	left := runPredecessor(recoveredWorld(3))
 	require.Positive(t, left.told)
 	left.epoch = lockfsm.Epoch(left.told - 1)
-	w := newWorld(recoveredWorld(3))
+	w := newWorld(recoveredWorld(3), nil)
 	require.Equal(t, Tokens, judgeThatFires(func() { w.takeOver(left) }))
 }

@@ -17,7 +17,7 @@ import (
 // empty, since the tokens begin with 1 again.
 func (w *world) reinstall() {
 	luck := draw.New(w.config.Seed, "reinstallation")
-	earlier := newPredecessor(w.config, luck.Uint64())
+	earlier := newPredecessor(w, luck.Uint64())
 	earlier.startFrom(firstsnapshot.Fresh(luck.Uint64()))
 	earlier.begin()
 	earlier.runUntil(predecessorTime, func() bool { return false })

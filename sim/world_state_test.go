@@ -9,7 +9,7 @@ import (
 
 // The table keeps its columns in the rows after a server that is down.
 func TestStateHasColumns(t *testing.T) {
-	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second})
+	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil)
 	w.begin()
 	w.runUntil(second, func() bool { return false })
 	w.members[1].Kill(second)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/internal/environment"
 )
@@ -28,7 +29,7 @@ func (w *world) checkCanceled(at time.Duration) {
 
 // setEvents fills in what the environment of a run has seen.
 func (r *Report) setEvents(e *environment.Environment) {
-	r.Hash, r.Events, r.Simulated, r.Strikes = uint64(e.Hash()), e.Events(), e.Now(), e.Strikes()
+	r.Hash, r.Events, r.Simulated, r.Strikes, r.Trace = uint64(e.Hash()), e.Events(), e.Now(), e.Strikes(), e.Log()
 	for f := range schedule.Faults {
 		r.Faults[f] = Count(e.Count(f))
 	}
@@ -38,6 +39,9 @@ func (w *world) report(r *Report) {
 	r.setEvents(w.Environment)
 	r.Operations, r.Probes = uint64(len(w.history.Operations)), w.probes.report()
 	r.Grants, r.Releases, r.Contended = w.grants, w.releases, w.contended
+	for _, c := range w.clients {
+		r.Asked = append(r.Asked, c.operations)
+	}
 	if w.config.History {
 		r.History = w.history
 	}
@@ -50,9 +54,18 @@ func (w *world) report(r *Report) {
 func (w *world) verdict(cause any, report *Report) {
 	long := w.config.Duration >= time.Minute && w.config.Until == 0
 	if cause == nil && (w.grants == 0 || long && w.grants == w.probeGrants) && !w.majorityDestroyed() {
-		cause = violation{Exercise, "nobody was granted anything while there were faults"}
+		cause = violation{oracle: Exercise, message: "nobody was granted anything while there were faults"}
 	}
 	report.setVerdict(w.Environment, cause)
+	if w.Log() == nil {
+		return
+	}
+	for _, c := range w.clients {
+		c.traceBeliefs() // the run may have ended in the middle of a client's event
+	}
+	if v := w.Log().Violation; v != nil && w.nemesis == nil {
+		v.Remark = "this happened in the cluster that ran before the simulated one, whose events --until does not count"
+	}
 }
 
 // setVerdict sets the verdict from the panic that ended a run, nil if there was none, and adds it to the trace.
@@ -77,9 +90,21 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 			r.Verdict, r.Oracle, r.Message = Unsafe, Assertion, message
 		}
 	}
-	if r.Message != "" {
+	switch {
+	case r.Message == "":
+	case e.Log() == nil:
 		e.Tell("%s: %s", r.Oracle, r.Message)
+	default:
+		r.traceViolation(e.Log(), cause)
 	}
+}
+
+// traceViolation is called while the panic that has ended the run is still on the stack.
+func (r *Report) traceViolation(log *trace.Log, cause any) {
+	found, _ := cause.(violation)
+	log.Fail(trace.Violation{
+		Oracle: string(r.Oracle), Guarantee: guarantees[r.Oracle], Message: r.Message, Stack: trace.Functions(string(debug.Stack())),
+	}, found.causes)
 }
 
 // productPackages are the packages whose panics are faults of the product, as they appear in a stack.

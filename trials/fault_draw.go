@@ -2,6 +2,7 @@ package trials
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -25,6 +26,9 @@ const (
 func CheckSchedule(s schedule.Schedule) error {
 	if s.Nodes != 3 && s.Nodes != 5 {
 		return &schedule.Error{Field: "nodes", Err: fmt.Errorf("a trial has 3 or 5 nodes, not %d", s.Nodes)}
+	}
+	if len(s.Operations) > 0 {
+		return &schedule.Error{Field: "operations", Err: errors.New("the clients of a trial can't be limited: remove operations")}
 	}
 	return s.Check()
 }

@@ -33,6 +33,7 @@ type nemesis struct {
 	down     map[*Node]bool // members that were claimed by a fault
 	taken    map[clientProcess]bool
 	active   []schedule.Fault // in force
+	ended    []Injection
 	failures error
 }
 
@@ -59,7 +60,7 @@ func (n *nemesis) run(ctx context.Context, faults []schedule.Strike) {
 func (n *nemesis) strike(ctx context.Context, s schedule.Strike) {
 	inject := func() {
 		n.begin(s.Fault)
-		defer n.end(s.Fault)
+		defer n.end(s, monotonic())
 		injectors[s.Fault].inject(n, ctx, s)
 	}
 	if n.drivers == nil {
@@ -75,11 +76,22 @@ func (n *nemesis) begin(f schedule.Fault) {
 	n.active = append(n.active, f)
 }
 
-func (n *nemesis) end(f schedule.Fault) {
+func (n *nemesis) end(s schedule.Strike, began time.Duration) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	at := slices.Index(n.active, f)
+	at := slices.Index(n.active, s.Fault)
 	n.active = slices.Delete(n.active, at, at+1)
+	n.ended = append(n.ended, Injection{s, began, monotonic()})
+}
+
+// injections returns the faults that are over, with their times since an origin on the monotonic clock.
+func (n *nemesis) injections(origin time.Duration) (all []Injection) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for _, one := range n.ended {
+		all = append(all, Injection{one.Strike, one.From - origin, one.To - origin})
+	}
+	return all
 }
 
 // inForce names the faults that are in force.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"lockd/linearizability"
 )
@@ -102,6 +103,20 @@ func (c *recorder) history() linearizability.History {
 	numberEvents(h.Operations)
 	shiftTimes(h.Operations)
 	return h
+}
+
+// firstCall returns when the first operation was called, on the monotonic clock.
+func (c *recorder) firstCall() time.Duration {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	first := monotonic()
+	for i := range c.operations {
+		first = min(first, c.operations[i].Called)
+	}
+	for _, o := range c.pending {
+		first = min(first, o.Called)
+	}
+	return first
 }
 
 // shiftTimes makes all times relative to the first event.

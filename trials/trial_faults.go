@@ -294,6 +294,7 @@ func (s *runningTrial) judge(r *Report) {
 		r.addViolations("process", s.deaths())
 	}
 	r.History = c.history()
+	r.Injections = s.nemesis.injections(c.firstCall())
 	r.addViolations("lost-update", s.resource.lostUpdates())
 	r.addViolations("early-expiry", c.earlyExpiries)
 	if s.drivers != nil {

@@ -19,6 +19,7 @@ type Report struct {
 	Refusals            int // of the resource, for a stale token
 	Crews               int
 	Faults              [schedule.Faults]Count // by kind; the array grows when a release adds a kind
+	Injections          []Injection            // in the order in which they ended
 	Beyond              string                 // faults of the schedule that only a simulated world can do
 	History             linearizability.History
 	Judged              linearizability.Verdict
@@ -29,6 +30,12 @@ type Report struct {
 	Unguarded           bool          // the resource had no guard
 	Cancelled           bool          // the trial was ended before its time
 	Drivers             *DriverReport // nil: the trial had no Driver
+}
+
+// Injection is a fault as it was carried out. Its times count as those of the history do, from the first call.
+type Injection struct {
+	schedule.Strike
+	From, To time.Duration
 }
 
 // Unsafe tells whether the clients saw something that must never happen.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/report"
 	"lockd/linearizability"
 )
 
@@ -24,6 +25,8 @@ type checker struct {
 	merge           bool
 	clockError      time.Duration
 	out, complaints io.Writer
+	html            string
+	reported        *[]checkedHistory // for the report
 }
 
 func checkCommand() *cobra.Command {
@@ -44,16 +47,23 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 			if c.clockError != 0 && !c.merge {
 				return errors.New("--clock-error is for the files of one history: add --merge")
 			}
+			if slices.ContainsFunc(files, func(name string) bool { return isSameFile(name, c.html) }) {
+				return errors.New("--html would replace a history that is to be checked")
+			}
 			if err := linearizability.Calibrate(); err != nil {
 				return harnessError{err}
 			}
-			c.out, c.complaints = command.OutOrStdout(), command.ErrOrStderr()
-			return exitWith(c.checkAll(files))
+			c.out, c.complaints = messagesBeside(command.OutOrStdout(), c.html), command.ErrOrStderr()
+			c.reported = new([]checkedHistory)
+			checkReports(c.html)
+			code := c.checkAll(files)
+			return exitWithWorst(code, writePage(c.html, func() *report.Page { return historiesPage(*c.reported, len(files)) }))
 		},
 	}
 	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "maximum number of steps of the linearizability search (porcupine) for one history")
 	command.Flags().BoolVar(&c.merge, "merge", false, "treat the files as one history, written by several clients")
 	command.Flags().DurationVar(&c.clockError, "clock-error", 0, "with --merge: maximum offset of each file's clock from true time")
+	addHTMLFlag(command.Flags(), &c.html, fmt.Sprint("up to ", maxReported, " histories, those that fail first,"))
 	return command
 }
 
@@ -91,7 +101,11 @@ func (c checker) check(title string, names ...string) int {
 		return exitcode.Usage
 	}
 	meter.Set("checking the %s of %s", counted(len(history.Operations), "operation"), title)
-	code := c.print(title, history, linearizability.Judge(history, c.steps))
+	judged := linearizability.Judge(history, c.steps)
+	code := c.print(title, history, judged)
+	if c.html != "" {
+		*c.reported = keepReported(*c.reported, checkedHistory{title, history, judged, code})
+	}
 	for _, f := range files {
 		if f.TornLine != 0 {
 			c.note("%s breaks off in line %d: from there on, its clients may have given back what they held", f.Name, f.TornLine)

@@ -25,6 +25,7 @@ type faultTrial struct {
 	follow     string // the schedule to carry out
 	save       string // the file to write the schedule to
 	history    string
+	html       string
 	noGuard    bool
 	driver     string // the command of --client
 }
@@ -60,6 +61,7 @@ func (t *faultTrial) flags(command *cobra.Command) {
 	flags.StringVar(&t.follow, "schedule", "", "inject the faults of this `file`, which also sets nodes, clients and duration")
 	flags.StringVar(&t.save, saveScheduleFlag, "", "write the schedule to this `file`, for --schedule")
 	flags.StringVar(&t.history, "history", "", "write the clients' history to this `file`, for chaos check")
+	addHTMLFlag(flags, &t.html, "throughput, latency, faults and the clients' calls")
 	flags.StringVar(&t.driver, "client", "", clientFlagHelp)
 	flags.BoolVar(&t.noGuard, "no-guard", false, "let the resource accept every token: the trial must then fail")
 }
@@ -114,7 +116,7 @@ func (t *faultTrial) run(command *cobra.Command) error {
 			return err
 		}
 	}
-	checkReports(t.history)
+	checkReports(t.history, t.html)
 	err = t.trialFlags.inFolder(func(ctx context.Context, setup trials.Setup) error { return t.carryOut(ctx, s, setup) })
 	_, ofDriver := errors.AsType[*trials.DriverError](err)
 	if _, concluded := errors.AsType[exit](err); err != nil && !concluded && !ofDriver {
@@ -129,7 +131,7 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	if err != nil {
 		return err
 	}
-	out := messagesBeside(stdout(), t.save, t.history)
+	out := messagesBeside(stdout(), t.save, t.history, t.html)
 	rules := exitcode.Pass
 	if t.driver != "" {
 		if rules, err = tryRules(ctx, out, setup, t.driver); err != nil {
@@ -149,7 +151,7 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	if rules == exitcode.Pass || report.Unsafe() { // otherwise the verdict says how many rules have passed
 		verdict.explain("%s", describeReport(&report))
 	}
-	code := exitcode.Worst([]int{rules, reportCode(&report), written})
+	code := exitcode.Worst([]int{rules, reportCode(&report), written, writeTrial(t.html, s, &report)})
 	if code != exitcode.Pass {
 		fmt.Fprintf(out, "data and logs are in %s\n", setup.Folder)
 	}

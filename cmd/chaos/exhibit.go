@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/harness/report"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/sim/exhibits"
@@ -19,24 +20,30 @@ import (
 
 // exhibitCommand shows designs that break, and lockd under the same faults.
 func exhibitCommand() *cobra.Command {
-	return &cobra.Command{
+	var html string
+	command := &cobra.Command{
 		Use:   "exhibit [NAME]",
 		Short: "Show how a flawed lock design breaks, and lockd under the same faults",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(command *cobra.Command, names []string) error {
-			out := command.OutOrStdout()
+			out, all := messagesBeside(command.OutOrStdout(), html), exhibits.All()
 			if len(names) == 0 {
 				verdict.omitted = true
-				return listExhibits(out)
+				return cmp.Or(listExhibits(out), writeExhibits(html, all))
 			}
-			all := exhibits.All()
 			i := slices.IndexFunc(all, func(e exhibits.Exhibit) bool { return e.Name == names[0] })
 			if i < 0 {
 				return fmt.Errorf("there is no exhibit %q; without a name they are listed", names[0])
 			}
-			return show(out, all[i])
+			return cmp.Or(show(out, all[i]), writeExhibits(html, all[i:i+1]))
 		},
 	}
+	addHTMLFlag(command.Flags(), &html, "the exhibit, or without a name of all of them,")
+	return command
+}
+
+func writeExhibits(name string, all []exhibits.Exhibit) error {
+	return exitWith(writePage(name, func() *report.Page { return exhibitsPage(all) }))
 }
 
 func listExhibits(out io.Writer) error {

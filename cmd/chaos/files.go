@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,18 +14,20 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/report"
 	"lockd/internal/product/atomicfile"
 )
 
 // resultFiles are the reports that a campaign writes besides its summary.
 type resultFiles struct {
-	json, junit string // a dash is standard output
-	counters    bool   // print the tables of faults and probes
+	json, junit, html string // a dash is standard output
+	counters          bool   // print the tables of faults and probes
 }
 
 func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.json, "json", "", "write the summary to this `file`, as JSON; - is standard output")
 	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this `file`; - is standard output")
+	addHTMLFlag(flags, &f.html, fmt.Sprint("the first ", maxReported, " failures"))
 	flags.BoolVar(&f.counters, "counters", false, "print how often each fault was injected and observed, and each probe was reached")
 }
 
@@ -62,11 +65,11 @@ func writeReport(name string, write func(io.Writer) error) int {
 	return exitcode.Pass
 }
 
-// write writes both files, and returns the exit code of the command. The JSON comes last, since it has that code.
-func (f resultFiles) write(r campaign.Result) int {
+// write writes the files, and returns the exit code of the command. The JSON comes last, since it has that code.
+func (f resultFiles) write(r campaign.Result, page func() *report.Page) int {
 	junit := writeReport(f.junit, func(out io.Writer) error { return writeJUnit(r, out) })
 	summary := r.Summary()
-	summary.Code = exitcode.Worst([]int{summary.Code, junit})
+	summary.Code = exitcode.Worst([]int{summary.Code, junit, writePage(f.html, page)})
 	written := writeReport(f.json, func(out io.Writer) error { return writeJSON(summary, out) })
 	return exitcode.Worst([]int{summary.Code, written})
 }

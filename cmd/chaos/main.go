@@ -2,6 +2,7 @@
 //
 //	chaos run --seeds 1000       runs many seeds, and prints which oracle fired in which run
 //	chaos replay --seed 17       repeats a run, and can print its timeline
+//	chaos explain 17             shrinks a failing run, and says what led to the failure
 //	chaos shrink --seed 17       finds the fewest faults that still make the same oracle fire
 //	chaos check FILE             checks a recorded history of any lock service
 //	chaos exhibit                shows how flawed lock designs break
@@ -49,7 +50,7 @@ func rootCommand() *cobra.Command {
 	addVersion(root)
 	commandline.UsePlainSwitches(root)
 	commandline.AddGroup(root, "Commands for simulated runs",
-		runCommand(), replayCommand(), shrinkCommand(), profilesCommand(), exhibitCommand())
+		runCommand(), replayCommand(), explainCommand(), shrinkCommand(), profilesCommand(), exhibitCommand())
 	commandline.AddGroup(root, "Commands for real systems", clusterCommand(), checkCommand())
 	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand(), coverageCommand())
 	commandline.RefuseUnknownHelpTopics(root, fmt.Errorf)

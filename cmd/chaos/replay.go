@@ -11,6 +11,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/trace"
 	"lockd/internal/product/commandline"
 	"lockd/linearizability"
 	"lockd/schedule"
@@ -21,7 +22,8 @@ import (
 type replayFlags struct {
 	target
 	campaign.Watchdog
-	trace   bool
+	trace   traceFlags
+	html    string
 	until   uint64
 	record  string
 	history string
@@ -52,25 +54,27 @@ run. If it names an oracle, the replay reports whether that oracle still fires. 
 	}
 	p.addFlags(command)
 	flags := command.Flags()
-	flags.BoolVar(&p.trace, "trace", false, "print a timeline: elections, grants with their tokens, and faults")
-	flags.Uint64Var(&p.until, "until", 0, "stop after this many events, and print the state of all members and clients")
+	p.trace.addFlags(flags)
+	flags.Uint64Var(&p.until, "until", 0, "stop after the event with this `number`, which a timeline shows after #, and print the state of all members and clients")
 	flags.StringVar(&p.record, saveScheduleFlag, "", "write the faults of the run to this schedule `file`, for chaos replay")
 	commandline.AddAlias(flags, saveScheduleFlag, "record", "")
 	flags.StringVar(&p.history, "history", "", "write the clients' history to this `file`, for chaos check")
+	addHTMLFlag(flags, &p.html, "the run")
 	addWatchdogFlag(flags, &p.Watchdog)
 	return command
 }
 
 func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Writer) error {
-	out = messagesBeside(out, p.record, p.history)
+	out = messagesBeside(out, p.record, p.history, p.html)
 	world.Until, world.Record, world.History = p.until, p.record != "" || world.Schedule != nil, p.history != ""
 	if err := campaign.CheckWorld(world); err != nil {
 		return err
 	}
-	if p.trace {
-		world.Tell = func(at time.Duration, sentence string) { fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), sentence) }
+	world, err := p.traced(world, out)
+	if err != nil {
+		return err
 	}
-	checkReports(p.record, p.history)
+	checkReports(p.record, p.history, p.html)
 	report := p.Watch(ctx, runWithProgress, world)
 	written := p.write(world, report)
 	printRun(out, world, report)
@@ -85,6 +89,22 @@ func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Write
 	}
 	p.explainVerdict(world, report)
 	return exitWithWorst(exitcode.OfVerdict(report.Verdict), written)
+}
+
+// traced returns the run with the trace that the flags ask for, if any.
+func (p *replayFlags) traced(world sim.Config, out io.Writer) (sim.Config, error) {
+	filter, err := p.trace.filter(world)
+	switch {
+	case p.html != "":
+		world = withTrace(world)
+	case filter == nil:
+		return world, err
+	default:
+		world.Trace = &trace.Options{}
+	}
+	world.Trace.Tell = filter
+	world.Tell = func(at time.Duration, line string) { fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), line) }
+	return world, err
 }
 
 // runWithProgress runs a world under a watchdog, and shows its simulated time.
@@ -118,6 +138,7 @@ func (p *replayFlags) write(world sim.Config, r sim.Report) int {
 	return exitcode.Worst([]int{
 		writeReport(p.record, stamped(campaign.Recorded(world, r))),
 		writeReport(p.history, func(file io.Writer) error { return linearizability.Encode(file, &r.History) }),
+		writeRun(p.html, "chaos replay", world, r),
 	})
 }
 

@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/report"
 	"lockd/sim"
 )
 
@@ -80,8 +83,8 @@ func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
 
 // runCampaign runs the seeds, shows its progress, and writes the results.
 func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, out io.Writer) error {
-	checkReports(files.json, files.junit)
-	began, out := time.Now(), messagesBeside(out, files.json, files.junit)
+	checkReports(files.json, files.junit, files.html)
+	began, out := time.Now(), messagesBeside(out, files.json, files.junit, files.html)
 	meter.Set("0 of %s", counted(c.Count(), "seed"))
 	result := c.Run(ctx, func(t *campaign.Tally, failed *campaign.Failure) {
 		if failed != nil {
@@ -89,7 +92,7 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 		}
 		meter.Set("%s", campaignStatus(c, t, time.Since(began), campaign.ProcessorTime()))
 	})
-	code := files.write(result)
+	code := files.write(result, func() *report.Page { return failuresPage(ctx, c, result) })
 	if files.counters {
 		printCounters(out, result)
 	}
@@ -107,9 +110,13 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 	return exitWith(code)
 }
 
-// printFailure prints what broke, and the command that shows it again.
+// printFailure prints what broke, and the commands that show it again.
 func printFailure(out io.Writer, f campaign.Failure) {
-	fmt.Fprintf(out, "%s: %s: %s\n    %s\n    with %v\n", subjectOf(f), f.Oracle, f.Message, f.Command, campaign.ThisBuild())
+	fmt.Fprintf(out, "%s: %s: %s\n    %s\n", subjectOf(f), f.Oracle, f.Message, f.Command)
+	if f.World != "" && f.Code != exitcode.Nondeterministic {
+		fmt.Fprintf(out, "    go run ./cmd/chaos explain %s\n", strings.TrimPrefix(f.World, "--seed "))
+	}
+	fmt.Fprintf(out, "    with %v\n", campaign.ThisBuild())
 }
 
 func subjectOf(f campaign.Failure) string {

@@ -14,7 +14,7 @@ func openLedger(c *campaign.Campaign, path string, repeat bool, files resultFile
 	if err := c.OpenLedger(path, repeat); err != nil {
 		return err
 	}
-	if isSameFile(path, files.json) || isSameFile(path, files.junit) {
+	if isSameFile(path, files.json) || isSameFile(path, files.junit) || isSameFile(path, files.html) {
 		c.Ledger.Close()
 		return fmt.Errorf("--json and --junit must not name the ledger %s, which they would overwrite", path)
 	}

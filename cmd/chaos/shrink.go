@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +33,8 @@ func shrinkCommand() *cobra.Command {
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
 The run is that of a seed or of a schedule file. First its faults are recorded and replayed, and the same oracle has to
-fire. Then faults are removed for as long as that oracle fires. The result is replayed once more.
+fire. Then faults, spans of time, servers, clients and their operations are removed for as long as that oracle fires.
+The result is replayed once more.
 
 Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes, or that the
 command was cancelled: it then writes the smallest schedule that it has found.
@@ -120,6 +122,10 @@ func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 		return
 	}
 	fmt.Fprintf(out, "%s fires with %s instead of %d, found in %d runs\n", r.Oracle, counted(r.After, "fault"), r.Before, r.Runs)
+	if s := r.Schedule; r.Last.Asked != nil {
+		fmt.Fprintf(out, "the run has %s, %s and %s, and fails after %v\n", counted(s.Nodes, "server"), counted(s.Clients, "client"),
+			counted(sum(r.Last.Asked), "operation"), r.Last.Simulated.Round(time.Millisecond))
+	}
 	if r.Minimal {
 		return
 	}
@@ -137,8 +143,15 @@ func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 
 // showSmaller shows the progress of the search.
 func showSmaller(runs int, smaller schedule.Schedule) {
-	meter.Set("%s, %s, %s, %v after %s", counted(len(smaller.Faults), "fault"), counted(smaller.Nodes, "server"),
-		counted(smaller.Clients, "client"), smaller.Duration, counted(runs, "run"))
+	meter.Set("shrinking: %s, %s, %s (%d limited), %v after %s", counted(len(smaller.Faults), "fault"), counted(smaller.Nodes, "server"),
+		counted(smaller.Clients, "client"), len(smaller.Operations), smaller.Duration, counted(runs, "run"))
+}
+
+func sum(numbers []int) (total int) {
+	for _, number := range numbers {
+		total += number
+	}
+	return total
 }
 
 // write writes both files, and returns the exit code for that. A schedule whose file can't be written is printed.

@@ -84,6 +84,7 @@ func (l *heartbeatLock) edit(p *process, f *file) {
 	}
 	p.say("%s is granted the lock, and begins to send heartbeats", p.name)
 	p.start(func(beside *process) { l.beats(beside, known) })
+	letGo := p.hold(theLock, 0)
 	d, read := f.fetch(p, 0)
 	p.pass(p.luck.Between(2*time.Second, 8*time.Second))
 	if ago := p.uptime() - known.alive; read && ago < l.silence-safety {
@@ -94,6 +95,7 @@ func (l *heartbeatLock) edit(p *process, f *file) {
 		p.say("%s has had no answer to its heartbeats for %s, and throws its copy away", p.name, round(ago))
 	}
 	known.ended = true
+	letGo()
 	call(p, l.machine, replyTimeout, func() bool { l.release(p.name); return true })
 }
 

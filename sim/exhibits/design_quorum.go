@@ -126,10 +126,12 @@ func (l *quorumLock) edit(p *process, f *file) {
 	mine := record{before.version + 1, p.name}
 	if l.claim(p, mine) {
 		p.say("%s holds the lock, with token %d", p.name, mine.version)
+		letGo := p.hold(theLock, mine.version)
 		if d, read := f.fetch(p, mine.version); read {
 			p.pass(p.luck.Between(500*time.Millisecond, 2*time.Second))
 			f.store(p, mine.version, d)
 		}
+		letGo()
 	}
 	l.giveBack(p, mine)
 }
@@ -156,6 +158,7 @@ type blockedLock struct {
 func (b *blockedLock) begins(m *machine, claim record) {
 	m.say("the machine of %s dies for good, in the middle of its claim of version %d", m.name, claim.version)
 	m.dead, b.claim, b.since = true, claim, m.now
+	m.traceFault("dead", time.Hour)
 }
 
 // judge is called when a worker was told that the lock is held. After a minute the lock is blocked for ever, since

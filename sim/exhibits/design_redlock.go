@@ -91,11 +91,13 @@ func (l *redlock) hold(p *process) {
 	left := asked + l.ttl - l.ttl/100 - p.uptime()
 	if len(set) >= 3 && left > safety {
 		p.say("%s holds the lock for %s: its key is in %s", p.name, round(left), strings.Join(set, ", "))
+		letGo := p.hold(theLock, 0)
 		p.checkSoleHolder(p.name, left)
 		p.outcome.Work++
 		p.pass(p.luck.Between(time.Second, 6*time.Second))
 		p.say("%s gives the lock back", p.name)
 		p.forgetHolder(p.name)
+		letGo()
 	}
 	ask(p, l.machines, len(l.machines), 100*time.Millisecond, func(m *machine) bool {
 		l.stores[m].remove(p.name)
@@ -109,6 +111,7 @@ func (m *machine) jumps(every, shortest, longest time.Duration) {
 	m.repeat(luck, every, func() {
 		by := luck.Between(shortest, longest)
 		m.ahead += by
+		m.traceFault("its clock jumps", 0)
 		m.say("a time server sets the clock of %s ahead by %s", m.name, round(by))
 	})
 }

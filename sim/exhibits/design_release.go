@@ -56,11 +56,13 @@ func (l *namelessLock) hold(p *process) {
 	}
 	left := end - p.uptime()
 	p.say("%s is granted the lock, for %s", p.name, round(left))
+	letGo := p.hold(theLock, 0)
 	p.checkSoleHolder(p.name, left)
 	p.outcome.Work++
 	p.pass(p.luck.Between(3*time.Second, 8*time.Second))
 	p.say("%s has done its work, and gives the lock back", p.name)
 	p.forgetHolder(p.name)
+	letGo()
 	call(p, l.machine, replyTimeout, func() bool {
 		if l.held {
 			l.say("the lock server hears a release, by %s, and frees the lock", p.name)

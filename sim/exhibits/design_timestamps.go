@@ -71,6 +71,7 @@ func playTimestamps(s *stage) {
 	s.after(fate.Between(5*time.Second, 25*time.Second), func() {
 		s.say("the first lock server dies; its clock showed second %d", first.wall()/time.Second)
 		first.dead = true
+		first.traceFault("dead", time.Hour)
 	})
 	if behind := fate.Between(0, time.Minute); s.faults {
 		second.ahead -= behind
@@ -95,6 +96,7 @@ func (l *clockLock) edit(p *process, f *file) {
 		return
 	}
 	p.say("%s is granted the lock with token %d", p.name, token)
+	letGo := p.hold(theLock, token)
 	d, admitted := f.fetch(p, token)
 	if admitted {
 		p.pass(p.luck.Between(500*time.Millisecond, 2*time.Second))
@@ -103,6 +105,7 @@ func (l *clockLock) edit(p *process, f *file) {
 	if !admitted {
 		l.judge(p, token, f)
 	}
+	letGo()
 	call(p, l.machine, replyTimeout, func() bool { l.release(token); return true })
 }
 

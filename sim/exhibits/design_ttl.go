@@ -67,6 +67,7 @@ func (l *ttlLock) edit(p *process, f *file) {
 		return
 	}
 	p.say("%s is granted the lock for %v", p.name, l.ttl)
+	letGo := p.hold(theLock, 0)
 	d, read := f.fetch(p, 0)
 	p.pass(p.luck.Between(time.Second, 4*time.Second))
 	if left := end - p.uptime(); read && left > safety {
@@ -77,5 +78,6 @@ func (l *ttlLock) edit(p *process, f *file) {
 	} else {
 		p.say("%s sees that its time is over, and throws its copy away", p.name)
 	}
+	letGo()
 	call(p, l.machine, replyTimeout, func() bool { l.release(p.name); return true })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/sim/agenda"
 	"lockd/sim/draw"
 )
@@ -18,6 +19,7 @@ type stage struct {
 	faults bool // whether the fault of the exhibit comes about
 	mended bool // whether the corrected design runs
 	tell   Tell
+	log    *trace.Log // nil: the run is not recorded
 
 	now      time.Duration
 	agenda   agenda.Agenda[func()]
@@ -46,6 +48,7 @@ func (s *stage) perform(end time.Duration) {
 			break
 		}
 		s.now = at
+		s.log.Resume(0)
 		s.agenda.Take()()
 	}
 }
@@ -63,6 +66,9 @@ func (s *stage) say(format string, arguments ...any) {
 	if s.tell != nil {
 		s.tell(s.now, fmt.Sprintf(format, arguments...))
 	}
+	if s.log != nil {
+		s.traceSentence(fmt.Sprintf(format, arguments...))
+	}
 }
 
 // harm records what an oracle has found. Only the first finding counts.
@@ -71,7 +77,12 @@ func (s *stage) harm(h Harm, format string, arguments ...any) {
 		return
 	}
 	s.outcome.Harm, s.outcome.Message, s.outcome.At = h, fmt.Sprintf(format, arguments...), s.now
-	s.say("%s: %s", h, s.outcome.Message)
+	if s.tell != nil {
+		s.tell(s.now, fmt.Sprintf("%s: %s", h, s.outcome.Message))
+	}
+	if s.log != nil {
+		s.log.Fail(trace.Violation{Oracle: string(h), Message: s.outcome.Message}, [2]trace.ID{})
+	}
 }
 
 // heldLock is what a worker rightly believes: that it holds the lock, until it releases it or its time is over.

@@ -50,7 +50,7 @@ func (l *lockService) tryDo(p *process, name string, work func(token uint64)) bo
 		return false
 	}
 	p.say("%s holds the lock of %s, with token %d", p.name, name, token)
-	working := true
+	working, letGo := true, p.hold(name, token)
 	p.start(func(beside *process) {
 		for working {
 			l.renew(beside, name, token)
@@ -59,6 +59,7 @@ func (l *lockService) tryDo(p *process, name string, work func(token uint64)) bo
 	})
 	work(token)
 	working = false
+	letGo()
 	call(p, l.machine, replyTimeout, func() bool { l.release(name, token); return true })
 	return true
 }

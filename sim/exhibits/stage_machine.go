@@ -54,6 +54,7 @@ func (m *machine) pause(lasts time.Duration) {
 	}
 	m.paused = true
 	m.say("%s is paused, as in a long garbage collection, and won't notice", m.name)
+	m.traceFault("paused", lasts)
 	m.after(lasts, func() {
 		m.say("%s goes on after %s, as if nothing had happened", m.name, round(lasts))
 		m.paused = false
@@ -69,6 +70,9 @@ func (m *machine) pause(lasts time.Duration) {
 func (m *machine) send(to *machine, do func()) {
 	wait := time.Millisecond + m.delays.Exponential(5*time.Millisecond)
 	lost := m.delays.Chance(m.loss)
+	if m.log != nil {
+		do = m.traceMessage(to, lost, do)
+	}
 	if lost {
 		return
 	}

@@ -43,5 +43,6 @@ func (m *machine) delaySends(every, shortest, longest time.Duration) {
 		}
 		m.say("the network holds up what %s sends, for %s: nothing is lost, but all of it will be late", m.name, round(lasts))
 		m.delayedUntil = m.now + lasts
+		m.traceFault("its messages are held up", lasts)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
+	"lockd/internal/harness/trace"
 	"lockd/internal/product/backoff"
 	"lockd/sim"
 	"lockd/sim/coroutine"
@@ -27,6 +28,7 @@ type client struct {
 	guard      *objectfence.Guard
 	largeGuard *objectfence.LargeGuard
 	token      fence.Token   // that the process works with; zero: none
+	span       *trace.Span   // of that token, if the run is recorded
 	call       *call         // under way
 	deadline   time.Duration // of the call of the guard; stands for that of its context
 	pace       *pace         // of that call
@@ -101,6 +103,7 @@ func (c *client) work() {
 			}
 			w.lock.release(c.token)
 			c.token = 0
+			c.traceToken()
 		}
 		c.sleep(c.draws.Exponential(time.Duration(w.config.Clients) * time.Second / 2))
 	}
@@ -151,6 +154,7 @@ func (c *client) open() bool {
 func (c *client) acquire() bool {
 	if c.token = c.world.lock.acquire(c.world.now); c.token != 0 {
 		c.world.tell("client %d holds the lock, token %d", c.number, c.token)
+		c.traceToken()
 	}
 	return c.token != 0
 }

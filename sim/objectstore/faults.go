@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/draw"
 )
@@ -77,14 +78,18 @@ func (w *world) planAttack(s schedule.Strike) {
 func (w *world) attack(s schedule.Strike) {
 	c, lasts := w.clients[s.Client-1], time.Duration(s.Lasts)
 	w.record(s, c.token != 0)
+	if w.log != nil {
+		w.log.AddSpan(trace.Span{Kind: trace.FaultSpan, Place: trace.ClientPlace(c.number), Label: s.Fault.String(), From: w.now, To: w.now + lasts})
+	}
 	if s.Fault == schedule.ClientPause {
-		w.tell("client %d is paused for %v", c.number, lasts)
+		w.tellAs(trace.Fault, "client %d is paused for %v", c.number, lasts)
 		c.pausedUntil = max(c.pausedUntil, w.now+lasts)
 		return
 	}
-	w.tell("client %d is killed, and starts again in %v", c.number, lasts)
+	w.tellAs(trace.Fault, "client %d is killed, and starts again in %v", c.number, lasts)
 	c.process.Stop()
 	c.start(lasts, c.work)
+	c.traceToken()
 }
 
 // record counts a fault, and keeps it for a schedule. Observed says that it made a difference.
@@ -114,14 +119,14 @@ func (l *link) send(what string, arrive func()) {
 	delay := d.Between(5*time.Millisecond, 50*time.Millisecond)
 	switch {
 	case l.suffers(schedule.Loss, d):
-		w.tell("%s: %s is lost", l.place, what)
+		w.tellAs(trace.Fault, "%s: %s is lost", l.place, what)
 		return
 	case l.suffers(schedule.Straggler, d):
 		delay += d.Between(0, 3*requestTimeout)
-		w.tell("%s: %s takes %v", l.place, what, delay.Round(time.Millisecond))
+		w.tellAs(trace.Fault, "%s: %s takes %v", l.place, what, delay.Round(time.Millisecond))
 	case l.toStore && l.suffers(schedule.LateDemand, d):
 		delay += d.Between(requestTimeout, draw.Pick(d, 2*time.Second, 20*time.Second, 5*time.Minute))
-		w.tell("%s: %s is held up for %v", l.place, what, delay.Round(time.Millisecond))
+		w.tellAs(trace.Fault, "%s: %s is held up for %v", l.place, what, delay.Round(time.Millisecond))
 	}
 	w.after(delay, arrive)
 }

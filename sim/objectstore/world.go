@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/sim/agenda"
@@ -19,6 +20,7 @@ type world struct {
 	agenda agenda.Agenda[func()]
 	hash   draw.Digest
 	hits   map[string]uint64 // by probe
+	log    *trace.Log        // nil: the run is not recorded
 
 	bucket   *blobBucket
 	throttle throttle
@@ -37,6 +39,7 @@ func Run(config sim.Config) (report sim.Report) {
 		panic(err)
 	}
 	w := newWorld(config)
+	w.startLog()
 	defer func() {
 		if cause := recover(); cause != nil {
 			w.judge.fail(sim.Harness, "%v", cause)
@@ -93,22 +96,36 @@ func (w *world) drain() bool {
 			return false
 		}
 		w.now, w.hash = at, w.hash.Word(uint64(at))
-		w.report.Events++
+		if w.report.Events++; w.log != nil {
+			w.log.Begin(w.report.Events, 0)
+		}
 		w.agenda.Take()()
 	}
 	return false
 }
 
-func (w *world) after(wait time.Duration, event func()) { w.agenda.Add(w.now+wait, event) }
+func (w *world) after(wait time.Duration, event func()) {
+	if cause, planned := w.log.Current(), event; cause != 0 {
+		event = func() {
+			w.log.Resume(cause)
+			planned()
+		}
+	}
+	w.agenda.Add(w.now+wait, event)
+}
 
 // healed reports whether the phase with faults is over.
 func (w *world) healed() bool { return w.now >= w.config.Duration }
 
 // tell adds a sentence to the trace, and to the hash.
-func (w *world) tell(format string, arguments ...any) {
+func (w *world) tell(format string, arguments ...any) { w.tellAs(trace.Note, format, arguments...) }
+
+func (w *world) tellAs(kind trace.Kind, format string, arguments ...any) {
 	sentence := fmt.Sprintf(format, arguments...)
 	w.hash = w.hash.Text(sentence)
-	if w.config.Tell != nil {
+	if w.log != nil {
+		w.traceSentence(kind, sentence)
+	} else if w.config.Tell != nil {
 		w.config.Tell(w.now, sentence)
 	}
 }
@@ -131,8 +148,12 @@ func (w *world) finish() sim.Report {
 	if w.config.Until != 0 {
 		r.State = w.state()
 	}
-	if r.Oracle != "" {
+	switch r.Trace = w.log; {
+	case r.Oracle == "":
+	case w.log == nil:
 		w.tell("%s: %s", r.Oracle, r.Message)
+	default:
+		w.traceViolation(&r)
 	}
 	return r
 }

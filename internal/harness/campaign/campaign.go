@@ -85,7 +85,7 @@ func (c *Campaign) outcomes(ctx context.Context, seeds <-chan uint64, stop conte
 	for range c.Jobs {
 		workers.Go(func() {
 			for seed := range seeds {
-				o := c.runSeed(ctx, c.worldOf(seed))
+				o := c.runSeed(ctx, c.WorldOf(seed))
 				if o.report.Oracle == Stalled {
 					stop(errors.New(string(Stalled)))
 				} else if c.StopAtFailure && o.failed() {

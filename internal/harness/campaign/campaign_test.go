@@ -197,6 +197,6 @@ func TestLineRunsTheSameCampaign(t *testing.T) {
 	require.Equal(t, "go run ./cmd/chaos run --seeds 7 --from 3 --profile default --nodes 3,5 --clients 2 --duration 1m0s --oracle belief --shard 2/4 "+
 		"--cpu 1s --time-limit 1h0m0s --twice --stop", c.Command())
 	differs := newTally()
-	differs.add(outcome{world: c.worldOf(3), report: passes(sim.Config{}), twice: true, differs: true})
+	differs.add(outcome{world: c.WorldOf(3), report: passes(sim.Config{}), twice: true, differs: true})
 	require.Contains(t, differs.Failures[0].Command, "run --seeds 1 --from 3 --twice --jobs 1 --profile default --nodes 5 --clients 2 --duration 1m0s --oracle belief")
 }

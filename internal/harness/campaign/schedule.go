@@ -2,10 +2,12 @@ package campaign
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"lockd/schedule"
 	"lockd/sim"
+	"lockd/sim/objectstore"
 )
 
 // WorldOf is the world that has the faults of a schedule, and no others.
@@ -20,12 +22,16 @@ func Recorded(world sim.Config, r sim.Report) schedule.Schedule {
 	if r.Oracle == sim.Cancelled {
 		r.Oracle = ""
 	}
+	var operations map[string]int
+	if world.Schedule != nil {
+		operations = world.Schedule.Operations
+	}
 	return schedule.Schedule{
 		Seed: world.Seed, Profile: world.Profile, Nodes: world.Members, Clients: world.Clients,
 		Duration: schedule.Duration(world.Duration), Measured: world.Schedule == nil || world.Schedule.Measured,
 		Waits: world.Schedule == nil || world.Schedule.Waits, Minimums: world.Schedule == nil || world.Schedule.Minimums,
 		Direct: world.Schedule == nil || world.Schedule.Direct, Varied: world.Schedule == nil || world.Schedule.Varied,
-		Oracle: string(r.Oracle), Faults: r.Strikes,
+		Operations: operations, Oracle: string(r.Oracle), Faults: r.Strikes,
 	}
 }
 
@@ -33,6 +39,9 @@ func Recorded(world sim.Config, r sim.Report) schedule.Schedule {
 func CheckSchedule(s schedule.Schedule) error {
 	if _, err := ProfileNamed(s.Profile); err != nil {
 		return &schedule.Error{Field: "profile", Err: err}
+	}
+	if len(s.Operations) > 0 && (s.Profile == sim.Raft || s.Profile == objectstore.Profile.Name) {
+		return &schedule.Error{Field: "operations", Err: fmt.Errorf("the profile %s does not take operations", s.Profile)}
 	}
 	world := WorldOf(s)
 	withoutFaults := world

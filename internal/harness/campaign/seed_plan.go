@@ -67,8 +67,8 @@ func (p *SeedPlan) Count() uint64 {
 // seed is the n-th seed of this shard, from 0. Seeds go on at zero when they overflow.
 func (p *SeedPlan) seed(n uint64) uint64 { return p.From + p.first + n*p.stride }
 
-// worldOf is the world of a seed.
-func (p *SeedPlan) worldOf(seed uint64) sim.Config {
+// WorldOf is the world of a seed.
+func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 	world, err := p.options[seed%uint64(len(p.options))].World(seed)
 	if err != nil {
 		panic(fmt.Sprintf("campaign: Check has accepted these options: %v", err))

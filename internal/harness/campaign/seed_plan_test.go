@@ -23,7 +23,7 @@ func TestWorldsAreTakenInTurn(t *testing.T) {
 	p := planned(t, SeedPlan{Profiles: "default,calm,", NodeCounts: "3,5,", Seeds: 4, From: 8})
 	seen := map[string]int{}
 	for n := range p.Count() {
-		world := p.worldOf(p.seed(n))
+		world := p.WorldOf(p.seed(n))
 		require.Equal(t, 8, world.Clients)
 		seen[world.Profile+string(rune('0'+world.Members))]++
 	}
@@ -40,7 +40,7 @@ func TestShardsDoEachSeedOnce(t *testing.T) {
 		for n := range part.Count() {
 			seed := part.seed(n)
 			visited[seed]++
-			require.Equal(t, whole.worldOf(seed), part.worldOf(seed))
+			require.Equal(t, whole.WorldOf(seed), part.worldOf(seed))
 		}
 	}
 	require.Len(t, visited, 10)
@@ -52,7 +52,7 @@ func TestShardsDoEachSeedOnce(t *testing.T) {
 
 func TestProfileGivesTheDefaults(t *testing.T) {
 	p := planned(t, SeedPlan{Profiles: "thousand", Seeds: 1})
-	require.Equal(t, 1000, p.worldOf(1).Clients)
+	require.Equal(t, 1000, p.WorldOf(1).Clients)
 	p = planned(t, SeedPlan{Profiles: "thousand", Seeds: 1, WorldOptions: WorldOptions{Clients: 7}})
-	require.Equal(t, 7, p.worldOf(1).Clients)
+	require.Equal(t, 7, p.WorldOf(1).Clients)
 }

@@ -27,6 +27,7 @@ type Shrunk struct {
 	Runs   int    `json:"runs"`
 
 	Schedule schedule.Schedule `json:"-"`
+	Last     sim.Report        `json:"-"` // of the run of Schedule
 	Minimal  bool              `json:"-"` // no limit ended the search
 	// Interrupted is the run that was cancelled or given up, and so ended the search; nil: none was. If it was the
 	// first run, Schedule has its faults so far.
@@ -80,6 +81,7 @@ func (s *Shrinker) Shrink(ctx context.Context, world sim.Config) (Shrunk, error)
 	if last := run(r.world(smallest.Schedule)); !r.fails(last) && !Interrupted(last) {
 		return Shrunk{}, &NotReproducedError{First: first, Faults: len(smallest.Faults), Shrunk: true, Again: last}
 	}
+	result.Last = r.wanted
 	result.Oracle, result.Before, result.After = whole.Oracle, len(whole.Faults), len(smallest.Faults)
 	result.Schedule, result.Minimal = smallest.Schedule, smallest.Minimal && result.Interrupted == nil
 	return result, nil
@@ -108,7 +110,7 @@ func (x *rerunner) fails(r sim.Report) bool {
 
 // ending is what a run tells of its schedule.
 func (x *rerunner) ending(r sim.Report) schedule.Ending {
-	return schedule.Ending{Fails: x.fails(r), At: schedule.Duration(r.Simulated), Faults: r.Strikes}
+	return schedule.Ending{Fails: x.fails(r), At: schedule.Duration(r.Simulated), Faults: r.Strikes, Operations: r.Asked}
 }
 
 // rerun runs a smaller schedule. If the judge fires while the world goes on, a run is given up after half as many

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/sim"
 )
 
@@ -41,10 +43,10 @@ func (d Watchdog) Watch(ctx context.Context, run func(sim.Config) sim.Report, wo
 	reports := make(chan sim.Report, 2)
 	w := startWorld(run, world, reports, func(time.Duration) bool { return ctx.Err() != nil })
 	report, ended := d.await(ctx, w)
-	if ended || !world.Record && !world.History {
+	if ended || !world.Record && !world.History && (world.Trace == nil || !world.Trace.Keep) {
 		return report
 	}
-	// Faults and history are out of reach in a world that still runs. A second run stops just before that instant.
+	// Faults, history and trace are out of reach in a world that still runs. A second run stops just before that instant.
 	// The first one may still end sooner, if it was only judging a long history.
 	world.Tell = nil
 	again := startWorld(run, world, reports, func(at time.Duration) bool { return at == report.Simulated })
@@ -52,6 +54,11 @@ func (d Watchdog) Watch(ctx context.Context, run func(sim.Config) sim.Report, wo
 	again.ending.Store(true)
 	if known.Verdict != sim.Unsafe {
 		known.Verdict, known.Oracle, known.Message = report.Verdict, report.Oracle, report.Message
+		if known.Trace != nil {
+			known.Trace.Fail(trace.Violation{
+				Oracle: string(known.Oracle), Guarantee: "simulated time passes", Message: known.Message, Stack: trace.Functions(worldStack(known.Message)),
+			}, [2]trace.ID{})
+		}
 	}
 	return known
 }
@@ -120,6 +127,16 @@ func (w *watchedWorld) giveUp(verdict sim.Verdict, oracle sim.Oracle, why string
 	at := time.Duration(w.now.Load())
 	message := fmt.Sprintf("the world stands still at %v of simulated time, %s", at, why)
 	return sim.Report{Seed: w.seed, Verdict: verdict, Oracle: oracle, Message: message, Simulated: at}
+}
+
+// worldStack returns the first of all stacks that is that of a world.
+func worldStack(stacks string) string {
+	for stack := range strings.SplitSeq(stacks, "\n\n") {
+		if strings.Contains(stack, "campaign.startWorld") {
+			return stack
+		}
+	}
+	return ""
 }
 
 func allStacks() []byte {

@@ -39,13 +39,18 @@ type drill struct {
 	workload         workload
 	frozen           frozen
 	reached          *Reached
+	observe          Observer
 }
+
+// Observer, unless it is nil, is told each entry of a drill, and what the machine has reported for it. The command is
+// nil for an entry without one.
+type Observer func(index uint64, at time.Duration, command lockfsm.Command, applied *lockfsm.Applied)
 
 // difference is the panic that ends a drill.
 type difference struct{ error }
 
 // Run runs one drill, adds to reached, and returns the first difference between the machine and its specification.
-func Run(source Source, reached *Reached) (err error) {
+func Run(source Source, reached *Reached, observe Observer) (err error) {
 	defer func() {
 		switch cause := recover().(type) {
 		case nil:
@@ -55,7 +60,7 @@ func Run(source Source, reached *Reached) (err error) {
 			panic(cause)
 		}
 	}()
-	d := &drill{Source: source, reached: reached}
+	d := &drill{Source: source, reached: reached, observe: observe}
 	d.workload = d.drawWorkload()
 	d.begin(0)
 	for d.workload.left > 0 {
@@ -120,6 +125,9 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 		data := d.encode(command)
 		d.must("Apply", d.machine.Apply(index, at, data, &d.applied))
 		d.must("Apply at the replica", d.replica.Apply(index, at, data, &other))
+	}
+	if d.observe != nil {
+		d.observe(index, at, command, &d.applied)
 	}
 	expected := d.Apply(index, at, command)
 	if !sameEffects(&d.applied, &expected) || !sameEffects(&other, &expected) {

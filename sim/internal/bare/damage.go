@@ -45,10 +45,10 @@ func (a *attack) damage() bool {
 	m.stop(d, d.Between(0, a.lasts/4))
 	m.disk.replace(damaged)
 	m.disk.freshDamage = true
-	m.world.Tell("server %d stops, and its disk is damaged", m.id)
+	m.world.TellFault("server %d stops, and its disk is damaged", m.id)
 	if d.Chance(2 * draw.Million / 3) {
 		m.deafUntil = min(m.world.Now()+3*m.ElectionTimeout()+a.lasts, m.world.faultsEnd)
-		m.world.Tell("server %d hears no leader for %v", m.id, m.deafUntil-m.world.Now())
+		m.world.TellFault("server %d hears no leader for %v", m.id, m.deafUntil-m.world.Now())
 	}
 	return true
 }
@@ -129,7 +129,7 @@ func (a *attack) rollBack() bool {
 		disk.copied = new(disk.stored)
 		return true
 	}
-	m.world.Tell("server %d stops, and its disk is replaced by an old copy", m.id)
+	m.world.TellFault("server %d stops, and its disk is replaced by an old copy", m.id)
 	m.world.judge.NoteRollback(m)
 	m.stop(a.draws, a.draws.Between(0, a.lasts/4))
 	disk.replace(*old)

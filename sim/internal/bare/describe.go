@@ -5,9 +5,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/protocol"
+	"lockd/sim/internal/rafttrace"
 )
 
 // State describes each member in a table.
@@ -70,4 +72,19 @@ func describe(d *raft.Damage) string {
 		text += ", last record lost"
 	}
 	return text
+}
+
+// DescribeCommand and DescribeState implement rafttrace.Machine.
+func (m *member) DescribeCommand(data []byte) string {
+	return fmt.Sprintf("a command of %d bytes", len(data))
+}
+
+func (m *member) DescribeState() string { return "" }
+
+// traceCall records an input that is no raft.Input: a call of one of the node's methods, or a forged message.
+func (m *member) traceCall(done any) {
+	if _, recorded := done.(raft.Input); m.trace != nil && !recorded {
+		place := m.world.TracePlace(m.place)
+		m.world.Log().Enter(trace.Event{Place: place, Text: fmt.Sprintf("%s takes %s", place, rafttrace.Describe(done))})
+	}
 }

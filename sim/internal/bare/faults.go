@@ -131,12 +131,12 @@ func (w *World) strike(a *attack) {
 
 // tell adds a sentence about the attack's member and its duration to the trace, and returns true.
 func (a *attack) tell(format string) bool {
-	a.member.world.Tell(format, a.member.id, a.lasts)
+	a.member.world.TellFault(format, a.member.id, a.lasts)
 	return true
 }
 
 func (w *World) heal() {
-	w.Tell("the faults end")
+	w.TellFault("the faults end")
 	w.Heal()
 }
 
@@ -154,7 +154,7 @@ func (a *attack) partition() bool {
 			cut.Pairs = append(cut.Pairs, [2]int{int(from), int(to)})
 		}
 	}
-	w.Tell("%v for %v: %s", a.Fault, a.lasts, strings.Join(a.Cut, " "))
+	w.TellFault("%v for %v: %s", a.Fault, a.lasts, strings.Join(a.Cut, " "))
 	w.Network.BeginPartition(cut)
 	return len(cut.Pairs) > 0
 }
@@ -177,7 +177,7 @@ func (a *attack) resetConnection() bool {
 	if to == m {
 		return false
 	}
-	m.world.Tell("the connection from server %d to server %d is closed", m.id, to.id)
+	m.world.TellFault("the connection from server %d to server %d is closed", m.id, to.id)
 	m.step(raft.Unreachable{Member: to.id})
 	return m.world.Network.ClosePeer(m.place, to.place, a.Fault, m.world.knobs.MinDelay)
 }
@@ -196,7 +196,7 @@ func (a *attack) jumpClock() bool {
 		return false
 	}
 	a.Amount = cmp.Or(a.Amount, int64(a.lasts))
-	m.world.Tell("the clock of server %d jumps ahead by %v", m.id, time.Duration(a.Amount))
+	m.world.TellFault("the clock of server %d jumps ahead by %v", m.id, time.Duration(a.Amount))
 	m.jumped += time.Duration(a.Amount).Truncate(k.tick)
 	m.noteFault(0)
 	m.SetTimer()

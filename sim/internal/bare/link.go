@@ -8,6 +8,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/forgery"
 	"lockd/sim/internal/protocol"
@@ -17,6 +18,16 @@ import (
 type link struct {
 	narrowUntil, perByte time.Duration
 	busyUntil            time.Duration
+}
+
+func (m *member) sendAll() {
+	cause := m.world.Log().Current()
+	for i, e := range m.output.Send {
+		m.trace.Sending(i)
+		m.world.judge.CheckSent(m, e)
+		m.send(e)
+	}
+	m.world.Log().Resume(cause)
 }
 
 func (m *member) send(e raft.Envelope) {
@@ -59,6 +70,7 @@ func (m *member) withholds(e raft.Envelope) bool {
 	}
 	m.world.members[e.From-1].noteFault(0)
 	m.world.members[e.To-1].noteFault(0)
+	m.world.Lose(consensus.Withheld)
 	return true
 }
 
@@ -68,6 +80,7 @@ func (m *member) ignores(e raft.Envelope) bool {
 	case *raft.Append, *raft.Chunk, *raft.Lease:
 		if m.world.Now() < m.deafUntil {
 			m.noteFault(0)
+			m.world.Lose("its receiver is to hear no leader")
 			return true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/protocol"
+	"lockd/sim/internal/rafttrace"
 )
 
 // member is a disk that lasts, and a process that comes and goes. It is an environment.Process, and a member of the
@@ -23,6 +24,7 @@ type member struct {
 	draws       draw.Draws
 	garbles     environment.Site
 	disk        disk
+	trace       *rafttrace.Node
 	links       [environment.MaxMembers]link // to each other member
 	clock       environment.Clock            // without its jumps and ticks
 	jumped      time.Duration
@@ -43,10 +45,12 @@ func newMember(w *World, place int) *member {
 	if w.knobs.oneIncarnation {
 		incarnation = 1001
 	}
-	return &member{
+	m := &member{
 		world: w, place: place, id: raft.ID(place + 1), incarnation: incarnation, draws: draw.New(w.Seed(), "member", place),
 		garbles: w.Site(schedule.Garble, place, environment.Nowhere), clock: environment.NewClock(time.Duration(1+place)*time.Hour, 0, 0),
 	}
+	m.trace = rafttrace.New(w.Log(), m.id, m, m)
+	return m
 }
 
 func (m *member) ID() raft.ID                    { return m.id }
@@ -93,12 +97,14 @@ func (m *member) later(wait time.Duration, do func()) {
 func (m *member) start() {
 	w, stored, config := m.world, m.disk.stored, m.drawConfig()
 	w.Tell("server %d starts, term %d, snapshot %d, %d entries, damage %v", m.id, stored.Term, stored.Snapshot.Index, len(stored.Entries), describe(stored.Damage))
+	m.trace.Recovered(&stored)
 	w.judge.CheckRecovered(m, &stored, m.disk.freshDamage)
 	m.disk.freshDamage = false
 	given := stored
 	given.Snapshot.Membership = m.inAnyOrder(stored.Snapshot.Membership)
 	m.node = raft.New(config, given, m.Now())
 	m.checker, m.status = protocol.New(m.node, config, &stored, m.Now()), m.node.Status()
+	m.trace.Started()
 	w.judge.NoteStarted(m)
 	w.monitor.Started(m, &stored)
 	m.noteFault(0)
@@ -129,6 +135,7 @@ func (m *member) inAnyOrder(membership raft.Membership) raft.Membership {
 func (m *member) stop(d draw.Draws, downtime time.Duration) {
 	m.disk.store(d.Below(len(m.disk.pending) + 1))
 	m.disk.pending, m.disk.busy = nil, false
+	m.trace.Stopped()
 	m.world.judge.NoteStopped(m)
 	m.world.monitor.Stopped(m)
 	m.node, m.timerAt = nil, 0
@@ -164,8 +171,12 @@ func (m *member) passed(input raft.Input) raft.Input {
 // and returns it as package protocol knows it.
 func (m *member) take(input any, do func() any) {
 	w, out := m.world, &m.output
+	cause := w.Log().Current()
+	m.trace.BeforeStep(input)
 	w.monitor.BeforeStep(m, input)
 	done := do()
+	m.traceCall(done)
+	m.trace.AfterStep()
 	w.judge.AfterStep(m)
 	w.monitor.AfterStep(m)
 	m.node.Drain(out)
@@ -173,12 +184,10 @@ func (m *member) take(input any, do func() any) {
 		out.Record.Snapshot = new(*received)
 		out.Record.Snapshot.Membership, _ = received.Membership.Sorted()
 	}
+	m.trace.AfterDrain(&out.Record, out.Send)
 	m.status = w.judge.AfterDrain(m, &out.Record)
 	m.write(out.Record)
-	for _, e := range out.Send {
-		w.judge.CheckSent(m, e)
-		m.send(e)
-	}
+	m.sendAll()
 	m.checkState()
 	w.monitor.AfterDrain(m, &m.status, &out.Record, out.Send)
 	if m.checker != nil {
@@ -191,6 +200,7 @@ func (m *member) take(input any, do func() any) {
 	if m.draws.Chance(w.knobs.compaction) {
 		m.later(w.knobs.tick, m.compact)
 	}
+	w.Log().Resume(cause)
 }
 
 // checkState checks what the state machine is given: a received snapshot, and the index of each read.

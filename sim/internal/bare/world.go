@@ -29,10 +29,10 @@ type Config struct {
 	Duration    time.Duration      // of the faults, at most: see planAttacks
 	Schedule    *schedule.Schedule // nil: the faults are drawn
 
-	Violated    func(oracle, message string) // if it returns, the run goes on
-	Reached     func(consensus.Situation)
-	Timed       func(conduct.Situation)
-	BeforeEvent func(number uint64)
+	Violated   func(oracle, message string) // if it returns, the run goes on
+	Reached    func(consensus.Situation)
+	Timed      func(conduct.Situation)
+	AfterEvent func(number uint64)
 }
 
 // World is one run.
@@ -97,6 +97,7 @@ func budgetOf(id raft.ID) int64 { return 100 + int64(id)*7%5 }
 
 // Run carries the run out.
 func (w *World) Run() {
+	w.StartLog()
 	w.planAttacks()
 	for _, m := range w.members {
 		m.start()
@@ -128,7 +129,7 @@ func (w *World) handle(e environment.Event) {
 		}
 		e.Number = a.Number
 	}
-	w.config.BeforeEvent(w.CountEvent())
+	number := w.CountEvent()
 	w.HashEvent(&e)
 	switch m := w.members[e.Place]; {
 	case a != nil:
@@ -138,6 +139,9 @@ func (w *World) handle(e environment.Event) {
 	case e.Kind == environment.PartitionSteps:
 		w.StepFault(e)
 	case !m.Running():
+		if e.Kind == environment.PeerMessage {
+			w.Lose("its receiver is down")
+		}
 	case e.Kind == environment.PeerMessage:
 		m.receive(w.sent[e.Number])
 	case e.Kind == environment.PeerLost && e.Boot == m.boot:
@@ -146,6 +150,7 @@ func (w *World) handle(e environment.Event) {
 		w.CountObserved(schedule.Fault(e.Number))
 		m.step(raft.Closed{Member: raft.ID(e.From + 1)})
 	}
+	w.config.AfterEvent(number)
 }
 
 func (w *World) after(wait time.Duration, do func()) {

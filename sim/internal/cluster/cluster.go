@@ -17,6 +17,7 @@ import (
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
 
@@ -38,6 +39,7 @@ type Service interface {
 	// nil if the process has refused to run and called Member.Kill.
 	Recover(stored raft.Stored, incarnation uint64) (*raft.Node, time.Duration)
 	Exited() // the process is gone
+	rafttrace.Machine
 
 	// Input takes a raft.Input, or whatever the service itself has given to Member.Step.
 	Input(input any)
@@ -151,6 +153,7 @@ func (c *Cluster) Add(service Service) *Member {
 		midWriteSite: env.Site(schedule.MidWrite, place, environment.Nowhere),
 		voteSite:     env.Site(schedule.VoteInterrupted, place, environment.Nowhere),
 	}
+	m.trace = rafttrace.New(env.Log(), m.id, m, service)
 	m.auditor = auditor{draws: draw.New(seed, "audits", place), segmentBound: map[int]raft.Index{}}
 	m.disk.NamesChanged, m.files.FS = m.audit, m.disk
 	m.disk.DirectWrites(m.tuning.DirectWrites)

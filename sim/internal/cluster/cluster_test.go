@@ -171,6 +171,8 @@ func (a *adder) Encode(envelope raft.Envelope) environment.Message {
 
 func (a *adder) Decode(e environment.Event) (raft.Envelope, bool) { return a.run.sent[e.Number], true }
 func (a *adder) NextDeadline() time.Duration                      { return a.raft.Deadline() }
+func (a *adder) DescribeCommand([]byte) string                    { return "" }
+func (a *adder) DescribeState() string                            { return "" }
 func (a *adder) Exited()                                          {}
 func (a *adder) Serve(environment.Event)                          {}
 func (a *adder) Reply()                                           {}

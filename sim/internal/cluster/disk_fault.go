@@ -119,7 +119,7 @@ func (m *Member) rotFile(name string, d draw.Draws) bool {
 		return false
 	}
 	m.Corrupt(name, int64(bit))
-	m.env.Tell("bit %d of byte %d of %s on the disk of server %d flips", bit%8, bit/8, name, m.id)
+	m.env.TellFault("bit %d of byte %d of %s on the disk of server %d flips", bit%8, bit/8, name, m.id)
 	return true
 }
 
@@ -135,7 +135,7 @@ func (m *Member) Misdirect(d draw.Draws) bool {
 		return false
 	}
 	m.disk.Misdirect(rand.New(d))
-	m.env.Tell("the next write of server %d goes to another place of its file", m.id)
+	m.env.TellFault("the next write of server %d goes to another place of its file", m.id)
 	return true
 }
 
@@ -150,7 +150,7 @@ func (m *Member) Wipe() bool {
 
 // Empty replaces the disk by an empty one, whether or not the member is in the atlas.
 func (m *Member) Empty() {
-	m.env.Tell("the disk of server %d is replaced by an empty one", m.id)
+	m.env.TellFault("the disk of server %d is replaced by an empty one", m.id)
 	m.disk.Wipe()
 	m.rottenFiles = nil
 	m.wipes++
@@ -185,7 +185,7 @@ func (m *Member) Fill(f schedule.Fault, lasts time.Duration, d draw.Draws) bool 
 	if m.lostReason != "" || m.disk.Filled() {
 		return false
 	}
-	m.env.Tell("the disk of server %d has %d bytes left, for %v", m.id, room, lasts)
+	m.env.TellFault("the disk of server %d has %d bytes left, for %v", m.id, room, lasts)
 	m.disk.Fill(f, int64(room), lasts)
 	return true
 }

@@ -30,6 +30,7 @@ func (m *Member) drill() {
 	}
 	var work int64
 	var err error
+	d.series.Steps = m.env.Log().NewSteps()
 	if d.draws.Below(8) == 0 && m.auditable() && m.disk.Used() <= largestDrilled {
 		m.cluster.config.Reached(LogDrilled)
 		work, err = d.series.OnCopy(m.disk.Disk, m.options())
@@ -37,6 +38,7 @@ func (m *Member) drill() {
 		work, err = d.series.OnEmptyDisk(m.options())
 	}
 	if d.credit -= work; err != nil {
+		m.env.Log().AddSteps(d.series.Steps)
 		m.cluster.fail(consensus.Recovery, "in a drill of the log of server %d: %v", m.id, err)
 	}
 }

@@ -54,7 +54,7 @@ func (m *Member) Start() {
 		m.midWriteSite.RecordOccurred()
 		m.HaltSoon(30)
 	}
-	log, recovered, err := wal.Open(&m.files, m.options())
+	log, recovered, err := wal.Open(m.logFiles(), m.options())
 	if opened := m.cluster.config.Opened; err == nil && opened != nil {
 		opened(m.place, recovered.Identity, recovered.Stored.Snapshot.Membership)
 		if !recovered.Identity.Formed() {
@@ -69,6 +69,9 @@ func (m *Member) Start() {
 		// there.
 		_, err = log.Join(ID)
 		recovered.Identity.Cluster = ID
+	}
+	if err == nil {
+		m.trace.Recovered(&recovered.Stored)
 	}
 	switch {
 	case err != nil:
@@ -96,6 +99,7 @@ func (m *Member) run(stored raft.Stored) {
 	if m.node, m.election = m.service.Recover(stored, m.Incarnation()); m.node == nil {
 		return
 	}
+	m.trace.Started()
 	m.cluster.judge.NoteStarted(m)
 	m.cluster.monitor.Started(m, &stored)
 	m.status = m.node.Status()
@@ -297,6 +301,7 @@ func (m *Member) sync() {
 func (m *Member) endBatch() {
 	lack := m.recordLacksRoom || m.commitLacksRoom
 	if m.releasing > 0 {
+		m.traceDisk("lets its log release what the snapshot at entry %d covers", m.releasing)
 		err := m.log.Release(m.releasing)
 		if m.lacksRoom(err) {
 			lack = true
@@ -355,6 +360,7 @@ func (m *Member) retryRoom() {
 func (m *Member) saveSnapshot() {
 	m.disk.RestoreSpace()
 	snapshot := m.snapshot()
+	m.traceDisk("saves a snapshot at entry %d", snapshot.Index)
 	m.cluster.judge.CheckSnapshot(m, &snapshot)
 	err := m.log.SaveSnapshot(snapshot)
 	if m.lacksRoom(err) {
@@ -409,17 +415,17 @@ func (m *Member) HaltSoon(within int) {
 // and all of them if a second power loss was planned.
 func (m *Member) haltedInWrite() {
 	if m.secondPowerLoss > 0 {
-		m.env.Tell("server %d loses power again, soon after it came back", m.id)
+		m.env.TellFault("server %d loses power again, soon after it came back", m.id)
 		m.LosePower()
 		return
 	}
 	m.env.CountObserved(schedule.MidWrite)
 	if m.processDraws.Chance(draw.Million / 2) {
-		m.env.Tell("server %d is stopped by a loss of power in the middle of a write", m.id)
+		m.env.TellFault("server %d is stopped by a loss of power in the middle of a write", m.id)
 		m.CrashDisk()
 		m.StopProcess(m.Downtime())
 	} else {
-		m.env.Tell("server %d is killed in the middle of a write", m.id)
+		m.env.TellFault("server %d is killed in the middle of a write", m.id)
 		m.Kill(m.Downtime())
 	}
 }

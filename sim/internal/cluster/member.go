@@ -6,7 +6,9 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
 
@@ -19,6 +21,7 @@ type Member struct {
 	place   int
 	id      raft.ID
 	disk    *environment.Disk
+	trace   *rafttrace.Node
 
 	drainDraws   draw.Draws // of the inputs before a drain, and of the wait for them
 	syncDraws    draw.Draws // of the time that fsyncs take
@@ -123,7 +126,7 @@ func (m *Member) Handle(e environment.Event) {
 		}
 	case VoteWriteLosesPower:
 		if m.boot == e.Boot && m.Running() && m.writing && !m.env.Healed() {
-			m.env.Tell("server %d loses power while its vote for %d is written", m.id, m.vote)
+			m.env.TellFault("server %d loses power while its vote for %d is written", m.id, m.vote)
 			m.env.CountObserved(schedule.VoteInterrupted)
 			m.CrashDisk()
 			m.StopProcess(m.BriefDowntime())
@@ -137,6 +140,9 @@ func (m *Member) Handle(e environment.Event) {
 func (m *Member) deliver(e environment.Event) {
 	switch {
 	case !m.Running():
+		if e.Kind == environment.PeerMessage || e.Kind == environment.CallsArrive {
+			m.env.Lose("its receiver is down")
+		}
 		m.refuseCall(e)
 	case m.paused:
 		m.backlog = append(m.backlog, e)
@@ -153,6 +159,7 @@ func (m *Member) refuseCall(e environment.Event) {
 }
 
 func (m *Member) handle(e environment.Event) {
+	m.env.Log().Resume(e.Cause) // it may have waited for the end of a pause
 	switch e.Kind {
 	case environment.PeerMessage:
 		m.receiveMessage(e)
@@ -197,12 +204,20 @@ func (m *Member) receiveMessage(e environment.Event) {
 	if envelope, ok := m.service.Decode(e); ok && !m.withholds(envelope) {
 		m.cluster.judge.NoteReceived(m, envelope)
 		m.Step(raft.Receive{Envelope: envelope})
+	} else {
+		m.env.Lose("its receiver can't take it")
 	}
 }
 
 // Step hands one input to the service. The service is drained after a drawn number of inputs, or when none has come for
 // a while.
 func (m *Member) Step(input any) {
+	cause := m.env.Log().Current()
+	m.step(input)
+	m.env.Log().Resume(cause)
+}
+
+func (m *Member) step(input any) {
 	m.inputs++
 	m.input(input)
 	slowed := m.env.Now() < m.slowUntil
@@ -224,6 +239,7 @@ func (m *Member) Step(input any) {
 
 // input hands an input to the service, under the eyes of the oracles.
 func (m *Member) input(input any) {
+	m.trace.BeforeStep(input)
 	if m.service.Ignores(input) {
 		m.service.Input(input)
 		return
@@ -232,6 +248,7 @@ func (m *Member) input(input any) {
 		m.cluster.monitor.BeforeStep(m, input)
 	}
 	m.service.Input(input)
+	m.trace.AfterStep()
 	m.cluster.judge.AfterStep(m)
 	if m.tuning.Scrutiny {
 		m.cluster.monitor.AfterStep(m)
@@ -244,6 +261,8 @@ func (m *Member) drain() {
 	if !m.service.Output(&m.output) {
 		return
 	}
+	m.trace.AfterDrain(&m.output.Record, m.output.Send)
+	cause := m.env.Log().Current()
 	m.status = m.cluster.judge.AfterDrain(m, &m.output.Record)
 	if m.tuning.Scrutiny {
 		m.cluster.monitor.AfterDrain(m, &m.status, &m.output.Record, m.output.Send)
@@ -252,20 +271,30 @@ func (m *Member) drain() {
 	m.persist(m.output.Record)
 	m.draining = false
 	if !m.Running() {
+		m.trace.Unsent()
 		return // the process exited during a write
 	}
-	for _, envelope := range m.output.Send {
-		m.cluster.judge.CheckSent(m, envelope)
-		if !m.withholds(envelope) {
-			m.env.Network.Send(m.place, int(envelope.To)-1, m.service.Encode(envelope))
-		}
-	}
+	m.send()
+	m.env.Log().Resume(cause)
 	m.service.Reply()
+	m.env.Log().Resume(cause)
 	if m.output.Snapshot != nil {
 		m.snapshot = m.output.Snapshot
 		m.env.Plan(m.env.Now()+m.snapshotTime(), environment.Event{Kind: SnapshotDone, Place: int32(m.place), Boot: m.boot})
 	}
 	m.SetTimer()
+}
+
+func (m *Member) send() {
+	for i, envelope := range m.output.Send {
+		m.trace.Sending(i)
+		m.cluster.judge.CheckSent(m, envelope)
+		if m.withholds(envelope) {
+			m.env.Lose(consensus.Withheld)
+		} else {
+			m.env.Network.Send(m.place, int(envelope.To)-1, m.service.Encode(envelope))
+		}
+	}
 }
 
 // SetTimer puts a timer event on the agenda for the server's deadline. An event that is already there and comes earlier
@@ -348,6 +377,7 @@ func (m *Member) Kill(back time.Duration) {
 
 // StopProcess stops the process, and starts the next one later.
 func (m *Member) StopProcess(back time.Duration) {
+	m.trace.Stopped()
 	m.service.Exited()
 	m.node, m.log, m.output, m.snapshot, m.scrubber = nil, nil, Output{}, nil, scrubber{}
 	m.vote = 0

@@ -28,7 +28,7 @@ func (m *Member) RollBack() bool {
 		m.diskCopy = &diskCopy{files: m.readFiles(), term: term, vote: vote}
 		return true
 	}
-	m.env.Tell("the disk of server %d is replaced by an old copy", m.id)
+	m.env.TellFault("the disk of server %d is replaced by an old copy", m.id)
 	m.cluster.judge.NoteRollback(m)
 	m.Kill(m.Downtime())
 	m.restoreCopy()

@@ -19,6 +19,9 @@ func (j *Judge) NoteRollback(m Member) {
 	v.rollbacks++
 }
 
+// Withheld is why a message is lost for which MayVoteUnnoticed holds.
+const Withheld = "a member must learn of its rollback before it takes part in an election"
+
 // MayVoteUnnoticed reports whether a message would let a member take part in an election before it knows of its
 // rollback.
 func (j *Judge) MayVoteUnnoticed(from Member, envelope raft.Envelope) bool {

@@ -21,6 +21,7 @@ type drill struct {
 	output  session.Output
 	now     time.Duration
 	err     error
+	observe Observer
 
 	machine  *lockfsm.Machine
 	applied  lockfsm.Applied
@@ -31,9 +32,12 @@ type drill struct {
 	trouble  int // chance that a request is refused or lost
 }
 
+// Observer, unless it is nil, is told each input of a drill's session, with its time and what it has led to.
+type Observer func(now time.Duration, input session.Input, output *session.Output)
+
 // Drill runs one drill, and returns the first step in which the session departs from its specification.
-func Drill(draws draw.Draws) error {
-	d := &drill{Draws: draws, now: time.Hour, machine: lockfsm.New(), waiting: map[lockfsm.Place][]session.Correlation{}}
+func Drill(draws draw.Draws, observe Observer) error {
+	d := &drill{Draws: draws, observe: observe, now: time.Hour, machine: lockfsm.New(), waiting: map[lockfsm.Place][]session.Correlation{}}
 	d.trouble = draw.Pick(draws, 20_000, 200_000, 500_000)
 	d.apply(lockfsm.Upgrade{To: lockfsm.Newest})
 	config := session.Config{
@@ -58,6 +62,9 @@ func (d *drill) step(input session.Input) {
 
 func (d *drill) check(input session.Input) {
 	d.session.Drain(&d.output)
+	if d.observe != nil {
+		d.observe(d.now, input, &d.output)
+	}
 	d.requests = append(d.requests, d.output.Sends...)
 	if err := d.checker.Check(d.now, input, &d.output); err != nil {
 		d.err = fmt.Errorf("after %T%+v the session %w", input, input, err)

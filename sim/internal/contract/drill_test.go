@@ -10,6 +10,6 @@ import (
 
 func TestDrillsPass(t *testing.T) {
 	for seed := range uint64(300) {
-		require.NoError(t, Drill(draw.New(seed, "test")), "seed %d", seed)
+		require.NoError(t, Drill(draw.New(seed, "test"), nil), "seed %d", seed)
 	}
 }

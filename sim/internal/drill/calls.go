@@ -6,6 +6,7 @@ import (
 
 	"lockd/raft"
 	"lockd/sim/draw"
+	"lockd/sim/internal/rafttrace"
 )
 
 // filler is the data of entries and snapshots.
@@ -108,6 +109,9 @@ func (d *drill) drawSnapshot(at raft.Position) *raft.Snapshot {
 func (d *drill) append(r *raft.Record) {
 	d.attempted = promises{max(d.promised.lease, r.Lease), r.RolledBack}
 	identity := d.disk.Number(identityFile)
+	if steps := d.watch.series.Steps; steps != nil {
+		steps.Add("the next record is %s", rafttrace.Describe(r))
+	}
 	if !d.insist("Append", func() error { return d.log.Append(*r) }) {
 		return
 	}
@@ -179,6 +183,9 @@ func (d *drill) reserve() {
 
 func (d *drill) saveSnapshot(index raft.Index) {
 	snapshot := d.drawSnapshot(d.latest().at(index))
+	if steps := d.watch.series.Steps; steps != nil {
+		steps.Add("the next snapshot is at entry %d", index)
+	}
 	if !d.insist("SaveSnapshot", func() error { return d.log.SaveSnapshot(*snapshot) }) {
 		return
 	}
@@ -206,6 +213,9 @@ func (d *drill) checkClaimKept(before []int) {
 // release checks that exactly those segments go which the index and the older snapshot cover.
 func (d *drill) release(index raft.Index) {
 	files := d.readLayout()
+	if steps := d.watch.series.Steps; steps != nil {
+		steps.Add("the next release is up to entry %d; the disk has the snapshots %v", index, d.snapshotIndexes())
+	}
 	if d.try("Release", func() error { return d.log.Release(index) }) != done {
 		return
 	}

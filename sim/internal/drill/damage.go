@@ -68,7 +68,7 @@ func (d *drill) flip(name string, offset, length int64) {
 
 func (d *drill) scar(how, name string) {
 	d.scars[name] = d.disk.Number(name)
-	d.calls = append(d.calls, how+" "+name)
+	d.note(how + " " + name)
 }
 
 // forge changes a sector of a segment, and gives it the right checksum.
@@ -221,7 +221,7 @@ func (d *drill) removeSegments(l *loss) {
 	for _, number := range gone {
 		d.remove(segmentName(number))
 	}
-	d.calls = append(d.calls, "removal of "+l.file)
+	d.note("removal of " + l.file)
 	l.offset, l.mustDoubt = 0, true
 	l.lose(func(r *written) bool { return slices.Contains(gone, r.segment) })
 }
@@ -237,7 +237,7 @@ func (d *drill) damageSnapshots(l *loss) {
 	for _, index := range indexes[left:] {
 		if name := snapshotName(index); removes {
 			d.remove(name)
-			d.calls = append(d.calls, "removal of "+name)
+			d.note("removal of " + name)
 		} else {
 			head := int64(headOffset + word(d.read(name), headLengthOffset))
 			l.file, l.headIntact = name, d.damageSnapshot(name) >= head && left == 0
@@ -266,7 +266,7 @@ func (d *drill) damageSnapshot(name string) int64 {
 
 // damageIdentity damages one of its two copies, or leaves only one, as old files have.
 func (d *drill) damageIdentity(l *loss) {
-	d.calls = append(d.calls, "damage of the identity")
+	d.note("damage of the identity")
 	if d.disk.Size(identityFile) == disk.SectorSize || d.oneIn(8) {
 		d.replace(identityFile, d.read(identityFile)[:disk.SectorSize])
 		return

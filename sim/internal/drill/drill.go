@@ -10,17 +10,23 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
+	"lockd/sim/internal/filetrace"
+	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
 
 // Series is the drills of one run. They share what they know about how rare each operation is.
 type Series struct {
+	Steps *trace.Steps // of the next drill; nil: they are not recorded
+
 	draws  draw.Draws
 	seen   [sites]uint16
 	buffer []byte // reused for each file that is read
@@ -77,6 +83,23 @@ func (s *Series) newDrill(on *disk.Disk, options wal.Options) *drill {
 	return d
 }
 
+// note adds to the calls that a failure lists.
+func (d *drill) note(call string) {
+	d.calls = append(d.calls, call)
+	if steps := d.watch.series.Steps; steps != nil {
+		steps.Add("%s", call)
+	}
+}
+
+// files returns the file system for a new log.
+func (d *drill) files() wal.FS {
+	steps := d.watch.series.Steps
+	if steps == nil {
+		return d.watch
+	}
+	return filetrace.Wrap(d.watch, func(_ bool, clause string) { steps.Add("  the log %s", clause) })
+}
+
 func (d *drill) oneIn(n int) bool { return d.Below(n) == 0 }
 
 func (d *drill) run(begin func()) (work int64, err error) {
@@ -86,6 +109,7 @@ func (d *drill) run(begin func()) (work int64, err error) {
 		case violation:
 			err = fmt.Errorf("%w (after %s)", cause.error, strings.Join(d.calls[max(0, len(d.calls)-16):], ", "))
 		case string: // an assertion of package wal
+			d.watch.series.Steps.AddPanic(string(debug.Stack()))
 			err = errors.New(cause)
 		default:
 			panic(cause)
@@ -130,7 +154,7 @@ const (
 // call makes one call, and checks that it returns the error of the file system, and no other.
 func (d *drill) call(name string, do func() error) outcome {
 	w := d.watch
-	d.calls = append(d.calls, name)
+	d.note(name)
 	w.begin(name)
 	err := do()
 	full := errors.Is(err, wal.ErrDiskFull)
@@ -138,10 +162,10 @@ func (d *drill) call(name string, do func() error) outcome {
 	case w.failure != nil && (!errors.Is(err, w.failure) || full && name != "Open"):
 		violated("%s returns %v after this error: %v", name, err, w.failure)
 	case w.failure != nil:
-		d.calls = append(d.calls, w.failure.Error())
+		d.note(w.failure.Error())
 		return failed
 	case w.full && full:
-		d.calls = append(d.calls, "disk full")
+		d.note("disk full")
 		return lacksRoom
 	case w.full && name != "Prepare":
 		violated("%s returns %v though the disk is full", name, err)
@@ -221,7 +245,7 @@ func (d *drill) stop() {
 func (d *drill) exit() {
 	d.watch.checkAllClosed()
 	if d.oneIn(2) {
-		d.calls = append(d.calls, "power loss")
+		d.note("power loss")
 		d.disk.Crash()
 	}
 }
@@ -236,10 +260,13 @@ func (d *drill) open() (found wal.Recovered, atOnce bool) {
 	for attempt := 0; ; attempt++ {
 		d.watch.markRefused, d.watch.removalRefused, d.watch.everFull = false, false, false
 		if d.call("Open", func() (err error) {
-			d.log, found, err = wal.Open(d.watch, d.options)
+			d.log, found, err = wal.Open(d.files(), d.options)
 			return err
 		}) == done {
 			d.watch.unfinished = d.leftovers()
+			if steps := d.watch.series.Steps; steps != nil {
+				steps.Add("  the log recovers %s, and reports the damage: %v", rafttrace.Describe(found.Stored), found.Damaged)
+			}
 			d.checkNoLeftovers("Open")
 			return found, attempt == 0
 		}

@@ -55,7 +55,7 @@ func (d *drill) rotAtRest() {
 
 // pass runs a scrub to the end of its pass, and returns what it has found.
 func (d *drill) pass() (reports []*wal.DamageError) {
-	d.calls = append(d.calls, "Scrub")
+	d.note("Scrub")
 	for steps := 0; ; steps++ {
 		left := d.scrub.Left()
 		d.watch.scrubbing = true

@@ -48,6 +48,7 @@ func (s *Site) Occurs() bool {
 func (s *Site) RecordOccurred() {
 	e := s.env
 	e.CountInjected(s.fault)
+	e.traceAccident(s)
 	switch s.fault {
 	case schedule.Loss, schedule.Duplicate, schedule.Straggler, schedule.ClientReset, schedule.Stray:
 		e.CountObserved(s.fault) // these make a difference at once

@@ -27,7 +27,7 @@ func (e *Environment) JumpClock(place int, f schedule.Fault, by time.Duration) b
 		return false
 	}
 	c, due := p.Clock(), p.Deadline()
-	e.Tell("the clock of %s jumps ahead by %v", e.PlaceText(int32(place), Nowhere), by)
+	e.TellFault("the clock of %s jumps ahead by %v", e.PlaceText(int32(place), Nowhere), by)
 	before := c.Read(e.now)
 	c.Jump(e.now, by)
 	if before < due && due <= c.Read(e.now) {
@@ -45,7 +45,7 @@ func (e *Environment) BeginClockFault(place int, f schedule.Fault, lasts time.Du
 	if !p.Running() || c.fault.endsAt != 0 {
 		return false
 	}
-	e.Tell("%v at %s for %v", f, e.PlaceText(int32(place), Nowhere), lasts)
+	e.TellFault("%v at %s for %v", f, e.PlaceText(int32(place), Nowhere), lasts)
 	fault.kind, fault.beganAt, fault.endsAt, fault.behindBefore = f, e.now, e.now+lasts, c.Behind(e.now)
 	c.fault = fault
 	c.SetRate(e.now, fault.Rate)
@@ -75,7 +75,7 @@ func (e *Environment) stepClockFault(event Event) {
 	switch {
 	case fault.endsAt == 0 || uint64(fault.beganAt) != event.Number:
 	case e.now >= fault.endsAt:
-		e.Tell("%v at %s is over", fault.kind, e.PlaceText(event.Place, Nowhere))
+		e.TellFault("%v at %s is over", fault.kind, e.PlaceText(event.Place, Nowhere))
 		e.EndClockFault(p)
 	default:
 		fault.NextRate, fault.Rate = fault.Rate, fault.NextRate

@@ -17,6 +17,7 @@ type Disk struct {
 	NamesChanged func()
 
 	env                            *Environment
+	place                          int
 	lostWrite, tornWrite, lostName Site
 
 	fullUntil   time.Duration  // zero: the disk is not full
@@ -27,7 +28,7 @@ type Disk struct {
 // NewDisk returns an empty disk for the member at a place.
 func (e *Environment) NewDisk(place int) *Disk {
 	return &Disk{
-		Disk: disk.New(rand.New(draw.New(e.config.Seed, "disk", place))), env: e,
+		Disk: disk.New(rand.New(draw.New(e.config.Seed, "disk", place))), env: e, place: place,
 		lostWrite: e.Site(schedule.LostWrite, place, Nowhere),
 		tornWrite: e.Site(schedule.TornWrite, place, Nowhere),
 		lostName:  e.Site(schedule.LostName, place, Nowhere),
@@ -58,6 +59,7 @@ func (d *Disk) NeverFilled() bool { return d.fullFault == 0 }
 func (d *Disk) CutPower() (again int) {
 	may := disk.PowerFaults{Lost: d.lostWrite.Occurs(), Torn: d.tornWrite.Occurs(), Undone: d.lostName.Occurs()}
 	damage := d.LosePower(may)
+	d.traceDamage(damage)
 	for _, kind := range [...]struct {
 		site   *Site
 		done   bool

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/agenda"
 	"lockd/sim/draw"
@@ -33,6 +34,8 @@ type Config struct {
 	Record bool // keep the faults for Strikes
 	// Trace, when not nil, receives each sentence of Tell with its true time.
 	Trace func(at time.Duration, sentence string)
+	// Log, when not nil, records all events, and takes the place of Trace.
+	Log *trace.Log
 	// BeforeEvent, when not nil, is called with the time of the next event, before true time moves there.
 	BeforeEvent func(at time.Duration)
 }
@@ -73,6 +76,8 @@ type Environment struct {
 	accidents map[accident]bool // that the schedule names; nil: accidents are drawn
 	strikes   []schedule.Strike
 	counts    [schedule.Faults]Count
+
+	partitionSpans []*trace.Span
 }
 
 // Count is how often a fault was injected, and how often it made a difference.
@@ -92,7 +97,10 @@ func (e *Environment) Now() time.Duration { return e.now }
 func (e *Environment) Skip(d time.Duration) { e.now += d }
 
 // Plan puts an event on the agenda. The order of events at one instant is drawn.
-func (e *Environment) Plan(at time.Duration, event Event) { e.agenda.Add(at, event) }
+func (e *Environment) Plan(at time.Duration, event Event) {
+	event.Cause = e.config.Log.Current()
+	e.agenda.Add(at, event)
+}
 
 // PlanTied is like Plan, but tie decides the order at that instant, and nothing is drawn.
 func (e *Environment) PlanTied(at time.Duration, tie uint32, event Event) {
@@ -125,7 +133,14 @@ func (e *Environment) Run(end time.Duration, done func() bool, handle func(Event
 			e.config.BeforeEvent(next)
 		}
 		e.now = next
-		handle(e.agenda.Take())
+		event := e.agenda.Take()
+		if e.config.Log != nil {
+			e.config.Log.Begin(e.events+1, event.Cause)
+		}
+		handle(event)
+	}
+	if e.config.Log != nil {
+		e.config.Log.Begin(e.events, 0)
 	}
 	return nil
 }
@@ -163,6 +178,7 @@ func (e *Environment) Hash() draw.Digest { return e.hash }
 // Heal ends the phase with faults: all partitions end, and no more accidents happen.
 func (e *Environment) Heal() {
 	e.healed = true
+	e.endPartitionSpans()
 	for i := range e.Network.partitions {
 		e.Network.endPartition(&e.Network.partitions[i])
 	}
@@ -182,6 +198,7 @@ func (e *Environment) Count(f schedule.Fault) Count { return e.counts[f] }
 
 // Record keeps a strike, if Config.Record is set.
 func (e *Environment) Record(s schedule.Strike) {
+	e.traceAttack(s)
 	if e.config.Record {
 		e.strikes = append(e.strikes, s)
 	}
@@ -189,13 +206,6 @@ func (e *Environment) Record(s schedule.Strike) {
 
 // Strikes returns what Record has kept.
 func (e *Environment) Strikes() []schedule.Strike { return e.strikes }
-
-// Tell adds a sentence to the trace.
-func (e *Environment) Tell(format string, arguments ...any) {
-	if e.config.Trace != nil {
-		e.config.Trace(e.now, fmt.Sprintf(format, arguments...))
-	}
-}
 
 // Seed returns the seed, from which the layers above draw, too.
 func (e *Environment) Seed() uint64 { return e.config.Seed }

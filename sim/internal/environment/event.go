@@ -1,5 +1,7 @@
 package environment
 
+import "lockd/internal/harness/trace"
+
 // Kind is the kind of an event. Its number enters the hash of a run, so it never changes. The environment's user
 // defines further kinds with the numbers that are left.
 type Kind uint8
@@ -26,6 +28,7 @@ type Event struct {
 	Place             int32
 	From              int32
 	Boot              uint32
+	Cause             trace.ID // what has planned it, if the run is recorded
 	Number            uint64
 	Bytes             []byte
 	SenderIncarnation uint64 // of the member that sent the bytes

@@ -106,6 +106,7 @@ func (n *Network) blocks(from, to int) bool {
 	if n.cut[at] == 0 {
 		return false
 	}
+	n.env.loseToFault(n.cutBy[at])
 	// Schedule.Faults stands for members that stay broken after the healing: that is not counted.
 	if why := n.cutBy[at]; why != schedule.Faults {
 		n.env.CountObserved(why)
@@ -199,12 +200,14 @@ func (n *Network) Send(from, to int, m Message) {
 	if lost {
 		l.troubledAt = env.now
 		l.loss.RecordOccurred()
+		env.loseToFault(schedule.Loss)
 		n.reportLoss(l, from, to)
 		return
 	}
 	delay = n.lengthen(l, delay, env.config.Distance[from][to])
 	if m.Bytes == nil {
 		l.lateAt = max(l.lateAt, env.now)
+		env.Lose("no connection carries it")
 		return
 	}
 	e := Event{Kind: PeerMessage, Place: int32(to), From: int32(from), Bytes: m.Bytes, Number: m.Number, SenderIncarnation: m.SenderIncarnation}
@@ -313,10 +316,14 @@ func (n *Network) ClientDelay(client int) time.Duration {
 	return delay
 }
 
-// silent reports whether nothing gets through to or from a client whose link was slow before.
-func (n *Network) silent(client int) bool {
+// silences reports whether a message is lost because nothing gets through to or from a client whose link was slow.
+func (n *Network) silences(client int) bool {
 	s := &n.side[client]
-	return s.slowUntil <= n.env.now && n.env.now < s.deadUntil
+	silent := s.slowUntil <= n.env.now && n.env.now < s.deadUntil
+	if silent {
+		n.env.loseToFault(schedule.ClientSlow)
+	}
+	return silent
 }
 
 // Call carries a frame of calls from a client to a member.
@@ -332,7 +339,7 @@ func (n *Network) Call(client, member int, frame []byte) {
 		again.Duplicate = true
 		env.Plan(env.now+delay+l.duplicate.Draws().Exponential(3*time.Second), again)
 	}
-	dead := n.silent(client) || n.blocks(n.members+client, member)
+	dead := n.silences(client) || n.blocks(n.members+client, member)
 	left := reset && !dead && !l.broken
 	switch {
 	case n.passes(client, member, l, &l.callReset, reset, dead):
@@ -359,7 +366,9 @@ func (n *Network) Reply(member, client int, generation uint32, frame []byte) {
 	env := n.env
 	l, delay := n.Link(client, member), n.clientDelayTo(client, member)
 	reset := l.replyReset.Occurs()
-	if generation == l.generation && n.passes(client, member, l, &l.replyReset, reset, n.silent(client) || n.blocks(member, n.members+client)) {
+	if generation != l.generation {
+		env.Lose(ConnectionEnded)
+	} else if n.passes(client, member, l, &l.replyReset, reset, n.silences(client) || n.blocks(member, n.members+client)) {
 		e := Event{Kind: RepliesArrive, Place: int32(client), From: int32(member), Number: uint64(l.generation), Bytes: frame}
 		env.Plan(inOrder(&l.replies, env.now+delay), e)
 	}
@@ -370,12 +379,16 @@ func (n *Network) passes(client, member int, l *Link, accident *Site, reset, dea
 	silence := n.side[client].delays.Exponential(time.Second)
 	switch {
 	case l.broken:
+		if !dead {
+			n.env.Lose(ConnectionEnded)
+		}
 		return false
 	case dead:
 		n.BreakLink(client, member, 200*time.Millisecond+silence, 200*time.Millisecond+silence)
 		return false
 	case reset:
 		accident.RecordOccurred()
+		n.env.loseToFault(schedule.ClientReset)
 		n.BreakLink(client, member, silence/20, silence)
 		return false
 	}

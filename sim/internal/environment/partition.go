@@ -50,7 +50,7 @@ func (n *Network) stepPartition(index int) {
 	case a.ended:
 	case env.now >= a.Until:
 		n.endPartition(a)
-		env.Tell("%v is over", a.Fault)
+		env.TellFault("%v is over", a.Fault)
 	default:
 		a.suspended = !a.suspended
 		for _, pair := range a.Pairs {

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/explain"
+	"lockd/internal/harness/trace"
+	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/plaintext"
+	"lockd/schedule"
+	"lockd/sim"
+)
+
+// explanationLines is what is left of 30 lines beside the first one, the command for more, and the verdict.
+const explanationLines = 27
+
+// explaining is one `chaos explain`.
+type explaining struct {
+	target
+	campaign.Shrinker
+	output string
+	html   string
+}
+
+func explainCommand() *cobra.Command {
+	x := explaining{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, Progress: showSmaller}}
+	command := &cobra.Command{
+		Use:   "explain SEED|FILE",
+		Short: "Shrink a failing run, and say in 30 lines what led to the failure",
+		Long: `Shrink a failing run, and say in at most 30 lines what led to the failure.
+
+The run is that of a seed or of a schedule file. The lines are the guarantee that was broken, what was found instead,
+and the events that led there. They are facts from the record of the shrunken run: no line says where the bug is. The
+last one is the command that shows more. It needs the shrunken schedule, which is therefore always written to a file.
+
+The exit code is that of the run.
+
+` + exitCodesHelp,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(command *cobra.Command, arguments []string) error {
+			world, err := x.worldOfArgument(command, arguments)
+			if err != nil {
+				return err
+			}
+			if x.MaxRuns < 0 || x.CPULimit < 0 || x.StallLimit < 0 {
+				return errors.New("limits must not be negative")
+			}
+			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error { return x.explain(ctx, world, out) })
+		},
+	}
+	x.addFlags(command)
+	flags := command.Flags()
+	flags.StringVar(&x.output, saveScheduleFlag, "", "write the shrunken schedule to this `file` (default: a new file in the temporary directory)")
+	flags.IntVar(&x.MaxRuns, "max-runs", 2000, "stop shrinking after this many runs; 0 explains the run as it is")
+	flags.DurationVar(&x.CPULimit, "cpu", 20*time.Second, "stop shrinking after this much CPU time; 0 means no limit")
+	addHTMLFlag(flags, &x.html, "the shrunken run")
+	addWatchdogFlag(flags, &x.Watchdog)
+	return command
+}
+
+var seedPattern = regexp.MustCompile(`^([0-9]+|0[xX][0-9a-fA-F]+)$`)
+
+// worldOfArgument takes an argument that is a number for a seed. A file with such a name is given as ./17.
+func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (sim.Config, error) {
+	switch given := command.Flags().Changed("seed"); {
+	case len(arguments) == 0 && !given:
+		return sim.Config{}, errors.New("explain needs a seed, or a schedule file")
+	case len(arguments) == 0 || !seedPattern.MatchString(arguments[0]):
+		return t.world(command, arguments)
+	case given:
+		return sim.Config{}, errors.New("give the seed once: as the argument, or with --seed")
+	}
+	seed, err := strconv.ParseUint(arguments[0], 0, 64) // as --seed reads it
+	if err != nil {
+		return sim.Config{}, fmt.Errorf("%s is no seed: %w", arguments[0], errors.Unwrap(err))
+	}
+	return t.World(seed)
+}
+
+func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Writer) error {
+	out = messagesBeside(out, x.output, x.html)
+	checkReports(x.output, x.html)
+	smallest, origin, err := x.smallestWorld(ctx, world)
+	if err != nil {
+		return err
+	}
+	smallest = withTrace(smallest)
+	if ctx.Err() != nil && smallest.Schedule != nil {
+		ctx = context.WithoutCancel(ctx) // the signal has ended the shrinking, and what was found is worth one more run
+	}
+	report := x.Watch(ctx, runWithProgress, smallest)
+	page := writeRun(x.html, "chaos explain", smallest, report)
+	code := exitcode.OfVerdict(report.Verdict)
+	if report.Verdict == sim.Pass || report.Oracle == sim.Cancelled || report.Trace == nil {
+		printUnexplained(out, report)
+		return exitWithWorst(code, page)
+	}
+	name, written := x.writeSchedule(campaign.Recorded(smallest, report))
+	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, report), origin)
+	for _, line := range explain.Lines(report.Trace, explanationLines) {
+		fmt.Fprintln(out, plaintext.Line(line.Text))
+	}
+	if written == exitcode.Pass {
+		fmt.Fprintf(out, "%-10s%s\n", "more:", commandForMore(name, world, report.Trace))
+	}
+	verdict.explain("seed %d: %s", report.Seed, report.Oracle)
+	return exitWithWorst(code, exitcode.Worst([]int{page, written}))
+}
+
+// smallestWorld shrinks a run. It returns the run itself if that passes, or does not fail again with its recorded
+// faults. The clause says which it was.
+func (x *explaining) smallestWorld(ctx context.Context, world sim.Config) (smallest sim.Config, origin string, err error) {
+	if x.MaxRuns == 0 {
+		return world, "", nil
+	}
+	meter.Set("recording the faults of the run, and replaying them")
+	shrunk, err := x.Shrink(ctx, world)
+	if _, differs := errors.AsType[*campaign.NotReproducedError](err); differs {
+		return world, " (not shrunk, because a replay of its faults ends differently)", nil
+	}
+	switch {
+	case errors.Is(err, campaign.ErrPasses) || err == nil && shrunk.Oracle == "":
+		return world, "", nil
+	case err != nil:
+		return world, "", harnessError{err}
+	}
+	smallest = campaign.WorldOf(shrunk.Schedule)
+	smallest.Judge = world.Judge
+	return smallest, fmt.Sprintf(" (shrunk from %s in %s)", counted(shrunk.Before, "fault"), counted(shrunk.Runs, "run")), nil
+}
+
+func printUnexplained(out io.Writer, r sim.Report) {
+	if r.Verdict == sim.Pass {
+		fmt.Fprintf(out, "seed %d passes: there is nothing to explain\n", r.Seed)
+		return
+	}
+	fmt.Fprintf(out, "%s: %s\n", r.Oracle, r.Message)
+	verdict.explain("seed %d: %s", r.Seed, r.Oracle)
+}
+
+// describeSize says how large a run is whose faults were recorded.
+func describeSize(world sim.Config, r sim.Report) string {
+	text := counted(len(r.Strikes), "fault") + ", " + counted(world.Members, "server")
+	if world.Profile != sim.Raft {
+		text += ", " + counted(world.Clients, "client")
+	}
+	return fmt.Sprintf("%s, after %v of true time", text, r.Simulated.Round(time.Millisecond))
+}
+
+// writeSchedule writes the schedule, and returns the name of its file and the exit code for that.
+func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) {
+	if name = x.output; name == "" {
+		file, err := os.CreateTemp("", fmt.Sprintf("chaos-seed-%d-*.json", s.Seed))
+		if err != nil {
+			warn("the schedule was not written: %v; name a file with --%s", err, saveScheduleFlag)
+			return "", exitcode.Harness
+		}
+		name = file.Name()
+		file.Close() // it is empty, and is replaced as a whole
+	}
+	return name, writeReport(name, stamped(s))
+}
+
+// commandForMore returns the command that prints all events at the place of the violation, during its last second.
+func commandForMore(file string, world sim.Config, log *trace.Log) string {
+	if atomicfile.IsStdout(file) {
+		file = "FILE"
+	}
+	command := "go run ./cmd/chaos replay " + quoteForShell(file)
+	if world.Judge != "" {
+		command += " --oracle " + string(world.Judge)
+	}
+	focus := log.Event(log.Focus())
+	command += " --html report.html --trace-details"
+	if from := (focus.At - time.Second).Truncate(time.Millisecond); from > 0 {
+		command += fmt.Sprintf(" --trace-from %v", from)
+	}
+	if focus.Kind != trace.Failed {
+		command += fmt.Sprintf(" --trace-to %v", focus.At.Truncate(time.Millisecond)+time.Millisecond)
+	}
+	for topic := range trace.Topics(string(focus.Place)) {
+		command += fmt.Sprintf(" --trace-%s %d", map[trace.TopicKind]string{trace.ServerTopic: "server", trace.ClientTopic: "client"}[topic.Kind], topic.From)
+	}
+	return command
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:=+@%-]+$`)
+
+func quoteForShell(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

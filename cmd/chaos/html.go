@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/explain"
+	"lockd/internal/harness/report"
+	"lockd/internal/harness/trace"
+	"lockd/sim"
+	"lockd/sim/objectstore"
+)
+
+// maxReported is how many failures or histories one page shows.
+const maxReported = 5
+
+func addHTMLFlag(flags *pflag.FlagSet, name *string, what string) {
+	flags.StringVar(name, "html", "", "write a report of "+what+" to this `file`, as one self-contained HTML page")
+}
+
+// writePage writes a report, unless its name is empty, and returns the exit code for that.
+func writePage(name string, page func() *report.Page) int {
+	return writeReport(name, func(out io.Writer) error {
+		meter.Set("writing %s", name)
+		return page().Write(out)
+	})
+}
+
+// writeRun is writePage for one simulated run.
+func writeRun(name, title string, world sim.Config, r sim.Report) int {
+	return writePage(name, func() *report.Page {
+		page := newPage(title)
+		addRun(page, world, r)
+		return page
+	})
+}
+
+func newPage(title string) *report.Page {
+	return &report.Page{Title: title, Footer: campaign.ThisBuild().String()}
+}
+
+// addRun adds a simulated run that has kept its trace.
+func addRun(page *report.Page, world sim.Config, r sim.Report) {
+	run := report.Run{Name: fmt.Sprint("seed ", r.Seed), Verdict: r.Verdict.String(), Log: r.Trace}
+	run.Paragraphs = []string{fmt.Sprintf("Profile %s, %s; %s, %s.", world.Profile, describeSize(world, r), counted(r.Events, "event"), counted(r.Grants, "grant"))}
+	if r.Trace == nil { // the run stands still, and could not be repeated up to there
+		run.Log, run.Paragraphs = trace.New(&trace.Options{}, nil), append(run.Paragraphs, r.Message)
+	}
+	run.Explanation = explain.Lines(run.Log, explanationLines)
+	if r.Oracle == sim.Linearizable || r.Oracle == sim.Sweep {
+		run.Search = report.Search(&r.History)
+	}
+	page.Add(run)
+}
+
+// withTrace returns a run that keeps what a report needs.
+func withTrace(world sim.Config) sim.Config {
+	world.Record, world.History = true, world.Profile != objectstore.Profile.Name
+	world.Trace = &trace.Options{Keep: true}
+	return world
+}
+
+// failuresPage runs the first failures of a campaign again, and reports them.
+func failuresPage(ctx context.Context, c *campaign.Campaign, r campaign.Result) *report.Page {
+	page, failed := newPage("chaos run"), 0
+	for _, f := range r.Failures {
+		if f.Campaign {
+			page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("The campaign: %s: %s", f.Oracle, f.Message))
+		} else {
+			failed++
+		}
+	}
+	page.Shares = min(failed, maxReported)
+	for _, f := range r.Failures {
+		if f.Campaign || page.Count() == maxReported || ctx.Err() != nil {
+			continue
+		}
+		world := withTrace(c.WorldOf(f.Seed))
+		if again := c.Watch(ctx, runWithProgress, world); again.Oracle != sim.Cancelled {
+			addRun(page, world, again)
+		}
+	}
+	page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("%s. This page shows %d of %s.", describeResult(r), page.Count(), counted(failed, "failed run")))
+	return page
+}

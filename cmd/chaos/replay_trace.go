@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"lockd/internal/harness/trace"
+	"lockd/sim"
+)
+
+// traceFlags say which events `chaos replay` prints.
+type traceFlags struct {
+	trace.Filter
+	short bool
+}
+
+func (t *traceFlags) addFlags(flags *pflag.FlagSet) {
+	flags.BoolVar(&t.short, "trace", false, "print a short timeline: elections, grants with their tokens, and faults")
+	flags.BoolVar(&t.Details, "trace-details", false, "print all events but heartbeats: roles, votes, messages, entries, files, calls and leases")
+	flags.BoolVar(&t.Heartbeats, "trace-heartbeats", false, "print the details, and also heartbeats and the timeouts that send them")
+	flags.IntSliceVar(&t.Servers, "trace-server", nil, "print the details that concern one of the servers with these `numbers`")
+	flags.IntSliceVar(&t.Clients, "trace-client", nil, "print the details that concern one of the clients with these `numbers`")
+	flags.StringSliceVar(&t.Locks, "trace-lock", nil, "print the details that name one of the locks with these `names`")
+	flags.DurationVar(&t.From, "trace-from", 0, "print only the events from this true `time` on, such as 1.5s")
+	flags.DurationVar(&t.To, "trace-to", 0, "print only the events up to this true `time` (default: the end)")
+}
+
+// filter returns the events to print, or nil if no flag asks for any.
+func (t *traceFlags) filter(world sim.Config) (*trace.Filter, error) {
+	outside := func(count int) func(int) bool { return func(number int) bool { return number < 1 || number > count } }
+	switch {
+	case slices.ContainsFunc(t.Servers, outside(world.Members)):
+		return nil, fmt.Errorf("--trace-server is 1 to %d in this run, not %v", world.Members, t.Servers)
+	case slices.ContainsFunc(t.Clients, outside(world.Clients)):
+		return nil, fmt.Errorf("--trace-client is 1 to %d in this run, not %v", world.Clients, t.Clients)
+	case t.From < 0 || t.To < 0 || t.To != 0 && t.To < t.From:
+		return nil, errors.New("--trace-from and --trace-to must not be negative, and the second must not be before the first")
+	}
+	t.Details = t.Details || t.Heartbeats || len(t.Servers)+len(t.Clients)+len(t.Locks) > 0
+	if !t.short && !t.Details && t.From == 0 && t.To == 0 {
+		return nil, nil
+	}
+	return &t.Filter, nil
+}

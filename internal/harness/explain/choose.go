@@ -1,0 +1,216 @@
+package explain
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"lockd/internal/harness/trace"
+)
+
+// Each way of looking at a violation offers events, the most telling one with its highest score and the following ones
+// with less and less. The events with the highest scores are shown. So no single way takes all lines.
+
+// offer is the score of the first event of a series, and by how much each further one has less.
+type offer struct{ first, step int }
+
+func (o offer) at(position int) int { return o.first - position*o.step }
+
+var (
+	causes       = offer{100, 6} // of the violation, by their distance from it
+	sameEvent    = offer{90, 5}  // whatever else happened in the simulator's event that failed
+	faults       = offer{84, 6}  // of the run
+	named        = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
+	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name
+	majorAtPlace = offer{78, 6}  // rare events at a server or client of the violation
+	anyAtPlace   = offer{66, 4}
+)
+
+const (
+	lowestScore = 30
+	// causeOfNamed is how much less the cause of an event that names a topic is worth.
+	causeOfNamed = 16
+	// elsewhere is how much less an event is worth that happens at no place of the violation.
+	elsewhere = 10
+)
+
+// chooser scores the events of one log.
+type chooser struct {
+	log    *trace.Log
+	places []trace.Place
+	scores map[trace.ID]int
+}
+
+// choose returns up to count events that led to the violation, in their order.
+func choose(log *trace.Log, count int) []trace.ID {
+	if isOfDrill(log) {
+		return lastSteps(log, count)
+	}
+	c := &chooser{log: log, places: placesOf(log), scores: map[trace.ID]int{}}
+	violation := log.Event(log.Violation.Event)
+	for _, cause := range violation.Causes {
+		c.followCauses(cause, 0)
+	}
+	c.lookBack(topicsOf(log.Violation))
+	c.dropSendings()
+	best := slices.SortedFunc(maps.Keys(c.scores), func(a, b trace.ID) int {
+		return cmp.Or(cmp.Compare(c.scores[b], c.scores[a]), cmp.Compare(b, a))
+	})
+	best = best[:min(count, len(best))]
+	slices.Sort(best)
+	return best
+}
+
+// isOfDrill reports whether the violation was found in a drill, which nothing in the cluster has led to.
+func isOfDrill(log *trace.Log) bool { return log.Event(log.Violation.Event).Place == trace.DrillPlace }
+
+func lastSteps(log *trace.Log, count int) (steps []trace.ID) {
+	for id := log.Event(log.Violation.Event).Causes[0]; log.Event(id) != nil && len(steps) < count; id = log.Event(id).Causes[0] {
+		steps = append(steps, id)
+	}
+	slices.Reverse(steps)
+	return steps
+}
+
+// placesOf returns the servers and clients that the violation names, and then the place at which it was found.
+func placesOf(log *trace.Log) (places []trace.Place) {
+	add := func(place trace.Place) {
+		if place != "" && !slices.Contains(places, place) {
+			places = append(places, place)
+		}
+	}
+	for topic := range trace.Topics(log.Violation.Message) {
+		add(topic.Place())
+	}
+	add(log.Event(log.Violation.Event).Place)
+	return places
+}
+
+// topicsOf returns what the violation names beside servers and clients.
+func topicsOf(v *trace.Violation) (topics []trace.Topic) {
+	const most = 8 // a sentence that prints a whole status names dozens
+	for topic := range trace.Topics(v.Message) {
+		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < most {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
+}
+
+func (c *chooser) offer(id trace.ID, score int) {
+	if e := c.log.Event(id); e != nil && score >= lowestScore {
+		c.scores[id] = max(c.scores[id], score)
+	}
+}
+
+func (c *chooser) followCauses(id trace.ID, distance int) {
+	const nearby = 2 // a heartbeat matters only this close to the violation
+	e := c.log.Event(id)
+	if e == nil || causes.at(distance) < lowestScore || e.Level == trace.Heartbeat && distance > nearby {
+		return
+	}
+	c.offer(id, causes.at(distance))
+	if e.Kind != trace.Send { // its line is that of its arrival
+		distance++
+	}
+	for _, cause := range e.Causes {
+		c.followCauses(cause, distance)
+	}
+}
+
+// series identifies the events whose positions are counted together.
+type series struct {
+	offer offer
+	topic int
+	kind  trace.Kind
+	place trace.Place
+}
+
+// lookBack goes through the events before the violation, the latest first.
+func (c *chooser) lookBack(topics []trace.Topic) {
+	positions, focus := map[series]int{}, c.log.Focus()
+	next := func(s series) int {
+		positions[s]++
+		return s.offer.at(positions[s] - 1)
+	}
+	for id := focus - 1; id >= c.log.First(); id-- {
+		e := c.log.Event(id)
+		if e.Level == trace.Heartbeat {
+			continue
+		}
+		if e.Number == c.log.Event(focus).Number && e.At == c.log.Event(focus).At {
+			c.offer(id, next(series{offer: sameEvent, kind: e.Kind}))
+		}
+		if e.Kind == trace.Fault && e.Level != trace.Detail {
+			c.offer(id, next(series{offer: faults})-c.penalty(e))
+		}
+		if slices.Contains(c.places, e.Place) {
+			c.offer(id, next(series{offer: anyAtPlace, place: e.Place}))
+			if e.Level != trace.Detail {
+				c.offer(id, next(series{offer: majorAtPlace, place: e.Place}))
+			}
+		}
+		c.offerNamed(id, topics, next)
+	}
+}
+
+func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series) int) {
+	if len(topics) == 0 {
+		return
+	}
+	e, seen := c.log.Event(id), -1
+	for topic := range trace.Topics(e.Text) {
+		at := slices.IndexFunc(topics, topic.Overlaps)
+		if at < 0 || at == seen || !tellsOf(e, topic) {
+			continue
+		}
+		s := series{offer: named, topic: at, kind: e.Kind}
+		if isBroad(topic) {
+			s.offer = namedBroadly
+		}
+		if slices.Contains(c.places, e.Place) {
+			s.place = e.Place
+		}
+		score := next(s) - c.penalty(e)
+		c.offer(id, score)
+		if cause := c.log.Event(e.Causes[0]); cause != nil && cause.Level != trace.Heartbeat {
+			c.offer(e.Causes[0], score-causeOfNamed)
+		}
+		seen = at
+	}
+}
+
+func isBroad(t trace.Topic) bool {
+	return t.Kind == trace.SessionTopic || t.Kind == trace.LockTopic || t.Kind == trace.TermTopic
+}
+
+// tellsOf reports whether an event that names a topic says something about it. Nearly every message names its term.
+func tellsOf(e *trace.Event, topic trace.Topic) bool {
+	switch topic.Kind {
+	case trace.TermTopic:
+		return e.Level != trace.Detail
+	case trace.SessionTopic, trace.LockTopic:
+		return e.Kind != trace.Entry && e.Kind != trace.Send
+	}
+	return true
+}
+
+func (c *chooser) penalty(e *trace.Event) int {
+	if e.Kind == trace.Lock || e.Place == "" || slices.Contains(c.places, e.Place) {
+		return 0
+	}
+	return elsewhere
+}
+
+// dropSendings leaves out the sending of each message whose arrival or loss is more likely to be shown, since that
+// line repeats it.
+func (c *chooser) dropSendings() {
+	for _, id := range slices.Sorted(maps.Keys(c.scores)) {
+		e := c.log.Event(id)
+		sent := c.log.Event(e.Causes[0])
+		if (e.Kind == trace.Receive || e.Kind == trace.Drop) && sent != nil && sent.Kind == trace.Send {
+			c.scores[id] = max(c.scores[id], c.scores[e.Causes[0]])
+			delete(c.scores, e.Causes[0])
+		}
+	}
+}

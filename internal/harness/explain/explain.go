@@ -1,0 +1,136 @@
+// Package explain says in a few lines what an oracle has found, and which events led there.
+//
+// It knows no oracle. It follows causes back from the violation, and from the events that concern what the oracle's
+// sentence names: servers, clients, entries, terms, tokens, sessions, locks and files (choose.go). Every line is a fact
+// of the record. None says whose fault the failure is, because the place at which a bug shows is often not where it
+// is.
+package explain
+
+import (
+	"fmt"
+	"strings"
+
+	"lockd/internal/harness/trace"
+)
+
+const (
+	maxWidth        = 240 // characters of an event's sentence
+	messageWidth    = 160
+	maxMessageLines = 5
+	maxFunctions    = 4
+	maxStates       = 2
+)
+
+// Line is a line of an explanation.
+type Line struct {
+	Text  string
+	Event trace.ID // that it shows; zero: none
+}
+
+// Lines explains the violation of a log in at most maxLines lines, of which there must be room for 15. It returns nil
+// if no oracle has fired.
+func Lines(log *trace.Log, maxLines int) []Line {
+	v := log.Violation
+	if v == nil {
+		return nil
+	}
+	head, tail := describeViolation(v), describeStates(log)
+	events := Events(log, choose(log, maxLines-len(head)-len(tail)-1))
+	if len(events) > 0 {
+		head = append(head, Line{Text: "   true time  event    what happened, and after which other events"})
+	}
+	return append(append(head, events...), tail...)
+}
+
+func describeViolation(v *trace.Violation) (lines []Line) {
+	add := func(label, text string) { lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", label, text)}) }
+	add("expected:", fmt.Sprintf("%s (%s)", v.Guarantee, v.Oracle))
+	message, _, _ := strings.Cut(v.Message, "\ngoroutine ") // Stack has the part of that which matters
+	label := "actual:"
+	for _, part := range wrap(message) {
+		add(label, part)
+		lines[len(lines)-1].Event, label = v.Event, ""
+	}
+	if len(v.Stack) > 0 {
+		add("found in:", strings.Join(v.Stack[:min(maxFunctions, len(v.Stack))], " < "))
+	}
+	if v.Remark != "" {
+		add("note:", v.Remark)
+	}
+	return lines
+}
+
+// wrap breaks a message into lines. One that is too long loses its middle, since what was expected often comes last.
+func wrap(message string) (lines []string) {
+	line := ""
+	for word := range strings.FieldsSeq(message) {
+		if line != "" && len(line)+1+len(word) > messageWidth {
+			lines, line = append(lines, line), ""
+		}
+		line = strings.TrimPrefix(line+" "+trace.Shorten(word, messageWidth), " ")
+	}
+	if lines = append(lines, line); len(lines) > maxMessageLines {
+		const last = maxMessageLines / 2
+		lines = append(lines[:maxMessageLines-last], lines[len(lines)-last:]...)
+		lines[maxMessageLines-last] = "… " + lines[maxMessageLines-last]
+	}
+	return lines
+}
+
+// Events returns a line for each of some events that the log still has. Of the lines that share a time and a number,
+// only the first shows them.
+func Events(log *trace.Log, chosen []trace.ID) (lines []Line) {
+	var previous *trace.Event
+	for _, id := range chosen {
+		e := log.Event(id)
+		if e == nil {
+			continue
+		}
+		when := fmt.Sprintf("%12.6f  %-8s", e.At.Seconds(), fmt.Sprint("#", e.Number))
+		if previous != nil && previous.Number == e.Number {
+			when = strings.Repeat(" ", len(when))
+		}
+		lines = append(lines, Line{when + " " + trace.Shorten(e.Text, maxWidth) + describeCauses(log, e), id})
+		previous = e
+	}
+	return lines
+}
+
+// describeCauses names the causes that belong to other events of the simulator.
+func describeCauses(log *trace.Log, e *trace.Event) string {
+	var numbers []string
+	for _, id := range e.Causes {
+		if cause := log.Event(id); cause != nil && cause.Number != e.Number {
+			if number := fmt.Sprint("#", cause.Number); len(numbers) == 0 || numbers[0] != number {
+				numbers = append(numbers, number)
+			}
+		}
+	}
+	if len(numbers) == 0 {
+		return ""
+	}
+	return "  [after " + strings.Join(numbers, ", ") + "]"
+}
+
+// describeStates describes the servers that the violation concerns, as they were then.
+func describeStates(log *trace.Log) (lines []Line) {
+	if isOfDrill(log) {
+		return nil
+	}
+	states := log.StatesBefore(log.Focus())
+	for _, place := range placesOf(log) {
+		if s := states[place]; s != nil && len(lines) < maxStates {
+			lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", place+":", trace.Shorten(describeState(s), maxWidth))})
+		}
+	}
+	return lines
+}
+
+func describeState(s *trace.State) string {
+	log := "an empty log after entry " + fmt.Sprint(s.Last)
+	if s.Last >= s.First {
+		log = trace.Entries(s.First, s.Last)
+	}
+	return fmt.Sprintf("%s in term %d; has %s, durable to %d, committed to %d, applied to %d; %s",
+		s.Role, s.Term, log, s.Durable, s.Commit, s.Applied, s.Remarks)
+}

@@ -1,0 +1,214 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/internal/harness/explain"
+	"lockd/internal/harness/trace"
+	"lockd/linearizability"
+)
+
+// OfHistory returns the run that a history shows: each client's calls and locks, and charts. The violation may be nil.
+func OfHistory(h *linearizability.History, v *linearizability.Violation) Run {
+	clock := newHistoryClock(h)
+	t := &historyTracer{history: h, log: trace.New(&trace.Options{Keep: true}, nil), events: map[int]trace.ID{}, held: map[holding]*trace.Span{}}
+	t.log.Start(func() time.Duration { return t.now }, t.places())
+	run := Run{Log: t.log, Charts: charts(h, clock), Clock: "time since the first call"}
+	for _, e := range eventsOf(h, v) {
+		t.now = max(t.now, e.at-clock.origin) // the clocks of merged files may disagree with the order
+		t.add(e)
+	}
+	if v != nil {
+		t.log.Fail(trace.Violation{Oracle: string(v.Oracle), Message: v.Message}, [2]trace.ID{t.events[v.Operations[0]], t.events[v.Operations[1]]})
+		run.Explanation = t.explain(v)
+		run.Search = Search(h)
+	}
+	return run
+}
+
+// Search returns porcupine's page for a history that is not linearizable, or "".
+func Search(h *linearizability.History) string {
+	var page strings.Builder
+	if _, err := linearizability.Visualize(h, &page); err != nil {
+		panic(fmt.Sprintf("report: %v", err)) // a builder takes all writes
+	}
+	return page.String()
+}
+
+// historyClock is the range of a history's times, which may count from 1970.
+type historyClock struct{ origin, end time.Duration }
+
+func newHistoryClock(h *linearizability.History) (c historyClock) {
+	if len(h.Operations) == 0 {
+		return c
+	}
+	c.origin = slices.MinFunc(h.Operations, func(a, b linearizability.Operation) int { return cmp.Compare(a.Called, b.Called) }).Called
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.Return == linearizability.Never {
+			c.end = max(c.end, o.Called-c.origin)
+		} else {
+			c.end = max(c.end, o.Returned-c.origin)
+		}
+	}
+	return c
+}
+
+// historyEvent is the call or the return of an operation.
+type historyEvent struct {
+	number    uint64
+	at        time.Duration
+	operation int
+	returns   bool
+}
+
+// maxEventsAfter is how many events after a violation are kept. A log forgets its oldest events, so without this bound
+// it could forget the violation.
+const maxEventsAfter = 500_000
+
+func eventsOf(h *linearizability.History, v *linearizability.Violation) (events []historyEvent) {
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		events = append(events, historyEvent{o.Call, o.Called, i, false})
+		if o.Return != linearizability.Never {
+			events = append(events, historyEvent{o.Return, o.Returned, i, true})
+		}
+	}
+	slices.SortFunc(events, func(a, b historyEvent) int { return cmp.Compare(a.number, b.number) })
+	for last := len(events) - 1; v != nil && last >= 0; last-- {
+		if slices.Contains(v.Operations[:], events[last].operation) {
+			return events[:min(len(events), last+maxEventsAfter)]
+		}
+	}
+	return events
+}
+
+type historyTracer struct {
+	history *linearizability.History
+	log     *trace.Log
+	now     time.Duration
+	merged  bool             // the operations are from several files, each of which numbers its own clients
+	events  map[int]trace.ID // the last one of each operation
+	held    map[holding]*trace.Span
+}
+
+// holding is a lock that a client has been granted, and has not given back.
+type holding struct {
+	place trace.Place
+	lock  string
+}
+
+func (t *historyTracer) places() (places []trace.Place) {
+	type client struct {
+		file   string
+		number int32
+	}
+	seen := map[client]*linearizability.Operation{}
+	var clients []client
+	for i := range t.history.Operations {
+		o := &t.history.Operations[i]
+		file, _ := o.Source()
+		if c := (client{file, o.Client}); seen[c] == nil {
+			seen[c], clients = o, append(clients, c)
+			t.merged = t.merged || file != clients[0].file
+		}
+	}
+	slices.SortFunc(clients, func(a, b client) int { return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.number, b.number)) })
+	for _, c := range clients {
+		places = append(places, t.placeOf(seen[c]))
+	}
+	return places
+}
+
+func (t *historyTracer) placeOf(o *linearizability.Operation) trace.Place {
+	place := trace.ClientPlace(int(o.Client))
+	if file, _ := o.Source(); t.merged {
+		place += trace.Place(" of " + file)
+	}
+	return place
+}
+
+func (t *historyTracer) add(at historyEvent) {
+	o := &t.history.Operations[at.operation]
+	place := t.placeOf(o)
+	e := trace.Event{Kind: trace.Send, Place: place, Text: fmt.Sprintf("%s calls %s", place, describeCall(o))}
+	if at.returns {
+		e.Kind, e.Causes[0], e.Text = trace.Receive, t.events[at.operation], fmt.Sprintf("%s's %s %s", place, describeCall(o), describeReturn(o))
+	}
+	if _, lines := o.Source(); lines[0] != 0 && at.returns {
+		e.Text += fmt.Sprintf(" (line %d)", lines[1])
+	} else if lines[0] != 0 {
+		e.Text += fmt.Sprintf(" (line %d)", lines[0])
+	}
+	if o.Kind == linearizability.Renew && o.Outcome == linearizability.Done {
+		e.Level = trace.Heartbeat
+	}
+	t.log.Begin(at.number, 0)
+	t.events[at.operation] = t.log.Add(e)
+	t.followGrant(o, place, at.returns)
+}
+
+// followGrant draws a lock as held from the answer with its grant until its client calls a release, or is granted the
+// same lock again. A grant without a release stays open, because the history does not say when its holder gave it up.
+func (t *historyTracer) followGrant(o *linearizability.Operation, place trace.Place, returns bool) {
+	key := holding{place, o.Lock}
+	granted := o.Kind == linearizability.Acquire && returns && o.Outcome == linearizability.Done
+	span := t.held[key]
+	if granted || o.Kind == linearizability.Release && !returns && span != nil && (o.Token == 0 || span.Label == fmt.Sprint(o.Token)) {
+		t.log.EndSpan(span)
+		delete(t.held, key)
+	}
+	if granted {
+		label := ""
+		if o.Token != 0 {
+			label = fmt.Sprint(o.Token)
+		}
+		t.held[key] = t.log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: place, Lock: o.Lock, Label: label})
+	}
+}
+
+func describeCall(o *linearizability.Operation) string {
+	text := o.Kind.String()
+	if o.Kind >= linearizability.Acquire {
+		text += " of lock " + trace.LockName(o.Lock)
+	}
+	if o.Token != 0 && o.Kind != linearizability.Acquire {
+		text += fmt.Sprint(" with token ", o.Token)
+	}
+	if o.Session != 0 && o.Kind != linearizability.Open {
+		text += fmt.Sprint(" in session ", o.Session)
+	}
+	return text
+}
+
+func describeReturn(o *linearizability.Operation) string {
+	text := "returns: " + o.Outcome.String()
+	switch {
+	case o.Outcome != linearizability.Done:
+	case o.Kind == linearizability.Acquire && o.Token != 0:
+		text += fmt.Sprint(", token ", o.Token)
+	case o.Kind == linearizability.Open:
+		text += fmt.Sprintf(", session %d with a TTL of %v", o.Session, o.TTL)
+	case o.Kind == linearizability.Read || o.Kind == linearizability.Write:
+		text += fmt.Sprint(", value ", o.Value)
+	}
+	if o.Tells && o.Current == 0 {
+		text += "; the lock is free"
+	} else if o.Tells {
+		text += fmt.Sprintf("; the lock is held under token %d", o.Current)
+	}
+	return text
+}
+
+// explain returns the checker's own account, and the two operations that contradict each other.
+func (t *historyTracer) explain(v *linearizability.Violation) (lines []explain.Line) {
+	for line := range strings.SplitSeq(fmt.Sprintf("%s: %s", v.Oracle, v.Message), "\n") {
+		lines = append(lines, explain.Line{Text: line})
+	}
+	ids := []trace.ID{t.events[v.Operations[0]], t.events[v.Operations[1]]}
+	slices.Sort(ids)
+	return append(lines, explain.Events(t.log, slices.Compact(ids))...)
+}

@@ -1,0 +1,81 @@
+// Where each place, span and chart stands in the picture. Lengths are in CSS pixels.
+
+import { SpanKind } from "./run.js";
+
+/**
+ * @typedef {object} Lane
+ * @property {string} name
+ * @property {number} top
+ * @property {number} height
+ * @property {number} middle the height of its events
+ * @property {import("./run.js").Span[]} spans
+ * @property {number[]} rows how many rows each kind of span has
+ * @property {import("./run.js").Chart} [chart]
+ */
+
+export const AXIS_HEIGHT = 24;
+export const ROW_HEIGHT = 13;
+const CHART_HEIGHT = 130;
+const SERVER_HEIGHT = 42;
+/** Further spans that overlap share the last row. */
+const MAX_ROWS = 4;
+
+/**
+ * Returns the lanes from top to bottom, and by the numbers of their places. Place 0 is the whole run.
+ * @param {import("./run.js").Run} run
+ */
+export function arrange(run) {
+  const byPlace = run.data.places.map((name) => newLane(name || "faults"));
+  for (const span of run.spans) byPlace[span.place].spans.push(span);
+  const charts = run.data.charts.map((chart) => ({ ...newLane(""), chart }));
+  /** @type {Lane[]} */
+  const all = [byPlace[0], ...charts, ...byPlace.slice(1)];
+  let top = AXIS_HEIGHT;
+  for (const lane of all) {
+    packRows(lane, lane === byPlace[0]);
+    measure(lane, top, lane === byPlace[0]);
+    top += lane.height;
+  }
+  return { all, byPlace, height: top };
+}
+
+/**
+ * @param {string} name
+ * @returns {Lane}
+ */
+function newLane(name) {
+  return { name, top: 0, height: 0, middle: 0, spans: [], rows: [0, 0, 0, 0] };
+}
+
+/**
+ * Puts each bar into the first row that is free. The spans are in the order of their beginnings.
+ * @param {Lane} lane
+ * @param {boolean} isOfRun
+ */
+function packRows(lane, isOfRun) {
+  /** @type {number[][]} */
+  const ends = [[], [], [], []];
+  for (const span of lane.spans) {
+    const stacks = span.kind === SpanKind.grant || span.kind === SpanKind.belief || isOfRun;
+    const rows = ends[span.kind];
+    const free = stacks ? rows.findIndex((end) => end <= span.from) : 0;
+    span.row = free >= 0 ? free : Math.min(rows.length, MAX_ROWS - 1);
+    rows[span.row] = Math.max(rows[span.row] ?? 0, span.to);
+  }
+  lane.rows = ends.map((rows) => rows.length);
+}
+
+/**
+ * @param {Lane} lane
+ * @param {number} top
+ * @param {boolean} isOfRun
+ */
+function measure(lane, top, isOfRun) {
+  const [roles, faults, grants, beliefs] = lane.rows;
+  lane.top = top;
+  if (lane.chart) lane.height = CHART_HEIGHT;
+  else if (isOfRun) lane.height = Math.max(1, faults) * ROW_HEIGHT + 8;
+  else if (roles > 0) lane.height = SERVER_HEIGHT;
+  else lane.height = Math.max(30, (grants + beliefs) * ROW_HEIGHT + 18);
+  lane.middle = top + (grants + beliefs > 0 ? grants * ROW_HEIGHT + 9 : lane.height / 2);
+}

@@ -1,0 +1,119 @@
+// Package report writes recorded runs as one HTML page that needs no network and no other file.
+//
+// The page draws a lane for each server and client. Its script is in page/, as modules that are checked by tsc and
+// Biome and are joined here, so building chaos needs no JavaScript tools.
+//
+// A run of ten minutes has millions of events. They are stored in compressed chunks (chunk.go), which the script
+// unpacks only when they come into view. Spans, such as terms and grants, are always there. If the chunks of a run
+// exceed its share of maxBytes, those that are farthest from its violation are left out, and the page says so.
+//
+// Names and values come from whoever wrote a history. They reach the page only as JSON, the script never makes HTML of
+// them, and the page's content security policy allows no script but its own.
+package report
+
+import (
+	"crypto/sha256"
+	"embed"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"lockd/internal/harness/explain"
+	"lockd/internal/harness/trace"
+)
+
+// maxBytes bounds the events and spans of a page, as they stand in it.
+const maxBytes = 17 << 20
+
+// Page is a report of one or more runs, each under a tab.
+type Page struct {
+	Title      string
+	Paragraphs []string // above the runs
+	Footer     string
+	// Shares is how many runs will be added, if more than one. They share the size of the page.
+	Shares int
+
+	runs []runData
+}
+
+// Run is what a page shows of one run.
+type Run struct {
+	Name, Verdict string
+	Paragraphs    []string
+	Explanation   []explain.Line
+	Log           *trace.Log
+	Charts        []Chart
+	Search        string // porcupine's own page, from Search; empty: there is none
+	Whole         bool   // the page opens with all of the run in view, even if it has a violation
+	Clock         string // what the times count; empty: true time
+}
+
+// Add adds a run. It keeps only the compressed form, so the run's log can be collected.
+func (p *Page) Add(run Run) { p.runs = append(p.runs, newRunData(run, maxBytes/max(1, p.Shares))) }
+
+// Count returns the number of runs.
+func (p *Page) Count() int { return len(p.runs) }
+
+//go:embed page/page.html page/page.css page/*.js
+var files embed.FS
+
+// modules are the files of the script, each after those that it imports.
+var modules = []string{"run.js", "lanes.js", "view.js", "draw.js", "charts.js", "timeline.js", "panel.js", "main.js"}
+
+// Write writes the page.
+func (p *Page) Write(out io.Writer) error {
+	// The encoder writes < and > as escapes, so that no text can end the element that the data stands in.
+	data, err := json.Marshal(map[string]any{
+		"title": p.Title, "paragraphs": orEmpty(p.Paragraphs), "footer": p.Footer, "runs": orEmpty(p.runs),
+	})
+	if err != nil {
+		return err
+	}
+	script := joinModules()
+	allowed := scriptHash(script)
+	for _, run := range p.runs {
+		if _, rest, has := strings.Cut(run.Search, "<script>"); has { // a frame inherits the policy of its page
+			framed, _, _ := strings.Cut(rest, "</script>")
+			allowed += " " + scriptHash(framed)
+		}
+	}
+	parts := strings.NewReplacer("{{scripts}}", allowed, "/*style*/", file("page.css"), "/*script*/", script, `"data"`+"<", string(data)+"<")
+	_, err = parts.WriteString(out, file("page.html"))
+	return err
+}
+
+func file(name string) string {
+	content, err := files.ReadFile("page/" + name)
+	if err != nil {
+		panic(fmt.Sprintf("report: %v", err))
+	}
+	// A browser turns CRLF into LF before it compares a script with its hash.
+	return strings.ReplaceAll(string(content), "\r\n", "\n")
+}
+
+// linkage matches what ties the modules together. Without it they form one script, since no two have a name in common.
+var linkage = regexp.MustCompile(`(?m)^import [^;]*;\n|^export `)
+
+func joinModules() string {
+	var script strings.Builder
+	for _, name := range modules {
+		fmt.Fprintf(&script, "\n// %s\n%s", name, linkage.ReplaceAllString(file(name), ""))
+	}
+	return script.String()
+}
+
+func scriptHash(script string) string {
+	sum := sha256.Sum256([]byte(script))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+}
+
+// orEmpty keeps a nil list from becoming null in JSON.
+func orEmpty[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}

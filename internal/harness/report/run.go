@@ -1,0 +1,142 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"lockd/internal/harness/trace"
+)
+
+// runData is a run as page/run.js reads it. Times are in microseconds.
+type runData struct {
+	Name        string     `json:"name"`
+	Verdict     string     `json:"verdict"`
+	Paragraphs  []string   `json:"paragraphs"`
+	Explanation []lineData `json:"explanation"`
+	Clock       string     `json:"clock"`
+	End         int64      `json:"end"`
+	View        [2]int64   `json:"view"`  // with which it opens
+	Focus       trace.ID   `json:"focus"` // the violation; zero: there is none
+	FocusAt     int64      `json:"focusAt"`
+	Kinds       []string   `json:"kinds"`
+	Places      []string   `json:"places"`
+	Locks       []string   `json:"locks"`
+	Spans       []byte     `json:"spans"`
+	Chunks      []chunk    `json:"chunks"`
+	Partial     bool       `json:"partial"` // events before or after the chunks are left out
+	Charts      []Chart    `json:"charts"`
+	Search      string     `json:"search"`
+}
+
+type lineData struct {
+	Text        string   `json:"text"`
+	Event       trace.ID `json:"event"`
+	At          int64    `json:"at"`
+	Place       int      `json:"place"`
+	IsViolation bool     `json:"isViolation"`
+}
+
+// numbering gives names the numbers by which the data refers to them.
+type numbering struct {
+	names   []string
+	numbers map[string]int
+}
+
+// newNumbering returns one in which the empty name has number 0.
+func newNumbering() *numbering {
+	return &numbering{names: []string{""}, numbers: map[string]int{"": 0}}
+}
+
+func (n *numbering) of(name string) int {
+	number, known := n.numbers[name]
+	if !known {
+		number, n.names = len(n.names), append(n.names, name)
+		n.numbers[name] = number
+	}
+	return number
+}
+
+// encoder turns one log into data.
+type encoder struct {
+	log           *trace.Log
+	places, locks *numbering
+}
+
+func (c *encoder) place(p trace.Place) int { return c.places.of(string(p)) }
+
+func newRunData(run Run, budget int) runData {
+	log := run.Log
+	c := &encoder{log, newNumbering(), newNumbering()}
+	for _, place := range log.Places {
+		c.place(place)
+	}
+	d := runData{
+		Name: run.Name, Verdict: run.Verdict, Paragraphs: orEmpty(run.Paragraphs), Explanation: []lineData{}, Search: run.Search,
+		Clock: cmp.Or(run.Clock, "true time"), End: max(1, log.Now().Microseconds()), Charts: orEmpty(run.Charts), View: openingView(run),
+	}
+	if log.Violation != nil {
+		d.Focus, d.FocusAt = log.Focus(), log.Event(log.Focus()).At.Microseconds()
+	}
+	for kind := range trace.Kinds {
+		d.Kinds = append(d.Kinds, kind.String())
+	}
+	for _, line := range run.Explanation {
+		d.Explanation = append(d.Explanation, c.line(line.Text, line.Event))
+	}
+	d.Spans = c.spans(budget / 3)
+	d.Chunks, d.Partial = c.chunks(budget - encodedSize(d.Spans))
+	d.Places, d.Locks = c.places.names, c.locks.names
+	return d
+}
+
+func (c *encoder) line(text string, id trace.ID) lineData {
+	e := c.log.Event(id)
+	if e == nil {
+		return lineData{Text: text}
+	}
+	return lineData{text, id, e.At.Microseconds(), c.place(e.Place), e.Kind == trace.Failed}
+}
+
+// openingView returns the time before the violation in which the last events of its explanation lie, or else the whole
+// run.
+func openingView(run Run) [2]int64 {
+	const mostEvents, shortest = 600, 2 * time.Millisecond
+	log, from, to := run.Log, time.Duration(0), max(run.Log.Now(), shortest)
+	if log.Violation != nil && !run.Whole {
+		focus := log.Focus()
+		to = log.Event(focus).At
+		from = to - shortest
+		for _, line := range run.Explanation {
+			if e := log.Event(line.Event); e != nil && line.Event >= focus-mostEvents {
+				from = min(from, e.At)
+			}
+		}
+	}
+	margin := (to - from) / 16
+	return [2]int64{(from - margin).Microseconds(), (to + margin).Microseconds()}
+}
+
+// spans returns the compressed spans. If they exceed the budget, those farthest from the violation are left out.
+func (c *encoder) spans(budget int) []byte {
+	spans, end, focus := slices.Clone(c.log.Spans()), c.log.Now(), c.log.Now()
+	if e := c.log.Event(c.log.Focus()); e != nil {
+		focus = e.At
+	}
+	distance := func(s *trace.Span) time.Duration {
+		if s.Kind == trace.RoleSpan || s.Kind == trace.FaultSpan {
+			return 0
+		}
+		return max(0, s.From-focus, focus-min(s.To, end))
+	}
+	slices.SortStableFunc(spans, func(a, b *trace.Span) int { return cmp.Compare(distance(a), distance(b)) })
+	const bytesOfSpan = 24 // at most, compressed and in base64
+	spans = spans[:min(len(spans), budget/bytesOfSpan)]
+	slices.SortStableFunc(spans, func(a, b *trace.Span) int { return cmp.Compare(a.From, b.From) })
+	rows := make([][]any, len(spans))
+	for i, s := range spans {
+		lasts := max(0, min(s.To, end)-s.From)
+		rows[i] = []any{s.Kind, c.place(s.Place), s.From.Microseconds(), lasts.Microseconds(), s.Label, s.Term, c.locks.of(s.Lock)}
+	}
+	return compress(rows)
+}

@@ -1,0 +1,134 @@
+package trace
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+)
+
+// maxElements is how many elements of a list are described.
+const maxElements = 4
+
+// Describe writes a value much like %+v does, for any message, command or answer. It leaves out fields that are zero,
+// and the ends of long lists. Name may give a text of its own to any part; it returns "" for the others.
+func Describe(value any, name func(any) string) string {
+	d := describer{name: name}
+	d.value(reflect.ValueOf(value), true)
+	return d.String()
+}
+
+type describer struct {
+	strings.Builder
+	name func(any) string
+}
+
+func (d *describer) value(v reflect.Value, withType bool) {
+	if !v.IsValid() {
+		d.WriteString("nothing")
+		return
+	}
+	if text := d.ownText(v.Interface()); text != "" {
+		d.WriteString(text)
+		return
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		d.value(v.Elem(), withType)
+	case reflect.Interface:
+		d.value(v.Elem(), true)
+	case reflect.Struct:
+		d.structure(v, withType)
+	case reflect.Slice, reflect.Array:
+		d.list(v)
+	default:
+		fmt.Fprint(d, v.Interface())
+	}
+}
+
+func (d *describer) ownText(value any) string {
+	if text := d.name(value); text != "" {
+		return text
+	}
+	switch v := value.(type) {
+	case []byte:
+		return fmt.Sprintf("(%d bytes)", len(v))
+	case string:
+		return LockName(Shorten(v, 80))
+	case time.Duration:
+		return Round(v).String()
+	case error:
+		return fmt.Sprintf("%q", v)
+	}
+	return ""
+}
+
+func (d *describer) structure(v reflect.Value, withType bool) {
+	if withType {
+		d.WriteString(v.Type().Name())
+		if v.NumField() == 0 {
+			return
+		}
+	}
+	d.WriteByte('{')
+	d.fields(v, d.Len())
+	d.WriteByte('}')
+}
+
+// fields writes the fields of a struct and of those that it embeds. The text of the first one begins at start.
+func (d *describer) fields(v reflect.Value, start int) {
+	for field, value := range v.Fields() {
+		switch {
+		case !field.IsExported() || value.IsZero() || value.Kind() == reflect.Slice && value.Len() == 0:
+		case field.Anonymous && value.Kind() == reflect.Struct:
+			d.fields(value, start)
+		default:
+			if d.Len() > start {
+				d.WriteByte(' ')
+			}
+			d.WriteString(field.Name + ":")
+			d.value(value, false)
+		}
+	}
+}
+
+func (d *describer) list(v reflect.Value) {
+	d.WriteByte('[')
+	for i := range min(v.Len(), maxElements) {
+		if i > 0 {
+			d.WriteByte(' ')
+		}
+		d.value(v.Index(i), false)
+	}
+	if v.Len() > maxElements {
+		fmt.Fprintf(d, " +%dmore", v.Len()-maxElements) // as one word, so that the count is not taken for an element
+	}
+	d.WriteByte(']')
+}
+
+// TypeName returns the name of a value's type, without its package and without a pointer's star.
+func TypeName(value any) string { return reflect.Indirect(reflect.ValueOf(value)).Type().Name() }
+
+// Round cuts a duration to the precision of a timeline, unless nothing would be left of it.
+func Round(d time.Duration) time.Duration {
+	if d.Abs() < time.Microsecond {
+		return d
+	}
+	return d.Round(time.Microsecond)
+}
+
+// Shorten cuts a text to a number of characters, of which the last one then shows the cut.
+func Shorten(text string, most int) string {
+	if runes := []rune(text); len(runes) > most {
+		return string(runes[:most-1]) + "…"
+	}
+	return text
+}
+
+// Entries names a range of entries.
+func Entries[Index ~uint64](from, to Index) string {
+	if from == to {
+		return fmt.Sprint("entry ", from)
+	}
+	return fmt.Sprintf("entries %d to %d", from, to)
+}

@@ -1,0 +1,12 @@
+// Package trace records what happens in a run, so that people can find out why it failed.
+//
+// A Log is a list of events in the order in which they happened. Each event has a place, a sentence, and up to two
+// earlier events as its causes: a message is received because it was sent, and was sent because of an input. Beside the
+// events there are spans, such as a term of a leader or a grant of a lock, and at most one Violation.
+//
+// Events and oracles say what they are about by the words in their sentences: "server 2", "entries 5 to 9", "token 7"
+// (topic.go). So whoever writes a new check or event in these words need not do anything else to have it found by
+// filters and explanations.
+//
+// The search for failures records nothing. A Log only reads the simulation, so a run is the same with one and without.
+package trace

@@ -1,0 +1,46 @@
+package trace
+
+import (
+	"slices"
+	"time"
+)
+
+// Filter selects events for a timeline. Its zero value selects the short one. An event must meet every condition that
+// is set, and for a list it is enough to concern one of its elements.
+type Filter struct {
+	Servers, Clients []int
+	Locks            []string
+	From, To         time.Duration // true time; To is zero for the end of the run
+	Details          bool          // also the events that are not in the short timeline
+	Heartbeats       bool
+}
+
+// Selects reports whether the timeline has an event. It always has the violation.
+func (f *Filter) Selects(e *Event) bool {
+	switch {
+	case e.Kind == Failed:
+		return true
+	case e.Level == Heartbeat && !f.Heartbeats, e.Level != Outline && !f.Details:
+		return false
+	case e.At < f.From || f.To != 0 && e.At > f.To:
+		return false
+	}
+	return concernsOne(e, f.Servers, ServerPlace) && concernsOne(e, f.Clients, ClientPlace) &&
+		(len(f.Locks) == 0 || names(e, func(t Topic) bool { return t.Kind == LockTopic && slices.Contains(f.Locks, t.Name) }))
+}
+
+func concernsOne(e *Event, numbers []int, placeOf func(int) Place) bool {
+	return len(numbers) == 0 || slices.ContainsFunc(numbers, func(number int) bool {
+		place := placeOf(number)
+		return e.Place == place || e.Peer == place || names(e, func(t Topic) bool { return t.Place() == place })
+	})
+}
+
+func names(e *Event, wanted func(Topic) bool) bool {
+	for topic := range Topics(e.Text) {
+		if wanted(topic) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,28 @@
+package trace
+
+import (
+	"path"
+	"regexp"
+	"strings"
+)
+
+// frame matches a function of this module in a stack that Go has printed, and its file and line.
+var frame = regexp.MustCompile(`(?m)^lockd/((?:\S+/)?)(\w+)\.(\S+)\(.*\)\n\t\S*/([^/\s]+:\d+)`)
+
+// reporter matches the functions that only pass a failure on.
+var reporter = regexp.MustCompile(`(^|\.)(fail|assert|assertf|must|Violated|func\d+)$`)
+
+// Functions returns the functions of this module in a printed stack, innermost first, each with its file and line.
+// If the stack is that of a panic, it begins where the first panic was raised.
+func Functions(stack string) (functions []string) {
+	if at := strings.LastIndex(stack, "\npanic("); at >= 0 {
+		stack = stack[at:]
+	}
+	for _, match := range frame.FindAllStringSubmatch(stack, -1) {
+		if folder, name := match[1]+match[2], match[3]; len(functions) > 0 || !reporter.MatchString(name) {
+			name = strings.NewReplacer("(*", "", ")", "").Replace(name)
+			functions = append(functions, name+" ("+path.Join(folder, match[4])+")")
+		}
+	}
+	return functions
+}

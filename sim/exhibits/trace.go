@@ -1,0 +1,83 @@
+package exhibits
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"lockd/internal/harness/trace"
+	"lockd/sim"
+)
+
+// Traces returns the records of the runs of Run, Mended and Twin. The second is nil unless the exhibit Mends. It is for
+// chaos: no other module can name their type.
+func (e Exhibit) Traces() (broken, mended, twin *trace.Log) {
+	broken = e.trace(false)
+	if e.Mends {
+		mended = e.trace(true)
+	}
+	config := e.twin.simulation(e.twin.plan(e.twin.dryRun))
+	config.Trace = &trace.Options{Keep: true}
+	return broken, mended, sim.Run(config).Trace
+}
+
+func (e Exhibit) trace(mended bool) *trace.Log {
+	s := newStage(e.Seed, true, mended, nil)
+	s.log = trace.New(&trace.Options{Keep: true}, nil)
+	s.log.Start(func() time.Duration { return s.now }, nil)
+	e.perform(s)
+	for _, m := range s.machines {
+		s.log.Places = append(s.log.Places, m.place())
+	}
+	return s.log
+}
+
+func (m *machine) place() trace.Place { return trace.Place(m.name) }
+
+// traceSentence records a sentence of the story, at the first machine that it names.
+func (s *stage) traceSentence(sentence string) {
+	e, first := trace.Event{Level: trace.Outline, Text: sentence}, len(sentence)
+	for _, m := range s.machines {
+		if at := strings.Index(sentence, m.name); at >= 0 && at < first {
+			e.Place, first = m.place(), at
+		}
+	}
+	s.log.Add(e)
+}
+
+// traceMessage records the sending of a message. It returns do, preceded by the record of the message's arrival.
+func (m *machine) traceMessage(to *machine, lost bool, do func()) func() {
+	cause := m.log.Current()
+	defer m.log.Resume(cause)
+	sent := m.log.Enter(trace.Event{Kind: trace.Send, Place: m.place(), Peer: to.place(), Text: m.name + " sends a message to " + to.name})
+	if lost {
+		m.log.Lose("the network drops it")
+	}
+	return func() {
+		m.log.Enter(trace.Event{
+			Kind: trace.Receive, Place: to.place(), Peer: m.place(), Causes: [2]trace.ID{sent}, Text: to.name + " receives a message from " + m.name,
+		})
+		do()
+	}
+}
+
+func (m *machine) traceFault(label string, lasts time.Duration) {
+	if m.log != nil {
+		m.log.AddSpan(trace.Span{Kind: trace.FaultSpan, Place: m.place(), Label: label, From: m.now, To: m.now + lasts})
+	}
+}
+
+// theLock is the name of the lock in designs that have only one.
+const theLock = "the lock"
+
+// hold records that a worker acts as the holder of a lock, until it calls letGo. The token is zero if there is none.
+func (p *process) hold(lock string, token uint64) (letGo func()) {
+	if p.log == nil {
+		return func() {}
+	}
+	span := p.log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: p.place(), Lock: lock})
+	if token != 0 {
+		span.Label = fmt.Sprint(token)
+	}
+	return func() { p.log.EndSpan(span) }
+}

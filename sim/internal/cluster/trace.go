@@ -1,0 +1,25 @@
+package cluster
+
+import (
+	"strings"
+
+	"lockd/raft"
+	"lockd/sim/internal/filetrace"
+	"lockd/wal"
+)
+
+// logFiles returns the file system for the log of a new process.
+func (m *Member) logFiles() wal.FS {
+	if m.trace == nil {
+		return &m.files
+	}
+	m.trace.Disk("begins to start, and has the files %s", strings.Join(m.fileNames(func(string) bool { return true }), ", "))
+	return filetrace.Wrap(&m.files, m.trace.FileOperation)
+}
+
+// traceDisk checks for the record before the index is put into an interface, which allocates.
+func (m *Member) traceDisk(clause string, index raft.Index) {
+	if m.trace != nil {
+		m.trace.Disk(clause, index)
+	}
+}

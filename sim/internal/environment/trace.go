@@ -1,0 +1,118 @@
+package environment
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/internal/harness/trace"
+	"lockd/schedule"
+	"lockd/sim/disk"
+)
+
+// Log returns the record of the run, or nil if there is none.
+func (e *Environment) Log() *trace.Log { return e.config.Log }
+
+// StartLog begins the record, before the first process starts.
+func (e *Environment) StartLog() {
+	if e.config.Log == nil {
+		return
+	}
+	var places []trace.Place
+	for place := range e.config.Members + e.config.Clients {
+		places = append(places, e.TracePlace(place))
+	}
+	e.config.Log.Start(e.Now, places)
+}
+
+// TracePlace returns the name of a place in the record.
+func (e *Environment) TracePlace(place int) trace.Place {
+	if place >= e.config.Members {
+		return trace.ClientPlace(place - e.config.Members + 1)
+	}
+	return trace.ServerPlace(place + 1)
+}
+
+// Tell adds a sentence to the short timeline.
+func (e *Environment) Tell(format string, arguments ...any) { e.tell(trace.Note, format, arguments) }
+
+// TellFault is Tell for the beginning or the end of a fault, which is then the cause of what follows.
+func (e *Environment) TellFault(format string, arguments ...any) {
+	e.config.Log.Resume(e.tell(trace.Fault, format, arguments))
+}
+
+func (e *Environment) tell(kind trace.Kind, format string, arguments []any) trace.ID {
+	switch {
+	case e.config.Log != nil:
+		return e.config.Log.Say(kind, fmt.Sprintf(format, arguments...))
+	case e.config.Trace != nil:
+		e.config.Trace(e.now, fmt.Sprintf(format, arguments...))
+	}
+	return 0
+}
+
+// ConnectionEnded is a reason for Lose.
+const ConnectionEnded = "its connection has ended"
+
+// Lose records that the message is lost whose sending is the current event.
+func (e *Environment) Lose(why string) {
+	if e.config.Log != nil {
+		e.config.Log.Lose(why)
+	}
+}
+
+// loseToFault is Lose for a message that a fault has hit. Schedule.Faults stands for a link that stays cut.
+func (e *Environment) loseToFault(f schedule.Fault) {
+	switch {
+	case e.config.Log == nil:
+	case f == schedule.Faults:
+		e.Lose("the link stays cut")
+	default:
+		e.Lose("of the fault " + f.String())
+	}
+}
+
+// traceAccident records an accident, unless the loss of its message says all.
+func (e *Environment) traceAccident(s *Site) {
+	if e.config.Log == nil || s.fault == schedule.Loss || s.fault == schedule.ClientReset {
+		return
+	}
+	event := trace.Event{Kind: trace.Fault, Place: e.TracePlace(int(s.from))}
+	event.Text = fmt.Sprintf("the fault %v strikes %s", s.fault, event.Place)
+	if s.to != Nowhere && s.fault != schedule.Stray { // the far end of a stray release is only a key for its draws
+		event.Text += " on its link to " + string(e.TracePlace(int(s.to)))
+	}
+	e.config.Log.Add(event)
+}
+
+// traceAttack adds an attack's span, at its victim if it has only one.
+func (e *Environment) traceAttack(s schedule.Strike) {
+	if e.config.Log == nil || s.Place != "" {
+		return
+	}
+	span := trace.Span{Kind: trace.FaultSpan, Label: s.Fault.String(), From: e.now, To: e.now + time.Duration(s.Lasts)}
+	switch {
+	case s.Server != 0:
+		span.Place = trace.ServerPlace(s.Server)
+	case s.Client != 0:
+		span.Place = trace.ClientPlace(s.Client)
+	}
+	added := e.config.Log.AddSpan(span)
+	if len(s.Cut) > 0 {
+		e.partitionSpans = append(e.partitionSpans, added)
+	}
+}
+
+// endPartitionSpans cuts the spans of partitions short, which the healing ends.
+func (e *Environment) endPartitionSpans() {
+	for _, span := range e.partitionSpans {
+		span.To = min(span.To, e.now)
+	}
+}
+
+func (d *Disk) traceDamage(damage disk.PowerDamage) {
+	if log, place := d.env.config.Log, d.env.TracePlace(d.place); log != nil && damage != (disk.PowerDamage{}) {
+		log.Add(trace.Event{Kind: trace.Fault, Level: trace.Major, Place: place, Text: fmt.Sprintf(
+			"the power loss of %s undoes what was not fsynced: %d sectors, in %d torn writes, and %d changes of file names",
+			place, damage.Sectors, damage.Torn, damage.Names)})
+	}
+}

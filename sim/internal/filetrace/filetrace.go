@@ -1,0 +1,101 @@
+// Package filetrace describes each operation by which a log changes its files.
+package filetrace
+
+import (
+	"fmt"
+
+	"lockd/wal"
+)
+
+// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails. Major
+// is false for writes and fsyncs that succeed.
+type Listener func(major bool, clause string)
+
+// Wrap returns a file system that tells the listener what it does.
+func Wrap(files wal.FS, listener Listener) wal.FS { return &fileSystem{files, listener} }
+
+type fileSystem struct {
+	wal.FS
+	listener Listener
+}
+
+// do tells of the operation first, because an oracle may end the run while it is carried out.
+func (s *fileSystem) do(major bool, clause string, operation func() error) error {
+	s.listener(major, clause)
+	err := operation()
+	if err != nil {
+		s.listener(true, fmt.Sprintf("gets an error as it %s: %v", clause, err))
+	}
+	return err
+}
+
+func (s *fileSystem) Create(name string) (created wal.File, err error) {
+	err = s.do(true, "creates the file "+name, func() error {
+		created, err = s.FS.Create(name)
+		return err
+	})
+	return s.wrap(name, created, err)
+}
+
+func (s *fileSystem) Open(name string) (wal.File, error) {
+	opened, err := s.FS.Open(name)
+	return s.wrap(name, opened, err)
+}
+
+func (s *fileSystem) wrap(name string, opened wal.File, err error) (wal.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &file{opened, s, name}, nil
+}
+
+func (s *fileSystem) Rename(from, to string) error {
+	return s.do(true, fmt.Sprintf("renames the file %s to %s", from, to), func() error { return s.FS.Rename(from, to) })
+}
+
+func (s *fileSystem) Remove(name string) error {
+	return s.do(true, "removes the file "+name, func() error { return s.FS.Remove(name) })
+}
+
+func (s *fileSystem) SyncDir() error { return s.do(true, "fsyncs the directory", s.FS.SyncDir) }
+
+type file struct {
+	wal.File
+	system *fileSystem
+	name   string // under which it was opened
+}
+
+func (f *file) WriteAt(data []byte, offset int64) (written int, err error) {
+	err = f.system.do(false, f.describeWrite(data, offset), func() error {
+		written, err = f.File.WriteAt(data, offset)
+		return err
+	})
+	return written, err
+}
+
+// WriteDirect is the optional method that package wal looks for.
+func (f *file) WriteDirect(data []byte, offset int64) (done bool, err error) {
+	direct, can := f.File.(interface {
+		WriteDirect([]byte, int64) (bool, error)
+	})
+	if !can {
+		return false, nil
+	}
+	clause := f.describeWrite(data, offset) + " directly, which makes them durable"
+	if done, err = direct.WriteDirect(data, offset); err != nil {
+		f.system.listener(true, fmt.Sprintf("gets an error as it %s: %v", clause, err))
+	} else if done {
+		f.system.listener(false, clause)
+	}
+	return done, err
+}
+
+func (f *file) describeWrite(data []byte, offset int64) string {
+	return fmt.Sprintf("writes %d bytes at byte %d of %s", len(data), offset, f.name)
+}
+
+func (f *file) Allocate(size int64) error {
+	return f.system.do(false, fmt.Sprintf("allocates %d bytes for %s", size, f.name), func() error { return f.File.Allocate(size) })
+}
+
+func (f *file) Sync() error { return f.system.do(false, "fsyncs "+f.name, f.File.Sync) }

@@ -1,0 +1,145 @@
+// Package rafttrace records what a Raft member does, for any state machine: its inputs, how they change its state, and
+// what it writes and sends. It sees a node only from outside, by its status and its output.
+package rafttrace
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/internal/harness/trace"
+	"lockd/raft"
+)
+
+// Member is a member of a simulated cluster.
+type Member interface {
+	Node() *raft.Node   // nil while no process runs
+	Now() time.Duration // on the clock of the process
+}
+
+// Machine describes what only the state machine's owner understands.
+type Machine interface {
+	DescribeCommand(data []byte) string
+	DescribeState() string // "": there is nothing to say
+}
+
+// Node records one member through all its processes. A nil Node records nothing, and all its exported methods may be
+// called.
+type Node struct {
+	log     *trace.Log
+	place   trace.Place
+	member  Member
+	machine Machine
+	span    *trace.Span  // of its present role
+	state   *trace.State // that was last recorded
+	process
+}
+
+// process is what the recording knows of the present process.
+type process struct {
+	status  raft.Status
+	terms   []trace.TermRun
+	heardAt time.Duration // when a leader's message last came, or else when the process started
+	reason  string        // the last input, as a clause for a change of role
+	peers   map[raft.ID]*peer
+	records []record // that are not durable yet
+
+	// Of the inputs since the last drain.
+	lastInput, lastChange, lastCommit trace.ID
+
+	sends []trace.ID // of the last drain
+}
+
+type record struct {
+	sequence uint64
+	event    trace.ID
+}
+
+// New returns the recording of a member, or nil if the log is nil.
+func New(log *trace.Log, id raft.ID, member Member, machine Machine) *Node {
+	if log == nil {
+		return nil
+	}
+	return &Node{log: log, place: trace.ServerPlace(int(id)), member: member, machine: machine, state: &trace.State{}}
+}
+
+// event returns an event at this member, whose sentence is its name and a clause.
+func (n *Node) event(kind trace.Kind, level trace.Level, clause string, arguments ...any) trace.Event {
+	return trace.Event{Kind: kind, Level: level, Place: n.place, Text: string(n.place) + " " + fmt.Sprintf(clause, arguments...)}
+}
+
+// Disk records a step of the member's disk, and makes it the cause of the file operations that follow.
+func (n *Node) Disk(clause string, arguments ...any) {
+	if n != nil {
+		n.log.Enter(n.event(trace.Disk, trace.Major, clause, arguments...))
+	}
+}
+
+// FileOperation is a filetrace.Listener.
+func (n *Node) FileOperation(major bool, clause string) {
+	level := trace.Detail
+	if major {
+		level = trace.Major
+	}
+	n.log.Add(n.event(trace.Disk, level, "%s", clause))
+}
+
+// Recovered records what a new process has read from its disk.
+func (n *Node) Recovered(s *raft.Stored) {
+	if n == nil {
+		return
+	}
+	text := fmt.Sprintf("term %d, %s, a snapshot at entry %d, and %s", s.Term, describeVote(s.Vote), s.Snapshot.Index, describeEntries(s.Entries))
+	if s.Lease != 0 {
+		text += fmt.Sprintf("; it has promised leases of %v", s.Lease)
+	}
+	if s.RolledBack {
+		text += "; the disk is marked as an old copy"
+	}
+	if s.Damage != nil {
+		text += "; " + Describe(*s.Damage)
+	}
+	n.Disk("recovers %s", text)
+}
+
+// Started records that the node of a new process runs.
+func (n *Node) Started() {
+	if n == nil {
+		return
+	}
+	n.process = process{status: n.member.Node().Status(), heardAt: n.member.Now(), peers: map[raft.ID]*peer{}}
+	n.terms = n.readTerms()
+	n.add(n.event(trace.Role, trace.Detail, "runs, with an election timeout of %v; its clock shows %v",
+		n.status.ElectionTimeout, trace.Round(n.member.Now())))
+	n.beginSpan()
+}
+
+// Stopped records that the process has exited. Its last state stays, without its role.
+func (n *Node) Stopped() {
+	if n == nil || n.state.Role == trace.Down {
+		return
+	}
+	e := n.event(trace.Role, trace.Major, "is down; it had the log up to entry %d, and knew it to be durable up to entry %d",
+		n.state.Last, n.state.Durable)
+	n.state = new(*n.state)
+	n.state.Role, e.State = trace.Down, n.state
+	n.log.Add(e)
+	n.beginSpan()
+}
+
+// add records an event that has changed the member's state.
+func (n *Node) add(e trace.Event) trace.ID {
+	s := &n.status
+	n.state = &trace.State{
+		Role: s.Role.String(), Term: uint64(s.Term), Vote: uint64(s.Vote), Leader: uint64(s.Leader), Terms: n.terms,
+		First: uint64(s.First), Last: uint64(s.Last), Durable: uint64(s.Stable), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
+		Remarks: describeMembership(s.Membership) + describeTrouble(s) + n.machine.DescribeState(),
+	}
+	e.State = n.state
+	n.lastChange = n.log.Add(e)
+	return n.lastChange
+}
+
+func (n *Node) beginSpan() {
+	n.log.EndSpan(n.span)
+	n.span = n.log.BeginSpan(trace.Span{Kind: trace.RoleSpan, Place: n.place, Label: n.state.Role, Term: n.state.Term})
+}

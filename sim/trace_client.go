@@ -1,0 +1,145 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"lockd/client/session"
+	"lockd/internal/harness/trace"
+	"lockd/lockfsm"
+)
+
+// These functions record what a client's application does and believes. They are called only if the run is recorded.
+
+func (c *client) event(kind trace.Kind, clause string, arguments ...any) trace.Event {
+	place := trace.ClientPlace(c.place + 1)
+	return trace.Event{Kind: kind, Place: place, Text: string(place) + " " + fmt.Sprintf(clause, arguments...)}
+}
+
+// traceInput records an input of the session. Answers were recorded when they arrived.
+func (c *client) traceInput(input session.Input) {
+	log := c.world.Log()
+	switch in := input.(type) {
+	case session.Answer, session.Refusal:
+	case session.Timeout:
+		e := c.event(trace.Timeout, "has a timeout; its clock shows %v", trace.Round(c.now()))
+		e.Level = trace.Heartbeat
+		log.Resume(0)
+		log.Enter(e)
+	case session.Disconnected:
+		log.Enter(c.event(trace.Client, "learns that its connection to endpoint %d has ended", in.Endpoint))
+	default:
+		log.Resume(0) // the application decides by itself
+		log.Enter(c.event(trace.Client, "asks session %d for %s%s", c.session.ID(), describe(input), c.describeHandle(input)))
+	}
+}
+
+func (c *client) describeHandle(input session.Input) string {
+	var handle session.Handle
+	switch in := input.(type) {
+	case session.Release:
+		handle = in.Handle
+	case session.Cancel:
+		handle = in.Handle
+	}
+	return c.lockOf(handle)
+}
+
+// lockOf names the lock for which a worker uses a handle, after a comma. It returns "" for other handles.
+func (c *client) lockOf(handle session.Handle) string {
+	for _, w := range c.workers {
+		switch {
+		case handle == 0 || w.handle != handle:
+		case w.token == 0:
+			return ", for lock " + w.name
+		default:
+			return fmt.Sprintf(", for lock %s, token %d", w.name, w.token)
+		}
+	}
+	return ""
+}
+
+func (c *client) traceLease(until time.Duration) {
+	c.world.Log().Add(c.event(trace.Client, "counts on session %d for another %v, until %v on its clock",
+		c.session.ID(), trace.Round(until-c.now()), trace.Round(until)))
+}
+
+// traceOutput records what the session tells the application.
+func (c *client) traceOutput() {
+	for _, told := range c.output.Events {
+		e := c.event(trace.Client, "is told by session %d: %s%s", c.session.ID(), describe(told), c.lockOf(handleOf(told)))
+		if _, changed := told.(session.Changed); changed {
+			e.Level = trace.Major
+		}
+		c.world.Log().Add(e)
+	}
+}
+
+// belief is a grant under which a worker or a ticket acts as the holder.
+type belief struct {
+	token lockfsm.Token
+	span  *trace.Span
+}
+
+// traceBeliefs begins and ends the spans of the locks that the application takes for its own.
+func (c *client) traceBeliefs() {
+	if c.beliefs == nil {
+		c.beliefs = make([]belief, len(c.workers)+len(c.tickets))
+	}
+	for _, w := range c.workers {
+		c.traceBelief(w.number, w.stage, w.name, w.token)
+	}
+	for _, t := range c.tickets {
+		c.traceBelief(t.number(), t.stage, t.request.Name, t.request.Token)
+	}
+}
+
+func (c *client) traceBelief(number int, stage stage, name string, token lockfsm.Token) {
+	log, b := c.world.Log(), &c.beliefs[number]
+	if b.span != nil && (stage != holding || b.token != token) {
+		log.EndSpan(b.span)
+		b.span = nil
+	}
+	if b.span == nil && stage == holding {
+		span := trace.Span{Kind: trace.BeliefSpan, Place: trace.ClientPlace(c.place + 1), Lock: name, Label: fmt.Sprint(token)}
+		*b = belief{token, log.BeginSpan(span)}
+	}
+}
+
+func (t *ticketClient) traceLease() {
+	c := t.client
+	c.world.Log().Add(c.event(trace.Client, "counts on ticket %d for lock %s for another %v on its clock",
+		t.request.Ticket, t.request.Name, trace.Round(t.deadline-c.now())))
+}
+
+// describe says what a holder asks of the resource.
+func (d resourceCall) describe(name string) string {
+	if d.verb == writes {
+		return fmt.Sprintf("a write under token %d of lock %s, over the value of token %d", d.token, name, d.base)
+	}
+	return fmt.Sprintf("a read under token %d of lock %s", d.token, name)
+}
+
+const sendsResource = "sends the resource "
+
+func (c *client) traceResourceCall(d resourceCall, name string) {
+	e := c.event(trace.Send, "%s%s", sendsResource, d.describe(name))
+	e.Peer = trace.Resource
+	c.world.Log().Enter(e)
+}
+
+// traceResource records a call that the resource is about to serve.
+func (w *world) traceResource(client int32, r *register, refuses bool) {
+	log, verb := w.Log(), "takes"
+	e := trace.Event{Kind: trace.Receive, Place: trace.Resource, Peer: trace.ClientPlace(int(client) + 1)}
+	if refuses {
+		verb, e.Level = "refuses", trace.Major
+	}
+	what := "a call"
+	if sent := log.Event(log.Current()); sent != nil {
+		_, what, _ = strings.Cut(sent.Text, sendsResource)
+	}
+	e.Text = fmt.Sprintf("the resource, whose mark is token %d, %s from %s %s", r.mark, verb, e.Peer, what)
+	log.Enter(e)
+}

@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/sim/internal/rafttrace"
+)
+
+// These functions record what the committed log decides. They are called only if the run is recorded, when the first
+// member applies an entry.
+
+// otherCallers is the place of grants to scripts, and to other callers that are no clients.
+const otherCallers trace.Place = "other callers"
+
+func (l *lockJudge) event(clause string, arguments ...any) trace.Event {
+	log := l.world.Log()
+	e := trace.Event{Kind: trace.Lock, Text: fmt.Sprintf(clause, arguments...)}
+	if applying := log.Event(log.Current()); applying != nil {
+		e.Place = applying.Place
+	}
+	return e
+}
+
+func (l *lockJudge) traceEntry(e *raft.Entry) {
+	l.world.Log().Enter(l.event("entry %d of term %d is committed, with the cluster time %v: %s",
+		e.Index, e.Term, trace.Round(e.Time), rafttrace.DescribeEntry(e, (*member)(nil))))
+}
+
+func (l *lockJudge) traceApplied() {
+	l.world.Log().Add(l.event("for entry %d the lock machine reports %s", l.Revision, describeApplied(&l.applied)))
+}
+
+func (l *lockJudge) traceGrant(h *lockmodel.Holder) {
+	log := l.world.Log()
+	log.Add(l.event("the model grants lock %s to session %d (%s), token %d", trace.LockName(h.Name), h.Session, h.Owner, h.Token))
+	place := otherCallers
+	if owner := strings.TrimPrefix(h.Owner, "ticket of "); isClient(owner) {
+		place = trace.Place(owner)
+	}
+	l.grantSpans[h.Token] = log.BeginSpan(trace.Span{Kind: trace.GrantSpan, Place: place, Lock: h.Name, Label: fmt.Sprint(h.Token)})
+}
+
+func (l *lockJudge) traceGrantEnd(name string, token lockfsm.Token) {
+	log := l.world.Log()
+	log.Add(l.event("the model ends the grant of lock %s, token %d", trace.LockName(name), token))
+	log.EndSpan(l.grantSpans[token])
+	delete(l.grantSpans, token)
+}
+
+func (l *lockJudge) traceExpiry(s *lockmodel.Session) {
+	e := l.event("the model expires session %d (%s), whose TTL is %v", s.ID, s.Owner, trace.Round(s.TTL))
+	e.Level = trace.Major
+	l.world.Log().Add(e)
+}
