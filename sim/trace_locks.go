@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"strings"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/internal/harness/trace"
@@ -16,6 +15,19 @@ import (
 
 // otherCallers is the place of grants to scripts, and to other callers that are no clients.
 const otherCallers trace.Place = "other callers"
+
+// ownerOf returns the place of a session's owner, and its name for people. The owners of the clients' own sessions count
+// from 0, and enter the hash of a run, so they can't be used as they are.
+func ownerOf(owner string) (trace.Place, string) {
+	var number int
+	if _, err := fmt.Sscanf(owner, clientOwner+"%d", &number); err == nil {
+		return trace.ClientPlace(number + 1), string(trace.ClientPlace(number + 1))
+	}
+	if _, err := fmt.Sscanf(owner, ticketOwner+"%d", &number); err == nil {
+		return trace.ClientPlace(number), owner
+	}
+	return otherCallers, trace.Shorten(owner, 40)
+}
 
 func (l *lockJudge) event(clause string, arguments ...any) trace.Event {
 	log := l.world.Log()
@@ -37,11 +49,8 @@ func (l *lockJudge) traceApplied() {
 
 func (l *lockJudge) traceGrant(h *lockmodel.Holder) {
 	log := l.world.Log()
-	log.Add(l.event("the model grants lock %s to session %d (%s), token %d", trace.LockName(h.Name), h.Session, h.Owner, h.Token))
-	place := otherCallers
-	if owner := strings.TrimPrefix(h.Owner, "ticket of "); isClient(owner) {
-		place = trace.Place(owner)
-	}
+	place, owner := ownerOf(h.Owner)
+	log.Add(l.event("the model grants lock %s to session %d (%s), token %d", trace.LockName(h.Name), h.Session, owner, h.Token))
 	l.grantSpans[h.Token] = log.BeginSpan(trace.Span{Kind: trace.GrantSpan, Place: place, Lock: h.Name, Label: fmt.Sprint(h.Token)})
 }
 
@@ -53,7 +62,8 @@ func (l *lockJudge) traceGrantEnd(name string, token lockfsm.Token) {
 }
 
 func (l *lockJudge) traceExpiry(s *lockmodel.Session) {
-	e := l.event("the model expires session %d (%s), whose TTL is %v", s.ID, s.Owner, trace.Round(s.TTL))
+	_, owner := ownerOf(s.Owner)
+	e := l.event("the model expires session %d (%s), whose TTL is %v", s.ID, owner, trace.Round(s.TTL))
 	e.Level = trace.Major
 	l.world.Log().Add(e)
 }

@@ -18,7 +18,7 @@ func (o offer) at(position int) int { return o.first - position*o.step }
 
 var (
 	causes       = offer{100, 6} // of the violation, by their distance from it
-	sameEvent    = offer{90, 5}  // whatever else happened in the simulator's event that failed
+	sameEvent    = offer{90, 9}  // of one kind: whatever else happened in the simulator's event that failed
 	faults       = offer{84, 6}  // of the run
 	named        = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
 	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name

@@ -17,7 +17,7 @@ const (
 	maxWidth        = 240 // characters of an event's sentence
 	messageWidth    = 160
 	maxMessageLines = 5
-	maxFunctions    = 4
+	maxFunctions    = 3
 	maxStates       = 2
 )
 
