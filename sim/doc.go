@@ -35,6 +35,7 @@
 //	internal/bare         Raft nodes by themselves, under dense faults: the profile "raft"
 //	internal/drill        drives a log on a spare disk through errors and damage
 //	internal/cluster      Raft members: their processes, their logs, and the faults of both
+//	internal/rafttrace    records what a member does, when a run is replayed for people
 //
 // This package is the lock service on top of them:
 //
@@ -46,6 +47,7 @@
 //	nemesis…   plans the attacks, and ends them
 //	fault_…    what each kind of attack does, and whom it hits
 //	judge…     what must hold, and the checks
+//	trace…     records calls, beliefs and grants (internal/harness/trace)
 //
 // # Faults
 //

@@ -44,6 +44,9 @@ outputs:
   junit:
     description: The path of the report in JUnit's format.
     value: ${{ steps.run.outputs.junit }}
+  report:
+    description: The path of the HTML report of the first failures. If there are any, it is also uploaded as an artifact.
+    value: ${{ steps.run.outputs.report }}
 
 runs:
   using: composite
@@ -75,7 +78,10 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
       run: |
         name=chaos-${SHARD//\//-of-}
-        summary=$RUNNER_TEMP/$name.json junit=$RUNNER_TEMP/$name.xml
+        summary=$RUNNER_TEMP/$name.json junit=$RUNNER_TEMP/$name.xml report=$RUNNER_TEMP/$name.html
+        echo "report=$report" >>"$GITHUB_OUTPUT"
+        # The names of a workflow's artifacts must differ, also between the jobs of a matrix and between attempts.
+        echo "artifact=$name-report-$RANDOM$RANDOM" >>"$GITHUB_OUTPUT"
         echo "summary=$summary" >>"$GITHUB_OUTPUT"
         echo "junit=$junit" >>"$GITHUB_OUTPUT"
         go build -o "$RUNNER_TEMP/chaos" ./cmd/chaos
@@ -84,7 +90,13 @@ runs:
         # The arguments are words, so they stand without quotes.
         exec "$RUNNER_TEMP/chaos" run --seeds "$SEEDS" --from "${FROM:-0x${GITHUB_SHA:0:12}}" --profile "$PROFILE" --nodes "$NODES" \
           --shard "$SHARD" --time-limit "$TIME_LIMIT" ${LEDGER:+--ledger "$LEDGER"} --json "$summary" --junit "$junit" \
-          $ARGUMENTS > >(tee -i "$RUNNER_TEMP/$name.txt")
+          --html "$report" $ARGUMENTS > >(tee -i "$RUNNER_TEMP/$name.txt")
+    - if: failure() && steps.run.outputs.report != ''
+      uses: actions/upload-artifact@v4
+      with:
+        name: ${{ steps.run.outputs.artifact }}
+        path: ${{ steps.run.outputs.report }}
+        if-no-files-found: ignore
     - if: always() && steps.run.outputs.text != ''
       shell: bash
       env:

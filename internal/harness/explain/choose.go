@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 
 	"lockd/internal/harness/trace"
@@ -65,8 +66,11 @@ func choose(log *trace.Log, count int) []trace.ID {
 func isOfDrill(log *trace.Log) bool { return log.Event(log.Violation.Event).Place == trace.DrillPlace }
 
 func lastSteps(log *trace.Log, count int) (steps []trace.ID) {
+	const inDetail = 8
 	for id := log.Event(log.Violation.Event).Causes[0]; log.Event(id) != nil && len(steps) < count; id = log.Event(id).Causes[0] {
-		steps = append(steps, id)
+		if len(steps) < inDetail || log.Event(id).Level != trace.Detail {
+			steps = append(steps, id)
+		}
 	}
 	slices.Reverse(steps)
 	return steps
@@ -86,10 +90,13 @@ func placesOf(log *trace.Log) (places []trace.Place) {
 	return places
 }
 
+// wholeStatus matches a printed value that is so large that its fields say nothing of what the violation is about.
+var wholeStatus = regexp.MustCompile(`\{.{400,}\}`)
+
 // topicsOf returns what the violation names beside servers and clients.
 func topicsOf(v *trace.Violation) (topics []trace.Topic) {
-	const most = 8 // a sentence that prints a whole status names dozens
-	for topic := range trace.Topics(v.Message) {
+	const most = 8
+	for topic := range trace.Topics(wholeStatus.ReplaceAllString(v.Message, "")) {
 		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < most {
 			topics = append(topics, topic)
 		}

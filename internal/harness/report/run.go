@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 )
 
@@ -72,7 +73,7 @@ func newRunData(run Run, budget int) runData {
 		c.place(place)
 	}
 	d := runData{
-		Name: run.Name, Verdict: run.Verdict, Paragraphs: orEmpty(run.Paragraphs), Explanation: []lineData{}, Search: run.Search,
+		Name: run.Name, Verdict: run.Verdict, Paragraphs: orEmpty(run.Paragraphs), Search: run.Search,
 		Clock: cmp.Or(run.Clock, "true time"), End: max(1, log.Now().Microseconds()), Charts: orEmpty(run.Charts), View: openingView(run),
 	}
 	if log.Violation != nil {
@@ -81,13 +82,24 @@ func newRunData(run Run, budget int) runData {
 	for kind := range trace.Kinds {
 		d.Kinds = append(d.Kinds, kind.String())
 	}
-	for _, line := range run.Explanation {
-		d.Explanation = append(d.Explanation, c.line(line.Text, line.Event))
-	}
+	d.Explanation = c.lines(run.Explanation)
 	d.Spans = c.spans(budget / 3)
 	d.Chunks, d.Partial = c.chunks(budget - encodedSize(d.Spans))
 	d.Places, d.Locks = c.places.names, c.locks.names
 	return d
+}
+
+// lines joins the lines of one event, which were wrapped for a terminal.
+func (c *encoder) lines(explanation []explain.Line) []lineData {
+	lines := []lineData{}
+	for i, line := range explanation {
+		if i > 0 && line.Event != 0 && line.Event == explanation[i-1].Event && lines[len(lines)-1].IsViolation {
+			lines[len(lines)-1].Text += line.Text
+		} else {
+			lines = append(lines, c.line(line.Text, line.Event))
+		}
+	}
+	return lines
 }
 
 func (c *encoder) line(text string, id trace.ID) lineData {

@@ -7,7 +7,7 @@ import (
 
 // Steps collects the steps of a drill, which are recorded only if the drill fails. It is nil if nothing is recorded.
 // Callers check that where building the arguments of Add would slow the search down.
-type Steps struct{ sentences []string }
+type Steps struct{ events []Event }
 
 // NewSteps returns the steps for one drill, or nil if the Log is nil.
 func (l *Log) NewSteps() *Steps {
@@ -19,8 +19,13 @@ func (l *Log) NewSteps() *Steps {
 
 // Add adds a step.
 func (s *Steps) Add(format string, arguments ...any) {
+	s.AddAt(Major, format, arguments...)
+}
+
+// AddAt adds a step with a level. An explanation shows a Detail only if it is among the very last steps.
+func (s *Steps) AddAt(level Level, format string, arguments ...any) {
 	if s != nil {
-		s.sentences = append(s.sentences, fmt.Sprintf(format, arguments...))
+		s.events = append(s.events, Event{Kind: Drill, Level: level, Place: DrillPlace, Text: fmt.Sprintf(format, arguments...)})
 	}
 }
 
@@ -39,8 +44,8 @@ func (l *Log) AddSteps(s *Steps) {
 		return
 	}
 	l.current = 0
-	l.Enter(Event{Kind: Drill, Place: DrillPlace, Text: "the drill begins"})
-	for _, sentence := range s.sentences {
-		l.Enter(Event{Kind: Drill, Place: DrillPlace, Text: sentence})
+	l.Enter(Event{Kind: Drill, Level: Major, Place: DrillPlace, Text: "the drill begins"})
+	for _, step := range s.events {
+		l.Enter(step)
 	}
 }

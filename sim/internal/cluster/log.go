@@ -359,6 +359,7 @@ func (m *Member) retryRoom() {
 // then. If the disk is full, it tries again later.
 func (m *Member) saveSnapshot() {
 	m.disk.RestoreSpace()
+	m.traceDisk("encodes the snapshot that it has ordered, having applied entry %d by now", m.status.Applied)
 	snapshot := m.snapshot()
 	m.traceDisk("saves a snapshot at entry %d", snapshot.Index)
 	m.cluster.judge.CheckSnapshot(m, &snapshot)

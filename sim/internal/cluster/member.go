@@ -280,6 +280,7 @@ func (m *Member) drain() {
 	m.env.Log().Resume(cause)
 	if m.output.Snapshot != nil {
 		m.snapshot = m.output.Snapshot
+		m.traceDisk("orders a snapshot, having applied entry %d", m.status.Applied)
 		m.env.Plan(m.env.Now()+m.snapshotTime(), environment.Event{Kind: SnapshotDone, Place: int32(m.place), Boot: m.boot})
 	}
 	m.SetTimer()

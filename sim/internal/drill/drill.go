@@ -97,7 +97,7 @@ func (d *drill) files() wal.FS {
 	if steps == nil {
 		return d.watch
 	}
-	return filetrace.Wrap(d.watch, func(_ bool, clause string) { steps.Add("  the log %s", clause) })
+	return filetrace.Wrap(d.watch, func(level trace.Level, clause string) { steps.AddAt(level, "  the log %s", clause) })
 }
 
 func (d *drill) oneIn(n int) bool { return d.Below(n) == 0 }

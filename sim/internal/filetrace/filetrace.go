@@ -4,12 +4,13 @@ package filetrace
 import (
 	"fmt"
 
+	"lockd/internal/harness/trace"
 	"lockd/wal"
 )
 
-// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails. Major
-// is false for writes and fsyncs that succeed.
-type Listener func(major bool, clause string)
+// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails. Errors,
+// and operations that take a name away, are trace.Major.
+type Listener func(level trace.Level, clause string)
 
 // Wrap returns a file system that tells the listener what it does.
 func Wrap(files wal.FS, listener Listener) wal.FS { return &fileSystem{files, listener} }
@@ -20,17 +21,17 @@ type fileSystem struct {
 }
 
 // do tells of the operation first, because an oracle may end the run while it is carried out.
-func (s *fileSystem) do(major bool, clause string, operation func() error) error {
-	s.listener(major, clause)
+func (s *fileSystem) do(level trace.Level, clause string, operation func() error) error {
+	s.listener(level, clause)
 	err := operation()
 	if err != nil {
-		s.listener(true, fmt.Sprintf("gets an error as it %s: %v", clause, err))
+		s.listener(trace.Major, fmt.Sprintf("gets an error as it %s: %v", clause, err))
 	}
 	return err
 }
 
 func (s *fileSystem) Create(name string) (created wal.File, err error) {
-	err = s.do(true, "creates the file "+name, func() error {
+	err = s.do(trace.Detail, "creates the file "+name, func() error {
 		created, err = s.FS.Create(name)
 		return err
 	})
@@ -50,14 +51,14 @@ func (s *fileSystem) wrap(name string, opened wal.File, err error) (wal.File, er
 }
 
 func (s *fileSystem) Rename(from, to string) error {
-	return s.do(true, fmt.Sprintf("renames the file %s to %s", from, to), func() error { return s.FS.Rename(from, to) })
+	return s.do(trace.Major, fmt.Sprintf("renames the file %s to %s", from, to), func() error { return s.FS.Rename(from, to) })
 }
 
 func (s *fileSystem) Remove(name string) error {
-	return s.do(true, "removes the file "+name, func() error { return s.FS.Remove(name) })
+	return s.do(trace.Major, "removes the file "+name, func() error { return s.FS.Remove(name) })
 }
 
-func (s *fileSystem) SyncDir() error { return s.do(true, "fsyncs the directory", s.FS.SyncDir) }
+func (s *fileSystem) SyncDir() error { return s.do(trace.Detail, "fsyncs the directory", s.FS.SyncDir) }
 
 type file struct {
 	wal.File
@@ -66,7 +67,7 @@ type file struct {
 }
 
 func (f *file) WriteAt(data []byte, offset int64) (written int, err error) {
-	err = f.system.do(false, f.describeWrite(data, offset), func() error {
+	err = f.system.do(trace.Detail, f.describeWrite(data, offset), func() error {
 		written, err = f.File.WriteAt(data, offset)
 		return err
 	})
@@ -83,9 +84,9 @@ func (f *file) WriteDirect(data []byte, offset int64) (done bool, err error) {
 	}
 	clause := f.describeWrite(data, offset) + " directly, which makes them durable"
 	if done, err = direct.WriteDirect(data, offset); err != nil {
-		f.system.listener(true, fmt.Sprintf("gets an error as it %s: %v", clause, err))
+		f.system.listener(trace.Major, fmt.Sprintf("gets an error as it %s: %v", clause, err))
 	} else if done {
-		f.system.listener(false, clause)
+		f.system.listener(trace.Detail, clause)
 	}
 	return done, err
 }
@@ -95,7 +96,7 @@ func (f *file) describeWrite(data []byte, offset int64) string {
 }
 
 func (f *file) Allocate(size int64) error {
-	return f.system.do(false, fmt.Sprintf("allocates %d bytes for %s", size, f.name), func() error { return f.File.Allocate(size) })
+	return f.system.do(trace.Detail, fmt.Sprintf("allocates %d bytes for %s", size, f.name), func() error { return f.File.Allocate(size) })
 }
 
-func (f *file) Sync() error { return f.system.do(false, "fsyncs "+f.name, f.File.Sync) }
+func (f *file) Sync() error { return f.system.do(trace.Detail, "fsyncs "+f.name, f.File.Sync) }

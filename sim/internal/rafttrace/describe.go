@@ -71,7 +71,9 @@ func describeRole(s *raft.Status) string {
 	case s.Leader != 0:
 		text += fmt.Sprintf(" (leader s%d)", s.Leader)
 	case s.Vote != 0:
-		text += " (" + describeVote(s.Vote) + ")"
+		text += " (no leader, " + describeVote(s.Vote) + ")"
+	default:
+		text += " (no leader)"
 	}
 	return text
 }

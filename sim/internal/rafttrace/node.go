@@ -75,11 +75,7 @@ func (n *Node) Disk(clause string, arguments ...any) {
 }
 
 // FileOperation is a filetrace.Listener.
-func (n *Node) FileOperation(major bool, clause string) {
-	level := trace.Detail
-	if major {
-		level = trace.Major
-	}
+func (n *Node) FileOperation(level trace.Level, clause string) {
 	n.log.Add(n.event(trace.Disk, level, "%s", clause))
 }
 

@@ -120,7 +120,10 @@ export class Pen {
    */
   arrow(colour, from, to, width) {
     const angle = Math.atan2(to[1] - from[1], to[0] - from[0]);
-    const barb = (/** @type {number} */ turn) => [to[0] - 7 * Math.cos(angle + turn), to[1] - 7 * Math.sin(angle + turn)];
+    const barb = (/** @type {number} */ turn) => [
+      to[0] - 7 * Math.cos(angle + turn),
+      to[1] - 7 * Math.sin(angle + turn),
+    ];
     this.stroke(colour, [from, to, barb(0.35), to, barb(-0.35)], width);
   }
 

@@ -168,7 +168,7 @@ const keys = {
 /** @param {KeyboardEvent} event */
 function onKey(event) {
   const isTyping = event.target === byId("text") || event.target instanceof HTMLSelectElement;
-  if (isTyping && event.key === "Escape") byId("scroller").focus();
+  if (isTyping && event.key === "Escape") /** @type {HTMLElement} */ (event.target).blur();
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey || !Object.hasOwn(keys, event.key)) return;
   event.preventDefault();
   keys[event.key]();

@@ -111,8 +111,12 @@ export async function describeMoment(run, chunk, event, select) {
 function serverTable(run, states) {
   const row = (/** @type {string} */ tag, /** @type {(string | number | bigint)[]} */ cells) =>
     element("tr", tag === "td" ? "server" : "", ...cells.map((cell) => element(tag, "", `${cell}`)));
-  const table = element("table", "", row("th", ["", "role", "term", "vote", "leader", "log", "durable", "commit", "applied"]));
-  const end = states.reduce((highest, { last }) => (last > highest ? last : highest), 0n);
+  const table = element(
+    "table",
+    "",
+    row("th", ["", "role", "term", "vote", "leader", "log", "durable", "commit", "applied"]),
+  );
+  const end = states.toSorted((a, b) => Number(b.last - a.last))[0].last;
   for (const s of states) {
     const index = (/** @type {number} */ distance) => s.last - BigInt(distance);
     const log = s.first < 0 ? `after ${s.last}` : `${index(s.first)}–${s.last}`;
@@ -120,11 +124,22 @@ function serverTable(run, states) {
     const cell = element("td", "", logCells(s, end), element("div", "remarks", s.remarks));
     cell.setAttribute("colspan", "9");
     table.append(
-      row("td", [name, s.role, s.term, s.vote || "–", s.leader || "–", log, index(s.durable), index(s.commit), index(s.applied)]),
+      row("td", [
+        name,
+        s.role,
+        s.term,
+        s.vote || "–",
+        s.leader || "–",
+        log,
+        index(s.durable),
+        index(s.commit),
+        index(s.applied),
+      ]),
       element("tr", "", cell),
     );
   }
-  const legend = "Each cell is an entry, as index/term. Filled ones are committed, and dashed ones are not durable yet.";
+  const legend =
+    "Each cell is an entry, as index/term. Filled ones are committed, and dashed ones are not durable yet.";
   return [table, element("p", "remarks", legend)];
 }
 

@@ -63,7 +63,9 @@ export class Timeline {
   draw(events) {
     const { scrollTop, clientHeight } = this.scroller;
     const pen = this.#newPen();
-    const visible = this.lanes.all.filter(({ top, height }) => top + height > scrollTop && top < scrollTop + clientHeight);
+    const visible = this.lanes.all.filter(
+      ({ top, height }) => top + height > scrollTop && top < scrollTop + clientHeight,
+    );
     this.#targets = [];
     pen.context.translate(0, -scrollTop);
     for (const lane of visible) this.#drawLane(pen, lane);
@@ -102,7 +104,8 @@ export class Timeline {
     }
     for (const span of lane === ofRun ? [] : ofRun.spans) {
       const [left, width] = pen.extent(span);
-      if (this.view.showsSpan(span)) pen.fill(pen.danger, lane.chart ? 0.09 : 0.04, [left, lane.top, width, lane.height]);
+      if (this.view.showsSpan(span))
+        pen.fill(pen.danger, lane.chart ? 0.09 : 0.04, [left, lane.top, width, lane.height]);
     }
     if (lane.chart) drawCurves(pen, lane, lane.chart);
   }

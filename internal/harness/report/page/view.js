@@ -18,7 +18,8 @@ export class View {
   /** @param {import("./run.js").Run} run */
   constructor(run) {
     this.run = run;
-    [this.from, this.to] = run.data.view;
+    this.from = run.data.view[0];
+    this.to = run.data.view[1];
   }
 
   get width() {

@@ -1,0 +1,107 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/trace"
+)
+
+const most = 27
+
+// story is a log in which each event has a number of its own.
+type story struct{ *trace.Log }
+
+func newStory() story { return story{trace.New(&trace.Options{Keep: true}, nil)} }
+
+func (s story) add(kind trace.Kind, level trace.Level, server int, cause trace.ID, clause string) trace.ID {
+	s.Begin(uint64(s.Last()+1), cause)
+	place := trace.ServerPlace(server)
+	return s.Enter(trace.Event{Kind: kind, Level: level, Place: place, Text: string(place) + " " + clause})
+}
+
+// busy adds ordinary work at all servers.
+func (s story) busy() {
+	for i := range 300 {
+		s.add(trace.Entry, trace.Detail, 1+i%3, 0, fmt.Sprint("applies entry ", 1000+i))
+		s.add(trace.Send, trace.Heartbeat, 1+i%3, 0, "sends a heartbeat")
+	}
+}
+
+func (s story) explain(t *testing.T, message string, causes ...trace.ID) string {
+	s.Fail(trace.Violation{Oracle: "some-oracle", Guarantee: "all is well", Message: message}, [2]trace.ID(append(causes, 0, 0)))
+	lines := Lines(s.Log, most)
+	require.LessOrEqual(t, len(lines), most)
+	var text strings.Builder
+	for _, line := range lines {
+		fmt.Fprintln(&text, line.Text)
+	}
+	return text.String()
+}
+
+func TestWhatAnOracleNamesIsFoundLongBefore(t *testing.T) {
+	s := newStory()
+	order := s.add(trace.Receive, trace.Detail, 2, 0, "receives an order")
+	s.add(trace.Entry, trace.Major, 2, order, "drops entries 5 to 9")
+	s.add(trace.Disk, trace.Detail, 2, 0, "writes to 07.segment")
+	s.add(trace.Entry, trace.Detail, 3, 0, "applies entry 4")
+	s.busy()
+	s.add(trace.Role, trace.Major, 1, 0, "is elected")
+	text := s.explain(t, "server 1 lacks entry 7 in 07.segment")
+	require.Contains(t, text, "expected: all is well (some-oracle)\nactual:   server 1 lacks entry 7 in 07.segment\n")
+	require.Regexp(t, `#1 +server 2 receives an order\n.*#2 +server 2 drops entries 5 to 9  \[after #1\]\n.*#3 +server 2 writes to 07.segment`, text)
+	require.Contains(t, text, "is elected")
+	require.NotContains(t, text, "applies entry 4\n")
+	require.NotContains(t, text, "heartbeat")
+}
+
+func TestAnOracleThatNamesNothingIsExplainedByCausesFaultsAndItsPlace(t *testing.T) {
+	s := newStory()
+	s.add(trace.Fault, trace.Outline, 3, 0, "is cut off")
+	s.add(trace.Disk, trace.Major, 1, 0, "removes a file")
+	asked := s.add(trace.Timeout, trace.Detail, 2, 0, "has a timeout")
+	sent := s.add(trace.Send, trace.Detail, 2, asked, "sends a request")
+	s.busy()
+	s.add(trace.Receive, trace.Detail, 1, sent, "receives a request")
+	text := s.explain(t, "something is wrong")
+	for _, fact := range []string{"is cut off", "removes a file", "has a timeout", "receives a request  [after #4]"} {
+		require.Contains(t, text, fact)
+	}
+	require.NotContains(t, text, "sends a request")
+}
+
+func TestAViolationOfTheHistoryIsExplainedAtItsOperations(t *testing.T) {
+	s := newStory()
+	first, second := s.add(trace.Client, trace.Detail, 1, 0, "answers yes"), s.add(trace.Client, trace.Detail, 1, 0, "answers no")
+	s.busy()
+	text := s.explain(t, "two answers contradict each other", first, second)
+	require.Contains(t, text, "answers yes")
+	require.Contains(t, text, "answers no")
+	require.NotContains(t, text, "applies")
+}
+
+func TestADrillIsExplainedByItsOwnStepsAlone(t *testing.T) {
+	s := newStory()
+	s.add(trace.Fault, trace.Outline, 1, 0, "loses power")
+	steps := s.NewSteps()
+	for i := range 100 {
+		steps.Add("step %d", i)
+	}
+	s.AddSteps(steps)
+	text := s.explain(t, "in a drill of the log of server 1 something is wrong")
+	require.True(t, strings.HasSuffix(text, "step 99\n"), text)
+	require.Contains(t, text, "step 80")
+	require.NotContains(t, text, "loses power")
+}
+
+func TestALongMessageKeepsBothEnds(t *testing.T) {
+	s := newStory()
+	s.busy()
+	text := s.explain(t, "begins "+strings.Repeat("and goes on ", 500)+"and ends\ngoroutine 1 [running]:\nmain.main()")
+	require.Contains(t, text, "begins and")
+	require.Contains(t, text, "and ends\n")
+	require.NotContains(t, text, "goroutine")
+}

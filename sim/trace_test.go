@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/trace"
+	"lockd/schedule"
+)
+
+func recorded(config Config) Report {
+	config.Trace = &trace.Options{Keep: true}
+	return Run(config)
+}
+
+func eventsOf(log *trace.Log) (events []*trace.Event) {
+	for id := log.First(); id <= log.Last(); id++ {
+		events = append(events, log.Event(id))
+	}
+	return events
+}
+
+func TestRecordingChangesNoRunAndFindsTheCauses(t *testing.T) {
+	for i, profile := range Profiles() {
+		t.Run(profile.Name, func(t *testing.T) {
+			t.Parallel()
+			config := Config{Seed: uint64(i), Profile: profile.Name, Members: 3, Clients: 2, Duration: 2 * time.Second}
+			plain, r := Run(config), recorded(config)
+			log := r.Trace
+			r.Trace = nil
+			require.Equal(t, plain, r)
+			checkCauses(t, log)
+		})
+	}
+}
+
+// checkCauses checks that causes come first, and that what arrives from a peer is what that peer has sent.
+func checkCauses(t *testing.T, log *trace.Log) {
+	for id := log.First(); id <= log.Last(); id++ {
+		e := log.Event(id)
+		if strings.Contains(e.Text, "%!") || max(e.Causes[0], e.Causes[1]) >= id {
+			require.Failf(t, "a malformed event", "%+v", e)
+		}
+		sent := log.Event(e.Causes[0])
+		if e.Kind != trace.Receive || e.Peer == "" || strings.Contains(e.Text, "Release{") { // a stray one is sent by nobody
+			continue
+		}
+		if sent == nil || sent.Place != e.Peer || sent.Peer != e.Place {
+			require.Failf(t, "a message without its sending", "%+v\n%+v", e, sent)
+		}
+	}
+}
+
+func TestTheRecordHasEveryKindOfEvent(t *testing.T) {
+	at := func(seconds float64) schedule.Duration { return schedule.Duration(seconds * float64(time.Second)) }
+	config := Config{Seed: 1, Profile: Calm, Members: 3, Clients: 3, Duration: 8 * time.Second, Schedule: &schedule.Schedule{}}
+	for id := 1; id <= 3; id++ { // one of them leads
+		var cut []string
+		for other := 1; other <= 3; other++ {
+			if other != id {
+				cut = append(cut, fmt.Sprintf("s%d>s%d", id, other), fmt.Sprintf("s%d>s%d", other, id))
+			}
+		}
+		config.Schedule.Faults = append(config.Schedule.Faults, schedule.Strike{
+			Fault: schedule.Split, Number: uint64(id), At: at(2*float64(id) - 1), Lasts: at(1.5), Cut: cut,
+		})
+	}
+	config.Schedule.Faults = append(config.Schedule.Faults, schedule.Strike{Fault: schedule.PowerLoss, Number: 1, At: at(7), Server: 1})
+	var text strings.Builder
+	for _, e := range eventsOf(recorded(config).Trace) {
+		fmt.Fprintln(&text, e.Text)
+	}
+	for _, pattern := range []string{
+		`goes from leader in term \d+ to follower in term \d+, after a timeout \(followers that count as active: \[\]; election timeout 300ms\)`,
+		`grants server \d its vote in term \d+; that log ends with entry \d+ of term \d+, its own with entry \d+ of term \d+`,
+		`lost, because of the fault split: server \d sends server \d: Append`,
+		`appends entry \d+ of term \d+, at cluster time \S+: Acquire\{`, `truncates its log, and drops entr`, `commits entr`, `applies entr`,
+		`creates the file \S+segment`, `fsyncs \S+segment`, `server 1 is down`, `server 1 recovers term \d+`,
+		`client \d calls server \d: Release\{`, `counts on session \d+ for another \S+, until \S+ on its clock`,
+		`the model ends the grant of lock`, `the resource, whose mark is token \d+, takes from client \d a write under token`,
+	} {
+		require.Truef(t, regexp.MustCompile(pattern).MatchString(text.String()), "no event matches %s", pattern)
+	}
+}
+
+func TestAClientBelievesInWhatIsGrantedInItsLane(t *testing.T) {
+	log := recorded(Config{Seed: 1, Profile: Hold, Members: 3, Clients: 3, Duration: 2 * time.Second}).Trace
+	grants, beliefs := map[string]*trace.Span{}, 0
+	for _, s := range log.Spans() {
+		switch s.Kind {
+		case trace.GrantSpan:
+			grants[s.Label] = s
+		case trace.BeliefSpan:
+			beliefs++
+			require.Equal(t, s.Place, grants[s.Label].Place)
+			require.Equal(t, s.Lock, grants[s.Label].Lock)
+			require.Less(t, grants[s.Label].From, s.From)
+		}
+	}
+	require.Greater(t, beliefs, 6)
+}
+
+func TestUntilTakesTheNumbersOfTheRecord(t *testing.T) {
+	for _, profile := range []string{Calm, Raft} {
+		config := Config{Seed: 1, Profile: profile, Members: 3, Clients: 1, Duration: time.Second}
+		events := eventsOf(recorded(config).Trace)
+		elected := events[slices.IndexFunc(events, func(e *trace.Event) bool { return strings.Contains(e.Text, " leads term ") })]
+		config.Until = elected.Number
+		require.Regexp(t, `\d +leader `, Run(config).State)
+		config.Until--
+		require.NotRegexp(t, `\d +leader `, Run(config).State)
+	}
+}
+
+func TestEachOracleStatesItsGuarantee(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "judge_oracles.go", nil, 0)
+	require.NoError(t, err)
+	var oracles []Oracle
+	for node := range ast.Preorder(file) {
+		if constant, is := node.(*ast.ValueSpec); is && fmt.Sprint(constant.Type) == "Oracle" && constant.Names[0].Name != "Guarantees" {
+			name, err := strconv.Unquote(constant.Values[0].(*ast.BasicLit).Value)
+			require.NoError(t, err)
+			require.NotEmpty(t, guarantees[Oracle(name)], name)
+			oracles = append(oracles, Oracle(name))
+		}
+	}
+	require.Len(t, oracles, len(guarantees))
+}
+
+func TestAScheduleLimitsTheOperationsOfClients(t *testing.T) {
+	for _, profile := range []string{Calm, Hold} {
+		r := Run(Config{
+			Seed: 1, Profile: profile, Members: 3, Clients: 3, Duration: 4 * time.Second,
+			Schedule: &schedule.Schedule{Operations: map[string]int{"c1": 0, "c2": 2}},
+		})
+		require.Equal(t, Pass, r.Verdict, r.Message)
+		require.Equal(t, []int{0, 2}, r.Asked[:2])
+		require.Greater(t, r.Asked[2], 2)
+	}
+}
