@@ -203,7 +203,7 @@ func TestFaultsAfterTheFailureAreRemovedAtOnce(t *testing.T) {
 		return atOnce(s, 15, 25)
 	})
 	require.Equal(t, []uint64{15, 25}, numbers(smallest.Schedule))
-	require.Equal(t, Duration(3*time.Second), smallest.Duration)
+	require.Equal(t, Duration(2*time.Second), smallest.Duration, "the second of the faults has come earlier")
 	require.Less(t, tried, 60)
 }
 

@@ -1,9 +1,6 @@
 package schedule
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // A failure that comes late is costly to shrink, because each attempt runs through all the time before it. Removing
 // faults does not help with that: the remaining ones stay where they were. So spans of time are cut out, and what
@@ -42,7 +39,7 @@ func (x *search) tryWithoutSlots(from, to int) bool {
 func (s Schedule) withoutTime(from, to Duration) Schedule {
 	const second = Duration(time.Second)
 	s.Duration = max(second, (s.Duration-(to-from)+second-1)/second*second)
-	all := s.Faults
+	all, seen := s.Faults, map[occasion]bool{}
 	s.Faults = nil
 	for _, strike := range all {
 		switch {
@@ -52,8 +49,8 @@ func (s Schedule) withoutTime(from, to Duration) Schedule {
 		default:
 			strike = strike.earlier(to - from)
 		}
-		if !slices.ContainsFunc(s.Faults, strike.isSameAccident) {
-			s.Faults = append(s.Faults, strike)
+		if this := (occasion{strike.Fault, strike.Place, strike.Number}); strike.Place == "" || !seen[this] {
+			s.Faults, seen[this] = append(s.Faults, strike), true
 		}
 	}
 	return s
@@ -67,8 +64,4 @@ func (s Strike) earlier(by Duration) Strike {
 	}
 	s.At -= by
 	return s
-}
-
-func (s Strike) isSameAccident(other Strike) bool {
-	return s.Place != "" && s.Number == other.Number && s.Fault == other.Fault && s.Place == other.Place
 }

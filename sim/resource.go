@@ -125,7 +125,7 @@ func (w *world) serveResource(e environment.Event) {
 	}
 	refuses := fenced && d.token < r.mark
 	if w.Log() != nil {
-		w.traceResource(e.From, r, refuses)
+		w.traceResource(e, d, r, refuses)
 	}
 	switch {
 	case refuses:

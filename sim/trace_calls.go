@@ -130,5 +130,8 @@ func (c *client) traceReply(member int32, reply wire.Reply) {
 	from := trace.ServerPlace(int(member) + 1)
 	e := c.event(trace.Receive, "receives from %s: %s", from, describeAnswer(reply.Answer))
 	e.Peer, e.Causes[0] = from, c.world.tracedCalls.take(tracedCall{int32(c.place), reply.ID, true})
+	if e.Causes[0] == 0 { // no server has sent it
+		e = c.event(trace.Client, "can't encode a call for %s: %s", from, describeAnswer(reply.Answer))
+	}
 	c.world.Log().Enter(e)
 }

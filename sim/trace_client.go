@@ -8,6 +8,7 @@ import (
 	"lockd/client/session"
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
+	"lockd/sim/internal/environment"
 )
 
 // These functions record what a client's application does and believes. They are called only if the run is recorded.
@@ -130,16 +131,19 @@ func (c *client) traceResourceCall(d resourceCall, name string) {
 }
 
 // traceResource records a call that the resource is about to serve.
-func (w *world) traceResource(client int32, r *register, refuses bool) {
+func (w *world) traceResource(asked environment.Event, d resourceCall, r *register, refuses bool) {
 	log, verb := w.Log(), "takes"
-	e := trace.Event{Kind: trace.Receive, Place: trace.Resource, Peer: trace.ClientPlace(int(client) + 1)}
+	e := trace.Event{Kind: trace.Receive, Place: trace.Resource, Peer: trace.ClientPlace(int(asked.From) + 1)}
 	if refuses {
 		verb, e.Level = "refuses", trace.Major
 	}
-	what := "a call"
-	if sent := log.Event(log.Current()); sent != nil {
+	from, what := string(e.Peer), "a call"
+	if asked.Boot == noProcess {
+		e.Peer, from, what = "", "a holder in the cluster that ran before", fmt.Sprintf("a write under token %d", d.token)
+		log.Resume(0)
+	} else if sent := log.Event(log.Current()); sent != nil {
 		_, what, _ = strings.Cut(sent.Text, sendsResource)
 	}
-	e.Text = fmt.Sprintf("the resource, whose mark is token %d, %s from %s %s", r.mark, verb, e.Peer, what)
+	e.Text = fmt.Sprintf("the resource, whose mark is token %d, %s from %s %s", r.mark, verb, from, what)
 	log.Enter(e)
 }

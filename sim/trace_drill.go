@@ -33,6 +33,10 @@ func sessionSteps(steps *trace.Steps) contract.Observer {
 		if len(output.Events) > 0 {
 			text += "; tells " + describe(output.Events)
 		}
-		steps.Add("at %v on its clock the session takes %s%s", trace.Round(now), describe(input), text)
+		level := trace.Major
+		if text == "" {
+			level = trace.Detail
+		}
+		steps.AddAt(level, "at %v on its clock the session takes %s%s", trace.Round(now), describe(input), text)
 	}
 }

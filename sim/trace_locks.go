@@ -16,8 +16,8 @@ import (
 // otherCallers is the place of grants to scripts, and to other callers that are no clients.
 const otherCallers trace.Place = "other callers"
 
-// ownerOf returns the place of a session's owner, and its name for people. The owners of the clients' own sessions count
-// from 0, and enter the hash of a run, so they can't be used as they are.
+// ownerOf returns the place of a session's owner, and its name for people. The owners of the clients' own sessions
+// count from 0, and enter the hash of a run, so they can't be used as they are.
 func ownerOf(owner string) (trace.Place, string) {
 	var number int
 	if _, err := fmt.Sscanf(owner, clientOwner+"%d", &number); err == nil {

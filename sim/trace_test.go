@@ -81,7 +81,7 @@ func TestTheRecordHasEveryKindOfEvent(t *testing.T) {
 		fmt.Fprintln(&text, e.Text)
 	}
 	for _, pattern := range []string{
-		`goes from leader in term \d+ to follower in term \d+, after a timeout \(followers that count as active: \[\]; election timeout 300ms\)`,
+		`goes from leader in term \d+ to follower in term \d+ \(no leader, a vote for s\d\), after a timeout \(followers that count as active: \[\]; election timeout 300ms\)`,
 		`grants server \d its vote in term \d+; that log ends with entry \d+ of term \d+, its own with entry \d+ of term \d+`,
 		`lost, because of the fault split: server \d sends server \d: Append`,
 		`appends entry \d+ of term \d+, at cluster time \S+: Acquire\{`, `truncates its log, and drops entr`, `commits entr`, `applies entr`,
@@ -112,7 +112,7 @@ func TestAClientBelievesInWhatIsGrantedInItsLane(t *testing.T) {
 
 func TestUntilTakesTheNumbersOfTheRecord(t *testing.T) {
 	for _, profile := range []string{Calm, Raft} {
-		config := Config{Seed: 1, Profile: profile, Members: 3, Clients: 1, Duration: time.Second}
+		config := Config{Seed: 1, Profile: profile, Members: 3, Clients: 1, Duration: time.Second, Schedule: &schedule.Schedule{}}
 		events := eventsOf(recorded(config).Trace)
 		elected := events[slices.IndexFunc(events, func(e *trace.Event) bool { return strings.Contains(e.Text, " leads term ") })]
 		config.Until = elected.Number

@@ -162,6 +162,7 @@ func (w *world) begin() {
 	for _, m := range w.members {
 		m.Start()
 	}
+	w.Log().Resume(0) // what starts next does not follow from the last server's start
 	for _, c := range w.clients {
 		w.Plan(c.processDraws.Exponential(100*millisecond), environment.Event{Kind: clientStarts, Place: c.eventPlace()})
 	}

@@ -30,7 +30,7 @@ func TestOldHoldersAreRefused(t *testing.T) {
 	config := recoveredWorld(12)
 	w := newWorld(config, nil)
 	w.knobs.Enabled = [schedule.Faults]bool{}
-	w.takeOver(runPredecessor(config))
+	w.takeOver(runPredecessor(newWorld(config, nil)))
 	w.begin()
 	w.runUntil(60*second, func() bool { return false })
 	returned := uint64(0)
@@ -47,12 +47,12 @@ func TestOldHoldersAreRefused(t *testing.T) {
 func TestRecoveredClusterIsDeterministic(t *testing.T) {
 	first, again := Run(recoveredWorld(7)), Run(recoveredWorld(7))
 	require.Equal(t, first.Hash, again.Hash)
-	require.Equal(t, runPredecessor(recoveredWorld(7)).epoch, runPredecessor(recoveredWorld(7)).epoch)
+	require.Equal(t, runPredecessor(newWorld(recoveredWorld(7), nil)).epoch, runPredecessor(newWorld(recoveredWorld(7), nil)).epoch)
 }
 
 // A recovered cluster that counts on from what one disk knows would grant old tokens again.
 func TestRecoveryWithoutAnEpochIsNoticed(t *testing.T) {
-	left := runPredecessor(recoveredWorld(3))
+	left := runPredecessor(newWorld(recoveredWorld(3), nil))
 	require.Positive(t, left.told)
 	left.epoch = lockfsm.Epoch(left.told - 1)
 	w := newWorld(recoveredWorld(3), nil)

@@ -57,7 +57,11 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 			c.reported = new([]checkedHistory)
 			checkReports(c.html)
 			code := c.checkAll(files)
-			return exitWithWorst(code, writePage(c.html, func() *report.Page { return historiesPage(*c.reported, len(files)) }))
+			written := writePage(c.html, func() *report.Page { return historiesPage(*c.reported, len(files)) })
+			if code == exitcode.Usage { // which has no place among the codes of runs
+				return exitWith(code)
+			}
+			return exitWithWorst(code, written)
 		},
 	}
 	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "maximum number of steps of the linearizability search (porcupine) for one history")

@@ -19,7 +19,7 @@ func suggested(t *testing.T, output, prefix string) []string {
 	return strings.Fields(match[1])
 }
 
-// In the profile beyond-leases some runs have a stale read.
+// In the profile beyond-leases some runs break a lease.
 func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())

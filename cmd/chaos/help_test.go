@@ -30,7 +30,7 @@ func printed(t *testing.T, line string) (out, errors string) {
 func TestTheHelpGroupsTheCommands(t *testing.T) {
 	help, _ := printed(t, "--help")
 	require.Equal(t, map[string][]string{
-		"Commands for simulated runs":      {"exhibit", "profiles", "replay", "run", "shrink"},
+		"Commands for simulated runs":      {"exhibit", "explain", "profiles", "replay", "run", "shrink"},
 		"Commands for real systems":        {"check", "cluster"},
 		"Commands for developers of lockd": {"coverage", "explore", "mutants"},
 		"Additional Commands":              {"help", "version"},

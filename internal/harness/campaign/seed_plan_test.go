@@ -40,7 +40,7 @@ func TestShardsDoEachSeedOnce(t *testing.T) {
 		for n := range part.Count() {
 			seed := part.seed(n)
 			visited[seed]++
-			require.Equal(t, whole.WorldOf(seed), part.worldOf(seed))
+			require.Equal(t, whole.WorldOf(seed), part.WorldOf(seed))
 		}
 	}
 	require.Len(t, visited, 10)

@@ -46,8 +46,8 @@ func (d Watchdog) Watch(ctx context.Context, run func(sim.Config) sim.Report, wo
 	if ended || !world.Record && !world.History && (world.Trace == nil || !world.Trace.Keep) {
 		return report
 	}
-	// Faults, history and trace are out of reach in a world that still runs. A second run stops just before that instant.
-	// The first one may still end sooner, if it was only judging a long history.
+	// Faults, history and trace are out of reach in a world that still runs. A second run stops just before that
+	// instant. The first one may still end sooner, if it was only judging a long history.
 	world.Tell = nil
 	again := startWorld(run, world, reports, func(at time.Duration) bool { return at == report.Simulated })
 	known, _ := d.await(context.WithoutCancel(ctx), again)

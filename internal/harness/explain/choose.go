@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"lockd/internal/harness/trace"
 )
@@ -25,6 +26,7 @@ var (
 	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name
 	majorAtPlace = offer{78, 6}  // rare events at a server or client of the violation
 	anyAtPlace   = offer{66, 4}
+	namedRoutine = offer{86, 20} // at such a place, the heartbeats of a type that the violation speaks of
 )
 
 const (
@@ -37,9 +39,10 @@ const (
 
 // chooser scores the events of one log.
 type chooser struct {
-	log    *trace.Log
-	places []trace.Place
-	scores map[trace.ID]int
+	log     *trace.Log
+	places  []trace.Place
+	message string // of the violation, in lower case
+	scores  map[trace.ID]int
 }
 
 // choose returns up to count events that led to the violation, in their order.
@@ -47,7 +50,7 @@ func choose(log *trace.Log, count int) []trace.ID {
 	if isOfDrill(log) {
 		return lastSteps(log, count)
 	}
-	c := &chooser{log: log, places: placesOf(log), scores: map[trace.ID]int{}}
+	c := &chooser{log: log, places: placesOf(log), message: strings.ToLower(log.Violation.Message), scores: map[trace.ID]int{}}
 	violation := log.Event(log.Violation.Event)
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
@@ -131,6 +134,7 @@ type series struct {
 	topic int
 	kind  trace.Kind
 	place trace.Place
+	word  string
 }
 
 // lookBack goes through the events before the violation, the latest first.
@@ -143,6 +147,7 @@ func (c *chooser) lookBack(topics []trace.Topic) {
 	for id := focus - 1; id >= c.log.First(); id-- {
 		e := c.log.Event(id)
 		if e.Level == trace.Heartbeat {
+			c.offerHeartbeat(id, next)
 			continue
 		}
 		if e.Number == c.log.Event(focus).Number && e.At == c.log.Event(focus).At {
@@ -184,6 +189,20 @@ func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series
 			c.offer(e.Causes[0], score-causeOfNamed)
 		}
 		seen = at
+	}
+}
+
+// messageType matches the first word in the type of the message that a sentence is about: "Lease" in "LeaseReply{".
+var messageType = regexp.MustCompile(`: ([A-Z][a-z]+)\w*\{`)
+
+// offerHeartbeat offers a routine message if the violation speaks of its type, as one about a lease does.
+func (c *chooser) offerHeartbeat(id trace.ID, next func(series) int) {
+	e := c.log.Event(id)
+	if !slices.Contains(c.places, e.Place) {
+		return
+	}
+	if match := messageType.FindStringSubmatch(e.Text); match != nil && strings.Contains(c.message, strings.ToLower(match[1])) {
+		c.offer(id, next(series{offer: namedRoutine, kind: e.Kind, place: e.Place, word: match[1]}))
 	}
 }
 

@@ -105,3 +105,13 @@ func TestALongMessageKeepsBothEnds(t *testing.T) {
 	require.Contains(t, text, "and ends\n")
 	require.NotContains(t, text, "goroutine")
 }
+
+func TestAViolationAboutALeaseShowsTheLastMessagesOfLeases(t *testing.T) {
+	s := newStory()
+	s.add(trace.Receive, trace.Heartbeat, 1, 0, "receives from server 2: LeaseReply{Term:2}")
+	s.add(trace.Receive, trace.Heartbeat, 1, 0, "receives from server 2: Pong{Term:2}")
+	s.busy()
+	text := s.explain(t, "server 1 still has its lease")
+	require.Contains(t, text, "LeaseReply")
+	require.NotContains(t, text, "Pong")
+}

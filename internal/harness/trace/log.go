@@ -39,8 +39,8 @@ type Log struct {
 	current   ID
 }
 
-// New returns an empty Log, or nil if options is nil. Tell receives the events that Options.Tell selects, each as a line
-// that begins with its number.
+// New returns an empty Log, or nil if options is nil. Tell receives the events that Options.Tell selects, each as a
+// line that begins with its number.
 func New(options *Options, tell func(at time.Duration, line string)) *Log {
 	if options == nil {
 		return nil

@@ -148,7 +148,7 @@ func (c *Checker) checkSends(sends []session.Send) {
 		next = span{min(next.earliest, due.earliest), min(next.latest, due.latest)}
 	}
 	if len(sends) > 0 {
-		c.fail("sends %T%+v, which is not due", sends[0].Command, sends[0].Command)
+		c.fail("sends %T%+v, which is not due, or not in this form; it may acknowledge up to sequence %d", sends[0].Command, sends[0].Command, acknowledged)
 	}
 	if deadline := c.session.Deadline(); deadline < next.earliest || deadline > next.latest {
 		c.fail("wants its next Timeout in %v, and has something to do in %v to %v", deadline-c.now, next.earliest-c.now, next.latest-c.now)

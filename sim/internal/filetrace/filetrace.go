@@ -8,8 +8,8 @@ import (
 	"lockd/wal"
 )
 
-// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails. Errors,
-// and operations that take a name away, are trace.Major.
+// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails.
+// Errors, and operations that take a name away, are trace.Major.
 type Listener func(level trace.Level, clause string)
 
 // Wrap returns a file system that tells the listener what it does.

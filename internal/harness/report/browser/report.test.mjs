@@ -35,6 +35,7 @@ function report(name, exitCode, ...args) {
 /** Opens a report. The test fails if the page throws, shows a dialog, or asks for anything but itself. */
 async function open(t, file, options = {}) {
   const page = await browser.newPage({ viewport: { width: 1500, height: 900 }, ...options });
+  page.setDefaultTimeout(15_000);
   const [url, trouble] = [pathToFileURL(file).href, []];
   page.on("pageerror", (error) => trouble.push(error.message));
   page.on("console", (message) => message.type() === "error" && trouble.push(message.text()));
@@ -70,10 +71,10 @@ const listed = (page) => page.locator("#events .line:not(.violation)").allTextCo
 const selected = (page) => page.locator("#moment .line").first().textContent();
 const near = (a, b) => assert.ok(Math.abs(a - b) <= 3e-6 + Math.abs(b) / 1000, `${a} is not ${b}`);
 
-/** In the profile beyond-leases, clocks are worse than promised, and some runs have a stale read. */
-let staleRead;
+/** In the profile beyond-leases, clocks are worse than promised, and some runs break a lease. */
+let brokenLease;
 function failure() {
-  staleRead ??= report(
+  brokenLease ??= report(
     "failure",
     1,
     "run",
@@ -85,8 +86,10 @@ function failure() {
     "2000",
     "--stop",
   );
-  return staleRead;
+  return brokenLease;
 }
+
+const calm = () => report("calm", 0, "replay", "--seed", "1", "--profile", "calm", "--duration", "2s");
 
 test("a report opens at the violation, beside its explanation and the servers' logs", async (t) => {
   const page = await open(t, failure());
@@ -114,15 +117,14 @@ test("buttons, keys and the wheel zoom and move the view", async (t) => {
   await page.keyboard.up("Control");
   assert.ok((await range(page)).width < first.width / 2);
   await change(page, "#range", () => page.keyboard.press("0"));
-  assert.ok((await range(page)).from <= 0 && (await range(page)).width > 3);
+  assert.ok((await range(page)).from <= 0 && (await range(page)).to > first.to - first.width / 10);
   await screenshot(page, "whole");
   await change(page, "#range", () => page.keyboard.press("v"));
   assert.deepEqual(await range(page), first);
 });
 
 test("filters choose the events", async (t) => {
-  const page = await open(t, failure());
-  await change(page, "#range", () => page.click("#whole"));
+  const page = await open(t, calm());
   const only = async (pattern, action) => {
     await change(page, "#hint", action);
     const events = await listed(page);
@@ -154,8 +156,8 @@ test("a click on an event shows its moment, and keys go to its neighbours and it
 });
 
 test("a click into the picture selects the event there", async (t) => {
-  const page = await open(t, report("calm", 0, "replay", "--seed", "1", "--profile", "calm", "--duration", "2s"));
-  const firstServer = { x: 500, y: 24 + 21 + 21 }; // below the axis and the lane of faults
+  const page = await open(t, calm());
+  const firstServer = { x: 500, y: 24 + 38 + 21 }; // below the axis and the lane of faults
   await change(page, "#moment", () => page.click("#canvas", { position: firstServer }));
   assert.match(await selected(page), /server 1 |entry \d+ /);
   assert.equal(await page.locator("#moment tr.server").count(), 5);

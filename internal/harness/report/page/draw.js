@@ -124,7 +124,8 @@ export class Pen {
       to[0] - 7 * Math.cos(angle + turn),
       to[1] - 7 * Math.sin(angle + turn),
     ];
-    this.stroke(colour, [from, to, barb(0.35), to, barb(-0.35)], width);
+    const isLong = Math.hypot(to[0] - from[0], to[1] - from[1]) > 10;
+    this.stroke(colour, isLong ? [from, to, barb(0.35), to, barb(-0.35)] : [from, to], width);
   }
 
   /**

@@ -17,23 +17,33 @@ export const AXIS_HEIGHT = 24;
 export const ROW_HEIGHT = 13;
 const CHART_HEIGHT = 130;
 const SERVER_HEIGHT = 42;
+const MAX_EXTRA = 60;
 /** Further spans that overlap share the last row. */
 const MAX_ROWS = 4;
 
 /**
  * Returns the lanes from top to bottom, and by the numbers of their places. Place 0 is the whole run.
  * @param {import("./run.js").Run} run
+ * @param {number} room the height of the window; a few lanes are spread over it
  */
-export function arrange(run) {
-  const byPlace = run.data.places.map((name) => newLane(name || "faults"));
+export function arrange(run, room) {
+  const byPlace = run.data.places.map((name) => newLane(name || "run, faults"));
   for (const span of run.spans) byPlace[span.place].spans.push(span);
   const charts = run.data.charts.map((chart) => ({ ...newLane(""), chart }));
   /** @type {Lane[]} */
   const all = [byPlace[0], ...charts, ...byPlace.slice(1)];
-  let top = AXIS_HEIGHT;
   for (const lane of all) {
     packRows(lane, lane === byPlace[0]);
-    measure(lane, top, lane === byPlace[0]);
+    measure(lane, lane === byPlace[0]);
+  }
+  const spare = room - AXIS_HEIGHT - all.reduce((sum, { height }) => sum + height, 0);
+  const extra = Math.floor(Math.min(Math.max(0, spare / all.length), MAX_EXTRA));
+  let top = AXIS_HEIGHT;
+  for (const lane of all) {
+    const added = lane === byPlace[0] ? 0 : extra;
+    lane.top = top;
+    lane.middle += top + added / 2;
+    lane.height += added;
     top += lane.height;
   }
   return { all, byPlace, height: top };
@@ -66,16 +76,15 @@ function packRows(lane, isOfRun) {
 }
 
 /**
+ * Sets the height that a lane needs, and its middle as a distance from its top.
  * @param {Lane} lane
- * @param {number} top
  * @param {boolean} isOfRun
  */
-function measure(lane, top, isOfRun) {
+function measure(lane, isOfRun) {
   const [roles, faults, grants, beliefs] = lane.rows;
-  lane.top = top;
   if (lane.chart) lane.height = CHART_HEIGHT;
-  else if (isOfRun) lane.height = Math.max(1, faults) * ROW_HEIGHT + 8;
+  else if (isOfRun) lane.height = Math.max(2, faults) * ROW_HEIGHT + 12;
   else if (roles > 0) lane.height = SERVER_HEIGHT;
   else lane.height = Math.max(30, (grants + beliefs) * ROW_HEIGHT + 18);
-  lane.middle = top + (grants + beliefs > 0 ? grants * ROW_HEIGHT + 9 : lane.height / 2);
+  lane.middle = grants + beliefs > 0 ? grants * ROW_HEIGHT + 9 : lane.height / 2;
 }

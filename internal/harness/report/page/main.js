@@ -34,7 +34,7 @@ class Display {
     byId("scroller").scrollTop = 0;
     byId("show-search").hidden = !data.search;
     input("violation").disabled = !data.focus;
-    fillOptions("place", "all servers and clients", data.places);
+    fillOptions("place", "all lanes", data.places);
     fillOptions("lock", "all locks", data.locks);
     await this.readFilters();
     if (data.focus) await this.select(data.focus);
@@ -93,7 +93,7 @@ class Display {
     for (const line of document.querySelectorAll("#events .line, #explanation .line")) {
       line.ariaCurrent = `${line.getAttribute("data-event") === `${view.selected?.id}`}`;
     }
-    byId("range").textContent = `${seconds(view.from)} to ${seconds(view.to)} s of ${this.run.data.clock}`;
+    byId("range").textContent = `${seconds(view.from)} to ${seconds(view.to)} s (${this.run.data.clock})`;
     byId("hint").textContent = this.#hint(listed.length);
   }
 

@@ -28,7 +28,7 @@ export class Timeline {
     this.canvas = canvas;
     this.scroller = scroller;
     this.view = view;
-    this.lanes = arrange(view.run);
+    this.lanes = arrange(view.run, scroller.clientHeight);
   }
 
   /** @param {number} x */
@@ -219,7 +219,8 @@ function drawRole(pen, { top, height }, span) {
 function drawHolding(pen, lane, span, lock) {
   const [left, width] = pen.extent(span);
   const isGrant = span.kind === SpanKind.grant;
-  const top = (isGrant ? lane.top + 3 : lane.middle + 5) + span.row * ROW_HEIGHT;
+  const top =
+    (isGrant ? lane.middle - 6 - lane.rows[SpanKind.grant] * ROW_HEIGHT : lane.middle + 5) + span.row * ROW_HEIGHT;
   const colour = pen.hue(hueOf(span.lock));
   pen.fill(colour, isGrant ? 0.1 : 0.5, [left, top, width, ROW_HEIGHT - 2]);
   if (isGrant) {
@@ -240,8 +241,9 @@ function drawHolding(pen, lane, span, lock) {
 function drawFault(pen, lane, span, isOfRun) {
   const [left, width] = pen.extent(span);
   const [top, height] = isOfRun ? [lane.top + 4 + span.row * ROW_HEIGHT, ROW_HEIGHT - 2] : [lane.top, lane.height - 1];
-  pen.fill(pen.danger, 0.2, [left, top, width, height]);
-  pen.fill(pen.danger, 0.8, [left, top, 1.5, height]);
+  pen.fill(pen.danger, 0.1, [left, top, width, height]);
+  pen.fill(pen.danger, 0.18, [left, top, width, ROW_HEIGHT - 2]);
+  pen.fill(pen.danger, 0.8, [left, top, 1.5, ROW_HEIGHT - 2]);
   const { label } = span;
   const textWidth = pen.context.measureText(label).width;
   // In a lane of bars the text goes to the right end, since theirs are on the left.
