@@ -30,6 +30,7 @@ func (n *nemesis) onElected(m *member) {
 	w.Plan(w.Now()+soon, environment.Event{Kind: leaderStruck, Place: int32(m.place), Boot: m.Boot(), Number: d.Uint64()})
 	if confined {
 		w.TellFault("server %d, just elected, is heard by few for %v", m.id, lasts)
+		w.TraceBand(schedule.LeaderStruck, m.place, lasts)
 		n.muteMember(schedule.LeaderStruck, m, some|others, lasts) // one member in four hears it
 	}
 }
@@ -53,9 +54,11 @@ func (n *nemesis) strikeLeader(m *member, choice uint64) {
 		m.LosePower()
 	case 2:
 		w.TellFault("server %d is cut off for %v, soon after its election", m.id, lasts)
+		w.TraceBand(schedule.LeaderStruck, m.place, lasts)
 		n.muteMember(schedule.LeaderStruck, m, ^uint64(0), lasts)
 	case 3:
 		w.TellFault("server %d is paused for %v, soon after its election", m.id, lasts)
+		w.TraceBand(schedule.LeaderStruck, m.place, lasts)
 		m.Pause()
 		w.Plan(w.Now()+lasts, environment.Event{Kind: memberResumes, Place: int32(m.place), Boot: m.Boot()})
 	}

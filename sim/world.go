@@ -206,48 +206,48 @@ func (w *world) handle(e environment.Event) {
 	}
 	number := w.CountEvent()
 	w.HashEvent(&e)
-	w.dispatch(e)
+	w.dispatch(&e)
 	if number == w.config.Until {
 		panic(runStopped{})
 	}
 }
 
-func (w *world) dispatch(e environment.Event) {
+func (w *world) dispatch(e *environment.Event) {
 	switch e.Kind {
 	case environment.PeerMessage:
 		if m := w.members[e.Place]; e.Number&isHello != 0 {
-			m.receiveHello(e)
+			m.receiveHello(*e)
 		} else {
-			m.Handle(e)
+			m.Handle(*e)
 		}
 	case greetingsDue, formationWrites:
-		w.members[e.Place].handleFormation(e)
+		w.members[e.Place].handleFormation(*e)
 	case orchestratorActs:
 		w.orchestrator.act()
 	case environment.PeerLost, environment.PeerClosed, environment.CallsArrive,
 		cluster.MemberTimer, cluster.MemberDrain, cluster.DiskDone, cluster.SnapshotDone, cluster.ScrubDue,
 		cluster.MemberStarts, cluster.VoteWriteLosesPower:
-		w.members[e.Place].Handle(e)
+		w.members[e.Place].Handle(*e)
 	case environment.LinkBroken:
 		if int(e.Place) < len(w.members) {
-			w.members[e.Place].Handle(e)
+			w.members[e.Place].Handle(*e)
 		} else {
-			w.clients[int(e.Place)-len(w.members)].deliver(e)
+			w.clients[int(e.Place)-len(w.members)].deliver(*e)
 		}
 	case environment.RepliesArrive, clientTimer, clientStarts, workerActs, bulkHolderActs, resourceAnswers:
-		w.clientAt(e).deliver(e)
+		w.clientAt(*e).deliver(*e)
 	case memberResumes:
 		w.resumeMember(w.members[e.Place], e.Boot)
 	case clientResumes:
-		w.resumeClient(w.clientAt(e), e.Boot)
+		w.resumeClient(w.clientAt(*e), e.Boot)
 	case resourceAsked:
-		w.serveResource(e)
+		w.serveResource(*e)
 	case plannedRuns:
 		w.runPlanned(e.Number)
 	case hoarderActs:
 		w.fillState()
 	case environment.PartitionSteps, environment.ClockFaultSteps:
-		w.StepFault(e)
+		w.StepFault(*e)
 	case leaderStruck:
 		if m := w.members[e.Place]; m.Boot() == e.Boot {
 			w.nemesis.strikeLeader(m, e.Number)

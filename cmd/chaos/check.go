@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/exitcode"
-	"lockd/internal/harness/report"
 	"lockd/linearizability"
 )
 
@@ -26,7 +25,7 @@ type checker struct {
 	clockError      time.Duration
 	out, complaints io.Writer
 	html            string
-	reported        *[]checkedHistory // for the report
+	reported        *checkedHistories // for the report
 }
 
 func checkCommand() *cobra.Command {
@@ -47,17 +46,14 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 			if c.clockError != 0 && !c.merge {
 				return errors.New("--clock-error is for the files of one history: add --merge")
 			}
-			if slices.ContainsFunc(files, func(name string) bool { return isSameFile(name, c.html) }) {
-				return errors.New("--html would replace a history that is to be checked")
-			}
 			if err := linearizability.Calibrate(); err != nil {
 				return harnessError{err}
 			}
 			c.out, c.complaints = messagesBeside(command.OutOrStdout(), c.html), command.ErrOrStderr()
-			c.reported = new([]checkedHistory)
+			c.reported = new(checkedHistories)
 			checkReports(c.html)
 			code := c.checkAll(files)
-			written := writePage(c.html, func() *report.Page { return historiesPage(*c.reported, len(files)) })
+			written := writePage(c.html, c.reported.page)
 			if code == exitcode.Usage { // which has no place among the codes of runs
 				return exitWith(code)
 			}
@@ -102,13 +98,14 @@ func (c checker) check(title string, names ...string) int {
 	history, files, err := loadHistory(c.clockError, names)
 	if err != nil {
 		fmt.Fprintf(c.complaints, "chaos: %s: %v\n", title, err)
+		c.reported.unread = append(c.reported.unread, fmt.Sprintf("%s could not be read: %v", title, err))
 		return exitcode.Usage
 	}
 	meter.Set("checking the %s of %s", counted(len(history.Operations), "operation"), title)
 	judged := linearizability.Judge(history, c.steps)
 	code := c.print(title, history, judged)
 	if c.html != "" {
-		*c.reported = keepReported(*c.reported, checkedHistory{title, history, judged, code})
+		c.reported.add(checkedHistory{title, history, judged, code})
 	}
 	for _, f := range files {
 		if f.TornLine != 0 {

@@ -43,7 +43,8 @@ func explainCommand() *cobra.Command {
 
 The run is that of a seed or of a schedule file. The lines are the guarantee that was broken, what was found instead,
 and the events that led there. They are facts from the record of the shrunken run: no line says where the bug is. The
-last one is the command that shows more. It needs the shrunken schedule, which is therefore always written to a file.
+last one is the command that shows more. It needs the shrunken schedule, which is therefore written to a file even
+without --save-schedule.
 
 The exit code is that of the run.
 
@@ -97,12 +98,14 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 		return err
 	}
 	smallest = withTrace(smallest)
-	if ctx.Err() != nil && smallest.Schedule != nil {
+	if origin != "" && ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx) // the signal has ended the shrinking, and what was found is worth one more run
 	}
 	report := x.Watch(ctx, runWithProgress, smallest)
-	page := writeRun(x.html, "chaos explain", smallest, report)
-	code := exitcode.OfVerdict(report.Verdict)
+	code, page := exitcode.OfVerdict(report.Verdict), exitcode.Pass
+	if report.Oracle != sim.Cancelled { // an earlier page is worth more than an empty one
+		page = writeRun(x.html, "chaos explain", smallest, report)
+	}
 	if report.Verdict == sim.Pass || report.Oracle == sim.Cancelled || report.Trace == nil {
 		printUnexplained(out, report)
 		return exitWithWorst(code, page)
@@ -120,7 +123,7 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 }
 
 // smallestWorld shrinks a run. It returns the run itself if that passes, or does not fail again with its recorded
-// faults. The clause says which it was.
+// faults. The clause says which it was, and is empty if no failure has been seen.
 func (x *explaining) smallestWorld(ctx context.Context, world sim.Config) (smallest sim.Config, origin string, err error) {
 	if x.MaxRuns == 0 {
 		return world, "", nil
@@ -138,7 +141,11 @@ func (x *explaining) smallestWorld(ctx context.Context, world sim.Config) (small
 	}
 	smallest = campaign.WorldOf(shrunk.Schedule)
 	smallest.Judge = world.Judge
-	return smallest, fmt.Sprintf(" (shrunk from %s in %s)", counted(shrunk.Before, "fault"), counted(shrunk.Runs, "run")), nil
+	origin = fmt.Sprintf("shrunk from %s in %s", counted(shrunk.Before, "fault"), counted(shrunk.Runs, "run"))
+	if !shrunk.Minimal {
+		origin += ", until " + describeLimit(&x.Shrinker, shrunk) + " ended the search"
+	}
+	return smallest, " (" + origin + ")", nil
 }
 
 func printUnexplained(out io.Writer, r sim.Report) {

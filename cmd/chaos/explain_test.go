@@ -1,15 +1,20 @@
 package main
 
 import (
+	"context"
+	"io"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
+	"lockd/schedule"
+	"lockd/sim"
 )
 
 // suggested returns the arguments of the first command of chaos that an output suggests after a prefix.
@@ -27,13 +32,13 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.Equal(t, exitcode.Unsafe, code)
 	page, err := os.ReadFile("run.html")
 	require.NoError(t, err)
-	require.Contains(t, string(page), "This page shows 1 of 1 failed run.")
+	require.Contains(t, string(page), "This page draws 1 of 1 failed run.")
 
 	code, explained := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "10")...)
 	require.Equal(t, exitcode.Unsafe, code)
 	explained = regexp.MustCompile(`(?m)^chaos explain \[.*\n`).ReplaceAllString(explained, "") // the progress
 	require.LessOrEqual(t, strings.Count(explained, "\n"), 30)
-	require.Regexp(t, `^seed \d+ fails with .*\nexpected: .+\nactual: .+`, explained)
+	require.Regexp(t, `^seed \d+ fails with .*until --max-runs 10 ended the search\)\nexpected: .+\nactual: .+`, explained)
 	numbers := regexp.MustCompile(`(?m)^ +[\d.]+  (#\d+) `).FindAllStringSubmatch(explained, -1)
 	require.Greater(t, len(numbers), 3)
 
@@ -51,8 +56,8 @@ func TestARunThatPassesHasNothingToExplain(t *testing.T) {
 }
 
 func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
-	history := filepath.Join(t.TempDir(), "h.jsonl")
-	require.NoError(t, os.WriteFile(history, nil, 0o600))
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("input", []byte("{}"), 0o600))
 	for line, want := range map[string]string{
 		"explain":                                       "needs a seed, or a schedule file",
 		"explain 1 --seed 1":                            "give the seed once",
@@ -62,7 +67,15 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 		"replay --seed 1 --trace-server 6":              "--trace-server is 1 to 5",
 		"replay --seed 1 --trace-client 0":              "--trace-client is 1 to 8",
 		"replay --seed 1 --trace-from 2s --trace-to 1s": "must not be before the first",
-		"check " + history + " --html " + history:       "would replace",
+		"check --html input other":                      "would replace input",
+		"replay input --html input":                     "would replace input",
+		"explain input --html ./input":                  "would replace ./input",
+		"cluster --schedule input --html input":         "would replace input",
+		"replay --seed 1 --html --trace":                "needs the name of a file",
+		"replay --seed 1 --html x --history ./x":        "--html and --history both name",
+		"explain 1 --html - --save-schedule -":          "both name -",
+		"shrink --seed 1 --json x -o x":                 "--json and --save-schedule both name",
+		"replay 17":                                     "--seed 17",
 	} {
 		code, out := executeAndCapture(t, strings.Fields(line)...)
 		require.Equal(t, exitcode.Usage, code, line)
@@ -84,4 +97,55 @@ func TestFlagsChooseTheEventsOfATimeline(t *testing.T) {
 		require.Regexp(t, `^ +1\.\d+ .*client 2\b`, line)
 		require.Regexp(t, `(lock |Name:)probe`, line)
 	}
+}
+
+func TestACancelledExplanationEndsAndWritesNoPage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	x := explaining{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, MaxRuns: 10}, html: "page.html"}
+	world := sim.Config{Seed: 1, Profile: sim.Calm, Members: 1, Clients: 1, Duration: time.Minute, Schedule: &schedule.Schedule{}}
+	require.Equal(t, exit(exitcode.Unknown), x.explain(ctx, world, io.Discard))
+	require.NoFileExists(t, "page.html")
+}
+
+func TestThePageOfACancelledCampaignNamesItsFailures(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	c := fakeCampaign(t, 1<<40, brittle)
+	result := c.Run(ctx, func(_ *campaign.Tally, failed *campaign.Failure) {
+		if failed != nil {
+			cancel()
+		}
+	})
+	cancel()
+	require.Contains(t, strings.Join(failuresPage(ctx, c, result).Paragraphs, " "), result.Failures[0].Command)
+}
+
+func TestAPageDoesNotPassForMoreThanWasChecked(t *testing.T) {
+	t.Chdir(t.TempDir())
+	page := func(line string) string {
+		executeAndCapture(t, strings.Fields(line+" --html page.html")...)
+		content, err := os.ReadFile("page.html")
+		require.NoError(t, err)
+		return string(content)
+	}
+	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 900 --history h"), "seed 1: stopped")
+	checked := page("check h missing")
+	require.Contains(t, checked, "missing could not be read")
+	require.Contains(t, checked, "Histories on this page: 1 of 2")
+}
+
+func TestAFilterThatSelectsNothingSaysSo(t *testing.T) {
+	_, out := executeAndCapture(t, strings.Fields("replay --seed 1 --profile calm --duration 1s --trace-lock nosuch")...)
+	require.Contains(t, out, "no event of this run matches")
+}
+
+func TestAReportChangesNoRunOfTheObjectStore(t *testing.T) {
+	t.Chdir(t.TempDir())
+	hash := func(flags string) string {
+		_, out := executeAndCapture(t, strings.Fields("replay --seed 1 --profile objects --duration 5s "+flags)...)
+		return regexp.MustCompile(`hash \w+`).FindString(out)
+	}
+	require.NotEmpty(t, hash(""))
+	require.Equal(t, hash(""), hash("--html page.html"))
 }

@@ -14,7 +14,6 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
-	"lockd/internal/harness/report"
 	"lockd/internal/product/atomicfile"
 )
 
@@ -65,11 +64,11 @@ func writeReport(name string, write func(io.Writer) error) int {
 	return exitcode.Pass
 }
 
-// write writes the files, and returns the exit code of the command. The JSON comes last, since it has that code.
-func (f resultFiles) write(r campaign.Result, page func() *report.Page) int {
+// write writes all files but the page, and returns the exit code so far. The JSON comes last, since it has that code.
+func (f resultFiles) write(r campaign.Result) int {
 	junit := writeReport(f.junit, func(out io.Writer) error { return writeJUnit(r, out) })
 	summary := r.Summary()
-	summary.Code = exitcode.Worst([]int{summary.Code, junit, writePage(f.html, page)})
+	summary.Code = exitcode.Worst([]int{summary.Code, junit})
 	written := writeReport(f.json, func(out io.Writer) error { return writeJSON(summary, out) })
 	return exitcode.Worst([]int{summary.Code, written})
 }

@@ -18,8 +18,10 @@ import (
 // maxReported is how many failures or histories one page shows.
 const maxReported = 5
 
+const htmlFlag = "html"
+
 func addHTMLFlag(flags *pflag.FlagSet, name *string, what string) {
-	flags.StringVar(name, "html", "", "write a report of "+what+" to this `file`, as one self-contained HTML page")
+	flags.StringVar(name, htmlFlag, "", "write a report of "+what+" to this `file`, as one self-contained HTML page")
 }
 
 // writePage writes a report, unless its name is empty, and returns the exit code for that.
@@ -47,6 +49,9 @@ func newPage(title string) *report.Page {
 func addRun(page *report.Page, world sim.Config, r sim.Report) {
 	run := report.Run{Name: fmt.Sprint("seed ", r.Seed), Verdict: r.Verdict.String(), Log: r.Trace}
 	run.Paragraphs = []string{fmt.Sprintf("Profile %s, %s; %s, %s.", world.Profile, describeSize(world, r), counted(r.Events, "event"), counted(r.Grants, "grant"))}
+	if world.Until != 0 && r.Verdict == sim.Pass {
+		run.Verdict = "stopped by --until"
+	}
 	if r.Trace == nil { // the run stands still, and could not be repeated up to there
 		run.Log, run.Paragraphs = trace.New(&trace.Options{}, nil), append(run.Paragraphs, r.Message)
 	}
@@ -64,26 +69,29 @@ func withTrace(world sim.Config) sim.Config {
 	return world
 }
 
-// failuresPage runs the first failures of a campaign again, and reports them.
+// failuresPage runs the first failures of a campaign again, and reports them. After a cancellation there may be no time
+// for that, and a run that stalls would stall again: those get a sentence and their command.
 func failuresPage(ctx context.Context, c *campaign.Campaign, r campaign.Result) *report.Page {
-	page, failed := newPage("chaos run"), 0
+	page := newPage("chaos run")
+	var failed []campaign.Failure
 	for _, f := range r.Failures {
 		if f.Campaign {
 			page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("The campaign: %s: %s", f.Oracle, f.Message))
 		} else {
-			failed++
+			failed = append(failed, f)
 		}
 	}
-	page.Shares = min(failed, maxReported)
-	for _, f := range r.Failures {
-		if f.Campaign || page.Count() == maxReported || ctx.Err() != nil {
-			continue
+	page.Shares = min(len(failed), maxReported)
+	for _, f := range failed[:page.Shares] {
+		if ctx.Err() == nil && f.Oracle != string(campaign.Stalled) {
+			world := withTrace(c.WorldOf(f.Seed))
+			if again := c.Watch(ctx, runWithProgress, world); again.Oracle != sim.Cancelled {
+				addRun(page, world, again)
+				continue
+			}
 		}
-		world := withTrace(c.WorldOf(f.Seed))
-		if again := c.Watch(ctx, runWithProgress, world); again.Oracle != sim.Cancelled {
-			addRun(page, world, again)
-		}
+		page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("Seed %d: %s: %s. To repeat it: %s", f.Seed, f.Oracle, f.Message, f.Command))
 	}
-	page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("%s. This page shows %d of %s.", describeResult(r), page.Count(), counted(failed, "failed run")))
+	page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("%s. This page draws %d of %s.", describeResult(r), page.Count(), counted(len(failed), "failed run")))
 	return page
 }

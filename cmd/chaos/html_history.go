@@ -21,27 +21,33 @@ type checkedHistory struct {
 	code    int
 }
 
-// keepReported adds a history to those that are reported, and keeps the worst ones.
-func keepReported(kept []checkedHistory, next checkedHistory) []checkedHistory {
-	order := []int{exitcode.Unsafe, exitcode.Unknown, exitcode.Pass}
-	kept = append(kept, next)
-	slices.SortStableFunc(kept, func(a, b checkedHistory) int {
-		return cmp.Compare(slices.Index(order, a.code), slices.Index(order, b.code))
-	})
-	return slices.Delete(kept, min(len(kept), maxReported), len(kept))
+// checkedHistories is what the report of `chaos check` shows.
+type checkedHistories struct {
+	worst  []checkedHistory // at most maxReported
+	count  int              // of all that were checked
+	unread []string         // a sentence for each that could not be read
 }
 
-func historiesPage(histories []checkedHistory, files int) *report.Page {
+func (c *checkedHistories) add(next checkedHistory) {
+	order := []int{exitcode.Unsafe, exitcode.Unknown, exitcode.Pass}
+	c.worst, c.count = append(c.worst, next), c.count+1
+	slices.SortStableFunc(c.worst, func(a, b checkedHistory) int {
+		return cmp.Compare(slices.Index(order, a.code), slices.Index(order, b.code))
+	})
+	c.worst = slices.Delete(c.worst, min(len(c.worst), maxReported), len(c.worst))
+}
+
+func (c *checkedHistories) page() *report.Page {
 	page := newPage("chaos check")
-	page.Shares = len(histories)
-	for _, h := range histories {
+	page.Shares, page.Paragraphs = len(c.worst), c.unread[:min(len(c.unread), maxReported)]
+	for _, h := range c.worst {
 		run := report.OfHistory(h.history, h.judged.Violation)
 		run.Name, run.Verdict = h.title, verdictNames[h.code]
 		run.Paragraphs = []string{fmt.Sprintf("%s, %s.", counted(len(h.history.Operations), "operation"), counted(h.history.Grants(), "grant"))}
 		page.Add(run)
 	}
-	if len(histories) == 0 {
-		page.Paragraphs = []string{"No history could be read from " + counted(files, "file") + "."}
+	if all := c.count + len(c.unread); all > len(c.worst) {
+		page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("Histories on this page: %d of %d, the failed ones first.", len(c.worst), all))
 	}
 	return page
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,8 @@ type replayFlags struct {
 	until   uint64
 	record  string
 	history string
+
+	printed atomic.Bool // an event of the timeline; the run has a goroutine of its own
 }
 
 func replayCommand() *cobra.Command {
@@ -76,6 +79,9 @@ func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Write
 	}
 	checkReports(p.record, p.history, p.html)
 	report := p.Watch(ctx, runWithProgress, world)
+	if world.Trace != nil && world.Trace.Tell != nil && !p.printed.Load() {
+		warn("no event of this run matches the --trace flags")
+	}
 	written := p.write(world, report)
 	printRun(out, world, report)
 	fmt.Fprintf(out, "    with %v\n%s", campaign.ThisBuild(), report.State)
@@ -103,7 +109,10 @@ func (p *replayFlags) traced(world sim.Config, out io.Writer) (sim.Config, error
 		world.Trace = &trace.Options{}
 	}
 	world.Trace.Tell = filter
-	world.Tell = func(at time.Duration, line string) { fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), line) }
+	world.Tell = func(at time.Duration, line string) {
+		p.printed.Store(true)
+		fmt.Fprintf(out, "%12.6f  %s\n", at.Seconds(), line)
+	}
 	return world, err
 }
 

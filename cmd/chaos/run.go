@@ -92,7 +92,7 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 		}
 		meter.Set("%s", campaignStatus(c, t, time.Since(began), campaign.ProcessorTime()))
 	})
-	code := files.write(result, func() *report.Page { return failuresPage(ctx, c, result) })
+	code := files.write(result)
 	if files.counters {
 		printCounters(out, result)
 	}
@@ -107,7 +107,8 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 		printLedger(out, result, c.Ledger.Totals())
 		reportSkipped(out, c.Ledger.NotRepeated())
 	}
-	return exitWith(code)
+	// The page repeats runs, which takes time and memory: all else is out before that.
+	return exitWithWorst(code, writePage(files.html, func() *report.Page { return failuresPage(ctx, c, result) }))
 }
 
 // printFailure prints what broke, and the commands that show it again.

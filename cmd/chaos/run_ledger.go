@@ -16,7 +16,7 @@ func openLedger(c *campaign.Campaign, path string, repeat bool, files resultFile
 	}
 	if isSameFile(path, files.json) || isSameFile(path, files.junit) || isSameFile(path, files.html) {
 		c.Ledger.Close()
-		return fmt.Errorf("--json and --junit must not name the ledger %s, which they would overwrite", path)
+		return fmt.Errorf("--json, --junit and --html must not name the ledger %s, which they would overwrite", path)
 	}
 	if build := campaign.ThisBuild(); !build.Exact() {
 		warn("the ledger records these seeds for the commit %q; for an exact one, "+

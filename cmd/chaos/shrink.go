@@ -112,9 +112,7 @@ func printNotReproduced(out io.Writer, e *campaign.NotReproducedError) {
 
 // printShrunk prints what came of the search, and which limit ended it if there was one.
 func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
-	last := r.Interrupted
-	stalled := last != nil && last.Oracle == campaign.Stalled
-	if stalled {
+	if last := r.Interrupted; last != nil && last.Oracle == campaign.Stalled {
 		fmt.Fprintf(out, "seed %d: %s: %s\n", last.Seed, last.Oracle, last.Message)
 	}
 	if r.Oracle == string(campaign.Stalled) {
@@ -126,19 +124,22 @@ func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 		fmt.Fprintf(out, "the run has %s, %s and %s, and fails after %v\n", counted(s.Nodes, "server"), counted(s.Clients, "client"),
 			counted(sum(r.Last.Asked), "operation"), r.Last.Simulated.Round(time.Millisecond))
 	}
-	if r.Minimal {
-		return
+	if !r.Minimal {
+		fmt.Fprintf(out, "%s ended the search: it may fire with fewer\n", describeLimit(&s.Shrinker, r))
 	}
-	limit := fmt.Sprintf("--max-runs %d", s.MaxRuns)
+}
+
+// describeLimit names what has ended a search before its result was minimal.
+func describeLimit(s *campaign.Shrinker, r campaign.Shrunk) string {
 	switch {
-	case stalled:
-		limit = "the watchdog"
-	case last != nil:
-		limit = "a cancellation"
+	case r.Interrupted != nil && r.Interrupted.Oracle == campaign.Stalled:
+		return "the watchdog"
+	case r.Interrupted != nil:
+		return "a cancellation"
 	case s.CPUSpent():
-		limit = fmt.Sprintf("--cpu %v", s.CPULimit)
+		return fmt.Sprintf("--cpu %v", s.CPULimit)
 	}
-	fmt.Fprintf(out, "%s ended the search: it may fire with fewer\n", limit)
+	return fmt.Sprintf("--max-runs %d", s.MaxRuns)
 }
 
 // showSmaller shows the progress of the search.

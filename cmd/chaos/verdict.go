@@ -56,6 +56,9 @@ func addProgressAndVerdicts(parent *cobra.Command) {
 	for _, command := range parent.Commands() {
 		if run := command.RunE; run != nil && command.GroupID != "" {
 			command.RunE = func(command *cobra.Command, arguments []string) error {
+				if err := checkOutputs(command.Flags()); err != nil {
+					return err
+				}
 				verdict = lastLine{}
 				stop := startMeter(command.CommandPath())
 				err := run(command, arguments)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"runtime"
 	"time"
 
@@ -63,7 +65,9 @@ func (t *target) world(command *cobra.Command, files []string) (sim.Config, erro
 		}
 	}
 	var err error
-	if t.file, err = readSchedule(files[0]); err != nil {
+	if t.file, err = readSchedule(files[0]); errors.Is(err, fs.ErrNotExist) && seedPattern.MatchString(files[0]) {
+		return sim.Config{}, fmt.Errorf("%w; for that seed, write --seed %s", err, files[0])
+	} else if err != nil {
 		return sim.Config{}, err
 	}
 	world, err := t.file.world()

@@ -91,7 +91,7 @@ runs:
         exec "$RUNNER_TEMP/chaos" run --seeds "$SEEDS" --from "${FROM:-0x${GITHUB_SHA:0:12}}" --profile "$PROFILE" --nodes "$NODES" \
           --shard "$SHARD" --time-limit "$TIME_LIMIT" ${LEDGER:+--ledger "$LEDGER"} --json "$summary" --junit "$junit" \
           --html "$report" $ARGUMENTS > >(tee -i "$RUNNER_TEMP/$name.txt")
-    - if: failure() && steps.run.outputs.report != ''
+    - if: (failure() || cancelled()) && steps.run.outputs.report != ''
       uses: actions/upload-artifact@v4
       with:
         name: ${{ steps.run.outputs.artifact }}

@@ -4,11 +4,11 @@
 // Biome and are joined here, so building chaos needs no JavaScript tools.
 //
 // A run of ten minutes has millions of events. They are stored in compressed chunks (chunk.go), which the script
-// unpacks only when they come into view. Spans, such as terms and grants, are always there. If the chunks of a run
+// unpacks only when they come into view. Spans, such as terms and grants, are unpacked at once. If the chunks of a run
 // exceed its share of maxBytes, those that are farthest from its violation are left out, and the page says so.
 //
-// Names and values come from whoever wrote a history. They reach the page only as JSON, the script never makes HTML of
-// them, and the page's content security policy allows no script but its own.
+// Names and values come from whoever wrote a history. They reach the page only as JSON or as escaped text, the script
+// never makes HTML of them, and the page's content security policy allows no script but its own.
 package report
 
 import (
@@ -17,6 +17,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"html"
 	"io"
 	"regexp"
 	"strings"
@@ -80,9 +81,24 @@ func (p *Page) Write(out io.Writer) error {
 			allowed += " " + scriptHash(framed)
 		}
 	}
-	parts := strings.NewReplacer("{{scripts}}", allowed, "/*style*/", file("page.css"), "/*script*/", script, `"data"`+"<", string(data)+"<")
+	parts := strings.NewReplacer(
+		"{{scripts}}", allowed, "{{plain}}", html.EscapeString(p.plainText()),
+		"/*style*/", file("page.css"), "/*script*/", script, `"data"`+"<", string(data)+"<",
+	)
 	_, err = parts.WriteString(out, file("page.html"))
 	return err
+}
+
+// plainText is what a reader sees where scripts are blocked, as by some CI servers.
+func (p *Page) plainText() string {
+	lines := append([]string{p.Title}, p.Paragraphs...)
+	for _, run := range p.runs {
+		lines = append(append(lines, "", run.Name+": "+run.Verdict), run.Paragraphs...)
+		for _, line := range run.Explanation {
+			lines = append(lines, line.Text)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func file(name string) string {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 )
@@ -99,4 +100,26 @@ func TestTheChartsAndBarsOfAHistory(t *testing.T) {
 		{Kind: trace.BeliefSpan, Place: "client 1", From: 10 * ms, To: 20 * ms, Label: "1", Lock: "a"},
 		{Kind: trace.BeliefSpan, Place: "client 1", From: 60 * ms, To: 70 * ms, Label: "2", Lock: "a"},
 	}, run.Log.Spans())
+}
+
+func TestManyNamesAndSpansStayWithinTheBudget(t *testing.T) {
+	log := trace.New(&trace.Options{Keep: true}, nil)
+	for i := range 10_000 {
+		log.AddSpan(trace.Span{Kind: trace.GrantSpan, Place: trace.ClientPlace(i), Lock: fmt.Sprint(strings.Repeat("<", 200), i)})
+	}
+	const budget = 500_000
+	d := newRunData(Run{Log: log}, budget)
+	encoded, err := json.Marshal(d)
+	require.NoError(t, err)
+	require.Less(t, len(encoded), budget)
+	require.Contains(t, d.Locks, otherNames)
+	require.Contains(t, d.Paragraphs[0], "are left out")
+}
+
+func TestTheVerdictCanBeReadWithoutTheScript(t *testing.T) {
+	page := Page{Title: "chaos"}
+	page.Add(Run{Name: "seed 1", Verdict: "unsafe", Explanation: []explain.Line{{Text: "a < b"}}, Log: trace.New(&trace.Options{}, nil)})
+	var out strings.Builder
+	require.NoError(t, page.Write(&out))
+	require.Contains(t, out.String(), "<pre>chaos\n\nseed 1: unsafe\na &lt; b</pre>")
 }

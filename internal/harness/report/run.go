@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -38,24 +39,32 @@ type lineData struct {
 	IsViolation bool     `json:"isViolation"`
 }
 
-// numbering gives names the numbers by which the data refers to them.
+// numbering gives names the numbers by which the data refers to them. A history may have any number of names: those
+// that find no room share one number.
 type numbering struct {
 	names   []string
 	numbers map[string]int
+	room    int // in bytes of the page
 }
 
+const otherNames = "(others)"
+
 // newNumbering returns one in which the empty name has number 0.
-func newNumbering() *numbering {
-	return &numbering{names: []string{""}, numbers: map[string]int{"": 0}}
+func newNumbering(room int) *numbering {
+	return &numbering{names: []string{""}, numbers: map[string]int{"": 0}, room: room}
 }
 
 func (n *numbering) of(name string) int {
-	number, known := n.numbers[name]
-	if !known {
-		number, n.names = len(n.names), append(n.names, name)
-		n.numbers[name] = number
+	if number, known := n.numbers[name]; known {
+		return number
 	}
-	return number
+	const optionBytes = 32           // the script makes an element for each name, so short ones count for more
+	encoded, _ := json.Marshal(name) // a string can always be encoded
+	if n.room -= len(encoded) + optionBytes; n.room < 0 && name != otherNames {
+		return n.of(otherNames)
+	}
+	n.numbers[name], n.names = len(n.names), append(n.names, name)
+	return len(n.names) - 1
 }
 
 // encoder turns one log into data.
@@ -68,7 +77,7 @@ func (c *encoder) place(p trace.Place) int { return c.places.of(string(p)) }
 
 func newRunData(run Run, budget int) runData {
 	log := run.Log
-	c := &encoder{log, newNumbering(), newNumbering()}
+	c := &encoder{log, newNumbering(budget / 64), newNumbering(budget / 64)}
 	for _, place := range log.Places {
 		c.place(place)
 	}
@@ -83,7 +92,10 @@ func newRunData(run Run, budget int) runData {
 		d.Kinds = append(d.Kinds, kind.String())
 	}
 	d.Explanation = c.lines(run.Explanation)
-	d.Spans = c.spans(budget / 3)
+	var complete bool
+	if d.Spans, complete = c.spans(budget / 3); !complete {
+		d.Paragraphs = append(slices.Clip(d.Paragraphs), "This run has more grants than a page can hold: the bars farthest from its violation or its end are left out.")
+	}
 	d.Chunks, d.Partial = c.chunks(budget - encodedSize(d.Spans))
 	d.Places, d.Locks = c.places.names, c.locks.names
 	return d
@@ -130,7 +142,7 @@ func openingView(run Run) [2]int64 {
 }
 
 // spans returns the compressed spans. If they exceed the budget, those farthest from the violation are left out.
-func (c *encoder) spans(budget int) []byte {
+func (c *encoder) spans(budget int) (data []byte, complete bool) {
 	spans, end, focus := slices.Clone(c.log.Spans()), c.log.Now(), c.log.Now()
 	if e := c.log.Event(c.log.Focus()); e != nil {
 		focus = e.At
@@ -144,11 +156,14 @@ func (c *encoder) spans(budget int) []byte {
 	slices.SortStableFunc(spans, func(a, b *trace.Span) int { return cmp.Compare(distance(a), distance(b)) })
 	const bytesOfSpan = 24 // at most, compressed and in base64
 	spans = spans[:min(len(spans), budget/bytesOfSpan)]
+	for _, s := range spans {
+		c.locks.of(s.Lock) // the nearest locks get numbers of their own first
+	}
 	slices.SortStableFunc(spans, func(a, b *trace.Span) int { return cmp.Compare(a.From, b.From) })
 	rows := make([][]any, len(spans))
 	for i, s := range spans {
 		lasts := max(0, min(s.To, end)-s.From)
 		rows[i] = []any{s.Kind, c.place(s.Place), s.From.Microseconds(), lasts.Microseconds(), s.Label, s.Term, c.locks.of(s.Lock)}
 	}
-	return compress(rows)
+	return compress(rows), len(spans) == len(c.log.Spans())
 }

@@ -82,6 +82,16 @@ func (e *Environment) traceAccident(s *Site) {
 		event.Text += " on its link to " + string(e.TracePlace(int(s.to)))
 	}
 	e.config.Log.Add(event)
+	if s.to == Nowhere {
+		e.TraceBand(s.fault, int(s.from), 0)
+	}
+}
+
+// TraceBand adds the span of a fault that begins now at a place, and is no attack.
+func (e *Environment) TraceBand(f schedule.Fault, place int, lasts time.Duration) {
+	if e.config.Log != nil {
+		e.config.Log.AddSpan(trace.Span{Kind: trace.FaultSpan, Place: e.TracePlace(place), Label: f.String(), From: e.now, To: e.now + lasts})
+	}
 }
 
 // traceAttack adds an attack's span, at its victim if it has only one.

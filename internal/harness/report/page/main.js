@@ -1,6 +1,6 @@
 // The page: it opens a run, and connects the controls to its view.
 
-import { describeMoment, element, eventItems, explanationLines, paragraphs } from "./panel.js";
+import { describeMoment, element, eventItems, explanationLines, MAX_LISTED, paragraphs } from "./panel.js";
 import { Run } from "./run.js";
 import { Timeline } from "./timeline.js";
 import { seconds, View } from "./view.js";
@@ -100,7 +100,8 @@ class Display {
   /** @param {number} count */
   #hint(count) {
     const { partial, chunks } = this.run.data;
-    const shown = this.view.isCrowded() ? "zoom in to see events and messages" : `${count} events in view`;
+    const listed = count > MAX_LISTED ? `, ${MAX_LISTED} listed` : "";
+    const shown = this.view.isCrowded() ? "zoom in to see events and messages" : `${count} events in view${listed}`;
     if (!partial || chunks.length === 0) return shown;
     const [from, to] = [chunks[0].from, chunks[chunks.length - 1].to];
     return `${shown}; the page has the events from ${seconds(from, 1)} to ${seconds(to, 1)} s`;
@@ -249,6 +250,7 @@ async function openRun(data, tab) {
 function main() {
   /** @type {{ title: string, paragraphs: string[], footer: string, runs: import("./run.js").RunData[] }} */
   const page = JSON.parse(byId("data").textContent ?? "");
+  byId("plain").remove();
   document.title = page.title;
   byId("title").textContent = page.title;
   byId("summary").replaceChildren(...paragraphs(page.paragraphs));

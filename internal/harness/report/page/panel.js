@@ -8,7 +8,7 @@ import { seconds } from "./view.js";
 /** @typedef {(id: number) => void} Select */
 
 /** How many events the list shows at a time. */
-const MAX_LISTED = 200;
+export const MAX_LISTED = 200;
 /** How many entries of each log are drawn. */
 const LOG_CELLS = 16;
 const MAX_HOLDINGS = 40;

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"lockd/internal/product/atomicfile"
+)
+
+// outputFlags name the files that commands write.
+var outputFlags = []string{htmlFlag, "json", "junit", "history", saveScheduleFlag}
+
+// checkOutputs refuses a command line with which one file would replace another, before any work is done.
+func checkOutputs(flags *pflag.FlagSet) error {
+	var given []*pflag.Flag
+	for _, name := range outputFlags {
+		flag := flags.Lookup(name)
+		if flag == nil || flag.Value.Type() != "string" || flag.Value.String() == "" {
+			continue
+		}
+		for _, earlier := range given {
+			if collide(earlier, flag) {
+				return fmt.Errorf("--%s and --%s both name %s, so one of the two would be lost", earlier.Name, name, flag.Value)
+			}
+		}
+		given = append(given, flag)
+	}
+	if len(given) > 0 && given[0].Name == htmlFlag {
+		return checkPageName(given[0].Value.String())
+	}
+	return nil
+}
+
+// collide reports whether the file of the second flag would spoil that of the first. Devices and pipes take several
+// files one after another, but a page can't be followed by anything.
+func collide(first, second *pflag.Flag) bool {
+	name, other := first.Value.String(), second.Value.String()
+	if atomicfile.IsStdout(name) {
+		return first.Name == htmlFlag && atomicfile.IsStdout(other)
+	}
+	if file, err := os.Stat(name); err == nil {
+		return file.Mode().IsRegular() && isSameFile(name, other)
+	}
+	path, _ := filepath.Abs(name) // without a working directory nothing can be written anyway
+	otherPath, _ := filepath.Abs(other)
+	return path == otherPath
+}
+
+// checkPageName catches those who take --html for a switch: its value is then the next flag, or a file to be read.
+func checkPageName(name string) error {
+	if strings.HasPrefix(name, "--") {
+		return fmt.Errorf("--html needs the name of a file, not %s", name)
+	}
+	if file, err := os.Stat(name); err != nil || !file.Mode().IsRegular() || atomicfile.IsStdout(name) {
+		return nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil // checkReports says whether it can be written
+	}
+	defer file.Close()
+	start, _ := io.ReadAll(io.LimitReader(asUTF8(file), 512))
+	if text := strings.ToLower(strings.TrimSpace(string(start))); text != "" && !strings.HasPrefix(text, "<!doctype html") && !strings.HasPrefix(text, "<html") {
+		return fmt.Errorf("--html would replace %s, which is not an HTML page; name another file, or delete this one", name)
+	}
+	return nil
+}
