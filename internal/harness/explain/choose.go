@@ -26,6 +26,8 @@ var (
 	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name
 	majorAtPlace = offer{78, 6}  // rare events at a server or client of the violation
 	anyAtPlace   = offer{66, 4}
+	sameMessage  = offer{88, 8}  // earlier messages of the type that was received last before the violation
+	whileServing = offer{98, 5}  // what a server did between a call and its answer, if the history contradicts that
 	namedRoutine = offer{86, 20} // at such a place, the heartbeats of a type that the violation speaks of
 )
 
@@ -55,7 +57,15 @@ func choose(log *trace.Log, count int) []trace.ID {
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
 	}
-	c.lookBack(topicsOf(log.Violation))
+	c.followCauses(log.Unheard, 0)
+	c.lookBack(log.Focus(), topicsOf(log.Violation))
+	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {
+		c.lookBackForNames(earlier, topicsOf(log.Violation))
+	}
+	for _, answer := range contradictedAnswers(log) {
+		c.offerServing(answer)
+	}
+	c.offerSameMessages(violation.Causes[0])
 	c.dropSendings()
 	best := slices.SortedFunc(maps.Keys(c.scores), func(a, b trace.ID) int {
 		return cmp.Or(cmp.Compare(c.scores[b], c.scores[a]), cmp.Compare(b, a))
@@ -91,6 +101,22 @@ func placesOf(log *trace.Log) (places []trace.Place) {
 	}
 	add(log.Event(log.Violation.Event).Place)
 	return places
+}
+
+// contradictedAnswers returns where the answers were sent that contradict each other in a history, the later one first.
+func contradictedAnswers(log *trace.Log) (answers []trace.ID) {
+	causes := log.Event(log.Violation.Event).Causes
+	if causes[1] == 0 {
+		return nil
+	}
+	for _, id := range []trace.ID{max(causes[0], causes[1]), min(causes[0], causes[1])} {
+		if received := log.Event(id); received != nil {
+			if sent := log.Event(received.Causes[0]); sent != nil && sent.Kind == trace.Send && sent.Causes[1] != 0 {
+				answers = append(answers, received.Causes[0])
+			}
+		}
+	}
+	return answers
 }
 
 // wholeStatus matches a printed value that is so large that its fields say nothing of what the violation is about.
@@ -137,13 +163,18 @@ type series struct {
 	word  string
 }
 
-// lookBack goes through the events before the violation, the latest first.
-func (c *chooser) lookBack(topics []trace.Topic) {
-	positions, focus := map[series]int{}, c.log.Focus()
-	next := func(s series) int {
+// countSeries returns a function that gives the score of the next event of a series.
+func countSeries() func(series) int {
+	positions := map[series]int{}
+	return func(s series) int {
 		positions[s]++
 		return s.offer.at(positions[s] - 1)
 	}
+}
+
+// lookBack goes through the events before the violation, the latest first.
+func (c *chooser) lookBack(focus trace.ID, topics []trace.Topic) {
+	next := countSeries()
 	for id := focus - 1; id >= c.log.First(); id-- {
 		e := c.log.Event(id)
 		if e.Level == trace.Heartbeat {
@@ -163,6 +194,44 @@ func (c *chooser) lookBack(topics []trace.Topic) {
 			}
 		}
 		c.offerNamed(id, topics, next)
+	}
+}
+
+// lookBackForNames is for the earlier one of two events that contradict each other.
+func (c *chooser) lookBackForNames(from trace.ID, topics []trace.Topic) {
+	next := countSeries()
+	for id := from - 1; id >= c.log.First(); id-- {
+		if c.log.Event(id).Level != trace.Heartbeat {
+			c.offerNamed(id, topics, next)
+		}
+	}
+}
+
+// offerServing offers what a server has sent and received while it served a call. That includes heartbeats, by which
+// reads are confirmed.
+func (c *chooser) offerServing(answer trace.ID) {
+	sent, position := c.log.Event(answer), 0
+	for id := answer - 1; id > max(sent.Causes[1], c.log.First()); id-- {
+		if e := c.log.Event(id); e.Place == sent.Place && e.Kind != trace.Disk {
+			c.offer(id, whileServing.at(position))
+			position++
+		}
+	}
+}
+
+// offerSameMessages looks for the message from which the violation follows, and offers the earlier ones of its type at
+// that place: a decision often counts several.
+func (c *chooser) offerSameMessages(id trace.ID) {
+	last := c.log.Event(id)
+	if last == nil || last.Kind != trace.Receive {
+		return
+	}
+	wanted, position := messageType.FindString(last.Text), 0
+	for id--; wanted != "" && id >= c.log.First() && sameMessage.at(position) >= lowestScore; id-- {
+		if e := c.log.Event(id); e.Kind == trace.Receive && e.Place == last.Place && messageType.FindString(e.Text) == wanted {
+			c.offer(id, sameMessage.at(position))
+			position++
+		}
 	}
 }
 

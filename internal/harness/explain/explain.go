@@ -8,6 +8,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockd/internal/harness/trace"
@@ -118,7 +119,13 @@ func describeStates(log *trace.Log) (lines []Line) {
 		return nil
 	}
 	states := log.StatesBefore(log.Focus())
-	for _, place := range placesOf(log) {
+	places := placesOf(log)
+	for _, answer := range contradictedAnswers(log) {
+		if place := log.Event(answer).Place; !slices.Contains(places, place) {
+			places = append(places, place)
+		}
+	}
+	for _, place := range places {
 		if s := states[place]; s != nil && len(lines) < maxStates {
 			lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", place+":", trace.Shorten(describeState(s), maxWidth))})
 		}

@@ -115,3 +115,35 @@ func TestAViolationAboutALeaseShowsTheLastMessagesOfLeases(t *testing.T) {
 	require.Contains(t, text, "LeaseReply")
 	require.NotContains(t, text, "Pong")
 }
+
+func TestEarlierMessagesOfTheDecidingTypeAreShown(t *testing.T) {
+	s := newStory()
+	s.add(trace.Receive, trace.Detail, 1, 0, "receives from server 3: VoteReply{Term:2}")
+	s.add(trace.Receive, trace.Detail, 1, 0, "receives from server 3: Vote{Term:2}")
+	s.busy()
+	s.add(trace.Receive, trace.Detail, 1, 0, "receives from server 2: VoteReply{Term:2}")
+	text := s.explain(t, "something is wrong")
+	require.Contains(t, text, "from server 3: VoteReply")
+	require.NotContains(t, text, "Vote{")
+}
+
+func TestTheFirstFindingOfAnOracleThatIsLeftOutIsShown(t *testing.T) {
+	s := newStory()
+	s.add(trace.Entry, trace.Detail, 2, 0, "does something odd")
+	s.Overhear("model", "the first %d", []any{1})
+	s.Overhear("model", "the second", nil)
+	s.busy()
+	text := s.explain(t, "something is wrong")
+	require.Regexp(t, `does something odd\n.* model, which --oracle leaves out, finds: the first 1\n`, text)
+	require.NotContains(t, text, "the second")
+}
+
+func TestAContradictedAnswerShowsWhatItsServerDidForIt(t *testing.T) {
+	s := newStory()
+	first, call := s.add(trace.Client, trace.Detail, 1, 0, "is told no"), s.add(trace.Receive, trace.Detail, 3, 0, "takes a call")
+	s.add(trace.Send, trace.Heartbeat, 3, 0, "begins a round")
+	answer := s.Add(trace.Event{Kind: trace.Send, Place: "server 3", Causes: [2]trace.ID{call, call}, State: &trace.State{Role: "leader", Term: 2}})
+	text := s.explain(t, "two answers contradict each other", first, s.add(trace.Receive, trace.Detail, 1, answer, "is told yes"))
+	require.Contains(t, text, "begins a round")
+	require.Contains(t, text, "server 3: leader in term 2")
+}

@@ -24,6 +24,7 @@ const (
 // Current and Resume may be called on it.
 type Log struct {
 	Violation *Violation // nil: no oracle has fired
+	Unheard   ID         // the first finding of an oracle that the run leaves out; zero: there is none
 	Places    []Place    // in the order of their lanes; places of events that are missing here follow them
 
 	filter *Filter
@@ -196,6 +197,15 @@ func (l *Log) Fail(v Violation, causes [2]ID) {
 	}
 	v.Event = l.Add(e)
 	l.Violation = &v
+}
+
+// Overhear records the first finding of an oracle that may not end the run. Later ones mostly follow from it.
+func (l *Log) Overhear(oracle, format string, arguments []any) {
+	if l == nil || l.Unheard != 0 {
+		return
+	}
+	text := fmt.Sprintf("the oracle %s, which --oracle leaves out, finds: %s", oracle, fmt.Sprintf(format, arguments...))
+	l.Unheard = l.Add(Event{Kind: Note, Level: Major, Text: text})
 }
 
 // Focus returns the event that a reader should see first: the violation, or the last event if there is none. For a

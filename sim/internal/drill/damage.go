@@ -2,6 +2,7 @@ package drill
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
 
@@ -105,7 +106,7 @@ func (d *drill) damageSectors(l *loss) {
 		} else {
 			d.flip(name, offset, disk.SectorSize)
 		}
-		d.scar("change in", name)
+		d.scar(fmt.Sprintf("change at byte %d of", offset), name)
 		l.lose(func(r *written) bool { return holds(*r) })
 		l.file, l.offset = name, offset
 		l.mustDoubt = l.mustDoubt || at == last.end() || at == place{last.segment + 1, 0}
