@@ -66,6 +66,15 @@ func TestTheRunnerChoosesLanes(t *testing.T) {
 	}
 }
 
+func TestTheBuildCacheIsEmptiedOnlyWhenTheDiskIsNearlyFull(t *testing.T) {
+	for free, emptied := range map[string]bool{"300000": true, "30000000": false} {
+		t.Setenv("FREE_KIB", free)
+		output, code := runLanes(t, "0", []string{"first"})
+		require.Zero(t, code, output)
+		require.Equal(t, emptied, strings.Contains(output, "go clean -cache"), output)
+	}
+}
+
 // runLanes runs .ci/run at a commit, in a tree whose lanes print their names. The lane "bad" fails in its middle.
 func runLanes(t *testing.T, commit string, arguments []string) (output string, code int) {
 	if _, err := exec.LookPath("bash"); err != nil {
@@ -75,6 +84,8 @@ func runLanes(t *testing.T, commit string, arguments []string) (output string, c
 		".ci/run":    tree{}.text(t, ".ci/run"),
 		".ci/lib.sh": tree{}.text(t, ".ci/lib.sh"),
 		"bin/git":    "#!/bin/sh\necho " + commit + "\n",
+		"bin/df":     "#!/bin/sh\necho; echo disk 0 0 ${FREE_KIB:-99999999}\n",
+		"bin/go":     "#!/bin/sh\necho go $*\n",
 	}
 	for _, lane := range []string{"gate/first", "gate/second", "slow/bad", "slow/good", "slow/other"} {
 		files[".ci/"+lane] = fmt.Sprintf(". .ci/lib.sh\necho ran %s\n[ %s != slow/bad ]\ntrue\n", path.Base(lane), lane)
