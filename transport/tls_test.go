@@ -47,6 +47,18 @@ func TestEachDialUsesTheCurrentCertificates(t *testing.T) {
 	await(t, func() bool { return all[0].connected(2) && all[1].connected(1) })
 }
 
+// readAfterHandshake returns the server's alert. In TLS 1.3 it comes after the client has finished its handshake, so an
+// HTTP client reports either the alert or the failed write of its request, whichever it notices first.
+func readAfterHandshake(address string, from *tls.Config) error {
+	connection, err := tls.Dial("tcp", address, from)
+	if err != nil {
+		return err
+	}
+	defer connection.Close()
+	_, err = connection.Read(make([]byte, 1))
+	return err
+}
+
 func TestWithoutACertificateOnlyProbesAreAnswered(t *testing.T) {
 	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
 	_, clients, _ := serve(t)
@@ -76,10 +88,10 @@ func TestWithoutACertificateOnlyProbesAreAnswered(t *testing.T) {
 			if !allowed {
 				require.Contains(t, says, "a client certificate is needed, and none was shown; without one only these answer: /healthz, ")
 			}
-			code, says = get(stranger, path)
+			code, _ = get(stranger, path)
 			require.Zero(t, code, "a certificate that is not valid ends the handshake")
-			require.Contains(t, says, "tls: ")
 		}
+		require.ErrorContains(t, readAfterHandshake(address, stranger), "tls: unknown certificate authority")
 		code, _ := get(known, "/openapi.json")
 		require.Equal(t, http.StatusOK, code)
 	}

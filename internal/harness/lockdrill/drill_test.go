@@ -13,7 +13,7 @@ import (
 func TestDrillsReachEveryStatusButThoseOfTheLargestLimits(t *testing.T) {
 	reached := &Reached{}
 	for seed := range uint64(100) {
-		require.NoError(t, Run(draw.New(seed, "test"), reached), "seed %d", seed)
+		require.NoError(t, Run(draw.New(seed, "test"), reached, nil), "seed %d", seed)
 	}
 	for status := lockfsm.Busy; status <= lockfsm.InvalidAtLeast; status++ {
 		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks {
