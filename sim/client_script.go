@@ -83,6 +83,7 @@ func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operati
 		w.Tell("script %d holds lock %s, token %d", s.number+1, acquire.Name, result.Token)
 		w.recordReturn(operation, linearizability.Done).Token = uint64(result.Token)
 		w.hit(grantedWithoutNumber)
+		w.scriptServed = w.scriptServed || !w.Healed()
 		hold := draw.Pick(s.draws, w.knobs.hold, w.knobs.hold, 300*millisecond)
 		w.after(s.draws.Exponential(hold), func() { s.release(acquire.Name, result.Token) })
 	case lockfsm.Canceled: // the wait could not be resumed, and the relay begins it anew

@@ -128,3 +128,14 @@ func TestBeyondWhatIsPromised(t *testing.T) {
 	}
 	require.NotZero(t, refused, "a majority was refused")
 }
+
+func TestAScriptsGrantDuringTheFaultsCountsAgainstVacuity(t *testing.T) {
+	for served, want := range map[bool]Oracle{false: Exercise, true: ""} {
+		w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: time.Minute}, nil)
+		w.begin()
+		w.grants, w.probeGrants, w.scriptServed = 1, 1, served
+		var r Report
+		w.verdict(nil, &r)
+		require.Equal(t, want, r.Oracle)
+	}
+}

@@ -53,6 +53,8 @@ type world struct {
 	releases    uint64
 	contended   uint64
 	probeGrants uint64 // grants of the probe lock, after the healing
+
+	scriptServed bool // a script, whose grants are not counted above, has had one before the healing
 }
 
 // Run carries out the run that a Config describes, and checks it.
