@@ -141,18 +141,19 @@ func (l *link) input(correlation session.Correlation, reply wire.Reply) (session
 		l.connections.leaderAnswered()
 		return session.Answer{Correlation: correlation, Result: answer}, nil
 	case server.Refusal:
-		refused := &RefusedError{Operation: "command", Reason: answer.Reason, Detail: answer.Detail}
-		l.client.recentErrors.add(l.address, refused)
+		l.client.recentErrors.add(l.address, refusedCommand(answer))
 		refusal := session.Refusal{Correlation: correlation, Reason: reasons[answer.Reason], Leader: session.Nowhere, Detail: answer.Detail}
 		switch answer.Reason {
 		case server.NotLeader, server.Stopping, server.Unknown:
 			refusal.Leader = l.client.linkToLeader(l, uint64(answer.Leader), reply.Leader.Client)
-		case server.Overloaded, server.DiskFull:
-			l.client.logRefusal(l.address, refused)
 		}
 		return refusal, nil
 	}
 	return nil, fmt.Errorf("the server answered a command with a %T", reply.Answer)
+}
+
+func refusedCommand(refusal server.Refusal) *RefusedError {
+	return &RefusedError{Operation: "command", Reason: refusal.Reason, Detail: refusal.Detail}
 }
 
 var reasons = map[server.Reason]session.Reason{

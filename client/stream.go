@@ -232,6 +232,10 @@ func (s *stream) deliver(replies []wire.Reply) error {
 			return err
 		}
 		pending.session.step(input)
+		// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.
+		if refusal, refused := reply.Answer.(server.Refusal); refused {
+			s.link.client.logRefusal(s.link.address, refusal)
+		}
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockd/server"
 )
 
 // warnings keeps the client from repeating its warnings with every request.
@@ -31,10 +33,13 @@ func (c *Client) checkUnit(argument string, d time.Duration) {
 // refusalInterval is the minimum time between two log records about refused requests.
 const refusalInterval = time.Minute
 
-// logRefusal reports that a server refuses a request which its session will retry, while the caller just waits.
-func (c *Client) logRefusal(address string, refusal *RefusedError) {
+// logRefusal reports a refusal for lack of capacity. The session will retry the request, while the caller just waits.
+func (c *Client) logRefusal(address string, refusal server.Refusal) {
+	if refusal.Reason != server.Overloaded && refusal.Reason != server.DiskFull {
+		return
+	}
 	now, next := c.settings.clock(), c.warnings.nextRefusal.Load()
 	if int64(now) >= next && c.warnings.nextRefusal.CompareAndSwap(next, int64(now+refusalInterval)) {
-		c.settings.logger.Warn("request refused, retrying", "endpoint", address, "error", refusal)
+		c.settings.logger.Warn("request refused, retrying", "endpoint", address, "error", refusedCommand(refusal))
 	}
 }

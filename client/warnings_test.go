@@ -24,17 +24,23 @@ func TestADurationWithoutItsUnitIsWarnedOfOnce(t *testing.T) {
 	require.NotContains(t, log.String(), "5ns", "a wait may be what is left until a deadline")
 }
 
-// logLines passes each line of a log to a channel.
-type logLines chan string
+// logFunc passes each line of a log to a function.
+type logFunc func(line string)
 
-func (l logLines) Write(line []byte) (int, error) {
-	l <- string(line)
+func (f logFunc) Write(line []byte) (int, error) {
+	f(string(line))
 	return len(line), nil
 }
 
-func TestAWaitThatTheServersRefuseIsLogged(t *testing.T) {
-	c, lines := newCluster(t, 1), make(logLines, 100)
-	s := open(t, c.client(WithLogger(slog.New(slog.NewTextHandler(lines, nil)))))
+// The logger does not return before the test ends, so the caller gives up at the earliest moment at which anybody can
+// have read the line.
+func TestARefusedWaitIsLoggedAndItsErrorSaysTheSame(t *testing.T) {
+	c, lines := newCluster(t, 1), make(chan string, 1)
+	log := logFunc(func(line string) {
+		lines <- line
+		<-t.Context().Done()
+	})
+	s := open(t, c.client(WithLogger(slog.New(slog.NewTextHandler(log, nil)))))
 	c.mutex.Lock()
 	c.full = "too many calls wait"
 	c.mutex.Unlock()
@@ -48,5 +54,7 @@ func TestAWaitThatTheServersRefuseIsLogged(t *testing.T) {
 		t.Fatalf("nothing was logged: %v", err)
 	}
 	cancel()
-	require.ErrorIs(t, <-outcome, context.Canceled)
+	err := <-outcome
+	require.ErrorIs(t, err, context.Canceled)
+	require.ErrorContains(t, err, "too many calls wait")
 }
