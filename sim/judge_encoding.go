@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 
 	"lockd/lockfsm"
@@ -65,9 +66,23 @@ func (j *judge) checkStateEncoding(snapshot []byte) {
 	if j.encoded++; !j.world.knobs.Scrutiny || len(snapshot) > largest && j.encoded%encodingSample != 0 {
 		return
 	}
-	if restored, err := lockfsm.Restore(snapshot); err != nil || !bytes.Equal(restored.Snapshot().Encode(), snapshot) {
-		j.fail(Encoding, "a snapshot of %d bytes is restored to another state: %v", len(snapshot), err)
+	restored, err := lockfsm.Restore(snapshot)
+	if err != nil {
+		j.fail(Encoding, "a snapshot of %d bytes can't be restored: %v", len(snapshot), err)
+	} else if again := restored.Snapshot().Encode(); !bytes.Equal(again, snapshot) {
+		j.fail(Encoding, "a snapshot is restored to another state, and encoded again: %s", describeDifference(again, snapshot))
 	}
+}
+
+// describeDifference shows where two encodings begin to differ.
+func describeDifference(actual, expected []byte) string {
+	const shown = 16
+	at := 0
+	for at < min(len(actual), len(expected)) && actual[at] == expected[at] {
+		at++
+	}
+	return fmt.Sprintf("it has %d bytes, and should have %d; after %q, at byte %d, it has %q, and should have %q", len(actual), len(expected),
+		expected[max(0, at-shown):at], at, actual[at:min(at+shown, len(actual))], expected[at:min(at+shown, len(expected))])
 }
 
 // checkDecoder gives a decoder damaged copies of valid bytes. It must refuse those that are cut short or go on after

@@ -88,5 +88,5 @@ func (*member) DescribeCommand(data []byte) string {
 func (m *member) DescribeState() string {
 	machine := m.server.Machine()
 	counts := machine.Counts()
-	return fmt.Sprintf("; version %d, %d sessions, %d locks, %d waiters", machine.Version(), counts.Sessions, counts.Locks, counts.Waiters)
+	return fmt.Sprintf("; version %d; sessions: %d, locks: %d, waiters: %d", machine.Version(), counts.Sessions, counts.Locks, counts.Waiters)
 }
