@@ -34,7 +34,7 @@ def test_a_longer_name_is_another_lock(client, name):
 
 def test_a_block_does_not_enter_a_lock_that_other_code_has_acquired(client, name):
     lock = client.lock(name).acquire()
-    with pytest.raises(RuntimeError, match="anew"), lock:
+    with pytest.raises(RuntimeError, match=r"anew.*stays held"), lock:
         pass
     assert lock.held
     lock.release()

@@ -173,7 +173,8 @@ class Lock:
 
     def _use(self) -> None:
         if next(self._uses):
-            raise RuntimeError("a Lock is for one grant: call lockd.lock() anew for each `with` or `acquire`")
+            state = "; this one stays held until its `release`" if self.held else ""
+            raise RuntimeError(f"a Lock is for one grant: call lockd.lock() anew for each `with` or `acquire`{state}")
 
     def _start(self, waiter: Waiter) -> Claim:
         if self._cluster.closed:
