@@ -34,12 +34,12 @@ func (x *search) busyClients() (busy []int) {
 	return busy
 }
 
-func (x *search) tryOperations(clients []int, most int) bool {
+func (x *search) tryOperations(clients []int, limit int) bool {
 	smaller := x.smallest
 	smaller.Operations = map[string]int{}
 	maps.Copy(smaller.Operations, x.smallest.Operations)
 	for _, client := range clients {
-		smaller.Operations[clientName(client)] = most
+		smaller.Operations[clientName(client)] = limit
 	}
 	return x.try(smaller)
 }

@@ -314,9 +314,9 @@ func (c *client) receive(e environment.Event) {
 	}
 	replies, err := wire.DecodeReplies(e.Bytes)
 	must(err)
-	for _, reply := range replies {
+	for i, reply := range replies {
 		if c.world.Log() != nil {
-			c.traceReply(e.From, reply)
+			c.traceReply(e, i, reply)
 		}
 		switch {
 		case reply.ID == 0:

@@ -13,7 +13,7 @@ func (c *client) takeOperation() (idle time.Duration, allowed bool) {
 		return 0, true
 	}
 	if s := w.config.Schedule; s != nil && len(s.Operations) > 0 {
-		if most, limited := s.Operations["c"+strconv.Itoa(c.place+1)]; limited && c.operations >= most {
+		if limit, limited := s.Operations["c"+strconv.Itoa(c.place+1)]; limited && c.operations >= limit {
 			return w.config.Duration - w.Now() + millisecond, false
 		}
 	}

@@ -121,7 +121,7 @@ func (j *judge) fail(oracle Oracle, format string, arguments ...any) {
 	if j.world.config.hears(oracle) {
 		fail(oracle, format, arguments...)
 	}
-	j.world.Log().Overhear(string(oracle), format, arguments)
+	j.world.Log().NoteSuppressed(string(oracle), format, arguments...)
 }
 
 // noteStarted checks a new process, and the machine that it has restored.

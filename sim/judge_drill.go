@@ -34,10 +34,14 @@ func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws
 	for i := range times {
 		steps := log.NewSteps()
 		failed, err := catchAssertion(oracle, steps, func() error { return run(draw.New(config.Seed, what+" in "+config.Profile, i), steps) })
-		if err != nil && (failed == Assertion || config.hears(oracle)) { // as an assertion in the cluster does
+		if err == nil {
+			continue
+		}
+		if failed == Assertion || config.hears(oracle) { // as an assertion in the cluster does
 			log.AddSteps(steps)
 			fail(failed, "in a drill of %s, %v", what, err)
 		}
+		log.NoteSuppressed(string(oracle), "in a drill of %s, %v", what, err)
 	}
 }
 

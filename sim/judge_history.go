@@ -38,6 +38,7 @@ func (j *judge) failHistory(v *linearizability.Violation) {
 	if j.world.config.hears(found.oracle) {
 		panic(found)
 	}
+	j.world.Log().NoteSuppressed(string(v.Oracle), "%s", v.Message)
 }
 
 func (j *judge) verdict(h *linearizability.History) linearizability.Verdict {

@@ -38,6 +38,7 @@ type frame struct {
 	client     int32
 	generation uint32
 	replies    []wire.Reply
+	sendings   []trace.ID // of the replies, if the run is recorded
 }
 
 // ask makes an operator's call, whose answer only the judge reads.
@@ -94,7 +95,7 @@ func (m *member) receiveCalls(e environment.Event) {
 	if len(refused) > 0 {
 		panic("sim: a client made a call that can't be carried")
 	}
-	for _, c := range calls {
+	for i, c := range calls {
 		if !m.Running() {
 			return
 		}
@@ -105,7 +106,8 @@ func (m *member) receiveCalls(e environment.Event) {
 			m.world.CountObserved(schedule.ClientGhost)
 		}
 		m.noteLeaseRead(c.Request)
-		m.submit(&call{request: c.Request, caller: &caller{client: e.From, generation: uint32(e.Number), id: c.ID}})
+		from := &caller{client: e.From, generation: uint32(e.Number), id: c.ID}
+		m.submit(&call{request: c.Request, caller: from, traced: sendingOfCall(e, len(calls)-1-i)})
 	}
 }
 
@@ -141,7 +143,7 @@ func (m *member) Reply() {
 		case c.line != nil:
 			c.line.answer(reply.Answer)
 		case c.caller != nil:
-			m.addReply(c.caller, reply.Answer)
+			m.addReply(c, reply.Answer)
 		}
 	}
 	m.sendReplies()
@@ -185,7 +187,8 @@ func (m *member) takeCall(reply server.Reply) *call {
 	return c
 }
 
-func (m *member) addReply(to *caller, answer server.Answer) {
+func (m *member) addReply(c *call, answer server.Answer) {
+	to := c.caller
 	m.noteFollowerRead(answer)
 	at := slices.IndexFunc(m.replies, func(f frame) bool { return f.client == to.client && f.generation == to.generation })
 	if at < 0 {
@@ -193,6 +196,9 @@ func (m *member) addReply(to *caller, answer server.Answer) {
 		m.replies = append(m.replies, frame{client: to.client, generation: to.generation})
 	}
 	m.replies[at].replies = append(m.replies[at].replies, wire.Reply{ID: to.id, Answer: answer})
+	if m.world.Log() != nil {
+		m.replies[at].sendings = append(m.replies[at].sendings, c.traced)
+	}
 }
 
 // noteLeaseRead counts a read that a leader can answer by its lease.

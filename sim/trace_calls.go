@@ -6,27 +6,14 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/server"
+	"lockd/sim/internal/environment"
 	"lockd/sim/internal/rafttrace"
 	"lockd/wire"
 )
 
 // These functions record the calls of clients from end to end, if the run is recorded. A frame carries several calls or
-// replies, and each has a cause of its own.
-
-// tracedCalls has the last event of each call on a client's connection, until its next event.
-type tracedCalls map[tracedCall]trace.ID
-
-type tracedCall struct {
-	client int32
-	id     uint64
-	reply  bool
-}
-
-func (t tracedCalls) take(key tracedCall) trace.ID {
-	id := t[key]
-	delete(t, key)
-	return id
-}
+// replies, and each has a cause of its own. The cause of the frame's arrival is the sending of its last one, and leads
+// to the others. The IDs of calls could not do that: retries and duplicates share them.
 
 // call sends a frame of calls to a member.
 func (c *client) call(member int, frame []byte) {
@@ -46,8 +33,13 @@ func (c *client) traceCalls(member int, frame []byte) {
 	for _, one := range calls {
 		e := c.event(trace.Send, "calls %s: %s", to, describe(one.Request))
 		e.Peer, e.Causes[0] = to, cause
-		c.world.tracedCalls[tracedCall{client: int32(c.place), id: one.ID}] = log.Enter(e)
+		log.Enter(e)
 	}
+}
+
+// sendingOfCall returns the event that has sent a call of an arriving frame. The events of a frame are consecutive.
+func sendingOfCall(arrival environment.Event, callsBehind int) trace.ID {
+	return max(0, arrival.Cause-trace.ID(callsBehind))
 }
 
 func (m *member) event(kind trace.Kind, clause string, arguments ...any) trace.Event {
@@ -64,8 +56,7 @@ func (m *member) traceInput(input any) {
 		c := m.calls[in.ID]
 		e := m.event(trace.Receive, "takes call %d of %s: %s", in.ID, c.callerName(), describe(in.Request))
 		if c.caller != nil {
-			e.Peer = trace.ClientPlace(int(c.caller.client) + 1)
-			e.Causes[0] = m.world.tracedCalls.take(tracedCall{client: c.caller.client, id: c.caller.id})
+			e.Peer, e.Causes[0] = trace.ClientPlace(int(c.caller.client)+1), c.traced
 		}
 		c.traced = log.Enter(e)
 	case server.Hangup:
@@ -103,9 +94,7 @@ func (m *member) traceReplies() {
 		if e.Causes[1] = c.traced; c.caller != nil {
 			e.Peer = trace.ClientPlace(int(c.caller.client) + 1)
 		}
-		if c.traced = log.Add(e); c.caller != nil {
-			m.world.tracedCalls[tracedCall{c.caller.client, c.caller.id, true}] = c.traced
-		}
+		c.traced = log.Add(e)
 	}
 }
 
@@ -123,15 +112,22 @@ func summarize(request server.Request) string {
 
 // traceFrame makes the last reply of a frame the current event, for the network to carry or to lose.
 func (m *member) traceFrame(f *frame) {
-	m.world.Log().Resume(m.world.tracedCalls[tracedCall{f.client, f.replies[len(f.replies)-1].ID, true}])
+	last := f.sendings[len(f.sendings)-1]
+	m.world.tracedFrames[last] = f.sendings
+	m.world.Log().Resume(last)
 }
 
-func (c *client) traceReply(member int32, reply wire.Reply) {
-	from := trace.ServerPlace(int(member) + 1)
-	e := c.event(trace.Receive, "receives from %s: %s", from, describeAnswer(reply.Answer))
-	e.Peer, e.Causes[0] = from, c.world.tracedCalls.take(tracedCall{int32(c.place), reply.ID, true})
-	if e.Causes[0] == 0 { // no server has sent it
-		e = c.event(trace.Client, "can't encode a call for %s: %s", from, describeAnswer(reply.Answer))
+// traceReply records the reply at a position of an arriving frame.
+func (c *client) traceReply(arrival environment.Event, position int, reply wire.Reply) {
+	from, sendings := trace.ServerPlace(int(arrival.From)+1), c.world.tracedFrames[arrival.Cause]
+	if sendings == nil { // the client has made this frame itself
+		c.world.Log().Enter(c.event(trace.Client, "can't encode a call for %s: %s", from, describeAnswer(reply.Answer)))
+		return
 	}
+	e := c.event(trace.Receive, "receives from %s: %s", from, describeAnswer(reply.Answer))
+	e.Peer, e.Causes[0] = from, sendings[position]
 	c.world.Log().Enter(e)
+	if position == len(sendings)-1 {
+		delete(c.world.tracedFrames, arrival.Cause)
+	}
 }

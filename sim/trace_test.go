@@ -51,14 +51,56 @@ func checkCauses(t *testing.T, log *trace.Log) {
 		if strings.Contains(e.Text, "%!") || max(e.Causes[0], e.Causes[1]) >= id {
 			require.Failf(t, "a malformed event", "%+v", e)
 		}
+		if strings.Contains(e.Text, "can't encode") {
+			require.Contains(t, e.Text, "Invalid", "no other refusal is the client's own")
+		}
 		sent := log.Event(e.Causes[0])
 		if e.Kind != trace.Receive || e.Peer == "" || strings.Contains(e.Text, "Release{") { // a stray one is sent by nobody
 			continue
 		}
-		if sent == nil || sent.Place != e.Peer || sent.Peer != e.Place {
+		if sent == nil || sent.Place != e.Peer || sent.Peer != e.Place || !isOfServers(e) && contentOf(sent) != contentOf(e) {
 			require.Failf(t, "a message without its sending", "%+v\n%+v", e, sent)
 		}
 	}
+}
+
+// roundedTimes matches the durations that the wire rounds to milliseconds.
+var roundedTimes = regexp.MustCompile(` (Lease|Next):[^ }]+`)
+
+func contentOf(message *trace.Event) string {
+	_, content, _ := strings.Cut(message.Text, ": ")
+	return roundedTimes.ReplaceAllString(content, "")
+}
+
+// isOfServers reports whether a message is between servers, which say more of it when they send it.
+func isOfServers(e *trace.Event) bool {
+	return strings.HasPrefix(string(e.Place), "server") && strings.HasPrefix(string(e.Peer), "server")
+}
+
+// Clients with tickets repeat a call under its ID, so several answers to one ID may be on their way.
+func TestEachAnswerToARepeatedCallHasItsOwnCause(t *testing.T) {
+	for seed := range uint64(12) {
+		checkCauses(t, recorded(Config{Seed: seed, Profile: "hold", Members: 5, Clients: 8, Duration: 6 * time.Second}).Trace)
+	}
+}
+
+func TestTheFirstFindingOfAnOracleThatIsLeftOutIsRecorded(t *testing.T) {
+	config := Config{Profile: "beyond-leases", Members: 3, Clients: 8, Duration: 3 * time.Second}
+	found := Run(config)
+	for ; found.Verdict == Pass; found = Run(config) {
+		config.Seed++
+		require.Less(t, config.Seed, uint64(5000), "no run breaks a lease")
+	}
+	config.Judge = Durability
+	log := recorded(config).Trace
+	require.NotZero(t, log.FirstSuppressed)
+	require.Contains(t, log.Event(log.FirstSuppressed).Text, found.Message)
+}
+
+func TestACancelledRunHasNoViolation(t *testing.T) {
+	r := recorded(Config{Profile: Calm, Members: 1, Clients: 1, Duration: time.Minute, Cancel: func(at time.Duration) bool { return at > time.Second }})
+	require.Equal(t, Cancelled, r.Oracle)
+	require.Nil(t, r.Trace.Violation)
 }
 
 func TestTheRecordHasEveryKindOfEvent(t *testing.T) {

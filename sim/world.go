@@ -45,8 +45,8 @@ type world struct {
 	historyOrder uint64 // of the last event in the history
 
 	// If the run is recorded.
-	tracedCalls      tracedCalls
-	tracedOperations []trace.ID // for each operation of the history, the event of its answer, or else of its call
+	tracedFrames     map[trace.ID][]trace.ID // the sendings of the replies in each frame that has not arrived, by the last one
+	tracedOperations []trace.ID              // for each operation of the history, the event of its answer, or else of its call
 
 	probes      probeHits
 	grants      uint64
@@ -112,7 +112,7 @@ func Run(config Config) (report Report) {
 
 // newWorld returns a run that has not begun. The log is nil unless the run is recorded.
 func newWorld(config Config, log *trace.Log) *world {
-	w := &world{config: config, knobs: drawKnobs(config), planned: map[uint64]func(){}, tracedCalls: tracedCalls{}}
+	w := &world{config: config, knobs: drawKnobs(config), planned: map[uint64]func(){}, tracedFrames: map[trace.ID][]trace.ID{}}
 	w.Environment = environment.New(environment.Config{
 		Seed: config.Seed, Members: config.Members, Clients: config.Clients, Process: w.process,
 		Conditions: &w.knobs.Conditions, Distance: &w.knobs.distance,

@@ -13,10 +13,10 @@ import (
 // runBare carries out a run of the profile Raft.
 func runBare(config Config) (report Report) {
 	var hits probeHits
+	log := trace.New(config.Trace, config.Tell)
 	w := bare.New(bare.Config{
 		Environment: environment.Config{
-			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell,
-			Log: trace.New(config.Trace, config.Tell),
+			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell, Log: log,
 			BeforeEvent: func(at time.Duration) {
 				if config.Cancel != nil && config.Cancel(at) {
 					fail(Cancelled, "no oracle has fired so far")
@@ -28,6 +28,7 @@ func runBare(config Config) (report Report) {
 			if config.hears(Oracle(oracle)) {
 				fail(Oracle(oracle), "%s", message)
 			}
+			log.NoteSuppressed(oracle, "%s", message)
 		},
 		Reached: func(s consensus.Situation) { hits[consensusProbes[s]]++ },
 		Timed:   func(s conduct.Situation) { hits[conductProbes[s]]++ },

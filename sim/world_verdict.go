@@ -92,7 +92,7 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 	}
 	switch {
 	case r.Message == "":
-	case e.Log() == nil:
+	case e.Log() == nil, r.Oracle == Cancelled:
 		e.Tell("%s: %s", r.Oracle, r.Message)
 	default:
 		r.traceViolation(e.Log(), cause)

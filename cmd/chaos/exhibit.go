@@ -27,6 +27,9 @@ func exhibitCommand() *cobra.Command {
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(command *cobra.Command, names []string) error {
 			out, all := messagesBeside(command.OutOrStdout(), html), exhibits.All()
+			if slices.ContainsFunc(all, func(e exhibits.Exhibit) bool { return e.Name == html }) {
+				return fmt.Errorf("--html needs the name of a file, as in: chaos exhibit %s --html %[1]s.html", html)
+			}
 			if len(names) == 0 {
 				verdict.omitted = true
 				return cmp.Or(listExhibits(out), writeExhibits(html, all))

@@ -110,13 +110,13 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 		printUnexplained(out, report)
 		return exitWithWorst(code, page)
 	}
-	name, written := x.writeSchedule(campaign.Recorded(smallest, report))
+	replay, written := x.saveForReplay(smallest, report, smallest.Schedule != world.Schedule)
 	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, report), origin)
 	for _, line := range explain.Lines(report.Trace, explanationLines) {
 		fmt.Fprintln(out, plaintext.Line(line.Text))
 	}
 	if written == exitcode.Pass {
-		fmt.Fprintf(out, "%-10s%s\n", "more:", commandForMore(name, world, report.Trace))
+		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(report.Trace))
 	}
 	verdict.explain("seed %d: %s", report.Seed, report.Oracle)
 	return exitWithWorst(code, exitcode.Worst([]int{page, written}))
@@ -166,6 +166,22 @@ func describeSize(world sim.Config, r sim.Report) string {
 	return fmt.Sprintf("%s, after %v of true time", text, r.Simulated.Round(time.Millisecond))
 }
 
+// saveForReplay returns the command that repeats a run, and the exit code for writing its schedule. A run that was not
+// shrunk is repeated from its seed or its file, because nothing has shown that its recorded faults repeat it.
+func (x *explaining) saveForReplay(world sim.Config, r sim.Report, shrunk bool) (command string, code int) {
+	var saved string
+	if shrunk || x.output != "" {
+		saved, code = x.writeSchedule(campaign.Recorded(world, r))
+	}
+	switch {
+	case shrunk:
+		return replayOfFile(saved, world), code
+	case world.Schedule != nil:
+		return replayOfFile(x.file.name, world), code
+	}
+	return campaign.ReplayCommand(world), code
+}
+
 // writeSchedule writes the schedule, and returns the name of its file and the exit code for that.
 func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) {
 	if name = x.output; name == "" {
@@ -180,8 +196,7 @@ func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) 
 	return name, writeReport(name, stamped(s))
 }
 
-// commandForMore returns the command that prints all events at the place of the violation, during its last second.
-func commandForMore(file string, world sim.Config, log *trace.Log) string {
+func replayOfFile(file string, world sim.Config) string {
 	if atomicfile.IsStdout(file) {
 		file = "FILE"
 	}
@@ -189,18 +204,23 @@ func commandForMore(file string, world sim.Config, log *trace.Log) string {
 	if world.Judge != "" {
 		command += " --oracle " + string(world.Judge)
 	}
+	return command
+}
+
+// flagsForMore make a replay print all events at the place of the violation, during its last second.
+func flagsForMore(log *trace.Log) string {
 	focus := log.Event(log.Focus())
-	command += " --html report.html --trace-details"
+	flags := " --html report.html --trace-details"
 	if from := (focus.At - time.Second).Truncate(time.Millisecond); from > 0 {
-		command += fmt.Sprintf(" --trace-from %v", from)
+		flags += fmt.Sprintf(" --trace-from %v", from)
 	}
 	if focus.Kind != trace.Failed {
-		command += fmt.Sprintf(" --trace-to %v", focus.At.Truncate(time.Millisecond)+time.Millisecond)
+		flags += fmt.Sprintf(" --trace-to %v", focus.At.Truncate(time.Millisecond)+time.Millisecond)
 	}
 	for topic := range trace.Topics(string(focus.Place)) {
-		command += fmt.Sprintf(" --trace-%s %d", map[trace.TopicKind]string{trace.ServerTopic: "server", trace.ClientTopic: "client"}[topic.Kind], topic.From)
+		flags += fmt.Sprintf(" --trace-%s %d", map[trace.TopicKind]string{trace.ServerTopic: "server", trace.ClientTopic: "client"}[topic.Kind], topic.From)
 	}
-	return command
+	return flags
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:=+@%-]+$`)

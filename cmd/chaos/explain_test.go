@@ -47,6 +47,11 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.Contains(t, timeline, " fires again")
 	require.Contains(t, timeline, numbers[len(numbers)-1][1]+" ")
 	require.FileExists(t, "report.html")
+
+	_, whole := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "0")...)
+	require.Equal(t, []string{"replay", "--seed"}, suggested(t, whole, "more:")[:2], "a run that is not shrunk")
+	code, _ = executeAndCapture(t, suggested(t, whole, "more:")...)
+	require.Equal(t, exitcode.Unsafe, code)
 }
 
 func TestARunThatPassesHasNothingToExplain(t *testing.T) {
@@ -58,6 +63,7 @@ func TestARunThatPassesHasNothingToExplain(t *testing.T) {
 func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("input", []byte("{}"), 0o600))
+	require.NoError(t, os.WriteFile("index.html", []byte("<!doctype html>"), 0o600))
 	for line, want := range map[string]string{
 		"explain":                                       "needs a seed, or a schedule file",
 		"explain 1 --seed 1":                            "give the seed once",
@@ -75,6 +81,10 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 		"replay --seed 1 --html x --history ./x":        "--html and --history both name",
 		"explain 1 --html - --save-schedule -":          "both name -",
 		"shrink --seed 1 --json x -o x":                 "--json and --save-schedule both name",
+		"replay input --history ./input":                "--history would replace ./input",
+		"cluster --schedule input --history input":      "--history would replace input",
+		"replay --seed 1 --html index.html":             "which is not a report of chaos",
+		"exhibit --html redlock":                        "chaos exhibit redlock --html redlock.html",
 		"replay 17":                                     "--seed 17",
 	} {
 		code, out := executeAndCapture(t, strings.Fields(line)...)
@@ -130,6 +140,7 @@ func TestAPageDoesNotPassForMoreThanWasChecked(t *testing.T) {
 		return string(content)
 	}
 	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 900 --history h"), "seed 1: stopped")
+	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 99999999"), "seed 1: pass")
 	checked := page("check h missing")
 	require.Contains(t, checked, "missing could not be read")
 	require.Contains(t, checked, "Histories on this page: 1 of 2")

@@ -5,10 +5,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"lockd/internal/harness/report"
 	"lockd/internal/product/atomicfile"
 )
 
@@ -16,8 +18,9 @@ import (
 var outputFlags = []string{htmlFlag, "json", "junit", "history", saveScheduleFlag}
 
 // checkOutputs refuses a command line with which one file would replace another, before any work is done.
-func checkOutputs(flags *pflag.FlagSet) error {
+func checkOutputs(flags *pflag.FlagSet, arguments []string) error {
 	var given []*pflag.Flag
+	inputs := inputsOf(flags, arguments)
 	for _, name := range outputFlags {
 		flag := flags.Lookup(name)
 		if flag == nil || flag.Value.Type() != "string" || flag.Value.String() == "" {
@@ -28,12 +31,30 @@ func checkOutputs(flags *pflag.FlagSet) error {
 				return fmt.Errorf("--%s and --%s both name %s, so one of the two would be lost", earlier.Name, name, flag.Value)
 			}
 		}
+		// A schedule may be rewritten in place, as by shrink.
+		if file := flag.Value.String(); name != saveScheduleFlag && slices.ContainsFunc(inputs, func(input string) bool { return isSameFile(input, file) }) {
+			return fmt.Errorf("--%s would replace %s, which this command reads", name, file)
+		}
 		given = append(given, flag)
 	}
 	if len(given) > 0 && given[0].Name == htmlFlag {
 		return checkPageName(given[0].Value.String())
 	}
 	return nil
+}
+
+// inputsOf returns the regular files that a command reads.
+func inputsOf(flags *pflag.FlagSet, arguments []string) []string {
+	inputs := slices.Clone(arguments)
+	for _, name := range []string{"schedule", "ledger"} {
+		if flag := flags.Lookup(name); flag != nil {
+			inputs = append(inputs, flag.Value.String())
+		}
+	}
+	return slices.DeleteFunc(inputs, func(name string) bool {
+		file, err := os.Stat(name)
+		return err != nil || !file.Mode().IsRegular()
+	})
 }
 
 // collide reports whether the file of the second flag would spoil that of the first. Devices and pipes take several
@@ -51,7 +72,8 @@ func collide(first, second *pflag.Flag) bool {
 	return path == otherPath
 }
 
-// checkPageName catches those who take --html for a switch: its value is then the next flag, or a file to be read.
+// checkPageName lets a page replace only an earlier one. It also catches those who take --html for a switch: its value
+// is then the next flag, or a file to be read.
 func checkPageName(name string) error {
 	if strings.HasPrefix(name, "--") {
 		return fmt.Errorf("--html needs the name of a file, not %s", name)
@@ -65,8 +87,8 @@ func checkPageName(name string) error {
 	}
 	defer file.Close()
 	start, _ := io.ReadAll(io.LimitReader(asUTF8(file), 512))
-	if text := strings.ToLower(strings.TrimSpace(string(start))); text != "" && !strings.HasPrefix(text, "<!doctype html") && !strings.HasPrefix(text, "<html") {
-		return fmt.Errorf("--html would replace %s, which is not an HTML page; name another file, or delete this one", name)
+	if text := strings.TrimSpace(string(start)); text != "" && !strings.Contains(text, report.Generator) {
+		return fmt.Errorf("--html would replace %s, which is not a report of chaos; name another file, or delete this one", name)
 	}
 	return nil
 }

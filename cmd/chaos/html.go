@@ -49,11 +49,14 @@ func newPage(title string) *report.Page {
 func addRun(page *report.Page, world sim.Config, r sim.Report) {
 	run := report.Run{Name: fmt.Sprint("seed ", r.Seed), Verdict: r.Verdict.String(), Log: r.Trace}
 	run.Paragraphs = []string{fmt.Sprintf("Profile %s, %s; %s, %s.", world.Profile, describeSize(world, r), counted(r.Events, "event"), counted(r.Grants, "grant"))}
-	if world.Until != 0 && r.Verdict == sim.Pass {
+	if r.Events == world.Until && r.Verdict == sim.Pass {
 		run.Verdict = "stopped by --until"
 	}
 	if r.Trace == nil { // the run stands still, and could not be repeated up to there
-		run.Log, run.Paragraphs = trace.New(&trace.Options{}, nil), append(run.Paragraphs, r.Message)
+		run.Log = trace.New(&trace.Options{}, nil)
+	}
+	if r.Verdict != sim.Pass && run.Log.Violation == nil {
+		run.Paragraphs = append(run.Paragraphs, fmt.Sprintf("%s: %s", r.Oracle, r.Message))
 	}
 	run.Explanation = explain.Lines(run.Log, explanationLines)
 	if r.Oracle == sim.Linearizable || r.Oracle == sim.Sweep {

@@ -32,7 +32,7 @@ func exhibitsPage(all []exhibits.Exhibit) *report.Page {
 
 // story returns a run whose explanation is its short timeline.
 func story(name, verdict string, log *trace.Log, paragraphs ...string) report.Run {
-	run := report.Run{Name: name, Verdict: verdict, Log: log, Whole: true}
+	run := report.Run{Name: name, Verdict: verdict, Log: log, Story: true}
 	for _, text := range paragraphs {
 		run.Paragraphs = append(run.Paragraphs, strings.Join(strings.Fields(text), " "))
 	}

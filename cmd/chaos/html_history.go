@@ -43,7 +43,7 @@ func (c *checkedHistories) page() *report.Page {
 	for _, h := range c.worst {
 		run := report.OfHistory(h.history, h.judged.Violation)
 		run.Name, run.Verdict = h.title, verdictNames[h.code]
-		run.Paragraphs = []string{fmt.Sprintf("%s, %s.", counted(len(h.history.Operations), "operation"), counted(h.history.Grants(), "grant"))}
+		run.Paragraphs = append(run.Paragraphs, fmt.Sprintf("%s, %s.", counted(len(h.history.Operations), "operation"), counted(h.history.Grants(), "grant")))
 		page.Add(run)
 	}
 	if all := c.count + len(c.unread); all > len(c.worst) {
@@ -57,7 +57,7 @@ func writeTrial(name string, s schedule.Schedule, r *trials.Report) int {
 	return writePage(name, func() *report.Page {
 		run := report.OfHistory(&r.History, r.Judged.Violation)
 		run.Name, run.Verdict = fmt.Sprint("seed ", s.Seed), verdictNames[reportCode(r)]
-		run.Paragraphs = []string{fmt.Sprintf("%s and %s for %v: %s.", counted(s.Nodes, "member"), counted(s.Clients, "client"), s.Duration, describeReport(r))}
+		run.Paragraphs = append(run.Paragraphs, fmt.Sprintf("%s and %s for %v: %s.", counted(s.Nodes, "member"), counted(s.Clients, "client"), s.Duration, describeReport(r)))
 		for _, v := range r.Violations[:min(len(r.Violations), maxReported)] {
 			run.Paragraphs = append(run.Paragraphs, v.Oracle+": "+v.Message)
 		}

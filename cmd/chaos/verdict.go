@@ -56,7 +56,7 @@ func addProgressAndVerdicts(parent *cobra.Command) {
 	for _, command := range parent.Commands() {
 		if run := command.RunE; run != nil && command.GroupID != "" {
 			command.RunE = func(command *cobra.Command, arguments []string) error {
-				if err := checkOutputs(command.Flags()); err != nil {
+				if err := checkOutputs(command.Flags(), arguments); err != nil {
 					return err
 				}
 				verdict = lastLine{}

@@ -67,8 +67,8 @@ func (m *machine) traceFault(label string, lasts time.Duration) {
 	}
 }
 
-// theLock is the name of the lock in designs that have only one.
-const theLock = "the lock"
+// theLock stands for the lock in designs that have only one, which needs no name.
+const theLock = ""
 
 // hold records that a worker acts as the holder of a lock, until it calls letGo. The token is zero if there is none.
 func (p *process) hold(lock string, token uint64) (letGo func()) {

@@ -20,9 +20,9 @@ func optionFlags(c sim.Config) string {
 	return line
 }
 
-// replayCommand is the command that shows a world again.
-func replayCommand(c sim.Config) string {
-	return "go run ./cmd/chaos replay " + seedFlags(c) + " --trace"
+// ReplayCommand is the command that runs the world of a seed again.
+func ReplayCommand(c sim.Config) string {
+	return "go run ./cmd/chaos replay " + seedFlags(c)
 }
 
 // runTwiceCommand is the command that compares two runs of a world.

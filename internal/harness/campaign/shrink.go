@@ -110,7 +110,11 @@ func (x *rerunner) fails(r sim.Report) bool {
 
 // ending is what a run tells of its schedule.
 func (x *rerunner) ending(r sim.Report) schedule.Ending {
-	return schedule.Ending{Fails: x.fails(r), At: schedule.Duration(r.Simulated), Faults: r.Strikes, Operations: r.Asked}
+	ending := schedule.Ending{Fails: x.fails(r), At: schedule.Duration(r.Simulated), Faults: r.Strikes}
+	if r.Verdict != sim.Vacuous { // clients that may ask for nothing would make any run vacuous
+		ending.Operations = r.Asked
+	}
+	return ending
 }
 
 // rerun runs a smaller schedule. If the judge fires while the world goes on, a run is given up after half as many

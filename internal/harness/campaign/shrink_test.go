@@ -103,3 +103,18 @@ func TestRunsAreGivenUpInTime(t *testing.T) {
 	x.rerun(s)
 	require.Zero(t, until)
 }
+
+func TestAVacuousRunKeepsTheFaultThatStarvesItsClients(t *testing.T) {
+	split := schedule.Strike{
+		Fault: schedule.Split, Number: 1, At: schedule.Duration(time.Millisecond), Lasts: schedule.Duration(time.Minute), Cut: []string{"c1>s1", "s1>c1"},
+	}
+	world := WorldOf(schedule.Schedule{Profile: sim.Calm, Nodes: 1, Clients: 1, Duration: schedule.Duration(time.Minute), Faults: []schedule.Strike{
+		split, {Fault: schedule.ClientCrash, Number: 1, At: schedule.Duration(time.Minute - time.Millisecond), Client: 1},
+	}})
+	s := Shrinker{MaxRuns: 100, RunWorld: RunWorld}
+	shrunk, err := s.Shrink(t.Context(), world)
+	require.NoError(t, err)
+	require.EqualValues(t, sim.Exercise, shrunk.Oracle)
+	require.Empty(t, shrunk.Schedule.Operations)
+	require.Equal(t, schedule.Split, shrunk.Schedule.Faults[0].Fault)
+}

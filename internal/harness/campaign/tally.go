@@ -119,7 +119,7 @@ func (t *Tally) profile(world sim.Config) *ProfileTally {
 func (t *Tally) addFailure(o outcome) *Failure {
 	f := Failure{
 		Seed: o.world.Seed, Verdict: o.report.Verdict.String(), Oracle: string(o.report.Oracle), Message: o.report.Message,
-		Command: replayCommand(o.world), Profile: o.world.Profile, World: seedFlags(o.world), Code: exitcode.OfVerdict(o.report.Verdict),
+		Command: ReplayCommand(o.world) + " --trace", Profile: o.world.Profile, World: seedFlags(o.world), Code: exitcode.OfVerdict(o.report.Verdict),
 	}
 	if o.differs && f.Code != exitcode.Unsafe {
 		f.Verdict, f.Oracle, f.Message, f.Code = "nondeterministic", "nondeterminism", "two runs of the seed differ", exitcode.Nondeterministic

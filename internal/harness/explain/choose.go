@@ -57,7 +57,7 @@ func choose(log *trace.Log, count int) []trace.ID {
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
 	}
-	c.followCauses(log.Unheard, 0)
+	c.followCauses(log.FirstSuppressed, 0)
 	c.lookBack(log.Focus(), topicsOf(log.Violation))
 	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {
 		c.lookBackForNames(earlier, topicsOf(log.Violation))
@@ -124,9 +124,9 @@ var wholeStatus = regexp.MustCompile(`\{.{400,}\}`)
 
 // topicsOf returns what the violation names beside servers and clients.
 func topicsOf(v *trace.Violation) (topics []trace.Topic) {
-	const most = 8
+	const maxTopics = 8
 	for topic := range trace.Topics(wholeStatus.ReplaceAllString(v.Message, "")) {
-		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < most {
+		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < maxTopics {
 			topics = append(topics, topic)
 		}
 	}

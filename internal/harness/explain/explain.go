@@ -22,6 +22,9 @@ const (
 	maxStates       = 2
 )
 
+// Heading is the line that names the columns of the events.
+const Heading = "   true time  event    what happened, and after which other events"
+
 // Line is a line of an explanation.
 type Line struct {
 	Text  string
@@ -38,7 +41,7 @@ func Lines(log *trace.Log, maxLines int) []Line {
 	head, tail := describeViolation(v), describeStates(log)
 	events := Events(log, choose(log, maxLines-len(head)-len(tail)-1))
 	if len(events) > 0 {
-		head = append(head, Line{Text: "   true time  event    what happened, and after which other events"})
+		head = append(head, Line{Text: Heading})
 	}
 	return append(append(head, events...), tail...)
 }

@@ -130,8 +130,8 @@ func TestEarlierMessagesOfTheDecidingTypeAreShown(t *testing.T) {
 func TestTheFirstFindingOfAnOracleThatIsLeftOutIsShown(t *testing.T) {
 	s := newStory()
 	s.add(trace.Entry, trace.Detail, 2, 0, "does something odd")
-	s.Overhear("model", "the first %d", []any{1})
-	s.Overhear("model", "the second", nil)
+	s.NoteSuppressed("model", "the first %d", 1)
+	s.NoteSuppressed("model", "the second")
 	s.busy()
 	text := s.explain(t, "something is wrong")
 	require.Regexp(t, `does something odd\n.* model, which --oracle leaves out, finds: the first 1\n`, text)

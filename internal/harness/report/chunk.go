@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/base64"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"lockd/internal/harness/trace"
 )
@@ -64,12 +66,16 @@ func (c *encoder) chunks(budget int) (chunks []chunk, partial bool) {
 		chunks = append(chunks, one)
 		return true
 	}
-	after := min(focus+1, count-1)
-	for number := after; number >= 0 && add(number); number-- {
+	add(focus)
+	next := focus + 1
+	if next < count && add(next) { // the violation may be at the very end of its chunk
+		next++
 	}
-	slices.Reverse(chunks)
-	for number := after + 1; number < count && budget >= 0 && add(number); number++ {
+	for number := focus - 1; number >= 0 && add(number); number-- {
 	}
+	for ; next < count && add(next); next++ {
+	}
+	slices.SortFunc(chunks, func(a, b chunk) int { return cmp.Compare(a.First, b.First) })
 	return chunks, len(chunks) < count || log.First() > 1
 }
 
@@ -125,6 +131,14 @@ func (c *encoder) since(e *trace.Event) int64 {
 }
 
 func (c *encoder) locksOf(e *trace.Event) (locks []int) {
+	if c.isStory { // only its spans say which locks there are
+		for number, name := range c.locks.names {
+			if name != "" && strings.Contains(e.Text, name) {
+				locks = append(locks, number)
+			}
+		}
+		return locks
+	}
 	for topic := range trace.Topics(e.Text) {
 		if topic.Kind == trace.LockTopic {
 			locks = append(locks, c.locks.of(topic.Name))

@@ -15,10 +15,15 @@ import (
 // OfHistory returns the run that a history shows: each client's calls and locks, and charts. The violation may be nil.
 func OfHistory(h *linearizability.History, v *linearizability.Violation) Run {
 	clock := newHistoryClock(h)
-	t := &historyTracer{history: h, log: trace.New(&trace.Options{Keep: true}, nil), events: map[int]trace.ID{}, held: map[holding]*trace.Span{}}
+	t := &historyTracer{history: h, log: trace.New(&trace.Options{Keep: true}, nil), events: map[int]trace.ID{}}
+	t.bars = newBars(t.log, h, v)
 	t.log.Start(func() time.Duration { return t.now }, t.places())
 	run := Run{Log: t.log, Charts: charts(h, clock), Clock: "time since the first call"}
-	for _, e := range eventsOf(h, v) {
+	events, leftOut := eventsOf(h, v)
+	if leftOut > 0 {
+		run.Paragraphs = []string{fmt.Sprintf("The picture ends long after the violation, and leaves out the last %d calls and answers.", leftOut)}
+	}
+	for _, e := range events {
 		t.now = max(t.now, e.at-clock.origin) // the clocks of merged files may disagree with the order
 		t.add(e)
 	}
@@ -69,7 +74,7 @@ type historyEvent struct {
 // it could forget the violation.
 const maxEventsAfter = 500_000
 
-func eventsOf(h *linearizability.History, v *linearizability.Violation) (events []historyEvent) {
+func eventsOf(h *linearizability.History, v *linearizability.Violation) (events []historyEvent, leftOut int) {
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		events = append(events, historyEvent{o.Call, o.Called, i, false})
@@ -80,10 +85,11 @@ func eventsOf(h *linearizability.History, v *linearizability.Violation) (events 
 	slices.SortFunc(events, func(a, b historyEvent) int { return cmp.Compare(a.number, b.number) })
 	for last := len(events) - 1; v != nil && last >= 0; last-- {
 		if slices.Contains(v.Operations[:], events[last].operation) {
-			return events[:min(len(events), last+maxEventsAfter)]
+			kept := min(len(events), last+maxEventsAfter)
+			return events[:kept], len(events) - kept
 		}
 	}
-	return events
+	return events, 0
 }
 
 type historyTracer struct {
@@ -92,13 +98,7 @@ type historyTracer struct {
 	now     time.Duration
 	merged  bool             // the operations are from several files, each of which numbers its own clients
 	events  map[int]trace.ID // the last one of each operation
-	held    map[holding]*trace.Span
-}
-
-// holding is a lock that a client has been granted, and has not given back.
-type holding struct {
-	place trace.Place
-	lock  string
+	bars    *bars
 }
 
 func (t *historyTracer) places() (places []trace.Place) {
@@ -148,26 +148,7 @@ func (t *historyTracer) add(at historyEvent) {
 	}
 	t.log.Begin(at.number, 0)
 	t.events[at.operation] = t.log.Add(e)
-	t.followGrant(o, place, at.returns)
-}
-
-// followGrant draws a lock as held from the answer with its grant until its client calls a release, or is granted the
-// same lock again. A grant without a release stays open, because the history does not say when its holder gave it up.
-func (t *historyTracer) followGrant(o *linearizability.Operation, place trace.Place, returns bool) {
-	key := holding{place, o.Lock}
-	granted := o.Kind == linearizability.Acquire && returns && o.Outcome == linearizability.Done
-	span := t.held[key]
-	if granted || o.Kind == linearizability.Release && !returns && span != nil && (o.Token == 0 || span.Label == fmt.Sprint(o.Token)) {
-		t.log.EndSpan(span)
-		delete(t.held, key)
-	}
-	if granted {
-		label := ""
-		if o.Token != 0 {
-			label = fmt.Sprint(o.Token)
-		}
-		t.held[key] = t.log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: place, Lock: o.Lock, Label: label})
-	}
+	t.bars.follow(o, place, at.returns)
 }
 
 func describeCall(o *linearizability.Operation) string {

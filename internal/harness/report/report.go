@@ -5,7 +5,7 @@
 //
 // A run of ten minutes has millions of events. They are stored in compressed chunks (chunk.go), which the script
 // unpacks only when they come into view. Spans, such as terms and grants, are unpacked at once. If the chunks of a run
-// exceed its share of maxBytes, those that are farthest from its violation are left out, and the page says so.
+// exceed its share of maxBytes, the page has the violation and as much as fits of what came before it, and says so.
 //
 // Names and values come from whoever wrote a history. They reach the page only as JSON or as escaped text, the script
 // never makes HTML of them, and the page's content security policy allows no script but its own.
@@ -29,6 +29,9 @@ import (
 // maxBytes bounds the events and spans of a page, as they stand in it.
 const maxBytes = 17 << 20
 
+// Generator is in the first 512 bytes of every page, and tells it from other files.
+const Generator = `<meta name="generator" content="lockd chaos">`
+
 // Page is a report of one or more runs, each under a tab.
 type Page struct {
 	Title      string
@@ -48,8 +51,10 @@ type Run struct {
 	Log           *trace.Log
 	Charts        []Chart
 	Search        string // porcupine's own page, from Search; empty: there is none
-	Whole         bool   // the page opens with all of the run in view, even if it has a violation
 	Clock         string // what the times count; empty: true time
+	// Story says that the events are prose, in which any word may follow "lock". The page opens with all of a story in
+	// view, even if it has a violation.
+	Story bool
 }
 
 // Add adds a run. It keeps only the compressed form, so the run's log can be collected.

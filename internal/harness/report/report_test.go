@@ -74,6 +74,9 @@ func TestALargeRunKeepsTheEventsAroundItsViolation(t *testing.T) {
 	require.Equal(t, stateData{1.0, "leader", 0.0, 0.0, 0.0, "1152921504606846976", 5.0}, first.Before[0][:7])
 
 	require.False(t, newRunData(Run{Log: log}, maxBytes).Partial)
+	tight := newRunData(Run{Log: log}, 1000).Chunks
+	require.Len(t, tight, 1)
+	require.EqualValues(t, 6*chunkEvents+1, tight[0].First, "the chunk of the violation")
 }
 
 func TestTheChartsAndBarsOfAHistory(t *testing.T) {
@@ -100,6 +103,40 @@ func TestTheChartsAndBarsOfAHistory(t *testing.T) {
 		{Kind: trace.BeliefSpan, Place: "client 1", From: 10 * ms, To: 20 * ms, Label: "1", Lock: "a"},
 		{Kind: trace.BeliefSpan, Place: "client 1", From: 60 * ms, To: 70 * ms, Label: "2", Lock: "a"},
 	}, run.Log.Spans())
+}
+
+func TestWhereTheBarOfAGrantEnds(t *testing.T) {
+	h := &linearizability.History{}
+	add := func(client int32, kind linearizability.Kind, token uint64) {
+		at := 2 * len(h.Operations)
+		h.Operations = append(h.Operations, linearizability.Operation{
+			Kind: kind, Outcome: linearizability.Done, Client: client, Session: uint64(client), Lock: "a", Token: token,
+			Call: uint64(at + 1), Return: uint64(at + 2), Called: time.Duration(at), Returned: time.Duration(at + 1),
+		})
+	}
+	add(1, linearizability.Acquire, 1)
+	add(1, linearizability.Close, 0)
+	add(2, linearizability.Acquire, 2) // and is killed
+	add(3, linearizability.Acquire, 3) // and is paused
+	add(4, linearizability.Acquire, 4)
+	add(3, linearizability.Release, 3)
+	ends := func(v *linearizability.Violation) (ends []time.Duration) {
+		for _, span := range OfHistory(h, v).Log.Spans() {
+			ends = append(ends, span.To)
+		}
+		return ends
+	}
+	require.Equal(t, []time.Duration{2, 7, 10, trace.Open}, ends(nil))
+	require.Equal(t, []time.Duration{2, trace.Open, 10, trace.Open}, ends(&linearizability.Violation{Operations: [2]int{2, 3}}))
+}
+
+func TestTheLocksOfAStoryAreThoseOfItsBars(t *testing.T) {
+	log := trace.New(&trace.Options{Keep: true}, nil)
+	log.Add(trace.Event{Text: "Ann asks the lock server for the lock of chunk/7"})
+	log.AddSpan(trace.Span{Kind: trace.BeliefSpan, Lock: "chunk/7"})
+	d := newRunData(Run{Log: log, Story: true}, maxBytes)
+	require.Equal(t, []string{"", "chunk/7"}, d.Locks)
+	require.Equal(t, [][]int{{1}}, unpack[columns](t, d.Chunks[0].Data).Locks)
 }
 
 func TestManyNamesAndSpansStayWithinTheBudget(t *testing.T) {

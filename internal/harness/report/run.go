@@ -40,18 +40,18 @@ type lineData struct {
 }
 
 // numbering gives names the numbers by which the data refers to them. A history may have any number of names: those
-// that find no room share one number.
+// that exceed the budget share one number.
 type numbering struct {
 	names   []string
 	numbers map[string]int
-	room    int // in bytes of the page
+	budget  int // in bytes of the page
 }
 
 const otherNames = "(others)"
 
 // newNumbering returns one in which the empty name has number 0.
-func newNumbering(room int) *numbering {
-	return &numbering{names: []string{""}, numbers: map[string]int{"": 0}, room: room}
+func newNumbering(budget int) *numbering {
+	return &numbering{names: []string{""}, numbers: map[string]int{"": 0}, budget: budget}
 }
 
 func (n *numbering) of(name string) int {
@@ -60,7 +60,7 @@ func (n *numbering) of(name string) int {
 	}
 	const optionBytes = 32           // the script makes an element for each name, so short ones count for more
 	encoded, _ := json.Marshal(name) // a string can always be encoded
-	if n.room -= len(encoded) + optionBytes; n.room < 0 && name != otherNames {
+	if n.budget -= len(encoded) + optionBytes; n.budget < 0 && name != otherNames {
 		return n.of(otherNames)
 	}
 	n.numbers[name], n.names = len(n.names), append(n.names, name)
@@ -71,13 +71,14 @@ func (n *numbering) of(name string) int {
 type encoder struct {
 	log           *trace.Log
 	places, locks *numbering
+	isStory       bool
 }
 
 func (c *encoder) place(p trace.Place) int { return c.places.of(string(p)) }
 
 func newRunData(run Run, budget int) runData {
 	log := run.Log
-	c := &encoder{log, newNumbering(budget / 64), newNumbering(budget / 64)}
+	c := &encoder{log, newNumbering(budget / 64), newNumbering(budget / 64), run.Story}
 	for _, place := range log.Places {
 		c.place(place)
 	}
@@ -101,10 +102,13 @@ func newRunData(run Run, budget int) runData {
 	return d
 }
 
-// lines joins the lines of one event, which were wrapped for a terminal.
+// lines joins the lines of one event, which were wrapped for a terminal. The page has no columns, and so no heading.
 func (c *encoder) lines(explanation []explain.Line) []lineData {
 	lines := []lineData{}
 	for i, line := range explanation {
+		if line.Text == explain.Heading {
+			continue
+		}
 		if i > 0 && line.Event != 0 && line.Event == explanation[i-1].Event && lines[len(lines)-1].IsViolation {
 			lines[len(lines)-1].Text += line.Text
 		} else {
@@ -127,7 +131,7 @@ func (c *encoder) line(text string, id trace.ID) lineData {
 func openingView(run Run) [2]int64 {
 	const mostEvents, shortest = 600, 2 * time.Millisecond
 	log, from, to := run.Log, time.Duration(0), max(run.Log.Now(), shortest)
-	if log.Violation != nil && !run.Whole {
+	if log.Violation != nil && !run.Story {
 		focus := log.Focus()
 		to = log.Event(focus).At
 		from = to - shortest

@@ -118,9 +118,9 @@ func Round(d time.Duration) time.Duration {
 }
 
 // Shorten cuts a text to a number of characters, of which the last one then shows the cut.
-func Shorten(text string, most int) string {
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most-1]) + "…"
+func Shorten(text string, maxLength int) string {
+	if runes := []rune(text); len(runes) > maxLength {
+		return string(runes[:maxLength-1]) + "…"
 	}
 	return text
 }

@@ -23,9 +23,9 @@ const (
 // Log is the record of one run. A nil Log records nothing: callers check for it before they describe an event, and
 // Current and Resume may be called on it.
 type Log struct {
-	Violation *Violation // nil: no oracle has fired
-	Unheard   ID         // the first finding of an oracle that the run leaves out; zero: there is none
-	Places    []Place    // in the order of their lanes; places of events that are missing here follow them
+	Violation       *Violation // nil: no oracle has fired
+	FirstSuppressed ID         // the first finding of an oracle that the run leaves out; zero: there is none
+	Places          []Place    // in the order of their lanes; places of events that are missing here follow them
 
 	filter *Filter
 	tell   func(at time.Duration, line string)
@@ -199,13 +199,13 @@ func (l *Log) Fail(v Violation, causes [2]ID) {
 	l.Violation = &v
 }
 
-// Overhear records the first finding of an oracle that may not end the run. Later ones mostly follow from it.
-func (l *Log) Overhear(oracle, format string, arguments []any) {
-	if l == nil || l.Unheard != 0 {
+// NoteSuppressed records the first finding of an oracle that may not end the run. Later ones mostly follow from it.
+func (l *Log) NoteSuppressed(oracle, format string, arguments ...any) {
+	if l == nil || l.FirstSuppressed != 0 {
 		return
 	}
 	text := fmt.Sprintf("the oracle %s, which --oracle leaves out, finds: %s", oracle, fmt.Sprintf(format, arguments...))
-	l.Unheard = l.Add(Event{Kind: Note, Level: Major, Text: text})
+	l.FirstSuppressed = l.Add(Event{Kind: Note, Level: Major, Text: text})
 }
 
 // Focus returns the event that a reader should see first: the violation, or the last event if there is none. For a

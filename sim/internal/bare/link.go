@@ -80,7 +80,7 @@ func (m *member) ignores(e raft.Envelope) bool {
 	case *raft.Append, *raft.Chunk, *raft.Lease:
 		if m.world.Now() < m.deafUntil {
 			m.noteFault(0)
-			m.world.Lose("its receiver is to hear no leader")
+			m.world.Lose("a fault keeps all leaders' messages from its receiver")
 			return true
 		}
 	}

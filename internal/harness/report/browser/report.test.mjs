@@ -98,6 +98,7 @@ test("a report opens at the violation, beside its explanation and the servers' l
   const { from, to, width } = await range(page);
   assert.ok(from < at && at < to && width < 1.5, `${at} is not close to the end of ${from} to ${to}`);
   assert.equal(await page.locator("#moment tr.server").count(), 3);
+  assert.ok(await page.locator("#plain").isHidden());
   assert.ok((await page.locator("#moment .log .entry").count()) > 0);
   await screenshot(page, "failure");
 });
@@ -121,6 +122,14 @@ test("buttons, keys and the wheel zoom and move the view", async (t) => {
   await screenshot(page, "whole");
   await change(page, "#range", () => page.keyboard.press("v"));
   assert.deepEqual(await range(page), first);
+  const violation = Number((await selected(page)).match(/[\d.]+/)[0]);
+  await change(page, "#range", () =>
+    page.evaluate(() => {
+      for (let i = 0; i < 20; i++) document.querySelector("#zoom-out").click();
+    }),
+  );
+  const widest = await range(page);
+  assert.ok(widest.from < violation && violation < widest.to, "zooming out keeps the violation in view");
 });
 
 test("filters choose the events", async (t) => {

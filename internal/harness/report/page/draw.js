@@ -91,10 +91,10 @@ export class Pen {
    * @param {string} colour
    * @param {number} x
    * @param {number} y
-   * @param {number} [room]
+   * @param {number} [maxWidth]
    */
-  write(texts, colour, x, y, room = Infinity) {
-    const text = room > 8 && texts.find((text) => this.context.measureText(text).width <= room);
+  write(texts, colour, x, y, maxWidth = Infinity) {
+    const text = maxWidth > 8 && texts.find((text) => this.context.measureText(text).width <= maxWidth);
     this.context.fillStyle = colour;
     if (text) this.context.fillText(text, x, y);
   }

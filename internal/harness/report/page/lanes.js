@@ -24,9 +24,9 @@ const MAX_ROWS = 4;
 /**
  * Returns the lanes from top to bottom, and by the numbers of their places. Place 0 is the whole run.
  * @param {import("./run.js").Run} run
- * @param {number} room the height of the window; a few lanes are spread over it
+ * @param {number} windowHeight a few lanes are spread over it
  */
-export function arrange(run, room) {
+export function arrange(run, windowHeight) {
   const byPlace = run.data.places.map((name) => newLane(name || "run, faults"));
   for (const span of run.spans) byPlace[span.place].spans.push(span);
   const charts = run.data.charts.map((chart) => ({ ...newLane(""), chart }));
@@ -36,7 +36,7 @@ export function arrange(run, room) {
     packRows(lane, lane === byPlace[0]);
     measure(lane, lane === byPlace[0]);
   }
-  const spare = room - AXIS_HEIGHT - all.reduce((sum, { height }) => sum + height, 0);
+  const spare = windowHeight - AXIS_HEIGHT - all.reduce((sum, { height }) => sum + height, 0);
   const extra = Math.floor(Math.min(Math.max(0, spare / all.length), MAX_EXTRA));
   let top = AXIS_HEIGHT;
   for (const lane of all) {

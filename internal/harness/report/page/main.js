@@ -241,6 +241,7 @@ async function openRun(data, tab) {
   document.body.ariaBusy = "true";
   const run = await Run.open(data);
   if (tab.ariaCurrent !== "true") return;
+  byId("plain").hidden = true;
   byId("run").hidden = false;
   display = new Display(run);
   await display.open();
@@ -250,7 +251,7 @@ async function openRun(data, tab) {
 function main() {
   /** @type {{ title: string, paragraphs: string[], footer: string, runs: import("./run.js").RunData[] }} */
   const page = JSON.parse(byId("data").textContent ?? "");
-  byId("plain").remove();
+  byId("plain").hidden = page.runs.length === 0; // otherwise it stays until a run has been drawn
   document.title = page.title;
   byId("title").textContent = page.title;
   byId("summary").replaceChildren(...paragraphs(page.paragraphs));

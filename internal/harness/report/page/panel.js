@@ -178,7 +178,7 @@ function describeHoldings({ spans, data }, at) {
   const current = spans.filter(({ kind, from, to }) => isHolding(kind) && from <= at && (at < to || to >= data.end));
   current.sort((a, b) => a.lock - b.lock || a.kind - b.kind);
   const lines = current.slice(0, MAX_HOLDINGS).map(({ kind, place, lock, label }) => {
-    const what = `lock ${data.locks[lock]}${label ? `, token ${label}` : ""}`;
+    const what = `${lock ? `lock ${data.locks[lock]}` : "the lock"}${label ? `, token ${label}` : ""}`;
     const who = data.places[place];
     return kind === SpanKind.grant ? `The log grants ${what} to ${who}.` : `${who} acts as the holder of ${what}.`;
   });

@@ -97,7 +97,8 @@ export class Timeline {
     for (const span of lane.spans) {
       if (!this.view.showsSpan(span)) continue;
       if (span.kind === SpanKind.role) drawRole(pen, lane, span);
-      else if (span.kind !== SpanKind.fault) drawHolding(pen, lane, span, this.view.run.data.locks[span.lock]);
+      else if (span.kind !== SpanKind.fault)
+        drawHolding(pen, lane, span, this.view.run.data.locks[span.lock] || "the lock");
     }
     for (const span of lane.spans) {
       if (span.kind === SpanKind.fault && this.view.showsSpan(span)) drawFault(pen, lane, span, lane === ofRun);

@@ -26,6 +26,10 @@ export class View {
     return this.to - this.from;
   }
 
+  get #widest() {
+    return Math.max(1.125 * this.run.data.end, 10_000);
+  }
+
   /**
    * Shows a range, as far as it lies within the run and a margin.
    * @param {number} from
@@ -33,7 +37,7 @@ export class View {
    */
   show(from, to) {
     const { end } = this.run.data;
-    const width = Math.min(Math.max(to - from, NARROWEST), Math.max(1.125 * end, 10_000));
+    const width = Math.min(Math.max(to - from, NARROWEST), this.#widest);
     this.from = Math.min(Math.max(from, -width / 2), end - width / 2);
     this.to = this.from + width;
   }
@@ -48,7 +52,7 @@ export class View {
    * @param {number} [at] the time that stays where it is; by default the selected event if it is in view
    */
   zoom(factor, at = this.#anchor()) {
-    const scale = Math.max(factor, NARROWEST / this.width);
+    const scale = Math.min(Math.max(factor, NARROWEST / this.width), this.#widest / this.width);
     this.show(at - (at - this.from) * scale, at + (this.to - at) * scale);
   }
 
