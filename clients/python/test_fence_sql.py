@@ -355,6 +355,7 @@ class AnyMariaDB(AnyServer):
             self.query(f"ALTER TABLE fence ENGINE={engine}")
             for guard in (self.guard, fence.SQLGuard(self.dictionaries())):
                 self.assertRaisesRegex(RuntimeError, f"fence has the engine {engine},", guard.run, "a", 34, self.fail)
+        self.assertEqual(self.query("SELECT name FROM fence"), [])
         self.query("ALTER TABLE fence ENGINE=InnoDB")
         self.assertEqual(self.guard.run("a", 34, read), "old")
 

@@ -14,6 +14,7 @@ import pytest
 
 import lockd
 from lockd._scheduler import Scheduler
+from lockd._waiters import AsyncioWaiter, wake_all
 from lockd.testing import dev_cluster
 from test_support import HANG, run_program
 
@@ -282,6 +283,18 @@ def test_a_lock_is_released_when_its_loop_is_dropped(member):
     """
     run_program(program)
     assert "RELEASE" in member.events.queue
+
+
+def test_an_exception_from_a_signal_handler_strands_none_of_the_tasks_that_are_woken_together():
+    async def main():
+        loop = asyncio.get_running_loop()
+        loop.set_exception_handler(lambda *_: None)
+        first, second = AsyncioWaiter(loop), AsyncioWaiter(loop)
+        with mock.patch.object(first, "_set", side_effect=[TimeoutError, None]):
+            wake_all([first, second])
+            await asyncio.wait_for(second.wait(), 10)
+
+    asyncio.run(main())
 
 
 def test_a_task_that_cannot_take_its_grant_gives_it_up_and_asks_again(member):

@@ -210,8 +210,11 @@ def test_limited_waits_have_places_of_their_own_up_to_a_bound(bench):
     bench.answer(opening)
     bench.answer(bench.call(), "HELD")
     assert [ticket.accepted for ticket in tickets] == [True] * 64 + [False] * 36
-    bench.acquire(wait=5)
-    assert len(items(bench.call())) == 1
+    newcomers = [bench.acquire(wait=5) for _ in range(64)]
+    bench.answer(bench.call())
+    bench.answer(bench.call(), "HELD")
+    assert all(ticket.accepted for ticket in tickets)
+    assert [ticket.accepted for ticket in newcomers] == [True] * 28 + [False] * 36
 
 
 def test_trying_once_skips_the_turn(bench):
@@ -231,9 +234,11 @@ def test_the_turn_passes_when_the_first_gives_up(bench):
 
 
 def test_a_wait_that_ends_in_the_process_says_why(bench):
-    _, call = bench.enqueue()
     for _ in range(64):
         bench.acquire(wait=60)
+    bench.answer(bench.call())
+    bench.answer(bench.call(), "WAITING")
+    call = bench.call()
     busy, unavailable = bench.acquire(wait=1), bench.acquire(wait=3)
     bench.now = 1
     bench.respond(call, 503)
@@ -360,18 +365,21 @@ def test_old_servers_get_a_call_for_each_ticket_for_a_minute(bench, status):
     assert bench.call().path == "/v2/hold"
 
 
-def test_waiters_at_old_servers_do_not_keep_another_lock_from_being_asked_for(bench):
-    for number in range(300):
+@pytest.mark.parametrize(("waiters", "calls"), [(300, 300), (2000, 384)])
+def test_many_waiters_ask_old_servers_at_once_but_leave_descriptors_for_renewals(bench, waiters, calls):
+    for number in range(waiters):
         bench.acquire(str(number))
     for call in bench.calls():
         bench.respond(call, 404)
     while opening := [call for call in bench.calls() if json.loads(call.body)["ticket"] == "0"]:
         for call in opening:
             bench.respond(call, 200, {"state": "WAITING", "ticket": "7"})
-    assert len(bench.flying) == 300
+    assert len(bench.flying) == calls
 
 
-def test_calls_that_time_out_together_double_the_timeout_once(bench):
+@pytest.mark.parametrize("members", ["m0", "m0,m1,m2"])
+def test_calls_that_time_out_together_double_the_timeout_once(members):
+    bench = Bench(members)
     for name in "abcd":
         bench.scheduler.query(Query(name, lambda _: None), bench.now)
     for call in bench.calls():
@@ -506,4 +514,4 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
         respond_at_random(bench, bench.flying[0], rng)
     assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
     assert bench.scheduler.is_idle() and not bench.scheduler._spares._count
-    assert not bench.scheduler._turns._queues and not bench.scheduler._turns._own_places
+    assert not bench.scheduler._turns._queues

@@ -41,9 +41,9 @@ class Recorder(Caller):
 class Bench:
     """Drives a scheduler with the members m0, m1 and m2. `flying` has the calls that have no response yet."""
 
-    def __init__(self):
+    def __init__(self, members="m0,m1,m2"):
         self.now, self.log, self.flying, self.issued = 0.0, [], [], 100
-        addresses = parse_addresses(Settings("m0,m1,m2", None))
+        addresses = parse_addresses(Settings(members, None))
         self.scheduler = Scheduler(addresses, lambda _, message: self.log.append(message))
 
     def acquire(self, name="a", ttl=10, wait=None, at_least=0, owner="me", value=""):

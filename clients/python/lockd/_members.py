@@ -35,9 +35,9 @@ class Members:
     def note_duration(self, seconds: float) -> None:
         self.timeout = min(max(MIN_TIMEOUT, 4 * seconds), MAX_TIMEOUT)
 
-    def note_timeout(self, member: Member) -> None:
-        if member is self.current:  # otherwise another call has timed out there first
-            self.timeout = min(2 * self.timeout, MAX_TIMEOUT)
+    def note_timeout(self, seconds: float) -> None:
+        """Doubles the timeout that a call had, so that calls which time out together double it once."""
+        self.timeout = max(self.timeout, min(2 * seconds, MAX_TIMEOUT))
 
     def follow(self, leader: str, now: float) -> None:
         member = self._by_authority.get(leader)

@@ -26,8 +26,9 @@ class Lane(enum.IntEnum):
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
 BATCH_SLOTS = {Lane.RENEW: 4, Lane.END: 2, Lane.ASK: 2, Lane.OPEN: 2, Lane.WAIT: 256}
-# A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking.
-SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: math.inf, Lane.OPEN: 16, Lane.WAIT: math.inf}
+# A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking. Each call has
+# a socket, though, and renewals need some too: the sum is below the usual limit of 1,024 open files.
+SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: 384, Lane.OPEN: 16, Lane.WAIT: 384}
 
 
 class HoldCall(Call):

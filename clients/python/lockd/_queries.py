@@ -84,7 +84,7 @@ class Queries:
                 query.finish(failure.as_error(call.member, "queries"))
                 return
             if now >= call.deadline:
-                self._members.note_timeout(call.member)
+                self._members.note_timeout(call.deadline - call.sent)
             self._members.blame(call.member, str(failure), now)
             self._paused_until = now + RETRY_PAUSE
             self._ready.append(query)

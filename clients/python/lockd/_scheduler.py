@@ -194,7 +194,7 @@ class Scheduler:
             if not call.tickets():
                 return
         if call.is_prompt and now >= call.deadline:
-            self.members.note_timeout(call.member)
+            self.members.note_timeout(call.deadline - call.sent)
         self.members.blame(call.member, str(failure), now)
         self._outbox.evacuate(call.member, now)
         for ticket in call.tickets():

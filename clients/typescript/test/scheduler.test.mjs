@@ -155,6 +155,22 @@ describe("waiting", () => {
     assert.equal(simulation.one().tickets.length, 1);
   });
 
+  test("limited waits beyond that bound are served before those that come later", () => {
+    const simulation = new Simulation();
+    const acquire = (count) => range(count).map(() => simulation.acquire("a", { waitMs: 5000 }));
+    const grantAll = () => {
+      for (const answer of [waiting("7"), held("7", "1")]) {
+        for (const call of simulation.take()) simulation.answer(call, ...call.tickets.map(() => answer));
+      }
+    };
+    const early = acquire(100);
+    grantAll();
+    acquire(64);
+    grantAll();
+    simulation.step();
+    assert.ok(early.every((id) => simulation.news(id, "granted")));
+  });
+
   test("a caller that would not wait skips the turn", () => {
     const simulation = new Simulation();
     queue(simulation, "a", "7");
@@ -163,14 +179,11 @@ describe("waiting", () => {
   });
 
   test("a wait that ends before its turn tells a busy lock from silent members", () => {
-    const busy = new Simulation();
-    busy.acquire("a");
-    busy.answer(busy.one(), waiting("7"));
+    const [busy, silent] = [new Simulation(), new Simulation()];
+    for (const simulation of [busy, silent]) for (const _ of range(64)) simulation.acquire("a", { waitMs: 60_000 });
+    busy.answer(busy.one(), ...range(64).map(() => waiting("7")));
     busy.one();
-    const silent = new Simulation();
-    silent.acquire("a");
     for (const [code, simulation] of Object.entries({ busy, unavailable: silent })) {
-      for (const _ of range(64)) simulation.acquire("a", { waitMs: 60_000 });
       const id = simulation.acquire("a", { waitMs: 300 });
       simulation.pass(300);
       assert.equal(simulation.news(id, "ended").problem.code, code);
@@ -317,6 +330,16 @@ describe("members", () => {
     simulation.clock.at += 400;
     simulation.answer(slow, waiting("7"));
     assert.deepEqual([...timeouts, slow.timeoutMs, simulation.one().timeoutMs], [1000, 2000, 4000, 6000, 1600]);
+  });
+
+  test("calls that time out together double the timeout once, also with a single address", () => {
+    const simulation = new Simulation({ members: 1 });
+    const calls = ["a", "b"].map((name) => {
+      simulation.acquire(name);
+      return simulation.one();
+    });
+    for (const call of calls) simulation.timeOut(call);
+    assert.equal(simulation.next().timeoutMs, 2000);
   });
 
   test("the leader is followed if it is configured and has not failed lately", () => {

@@ -111,6 +111,7 @@ class SQLGuard:
         driver = self._driver
         insert = f"INSERT INTO fence (name, token) VALUES ({driver.placeholder}, 0) {driver.unless_it_exists}"
         with self._begun():
+            self._check_engine()  # the Go guard takes a mark that exists as proof of that
             driver.execute(insert, resource)
             driver.commit()
 

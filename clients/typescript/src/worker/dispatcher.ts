@@ -70,6 +70,8 @@ interface Flight extends Trip {
   isBatch: boolean;
   jobs: Job[];
   items: Item[];
+  /** The timeout for calls that wait for no lock, when this one began. */
+  promptTimeoutMs: number;
 }
 
 export class Dispatcher {
@@ -181,7 +183,16 @@ export class Dispatcher {
     const isBatch = this.batches || jobs[0].needsBatch;
     const waited = lane === "waiting";
     const sent = { steady: now.steady, sleepless: now.sleepless };
-    const flight = { lane, member: members.current, isBatch, jobs, items, sent, waited };
+    const flight = {
+      lane,
+      member: members.current,
+      isBatch,
+      jobs,
+      items,
+      sent,
+      waited,
+      promptTimeoutMs: members.timeoutMs,
+    };
     this.#flights[lane].add(flight);
 
     let timeoutMs = isBatch && !waited ? members.timeoutMs : Infinity;
@@ -219,8 +230,9 @@ export class Dispatcher {
     const fallsBack = flight.isBatch && failure.kind === "refusal";
     if (fallsBack) this.#fallBack();
     if (!fallsBack || flight.jobs.some((job) => job.needsBatch)) {
-      members.fail(flight.member, failure.message, reply.timedOut ?? false, now.steady);
+      members.fail(flight.member, failure.message, now.steady);
     }
+    if (reply.timedOut) members.lengthenTimeout(flight.promptTimeoutMs);
     for (const job of flight.jobs) {
       if (!this.#unload(job, flight)) continue;
       if (fallsBack && !job.needsBatch) this.submit(job, flight.lane);

@@ -41,13 +41,17 @@ export class Members {
     if (member && now - member.failedAt >= DISTRUST_MS) this.current = member;
   }
 
-  fail(member: Member, error: string, timedOut: boolean, now: number): void {
+  /** Doubles the timeout that was in force when a call began, so that calls which time out together double it once. */
+  lengthenTimeout(earlierMs: number): void {
+    this.timeoutMs = Math.max(this.timeoutMs, Math.min(2 * earlierMs, MAX_TIMEOUT_MS));
+  }
+
+  fail(member: Member, error: string, now: number): void {
     member.error = error;
     member.failedAt = now;
     // Calls that fail together move on once, so that they don't skip a member that works.
     if (member !== this.current) return;
     this.current = this.all[(member.index + 1) % this.all.length];
-    if (timedOut) this.timeoutMs = Math.min(2 * this.timeoutMs, MAX_TIMEOUT_MS);
   }
 
   /** Lists the members with their errors. */

@@ -54,7 +54,11 @@ export class Queries {
       if (this.#inFlight === MAX_CALLS) break;
       this.#inFlight++;
       this.#due.delete(query);
-      calls.push({ ...holderRequest(query.name), member, timeoutMs, finish: (r) => this.#land(query, member, r) });
+      const finish = (reply: Reply) => {
+        if (reply.timedOut) this.context.members.lengthenTimeout(timeoutMs);
+        this.#land(query, member, reply);
+      };
+      calls.push({ ...holderRequest(query.name), member, timeoutMs, finish });
     }
     return calls;
   }
@@ -70,7 +74,7 @@ export class Queries {
     } else if (failure.kind === "refusal") {
       this.#end(query, { problem: { code: "refused", detail: failure.message } });
     } else {
-      members.fail(member, failure.message, reply.timedOut ?? false, now.steady);
+      members.fail(member, failure.message, now.steady);
       query.outage.add(failure, now.steady);
       if (this.#open.has(query)) agenda.set(query.retry, now.steady + RETRY_MS);
     }

@@ -108,12 +108,19 @@ export class Scheduler {
 
   /**
    * A caller with a limited wait has a line, and so a place at the servers, of its own. If it got its turn with most of
-   * its wait spent, it would give up at the end of their queue, as would each one after it.
+   * its wait spent, it would give up at the end of their queue, as would each one after it. If all places are taken,
+   * it joins the line whose last caller came first.
    */
   #lineFor({ name, waitMs }: Request): Line<Claim> {
     if (waitMs === 0) return new Line(new Outage(this.#context.members));
+    if (waitMs === Infinity) return this.#sharedLine(name);
     const own = this.#ownLines.get(name) ?? new Set();
-    if (waitMs === Infinity || own.size >= MAX_OWN_PLACES) return this.#sharedLine(name);
+    if (own.size >= MAX_OWN_PLACES) {
+      const [oldest] = own;
+      own.delete(oldest);
+      own.add(oldest);
+      return oldest;
+    }
     const line = new Line<Claim>(new Outage(this.#context.members), () => {
       if (own.delete(line) && own.size === 0) this.#ownLines.delete(name);
     });
