@@ -97,12 +97,6 @@ func TestTheFirstFindingOfAnOracleThatIsLeftOutIsRecorded(t *testing.T) {
 	require.Contains(t, log.Event(log.FirstSuppressed).Text, found.Message)
 }
 
-func TestACancelledRunHasNoViolation(t *testing.T) {
-	r := recorded(Config{Profile: Calm, Members: 1, Clients: 1, Duration: time.Minute, Cancel: func(at time.Duration) bool { return at > time.Second }})
-	require.Equal(t, Cancelled, r.Oracle)
-	require.Nil(t, r.Trace.Violation)
-}
-
 func TestTheRecordHasEveryKindOfEvent(t *testing.T) {
 	at := func(seconds float64) schedule.Duration { return schedule.Duration(seconds * float64(time.Second)) }
 	config := Config{Seed: 1, Profile: Calm, Members: 3, Clients: 3, Duration: 8 * time.Second, Schedule: &schedule.Schedule{}}

@@ -52,7 +52,7 @@ func (w *world) report(r *Report) {
 
 // verdict is like Report.setVerdict. A run without grants does not pass.
 func (w *world) verdict(cause any, report *Report) {
-	long := w.config.Duration >= time.Minute && w.config.Until == 0
+	long := w.config.Duration >= time.Minute
 	if cause == nil && (w.grants == 0 || long && w.grants == w.probeGrants && !w.scriptServed) && !w.majorityDestroyed() {
 		cause = violation{oracle: Exercise, message: "nobody was granted anything while there were faults"}
 	}

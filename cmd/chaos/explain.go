@@ -115,7 +115,7 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 	for _, line := range explain.Lines(report.Trace, explanationLines) {
 		fmt.Fprintln(out, plaintext.Line(line.Text))
 	}
-	if written == exitcode.Pass {
+	if replay != "" {
 		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(report.Trace))
 	}
 	verdict.explain("seed %d: %s", report.Seed, report.Oracle)
@@ -166,14 +166,16 @@ func describeSize(world sim.Config, r sim.Report) string {
 	return fmt.Sprintf("%s, after %v of true time", text, r.Simulated.Round(time.Millisecond))
 }
 
-// saveForReplay returns the command that repeats a run, and the exit code for writing its schedule. A run that was not
-// shrunk is repeated from its seed or its file, because nothing has shown that its recorded faults repeat it.
+// saveForReplay returns the command that repeats a run, or "", and the exit code for writing its schedule. A run that
+// was not shrunk is repeated from its seed or its file, because nothing has shown that its recorded faults repeat it.
 func (x *explaining) saveForReplay(world sim.Config, r sim.Report, shrunk bool) (command string, code int) {
 	var saved string
-	if shrunk || x.output != "" {
+	if shrunk || x.output != "" && !isSameFile(x.output, x.file.name) {
 		saved, code = x.writeSchedule(campaign.Recorded(world, r))
 	}
 	switch {
+	case shrunk && code != exitcode.Pass:
+		return "", code
 	case shrunk:
 		return replayOfFile(saved, world), code
 	case world.Schedule != nil:

@@ -15,6 +15,7 @@ import (
 	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
+	"lockd/sim/objectstore"
 )
 
 // suggested returns the arguments of the first command of chaos that an output suggests after a prefix.
@@ -144,6 +145,16 @@ func TestAPageDoesNotPassForMoreThanWasChecked(t *testing.T) {
 	checked := page("check h missing")
 	require.Contains(t, checked, "missing could not be read")
 	require.Contains(t, checked, "Histories on this page: 1 of 2")
+}
+
+func TestThePageOfACancelledRunHasNoViolation(t *testing.T) {
+	for _, profile := range []string{sim.Calm, objectstore.Profile.Name} {
+		world := withTrace(sim.Config{Profile: profile, Members: 1, Clients: 1, Duration: time.Minute})
+		world.Cancel = func(at time.Duration) bool { return at > time.Second }
+		r := campaign.RunWorld(world)
+		require.Equal(t, sim.Cancelled, r.Oracle)
+		require.Nil(t, r.Trace.Violation, profile)
+	}
 }
 
 func TestAFilterThatSelectsNothingSaysSo(t *testing.T) {

@@ -49,7 +49,7 @@ func newPage(title string) *report.Page {
 func addRun(page *report.Page, world sim.Config, r sim.Report) {
 	run := report.Run{Name: fmt.Sprint("seed ", r.Seed), Verdict: r.Verdict.String(), Log: r.Trace}
 	run.Paragraphs = []string{fmt.Sprintf("Profile %s, %s; %s, %s.", world.Profile, describeSize(world, r), counted(r.Events, "event"), counted(r.Grants, "grant"))}
-	if r.Events == world.Until && r.Verdict == sim.Pass {
+	if wasStopped(world, r) {
 		run.Verdict = "stopped by --until"
 	}
 	if r.Trace == nil { // the run stands still, and could not be repeated up to there

@@ -134,12 +134,17 @@ func (p *replayFlags) explainVerdict(world sim.Config, r sim.Report) {
 	switch {
 	case r.Verdict != sim.Pass:
 		verdict.explain("seed %d: %s", r.Seed, r.Oracle)
-	case p.until != 0:
+	case wasStopped(world, r):
 		verdict.success = "stopped"
 		verdict.explain("no oracle fired in %s", counted(r.Events, "event"))
 	case lacksGrants(world, r):
 		verdict.success = nothingGranted
 	}
+}
+
+// wasStopped reports whether --until has ended a run, before all of its checks.
+func wasStopped(world sim.Config, r sim.Report) bool {
+	return r.Verdict == sim.Pass && world.Until != 0 && r.Events == world.Until
 }
 
 // write writes the files that the flags name, and returns the exit code for that.

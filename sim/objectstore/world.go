@@ -150,7 +150,7 @@ func (w *world) finish() sim.Report {
 	}
 	switch r.Trace = w.log; {
 	case r.Oracle == "":
-	case w.log == nil:
+	case w.log == nil, r.Oracle == sim.Cancelled:
 		w.tell("%s: %s", r.Oracle, r.Message)
 	default:
 		w.traceViolation(&r)

@@ -54,7 +54,7 @@ func (d Watchdog) Watch(ctx context.Context, run func(sim.Config) sim.Report, wo
 	again.ending.Store(true)
 	if known.Verdict != sim.Unsafe {
 		known.Verdict, known.Oracle, known.Message = report.Verdict, report.Oracle, report.Message
-		if known.Trace != nil {
+		if known.Trace != nil && known.Oracle == Stalled {
 			known.Trace.Fail(trace.Violation{
 				Oracle: string(known.Oracle), Guarantee: "simulated time passes", Message: known.Message, Stack: trace.Functions(worldStack(known.Message)),
 			}, [2]trace.ID{})

@@ -11,7 +11,7 @@ import (
 // a release or closes the session.
 //
 // A client that was killed does neither, and the history does not say when it stopped. Its bar ends with the next
-// grant of the lock, unless the violation is about one of the two grants.
+// grant of the lock, unless the violation is about it.
 type bars struct {
 	log      *trace.Log
 	held     map[trace.Place]map[string]bar
@@ -53,18 +53,23 @@ func (b *bars) follow(o *linearizability.Operation, place trace.Place, returns b
 }
 
 func (b *bars) begin(grant *linearizability.Operation, place trace.Place) {
-	// The earlier bar stays among those that are held: a late release moves its end.
-	if earlier, has := b.latest[grant.Lock]; has && earlier.span.To == trace.Open && !b.violated[earlier.grant] && !b.violated[grant] {
-		b.log.EndSpan(earlier.span)
-	}
-	span := b.log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: place, Lock: grant.Lock})
+	newer := bar{grant, b.log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: place, Lock: grant.Lock})}
 	if grant.Token != 0 {
-		span.Label = fmt.Sprint(grant.Token)
+		newer.span.Label = fmt.Sprint(grant.Token)
 	}
 	if b.held[place] == nil {
 		b.held[place] = map[string]bar{}
 	}
-	b.held[place][grant.Lock], b.latest[grant.Lock] = bar{grant, span}, bar{grant, span}
+	b.held[place][grant.Lock] = newer
+	older, has := b.latest[grant.Lock]
+	if has && older.grant.Token > grant.Token { // the answer has come late
+		older, newer = newer, older
+	}
+	b.latest[grant.Lock] = newer
+	// The older bar stays among those that are held: a late release moves its end.
+	if has && older.span.To == trace.Open && !b.violated[older.grant] {
+		b.log.EndSpan(older.span)
+	}
 }
 
 func (b *bars) end(place trace.Place, lock string) {

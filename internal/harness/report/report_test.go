@@ -128,6 +128,12 @@ func TestWhereTheBarOfAGrantEnds(t *testing.T) {
 	}
 	require.Equal(t, []time.Duration{2, 7, 10, trace.Open}, ends(nil))
 	require.Equal(t, []time.Duration{2, trace.Open, 10, trace.Open}, ends(&linearizability.Violation{Operations: [2]int{2, 3}}))
+	require.Equal(t, []time.Duration{2, 7, 10, trace.Open}, ends(&linearizability.Violation{Operations: [2]int{3, 4}}))
+
+	h.Operations = nil
+	add(1, linearizability.Acquire, 2)
+	add(2, linearizability.Acquire, 1)
+	require.Equal(t, []time.Duration{trace.Open, 3}, ends(nil), "a late answer does not end the bar of a later grant")
 }
 
 func TestTheLocksOfAStoryAreThoseOfItsBars(t *testing.T) {
