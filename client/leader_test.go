@@ -181,10 +181,10 @@ func TestAHungServerDoesNotCountAsDistant(t *testing.T) {
 	hung.measureLatency()
 	connection, other := net.Pipe()
 	defer other.Close()
+	require.NoError(t, other.SetDeadline(time.Now().Add(testTimeout))) // a pipe refuses this once either end is closed
 	c.links[0].connections.setRPC(connection)
 	c.links[0].connections.leaderlessSince = time.Now().Add(-leaderlessLatencies * maxLatency)
 	c.links[0].noteLeaderless()
-	require.NoError(t, other.SetDeadline(time.Now().Add(10*time.Second)))
 	_, err := other.Read(make([]byte, 1))
 	require.Equal(t, io.EOF, err, "the connection was ended")
 }
