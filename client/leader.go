@@ -245,13 +245,20 @@ func (l *link) streamOpened() {
 		replaced := other.kind == throughRelay && other.direct == l
 		if replaced {
 			other.direct = nil
-			other.dropStreams()
 		}
 		other.mutex.Unlock()
 		if replaced {
-			l.client.disconnectSessions(other)
+			other.leaveRelay()
 		}
 	}
+}
+
+// leaveRelay ends the use of a relaying link. The sessions leave first, or their next request would open a new stream.
+func (l *link) leaveRelay() {
+	l.client.disconnectSessions(l)
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.dropStreams()
 }
 
 // disconnectSessions makes all sessions look for the leader again that use this link, including idle ones.

@@ -260,8 +260,8 @@ func TestASessionIsRenewed(t *testing.T) {
 	require.NoError(t, m.Lock(within(t)))
 	for range 10 {
 		before := s.status.Load().until
+		c.advance(ttl / 2) // first, so that the renewal counts from the servers' new time
 		clock.advance(ttl / 2)
-		c.advance(ttl / 2)
 		require.Eventually(t, func() bool { return s.status.Load().until > before }, testTimeout, time.Millisecond)
 	}
 	require.True(t, m.Held())

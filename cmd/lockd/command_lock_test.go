@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -144,7 +143,7 @@ func TestSignalsReachTheWholeGroup(t *testing.T) {
 		sh -c 'trap "echo second; exit 0" %[1]s; echo ready; tail -f /dev/null & wait' &
 		wait; wait; exit 0`
 	for name, number := range map[string]syscall.Signal{"TERM": unix.SIGTERM, "HUP": unix.SIGHUP, "USR1": unix.SIGUSR1, "USR2": unix.SIGUSR2, "ALRM": unix.SIGALRM, "ABRT": unix.SIGABRT, "VTALRM": unix.SIGVTALRM} {
-		if signal.Ignored(number) {
+		if number == unix.SIGHUP && underNohup {
 			t.Logf("SIG%s is ignored here, as under nohup, and so by every shell: not tried", name)
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,6 +32,10 @@ const asLockd = "TEST_AS_LOCKD=1"
 
 // deadline bounds every wait. It is far longer than any step takes, so that a busy machine fails no test.
 const deadline = 20 * time.Second
+
+// underNohup says that child processes may ignore SIGHUP. It is read before any test runs, because a member in this
+// process changes what signal.Ignored returns.
+var underNohup = signal.Ignored(unix.SIGHUP)
 
 func TestMain(m *testing.M) {
 	if supervise.RunWatchdog(os.Args) { // the watchdog of a lockd in this process

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -49,7 +48,7 @@ func TestDevServesAndCleansUp(t *testing.T) {
 	require.Equal(t, http.StatusOK, response.StatusCode)
 
 	closed := unix.SIGHUP // of a terminal
-	if signal.Ignored(closed) {
+	if underNohup {
 		closed = unix.SIGINT
 	}
 	p.Send(closed)
