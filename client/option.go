@@ -7,17 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"google.golang.org/grpc"
 
 	"lockd/client/session"
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/certificates"
+	"lockd/internal/product/owner"
 	"lockd/lockfsm"
 )
 
@@ -48,7 +45,7 @@ type settings struct {
 
 func newSettings(options []Option) settings {
 	s := settings{
-		owner:         defaultOwner(),
+		owner:         owner.Running(os.Args[0]),
 		drift:         session.DefaultDrift,
 		logger:        slog.New(slog.DiscardHandler),
 		clock:         boottime.Now,
@@ -130,24 +127,4 @@ func (s *settings) check() error {
 		return fmt.Errorf("client: the owner %q is not text without control characters of at most %d bytes", s.owner, lockfsm.MaxOwner)
 	}
 	return nil
-}
-
-// defaultOwner is "host:process program", without characters that an owner must not contain.
-func defaultOwner() string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "unknown"
-	}
-	owner := fmt.Sprintf("%s:%d %s", host, os.Getpid(), filepath.Base(os.Args[0]))
-	owner = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return '?'
-		}
-		return r
-	}, strings.ToValidUTF8(owner, "?"))
-	for len(owner) > lockfsm.MaxOwner {
-		_, size := utf8.DecodeLastRuneInString(owner)
-		owner = owner[:len(owner)-size]
-	}
-	return owner
 }

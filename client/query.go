@@ -41,6 +41,7 @@ type Holder struct {
 	Token   uint64        // the fencing token, or zero if the lock is free
 	Owner   string        // the holder's name, as set by WithOwner
 	Value   string        // the text set by WithValue
+	Age     time.Duration // how long the holder has had the lock, to about a second; zero from servers before 0.3.0
 	Left    time.Duration // the rest of the holder's lease, or of the minimum time if Kept is set
 	Kept    bool          // the lock has no holder any more, but stays taken for the duration of AtLeast
 	Waiters int           // how many others wait for the lock
@@ -50,7 +51,11 @@ type Holder struct {
 func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
 	shown, err := c.Show(ctx, server.Show{Name: name})
 	l := shown.Lock
-	return Holder{Token: uint64(l.Token), Owner: l.Owner, Value: string(l.Value), Left: l.Left, Kept: l.Kept, Waiters: l.Waiters}, err
+	holder := Holder{Token: uint64(l.Token), Owner: l.Owner, Value: string(l.Value), Left: l.Left, Kept: l.Kept, Waiters: l.Waiters}
+	if l.Session != 0 {
+		holder.Age = max(0, shown.Time-l.Since)
+	}
+	return holder, err
 }
 
 // Show returns one lock, its holder and a page of its queue.

@@ -160,6 +160,15 @@ func (l *loop) noteRemoval() {
 	}
 }
 
+// noteLockEvents measures and logs what the entries of this turn have done to locks.
+func (l *loop) noteLockEvents(now time.Duration) {
+	l.lockLog.advance(now)
+	for i := range l.output.Events {
+		l.meters.locks.add(&l.output.Events[i])
+		l.lockLog.add(&l.output.Events[i])
+	}
+}
+
 // noteHandover lets Stop go on when another member leads, or when no member takes over.
 func (l *loop) noteHandover() {
 	if l.stopping && l.handoverDone != nil && (l.server.Stopped() || l.server.Node().Status().Transfer == 0) {

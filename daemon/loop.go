@@ -29,6 +29,7 @@ type loop struct {
 	setLeader       func(raft.ID)       // is told who leads; zero: no leader is known
 	setElectionTime func(time.Duration) // is told how long an election may take
 	logger          *slog.Logger
+	lockLog         lockLog
 
 	began       time.Duration // the zero of the server's clock
 	heartbeat   time.Duration
@@ -80,6 +81,7 @@ func (l *loop) run() {
 		events, open = l.inbox.take(events)
 		if !open {
 			l.rejectPending(events)
+			l.lockLog.closeWindow()
 			return
 		}
 		if len(events) == 0 && !due {
@@ -104,6 +106,7 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 		l.server.Step(now, raft.Timeout{})
 	}
 	l.carryOut()
+	l.noteLockEvents(now)
 	l.watchStatus(now)
 	l.shareMemory()
 	l.meters.turn.Observe(time.Since(began).Seconds())
@@ -167,6 +170,8 @@ func (l *loop) step(now time.Duration, e event) {
 		}
 	case viewRequest:
 		e <- l.view()
+	case queuesRequest:
+		e.answer <- l.server.Machine().Queues(e.after, queuesPerTurn)
 	case server.Stop:
 		l.stopping = true
 		l.server.Step(now, e)

@@ -19,6 +19,7 @@ type view struct {
 	version                lockfsm.Version
 	behind                 uint64 // committed entries that this node has heard of and not applied
 	stateBytes, stateLimit int64
+	oldestGrant            time.Duration
 	callers                int
 	renewals               uint64
 }
@@ -31,25 +32,30 @@ func (l *loop) view() view {
 	return view{
 		stateBytes: l.server.Machine().Bytes(), stateLimit: limit,
 		statistics: l.server.Statistics(), depths: l.server.Depths(), status: l.server.Node().Status(),
-		behind: l.server.Behind(),
+		behind: l.server.Behind(), oldestGrant: l.server.Machine().OldestGrant(),
 		counts: l.server.Machine().Counts(), version: l.server.Machine().Version(), callers: len(l.callers), renewals: l.renewals,
 	}
 }
 
-// errBusy says that the loop has not answered a viewRequest in time.
+// errBusy says that the loop has not answered a request in time.
 var errBusy = errors.New("the loop does not answer")
 
 // observe asks the loop for a view of the server.
 func (i *inbox) observe(ctx context.Context) (view, error) {
 	question := make(viewRequest, 1)
-	if !i.postUrgent(question) {
-		return view{}, errors.New("the node has stopped")
+	return askLoop(ctx, i, question, question)
+}
+
+// askLoop posts a request, and waits for the loop's answer on a channel.
+func askLoop[A any](ctx context.Context, i *inbox, request event, answers <-chan A) (none A, err error) {
+	if !i.postUrgent(request) {
+		return none, errors.New("the node has stopped")
 	}
 	select {
-	case v := <-question:
-		return v, nil
+	case answer := <-answers:
+		return answer, nil
 	case <-ctx.Done():
-		return view{}, errBusy
+		return none, errBusy
 	}
 }
 

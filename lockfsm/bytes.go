@@ -7,6 +7,9 @@ const (
 	waiterBytes  = 512 // with its call at the leader
 	requestBytes = 128 + MaxName
 	minimumBytes = 128 + MaxOwner
+	revokedBytes = 128
+	noticeBytes  = 128 + MaxName
+	maximumBytes = revokedBytes + noticeBytes // so the state does not grow when a maximum time ends
 )
 
 // fewRequests is how many unacknowledged answers a session may store before Growth counts its idle releases.
@@ -15,7 +18,8 @@ const fewRequests = 64
 // Bytes estimates the memory that the state takes.
 func (m *Machine) Bytes() int64 {
 	return m.textBytes + sessionBytes*int64(m.sessions.len()+m.ending.len()) + lockBytes*int64(m.locks.len()) +
-		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + minimumBytes*int64(m.minimums.len())
+		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + minimumBytes*int64(m.minimums.len()) +
+		maximumBytes*int64(m.maximums.len()) + revokedBytes*int64(m.revoked.len()) + noticeBytes*int64(m.notices.len())
 }
 
 // Growth returns by how much a command may raise Bytes. It is zero for what a server must accept when memory is short:
@@ -33,8 +37,10 @@ func (m *Machine) Growth(command Command) int64 {
 		forgotten := c.Sequence != 0 && c.Sequence <= max(s.acknowledged, c.Acknowledged)
 		mayLive := lives || uint64(c.Session) > m.revision // an entry that is not applied here may have opened it
 		if mayLive && !forgotten && !m.stores(c.Session, c.Sequence) {
-			return max(0, waiterBytes+requestBytes+minimumBytes+textBytes(c.Name, c.Value)-m.acknowledgedBytes(c.Request))
+			return max(0, acquireBytes(c)-m.acknowledgedBytes(c.Request))
 		}
+	case Revoke:
+		return revokedBytes + noticeBytes + 2*int64(len(c.By)+len(c.Reason))
 	case Release:
 		if c.Sequence != 0 && m.hoards(c.Request) && m.Current(c.Name) != c.Token {
 			return requestBytes
@@ -45,6 +51,15 @@ func (m *Machine) Growth(command Command) int64 {
 		}
 	}
 	return 0
+}
+
+// acquireBytes returns what an Acquire adds to the state if it waits.
+func acquireBytes(c Acquire) int64 {
+	bytes := waiterBytes + requestBytes + minimumBytes + textBytes(c.Name, c.Value)
+	if c.AtMost != 0 {
+		bytes += maximumBytes
+	}
+	return bytes
 }
 
 // acknowledgedBytes returns the bytes of the answers that a request deletes by acknowledging them.

@@ -41,7 +41,7 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("minimum time of place %d of lock %q: %s", at.place, at.name, broken)
 		}
 	}
-	return nil
+	return m.checkRevocations()
 }
 
 // checkSizes finds what the checks of single records can't. Each record has its entry in the indexes, so an index that
@@ -49,7 +49,7 @@ func (m *Machine) Check() error {
 // locks with one token.
 func (m *Machine) checkSizes() string {
 	var named, bounded, waiters, requests int
-	var text int64
+	text := m.revocationTextBytes()
 	for at := range m.requests.all() {
 		if m.Ending(at.session) {
 			requests++
@@ -139,8 +139,11 @@ func (m *Machine) checkCounts(id SessionID, s session) string {
 		if at.session != id {
 			break
 		}
-		held++
-		tokens += uint64(at.token)
+		name, _ := m.lockByToken.get(tokenKey(at.token))
+		if l, _ := m.locks.get(nameKey(name)); !m.isRevoked(name, l.place) {
+			held++
+			tokens += uint64(at.token)
+		}
 	}
 	for at := range m.waitersBySession.from(waitKey{session: id}) {
 		if at.session != id {

@@ -29,11 +29,17 @@ type Open struct {
 // Renew moves the deadline of each session to one full TTL after the entry's time.
 type Renew struct {
 	Sessions []SessionID
+	// NextRevocation is empty, or has an element for each session: the Number of the last Revocation that its client
+	// has acted on, plus one. Zero says that the client does not understand revocations. It needs RevocationVersion.
+	NextRevocation []uint64
 }
 
 // Close ends a session: its locks go to the next waiters, its own waiters leave their queues.
 type Close struct {
 	Session SessionID
+	// Forced says that an operator closes the session, not its client. That only changes the Cause of the events. It
+	// needs RevocationVersion.
+	Forced bool
 }
 
 // Expire ends the sessions whose deadline is still the one named. A renewal that came before it in the log has moved
@@ -72,6 +78,9 @@ type Acquire struct {
 	// AtLeast is the lock's minimum time: it stays taken for this duration after its grant, even if its holder has
 	// given it back or is gone. Zero: there is none. It needs a version in force that Supports it.
 	AtLeast time.Duration
+	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero: there is none.
+	// It needs RevocationVersion.
+	AtMost time.Duration
 }
 
 // Release ends the grant that has this token. The token alone identifies the grant, so Session may be zero. A token
@@ -96,6 +105,22 @@ type Withdraw struct {
 	Place Place
 }
 
+// Revoke takes the grant that has this token from its holder. The lock stays unavailable until the holder has given it
+// back, or the lease that it was promised has run out. It needs RevocationVersion.
+type Revoke struct {
+	Name   string
+	Token  Token
+	By     string // for people: who revokes, at most MaxOwner bytes
+	Reason string // for people: at most MaxReason bytes
+	Now    bool   // pass the lock on at once, although its holder may still be working
+}
+
+// Stamp tells the time of day at its entry. Events are dated from the last Stamp, and nothing else depends on it. It
+// needs RevocationVersion.
+type Stamp struct {
+	At UnixTime
+}
+
 // Clock carries the entry's time, and takes the next step of the work that earlier entries have left.
 type Clock struct{}
 
@@ -112,5 +137,7 @@ func (Acquire) isCommand()  {}
 func (Release) isCommand()  {}
 func (Cancel) isCommand()   {}
 func (Withdraw) isCommand() {}
+func (Revoke) isCommand()   {}
+func (Stamp) isCommand()    {}
 func (Clock) isCommand()    {}
 func (Upgrade) isCommand()  {}

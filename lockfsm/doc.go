@@ -76,6 +76,24 @@
 //
 // The machine of a recovered cluster starts empty, so minimum times end with a recovery like everything else.
 //
+// # Revocation
+//
+// Revoke takes a grant from a holder that may still be working. The grant no longer counts for its session, but the
+// lock stays unavailable until one of these happens:
+//
+//   - the holder's session releases the lock, cancels its Acquire, or ends;
+//   - the deadline passes that the session had at the Revoke, and with it every lease that was promised until then;
+//   - a Release without a session, or a Revoke with Now, frees the lock by force.
+//
+// No later answer extends the lease of that grant. The session keeps a notice of the revocation, and each renewal says
+// whether its client understands notices. If so, the answer has the notices, again and again until a renewal
+// acknowledges them, and the client ends those locks before it extends its lease for the others. If not, the answer is
+// UnknownSession and the deadline stays: such a client loses all its locks, and the session expires. A holder that
+// gives the lock back before it was told needs no notice.
+//
+// A revoked grant has no minimum time, and a kept lock that is revoked is freed at once. An Acquire may ask for a
+// maximum time, AtMost, which counts from its grant. Its end is a revocation like any other.
+//
 // # Exactly once
 //
 // A request with a session and a sequence number is executed once. If it is repeated, it gets its first answer again:
@@ -108,7 +126,16 @@
 // NextEnd then tells the leader to propose Clocks until the rest is done. In the meantime,
 // a lock whose holder's session has ended is free for every command and for Current, and no lock is granted to a waiter
 // whose session has ended or whose time is up. So the steps show only in the views, and in that a waiter is answered,
-// or a kept lock passes on, some entries later than said above.
+// a maximum time ends, or a kept or revoked lock passes on, some entries later than said above.
+//
+// # Events
+//
+// Applied.Events tells what an entry has done to locks and queues, and why (event.go). An Acquire is queued, and then
+// leaves the queue or is granted; or it is granted at once. A grant ends once, and may be revoked before. If its lock
+// is kept, it is freed later. Refused and repeated commands have no events of their own. Present describes the state in the same form.
+//
+// Events have times of day, which count from the last Stamp in the log. So every replica, and every replay of the log,
+// gives an event the same time. Nothing is decided by it.
 //
 // # Versions
 //
@@ -137,6 +164,6 @@
 //
 // # What is absent
 //
-// Wall clocks; shared locks, semaphores and elections; watches; authorization. The server decides whether a command may
-// be proposed and by whom, and who gets the answer.
+// Shared locks and semaphores; authorization. The server decides whether a command may be proposed and by whom, and who
+// gets the answer and the events.
 package lockfsm

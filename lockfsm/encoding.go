@@ -20,6 +20,8 @@ const (
 	kindWithdraw kind = 8
 	kindClock    kind = 9
 	kindUpgrade  kind = 10
+	kindRevoke   kind = 11
+	kindStamp    kind = 12
 )
 
 // upgradeSize is the length of an encoded Upgrade. Its bytes are the same in all versions, so that a member which does
@@ -41,8 +43,10 @@ const upgradeSize = 3
 // in them takes one or two bytes instead of three, or instead of eight in a recovered cluster, whose sessions and
 // tokens are large numbers.
 //
-// From version 4 on, an Acquire has its minimum time. Encode panics if the version does not support the command.
+// From version 4 on, an Acquire has its minimum time. From version 7 on it has its maximum time, a Renew its second
+// list, and a Close its flag; a flag is a byte, 0 or 1. Encode panics if the version does not support the command.
 func (v Version) Encode(dst []byte, command Command) []byte {
+	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))
 	switch c := command.(type) {
 	case Open:
@@ -50,20 +54,17 @@ func (v Version) Encode(dst []byte, command Command) []byte {
 		dst = binary.AppendVarint(dst, int64(c.TTL))
 		return appendText(dst, c.Owner)
 	case Renew:
-		return v.appendSessions(append(dst, byte(kindRenew)), c.Sessions)
+		return v.appendRenew(append(dst, byte(kindRenew)), c)
 	case Close:
-		return binary.AppendUvarint(append(dst, byte(kindClose)), uint64(c.Session))
+		dst = binary.AppendUvarint(append(dst, byte(kindClose)), uint64(c.Session))
+		if v >= version7 {
+			dst = appendFlag(dst, c.Forced)
+		}
+		return dst
 	case Expire:
 		return v.appendExpiries(append(dst, byte(kindExpire)), c.Sessions)
 	case Acquire:
-		assert(v.Supports(c), "a command is only written in a version that supports it")
-		dst = v.appendRequest(append(dst, byte(kindAcquire)), c.Request)
-		dst = appendText(appendText(dst, c.Name), c.Value)
-		dst = binary.AppendVarint(dst, int64(c.Wait))
-		if v >= version4 {
-			dst = binary.AppendVarint(dst, int64(c.AtLeast))
-		}
-		return dst
+		return v.appendAcquire(append(dst, byte(kindAcquire)), c)
 	case Release:
 		dst = v.appendRequest(append(dst, byte(kindRelease)), c.Request)
 		return v.appendDelta(appendText(dst, c.Name), uint64(c.Token), uint64(c.Session))
@@ -73,12 +74,42 @@ func (v Version) Encode(dst []byte, command Command) []byte {
 	case Withdraw:
 		dst = appendText(append(dst, byte(kindWithdraw)), c.Name)
 		return binary.AppendUvarint(dst, uint64(c.Place))
+	case Revoke:
+		dst = binary.AppendUvarint(appendText(append(dst, byte(kindRevoke)), c.Name), uint64(c.Token))
+		return appendFlag(appendText(appendText(dst, c.By), c.Reason), c.Now)
+	case Stamp:
+		return binary.AppendVarint(append(dst, byte(kindStamp)), int64(c.At))
 	case Clock:
 		return append(dst, byte(kindClock))
 	case Upgrade:
 		return append(dst, byte(kindUpgrade), byte(c.To))
 	}
 	panic(fmt.Sprintf("lockfsm: there is no encoding for a command of type %T", command))
+}
+
+func (v Version) appendAcquire(dst []byte, c Acquire) []byte {
+	dst = appendText(appendText(v.appendRequest(dst, c.Request), c.Name), c.Value)
+	dst = binary.AppendVarint(dst, int64(c.Wait))
+	if v >= version4 {
+		dst = binary.AppendVarint(dst, int64(c.AtLeast))
+	}
+	if v >= version7 {
+		dst = binary.AppendVarint(dst, int64(c.AtMost))
+	}
+	return dst
+}
+
+func (v Version) appendRenew(dst []byte, c Renew) []byte {
+	dst = v.appendSessions(dst, c.Sessions)
+	if v < version7 {
+		return dst
+	}
+	assert(len(c.NextRevocation) == 0 || len(c.NextRevocation) == len(c.Sessions), "a Renew has a number for each session, or none")
+	dst = binary.AppendUvarint(dst, uint64(len(c.NextRevocation)))
+	for _, number := range c.NextRevocation {
+		dst = binary.AppendUvarint(dst, number)
+	}
+	return dst
 }
 
 func (v Version) appendRequest(dst []byte, r Request) []byte {
@@ -138,17 +169,13 @@ func (r *reader) command(k kind) Command {
 	case kindOpen:
 		return Open{Nonce: r.unsigned(), TTL: time.Duration(r.signed()), Owner: r.text()}
 	case kindRenew:
-		return Renew{Sessions: r.sessions()}
+		return r.renew()
 	case kindClose:
-		return Close{Session: SessionID(r.unsigned())}
+		return Close{Session: SessionID(r.unsigned()), Forced: r.version >= version7 && r.flag()}
 	case kindExpire:
 		return Expire{Sessions: r.expiries()}
 	case kindAcquire:
-		acquire := Acquire{Request: r.request(), Name: r.text(), Value: r.blob(), Wait: time.Duration(r.signed())}
-		if r.version >= version4 {
-			acquire.AtLeast = time.Duration(r.signed())
-		}
-		return acquire
+		return r.acquire()
 	case kindRelease:
 		request, name := r.request(), r.text()
 		return Release{Request: request, Name: name, Token: Token(r.delta(uint64(request.Session)))}
@@ -160,9 +187,46 @@ func (r *reader) command(k kind) Command {
 		return Clock{}
 	case kindUpgrade:
 		return r.upgrade()
+	case kindRevoke:
+		if r.version >= version7 {
+			return Revoke{Name: r.text(), Token: Token(r.unsigned()), By: r.text(), Reason: r.text(), Now: r.flag()}
+		}
+	case kindStamp:
+		if r.version >= version7 {
+			return Stamp{At: UnixTime(r.signed())}
+		}
 	}
 	r.fail(ErrKind)
 	return nil
+}
+
+func (r *reader) acquire() Acquire {
+	c := Acquire{Request: r.request(), Name: r.text(), Value: r.blob(), Wait: time.Duration(r.signed())}
+	if r.version >= version4 {
+		c.AtLeast = time.Duration(r.signed())
+	}
+	if r.version >= version7 {
+		c.AtMost = time.Duration(r.signed())
+	}
+	return c
+}
+
+func (r *reader) renew() Renew {
+	c := Renew{Sessions: r.sessions()}
+	if r.version < version7 {
+		return c
+	}
+	switch size := r.size(1); size {
+	case 0:
+	case len(c.Sessions):
+		c.NextRevocation = make([]uint64, size)
+		for i := range size {
+			c.NextRevocation[i] = r.unsigned()
+		}
+	default:
+		r.fail(ErrInvariant)
+	}
+	return c
 }
 
 func (r *reader) request() Request {

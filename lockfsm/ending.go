@@ -1,6 +1,9 @@
 package lockfsm
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+)
 
 // A session may hold millions of locks, and as many waits or minimum times may end at one moment. From version 6 on, an
 // entry does only a step of such work, and later entries do the rest: see "Work in steps" in doc.go.
@@ -30,17 +33,17 @@ func (m *Machine) stepOf(command Command) int {
 
 // clearSessions takes one step for sessions that have ended. Their waiters leave first and their locks are given back
 // next, because other clients wait for that.
-func (m *Machine) clearSessions(sessions []SessionID, applied *Applied) {
+func (m *Machine) clearSessions(sessions []SessionID, cause Cause, applied *Applied) {
 	limit := applied.Work + m.step
 	for _, id := range sessions {
 		m.endWaitsOf(id, limit, applied)
 	}
 	for _, id := range sessions {
-		m.giveBackLocksOf(id, limit, applied)
+		m.giveBackLocksOf(id, cause, limit, applied)
 	}
 	limit = applied.Work + max(m.step, MaxRequests) // one session's answers never hold up the next session's locks
 	for _, id := range sessions {
-		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) {
+		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) && m.deleteNotices(id, math.MaxUint64, limit, applied) {
 			m.ending.delete(sessionKey(id))
 		}
 	}
@@ -54,7 +57,7 @@ func (m *Machine) continueEnding(applied *Applied) {
 			break
 		}
 	}
-	m.clearSessions(sessions, applied)
+	m.clearSessions(sessions, CauseSessionEnded, applied)
 }
 
 func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
@@ -67,7 +70,7 @@ func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
 	}
 }
 
-func (m *Machine) giveBackLocksOf(id SessionID, limit int, applied *Applied) {
+func (m *Machine) giveBackLocksOf(id SessionID, cause Cause, limit int, applied *Applied) {
 	owner := m.ownerOf(id)
 	for applied.Work < limit {
 		held, _, found := m.locksBySession.ceiling(heldKey{session: id})
@@ -76,7 +79,7 @@ func (m *Machine) giveBackLocksOf(id SessionID, limit int, applied *Applied) {
 		}
 		name, known := m.lockByToken.get(tokenKey(held.token))
 		assert(known, "a lock that a session holds is found by its token")
-		m.giveBack(name, owner, applied)
+		m.giveBack(name, owner, cause, applied)
 	}
 }
 
@@ -103,7 +106,7 @@ func (m *Machine) holdsOrWaits(id SessionID) bool {
 // takeFromEnded gives a lock back whose holder's session has ended, so that a command need not wait for its step.
 func (m *Machine) takeFromEnded(name string, applied *Applied) {
 	if held := m.lock(name); held != nil && m.Ending(held.session) {
-		m.giveBack(name, m.ownerOf(held.session), applied)
+		m.giveBack(name, m.ownerOf(held.session), CauseSessionEnded, applied)
 	}
 }
 
@@ -123,9 +126,13 @@ func (m *Machine) dropDeadWaiters(name string, applied *Applied) {
 	}
 }
 
-// afterEnd returns a lock as answers describe it: one whose holder's session has ended is kept or free already.
+// afterEnd returns a lock as answers describe it: one whose holder's session has ended is kept or free already, and a
+// revoked one has no holder.
 func (m *Machine) afterEnd(name string, l lock) lock {
 	if !m.Ending(l.session) {
+		if m.isRevoked(name, l.place) {
+			l.session = 0
+		}
 		return l
 	}
 	if asked, _ := m.minimums.get(queueKey{name, l.place}); l.since+asked.length <= m.time {

@@ -77,6 +77,14 @@ func (r *reader) byte() byte {
 	return b
 }
 
+func (r *reader) flag() bool {
+	b := r.byte()
+	if b > 1 {
+		r.fail(ErrNumber)
+	}
+	return b == 1
+}
+
 func (r *reader) unsigned() uint64 {
 	value, size := binary.Uvarint(r.rest)
 	switch {
@@ -131,6 +139,13 @@ func (r *reader) end() error {
 		r.fail(ErrTrailing)
 	}
 	return r.err
+}
+
+func appendFlag(dst []byte, set bool) []byte {
+	if set {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
 }
 
 func appendText[T ~string | ~[]byte](dst []byte, text T) []byte {

@@ -13,6 +13,9 @@ const (
 	MaxOwner = 255  // bytes of a session's owner
 	MaxValue = 4096 // bytes of a lock's value
 
+	MaxReason = 255                 // bytes of the reason for a revocation
+	MaxAtMost = 30 * 24 * time.Hour // of a maximum time
+
 	MinTTL  = time.Second
 	MaxTTL  = 24 * time.Hour
 	MaxWait = 24 * time.Hour // of a bounded wait; Forever has no bound
@@ -42,6 +45,10 @@ func (s Status) Limit() string {
 		return fmt.Sprintf("a wait is at most %dh, or forever", MaxWait/time.Hour)
 	case InvalidAtLeast:
 		return fmt.Sprintf("a minimum time is from 0 to %dh", MaxTTL/time.Hour)
+	case InvalidAtMost:
+		return fmt.Sprintf("a maximum time is from the minimum time to %dh", MaxAtMost/time.Hour)
+	case InvalidReason:
+		return fmt.Sprintf("a reason is at most %d bytes of text without control characters", MaxReason)
 	case TooManySessions:
 		return fmt.Sprintf("a cluster has at most %d sessions", MaxSessions)
 	case TooManyLocks:
@@ -53,8 +60,8 @@ func (s Status) Limit() string {
 }
 
 // Validate refuses a command that is invalid whatever the state. A server may call it before it proposes; Apply always
-// does. It returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL, InvalidWait, InvalidAtLeast, ZeroToken, or
-// WrongName for a Cancel whose target can't be an earlier request.
+// does. It returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL, InvalidWait, InvalidAtLeast, InvalidAtMost,
+// InvalidReason, ZeroToken, or WrongName for a Cancel whose target can't be an earlier request.
 func Validate(command Command) Status {
 	switch c := command.(type) {
 	case Open:
@@ -63,6 +70,8 @@ func Validate(command Command) Status {
 		return validateAcquire(c)
 	case Release:
 		return validateRelease(c)
+	case Revoke:
+		return validateRevoke(c)
 	case Cancel:
 		if c.Target == 0 || c.Target == c.Sequence {
 			return WrongName
@@ -95,8 +104,20 @@ func validateAcquire(c Acquire) Status {
 		return InvalidWait
 	case c.AtLeast < 0 || c.AtLeast > MaxTTL:
 		return InvalidAtLeast
+	case c.AtMost != 0 && (c.AtMost < c.AtLeast || c.AtMost > MaxAtMost):
+		return InvalidAtMost
 	}
 	return OK
+}
+
+func validateRevoke(c Revoke) Status {
+	switch {
+	case len(c.By) > MaxOwner || !printable(c.By):
+		return InvalidOwner
+	case len(c.Reason) > MaxReason || !printable(c.Reason):
+		return InvalidReason
+	}
+	return validateRelease(Release{Name: c.Name, Token: c.Token})
 }
 
 func validateRelease(c Release) Status {

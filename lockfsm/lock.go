@@ -38,6 +38,7 @@ func (m *Machine) grantOrEnqueue(c Acquire) Result {
 	case present == nil && m.locks.len() >= MaxLocks:
 		return Result{Status: TooManyLocks, Session: c.Session}
 	case present == nil:
+		m.addMaximum(c, place)
 		token := m.grant(c.Name, place, newcomer, lock{})
 		m.addMinimum(c, place)
 		return Result{Status: OK, Session: c.Session, Token: token, Place: place}
@@ -48,6 +49,7 @@ func (m *Machine) grantOrEnqueue(c Acquire) Result {
 	}
 	m.enqueue(c.Name, place, newcomer)
 	m.addMinimum(c, place)
+	m.addMaximum(c, place)
 	return Result{Status: Waiting, Session: c.Session, Place: place}
 }
 
@@ -61,12 +63,16 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.lastToken = token
 	holder.held++
 	holder.tokens += uint64(token)
-	granted := lock{token: token, session: w.session, place: place, since: m.time, value: w.value, waiters: vacant.waiters}
+	granted := lock{
+		token: token, session: w.session, place: place, since: m.time, sinceAt: m.TimeOfDay(), value: w.value, waiters: vacant.waiters,
+	}
 	m.cachedLock = cachedLock{name, m.locks.set(nameKey(name), granted)}
 	m.lockByToken.set(tokenKey(token), name)
 	m.locksBySession.set(heldKey{w.session, token}, struct{}{})
 	m.textBytes += textBytes(name, w.value)
+	m.startMaximum(name, place)
 	m.totals.grants++
+	m.recordWait(Event{Kind: EventGranted, Name: name, Place: place, Token: token, GrantedAt: granted.sinceAt}, w)
 	return token
 }
 
@@ -94,15 +100,23 @@ func (m *Machine) endGrant(name string) lock {
 	vacant := m.lock(name)
 	assert(vacant != nil && vacant.token != 0, "only a held lock is vacated")
 	m.lockByToken.delete(tokenKey(vacant.token))
-	m.removeHolder(vacant)
+	m.removeHolder(name, vacant)
 	m.deleteMinimum(name, *vacant)
 	m.textBytes -= textBytes(name, vacant.value)
 	return lock{waiters: vacant.waiters}
 }
 
-// removeHolder takes a lock off the account of its holder's session. A kept lock has none.
-func (m *Machine) removeHolder(l *lock) {
+// removeHolder takes a lock from its holder's session. A kept lock has none.
+func (m *Machine) removeHolder(name string, l *lock) {
 	m.locksBySession.delete(heldKey{l.session, l.token})
+	m.deleteMaximum(name, l)
+	if !m.deleteRevoked(name, l) {
+		m.uncount(l)
+	}
+}
+
+// uncount takes a grant off the counts of its holder's session.
+func (m *Machine) uncount(l *lock) {
 	if holder := m.session(l.session); holder != nil {
 		holder.held--
 		holder.tokens -= uint64(l.token)
@@ -120,6 +134,7 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
+	m.recordWait(Event{Kind: EventQueued, Name: name, Place: place}, w)
 }
 
 // endWaits ends a step of the bounded waits whose deadline has passed.
@@ -144,8 +159,10 @@ func (m *Machine) endWait(name string, place Place, why Status, applied *Applied
 	assert(found, "only a queued waiter leaves a queue")
 	m.dequeue(queueKey{name, place}, w)
 	m.minimums.delete(queueKey{name, place})
+	m.maximums.delete(queueKey{name, place})
 	m.lock(name).waiters--
 	applied.Work++
+	m.recordWait(Event{Kind: EventLeft, Cause: causeOfLeaving(why), Name: name, Place: place}, w)
 	m.settle(name, place, w, Result{Status: why, Session: w.session, Place: place}, applied)
 }
 
@@ -183,10 +200,11 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 	switch {
 	case result.Status != OK:
 	case c.Session == 0:
-		m.revoke(c.Name, applied)
+		m.free(c.Name, CauseForced, applied)
 	default:
 		m.totals.releases++
-		m.giveBack(c.Name, m.session(m.lock(c.Name).session).owner, applied)
+		m.deleteNoticeOf(c.Name)
+		m.giveBack(c.Name, m.session(m.lock(c.Name).session).owner, CauseReleased, applied)
 	}
 	m.storeAnswer(c.Request, draft, result)
 	return result
@@ -194,10 +212,10 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 
 // checkRelease returns OK if the lock is held under this token. A release that was delayed until the same session held
 // the lock again must not end the new grant. A kept lock was given back or lost already, and a session that releases it
-// is told so, as it would be without a minimum time.
+// is told so, as it would be without a minimum time. Of all sessions, only the holder's can release a revoked grant.
 func (m *Machine) checkRelease(c Release) Status {
 	if held := m.lock(c.Name); held != nil && held.token == c.Token {
-		if held.session == 0 && c.Session != 0 {
+		if c.Session != 0 && c.Session != held.session && (held.session == 0 || m.isRevoked(c.Name, held.place)) {
 			return StaleToken
 		}
 		return OK
@@ -252,7 +270,8 @@ func (m *Machine) undoAcquire(acquire request, applied *Applied) {
 		m.endWait(acquire.name, acquire.place, Canceled, applied)
 	case acquire.status == OK:
 		if held := m.lock(acquire.name); held != nil && held.token == acquire.token && held.session != 0 {
-			m.revoke(acquire.name, applied)
+			m.deleteNoticeOf(acquire.name)
+			m.free(acquire.name, CauseCanceled, applied)
 		}
 	}
 }
@@ -264,7 +283,8 @@ func (m *Machine) withdraw(c Withdraw, applied *Applied) Result {
 		return Result{Status: OK}
 	}
 	if held, found := m.locks.get(nameKey(c.Name)); found && held.place == c.Place {
-		m.revoke(c.Name, applied)
+		m.deleteNoticeOf(c.Name)
+		m.free(c.Name, CauseCanceled, applied)
 	}
 	return Result{Status: OK}
 }
@@ -274,6 +294,9 @@ func fingerprintAcquire(c Acquire) hash {
 	h = hashText(hashText(h, c.Name), c.Value).word(uint64(c.Wait))
 	if c.AtLeast != 0 { // a request that is repeated after an Upgrade to version 4 has the same fingerprint as before
 		h = h.word(uint64(c.AtLeast))
+	}
+	if c.AtMost != 0 {
+		h = h.word(0).word(uint64(c.AtMost))
 	}
 	return h
 }

@@ -11,7 +11,8 @@ type Machine struct {
 
 	// Scratch space for one entry: empty when the entry begins.
 	settledLocks  []string // the name of the lock of each Settled of this entry
-	step          int      // the size of the entry's steps
+	events        []Event
+	step          int // the size of the entry's steps
 	cachedSession cachedSession
 	cachedLock    cachedLock
 }
@@ -46,7 +47,7 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 	m.begin(index, at, applied)
 	m.digest = hashText(m.digest, command)
 	if !endsSessions(decoded) {
-		m.endMinimums(applied) // the command finds a lock free that is kept no longer
+		m.endTimes(applied) // the command finds a lock free that is kept no longer
 	}
 	result, subject := m.execute(decoded, applied)
 	m.finish(result, subject, applied)
@@ -78,6 +79,7 @@ func (m *Machine) begin(index uint64, at time.Duration, applied *Applied) {
 	assert(at >= m.time && at <= maxTime, "cluster time never falls along the log")
 	m.revision, m.time = index, at
 	m.cachedSession, m.cachedLock = cachedSession{}, cachedLock{}
+	m.events = applied.Events[:0]
 	*applied = Applied{
 		Renewals: applied.Renewals[:0],
 		Settled:  applied.Settled[:0],
@@ -108,6 +110,10 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 		return m.cancel(c, applied)
 	case Withdraw:
 		return m.withdraw(c, applied), c.Name
+	case Revoke:
+		return m.revoke(c, applied), c.Name
+	case Stamp:
+		return m.stamp(c), ""
 	case Clock:
 		m.continueEnding(applied)
 		return Result{Status: OK}, ""
@@ -127,26 +133,35 @@ func refuse(command Command, status Status) (Result, string) {
 		return Result{Status: status, Session: c.Session}, c.Name
 	case Cancel:
 		return Result{Status: status, Session: c.Session}, ""
+	case Revoke:
+		return Result{Status: status}, c.Name
 	}
 	return Result{Status: status}, ""
 }
 
-// finish ends the minimum times that are over and did not end before the command. It completes the answers with the
-// state after the entry, and adds the entry's decisions to the digest.
-func (m *Machine) finish(result Result, subject string, applied *Applied) {
+// endTimes takes a step of the minimum times that are over, and one of the revocations that are due.
+func (m *Machine) endTimes(applied *Applied) {
 	m.endMinimums(applied)
+	m.advanceRevocations(applied)
+}
+
+// finish ends the times that are over and did not end before the command. It completes the answers with the state
+// after the entry, and adds the entry's decisions to the digest.
+func (m *Machine) finish(result Result, subject string, applied *Applied) {
+	m.endTimes(applied)
 	applied.Result = m.complete(result, subject)
 	for i := range applied.Settled {
 		applied.Settled[i].Result = m.complete(applied.Settled[i].Result, m.settledLocks[i])
 	}
 	clear(m.settledLocks)
 	m.settledLocks = m.settledLocks[:0]
+	applied.Events, m.events = m.events, nil
 	m.updateDigest(applied)
 }
 
 // complete fills in the fields of a Result that describe the present state. This includes stored answers that are
-// repeated, so that no answer names an outdated holder as the current one. A kept lock has no holder for the session
-// that repeats its Acquire, also if that was acknowledged: the session would believe that it still holds the lock.
+// repeated, so that no answer names an outdated holder as the current one. A kept or revoked lock has no holder for the
+// session that repeats its Acquire, also if that was acknowledged: the session would believe that it still holds it.
 func (m *Machine) complete(result Result, subject string) Result {
 	if subject != "" {
 		if l := m.lock(subject); l != nil {
@@ -176,6 +191,9 @@ func (m *Machine) updateDigest(applied *Applied) {
 	}
 	for _, ended := range applied.Ended {
 		h = h.word(uint64(ended))
+	}
+	if m.totals.revocations > 0 { // a maximum time ends without an answer
+		h = h.word(m.totals.revocations)
 	}
 	m.digest = h
 }

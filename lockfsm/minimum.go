@@ -18,31 +18,34 @@ func (m *Machine) addMinimum(c Acquire, place Place) {
 }
 
 // giveBack ends a lock's grant, once its minimum time is over.
-func (m *Machine) giveBack(name, owner string, applied *Applied) {
-	if m.keep(name, owner) {
+func (m *Machine) giveBack(name, owner string, cause Cause, applied *Applied) {
+	if m.keep(name, owner, cause) {
 		applied.Work++
 		return
 	}
+	m.recordEnd(name, owner, cause, false)
 	m.handOver(name, applied)
 }
 
-// revoke ends a lock's grant at once, whatever its minimum time.
-func (m *Machine) revoke(name string, applied *Applied) {
+// free ends a lock's grant at once, whatever its minimum time.
+func (m *Machine) free(name string, cause Cause, applied *Applied) {
 	if m.lock(name).session != 0 { // a kept lock was released before, or its session has ended
 		m.totals.releases++
 	}
+	m.recordEnd(name, m.Lock(name).Owner, cause, false)
 	m.handOver(name, applied)
 }
 
 // keep takes a lock from its holder and leaves it taken, because its minimum time is not over. It returns false, and
 // changes nothing, if the lock has no such time left.
-func (m *Machine) keep(name, owner string) bool {
+func (m *Machine) keep(name, owner string, cause Cause) bool {
 	held := m.lock(name)
 	asked := m.minimums.edit(queueKey{name, held.place})
 	if asked == nil || held.since+asked.length <= m.time {
 		return false
 	}
-	m.removeHolder(held)
+	m.recordEnd(name, owner, cause, true)
+	m.removeHolder(name, held)
 	held.session, asked.owner = 0, owner
 	m.keptByEnd.set(deadlineKey{held.since + asked.length, held.place}, name)
 	return true
@@ -55,6 +58,7 @@ func (m *Machine) endMinimums(applied *Applied) {
 		if !found || due.until > m.time {
 			return
 		}
+		m.recordEnd(name, m.Lock(name).Owner, CauseMinimumOver, false)
 		m.handOver(name, applied)
 	}
 }

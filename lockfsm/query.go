@@ -81,6 +81,8 @@ func (m *Machine) lockView(name string, held lock) LockView {
 		Since:   held.since,
 		Kept:    held.session == 0 || m.Ending(held.session),
 		Waiters: held.waiters,
+
+		GrantedAt: held.sinceAt,
 	}
 	if view.Kept {
 		asked, _ := m.minimums.get(queueKey{name, held.place})
@@ -88,6 +90,10 @@ func (m *Machine) lockView(name string, held lock) LockView {
 	} else {
 		holder, _ := m.sessions.get(sessionKey(held.session))
 		view.Owner, view.Left = holder.owner, max(0, holder.deadline-m.time)
+		view.AtMost, _ = m.maximums.get(queueKey{name, held.place})
+		if r, is := m.revoked.get(queueKey{name, held.place}); is {
+			view.Revocation, view.Left = r.Revocation, max(0, r.until-m.time)
+		}
 	}
 	return view
 }
@@ -194,7 +200,8 @@ func (m *Machine) Due(dst []Expiry, at time.Duration, limit int) []Expiry {
 }
 
 // NextEnd is the earliest time at which a Clock has something to end: a bounded wait, the minimum time of a kept lock,
-// or the time before Settings.GrantsFrom. It is no later than Time if earlier entries have left work for a Clock.
+// a maximum time, the wait for a revoked holder, or the time before Settings.GrantsFrom. It is no later than Time if
+// earlier entries have left work for a Clock.
 func (m *Machine) NextEnd() (time.Duration, bool) {
 	if m.ending.len() > 0 {
 		return m.time, true
@@ -202,10 +209,12 @@ func (m *Machine) NextEnd() (time.Duration, bool) {
 	if m.time < m.settings.GrantsFrom { // no lock was granted yet
 		return m.settings.GrantsFrom, true
 	}
-	wait, _, waits := m.waitersByDeadline.ceiling(deadlineKey{})
-	end, _, keeps := m.keptByEnd.ceiling(deadlineKey{})
-	if !waits || keeps && end.until < wait.until {
-		return end.until, keeps
+	var next time.Duration
+	ends := false
+	for _, index := range [...]*tree[deadlineKey, string]{&m.waitersByDeadline, &m.keptByEnd, &m.revocationsByTime} {
+		if first, _, found := index.ceiling(deadlineKey{}); found && (!ends || first.until < next) {
+			next, ends = first.until, true
+		}
 	}
-	return wait.until, true
+	return next, ends
 }

@@ -24,6 +24,11 @@ func Restore(data []byte) (*Machine, error) {
 	if r.version >= version4 {
 		readTree(r, m.readMinimum)
 	}
+	if r.version >= version7 {
+		readTree(r, m.readMaximum)
+		readTree(r, m.readRevoked)
+		readTree(r, m.readNotice)
+	}
 	if err := r.end(); err != nil {
 		return nil, err
 	}
@@ -60,6 +65,9 @@ func (m *Machine) readHeader(r *reader) {
 	if r.version >= version6 {
 		m.settings = Settings{GrantsFrom: time.Duration(r.signed()), Step: int(r.signed())}
 	}
+	if r.version >= version7 {
+		m.totals.revocations, m.origin = r.unsigned(), UnixTime(r.signed())
+	}
 }
 
 func (m *Machine) readSession(r *reader) (sessionKey, bool) {
@@ -74,6 +82,7 @@ func (m *Machine) readSession(r *reader) (sessionKey, bool) {
 	if r.version >= version6 {
 		s.refused = refusal{Sequence(r.unsigned()), Sequence(r.unsigned())}
 	}
+	s.understands = r.version >= version7 && r.flag()
 	m.sessions.set(id, s)
 	m.sessionsByDeadline.set(expiryKey{s.deadline, SessionID(id)}, struct{}{})
 	if s.nonce != 0 {
@@ -104,6 +113,9 @@ func (m *Machine) readLock(r *reader) (nameKey, bool) {
 		place:   Place(r.unsigned()),
 		since:   time.Duration(r.signed()),
 		value:   r.blob(),
+	}
+	if r.version >= version7 {
+		l.sinceAt = UnixTime(r.signed())
 	}
 	m.locks.set(nameKey(name), l)
 	m.lockByToken.set(tokenKey(l.token), name)
@@ -174,4 +186,38 @@ func (m *Machine) readMinimum(r *reader) (queueKey, bool) {
 		m.keptByEnd.set(deadlineKey{l.since + asked.length, at.place}, at.name)
 	}
 	return at, true
+}
+
+func (m *Machine) readMaximum(r *reader) (queueKey, bool) {
+	at, length := queueKey{name: r.text(), place: Place(r.unsigned())}, time.Duration(r.signed())
+	m.maximums.set(at, length)
+	if l, found := m.locks.get(nameKey(at.name)); found && l.place == at.place {
+		m.revocationsByTime.set(deadlineKey{l.since + length, at.place}, at.name)
+	}
+	return at, true
+}
+
+func (m *Machine) readRevoked(r *reader) (queueKey, bool) {
+	place, until, revocation := Place(r.unsigned()), time.Duration(r.signed()), r.revocation()
+	l, found := m.locks.get(nameKey(revocation.Name))
+	holder := m.countsOf(l.session)
+	if !found || holder == nil {
+		return queueKey{}, false
+	}
+	holder.held--
+	holder.tokens -= uint64(l.token)
+	m.addRevoked(place, revokedGrant{revocation, until})
+	return queueKey{revocation.Name, place}, true
+}
+
+func (m *Machine) readNotice(r *reader) (noticeKey, bool) {
+	session, revocation := SessionID(r.unsigned()), r.revocation()
+	m.addNotice(session, revocation)
+	return noticeKey{session, revocation.Number}, true
+}
+
+func (r *reader) revocation() *Revocation {
+	return &Revocation{
+		Number: r.unsigned(), Name: r.text(), Token: Token(r.unsigned()), By: r.text(), Reason: r.text(), AtMost: time.Duration(r.signed()),
+	}
 }

@@ -35,6 +35,12 @@ const (
 	// what the command asks for. A member runs an older one, or has been down since before the upgrade. The command was
 	// not executed, and its number is not used up.
 	Unsupported Status = 30
+
+	InvalidAtMost Status = 31
+	InvalidReason Status = 32
+	// NotRenewed answers a renewal that understands revocations, if its session has more of them than one answer holds.
+	// The client acts on those that it was told, and renews again at once.
+	NotRenewed Status = 33
 )
 
 // Result is the answer to a command.
@@ -45,7 +51,7 @@ type Result struct {
 	Token   Token         // Acquire: the grant's own; else zero
 	// Current is the token under which the lock is held after the entry. It is zero if the lock is free or the command
 	// is about no lock. It is also zero in the answer to a repeated Acquire if no session holds the lock any more, and
-	// the lock is kept for its minimum time. Last is the highest token ever granted.
+	// the lock is kept for its minimum time, or if the grant was revoked. Last is the highest token ever granted.
 	Current  Token
 	Last     Token
 	Place    Place  // Acquire: its place in the log, if it was queued or granted; else zero
@@ -55,6 +61,9 @@ type Result struct {
 	// of an earlier version.
 	HeldTokens uint64
 	HeldKnown  bool
+	// Notices is set by a server in the answer to a renewal, if the session has revocations that its client has not
+	// acknowledged. The client must end those locks before it extends its lease.
+	Notices *Notices
 }
 
 // Settled is the answer to an Acquire that had waited.
@@ -66,7 +75,7 @@ type Settled struct {
 // Renewal is the answer to a Renew for one session.
 type Renewal struct {
 	Session SessionID
-	Status  Status // OK or UnknownSession
+	Status  Status // OK, UnknownSession or NotRenewed
 }
 
 // Applied is what one entry did. The next Apply reuses its slices.
@@ -75,5 +84,6 @@ type Applied struct {
 	Renewals []Renewal   // of a Renew, in its order
 	Settled  []Settled   // in the order in which they were decided
 	Ended    []SessionID // sessions that the entry ended
+	Events   []Event     // in the order in which they have happened
 	Work     int         // how many waits, grants and answers of ended sessions the entry has ended
 }

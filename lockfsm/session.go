@@ -36,15 +36,33 @@ func (m *Machine) session(id SessionID) *session {
 }
 
 func (m *Machine) renew(c Renew, applied *Applied) Result {
-	for _, id := range c.Sessions {
-		renewal := Renewal{Session: id, Status: UnknownSession}
-		if renewed := m.sessions.edit(sessionKey(id)); renewed != nil {
-			renewal.Status = OK
-			m.extendDeadline(id, renewed)
+	for i, id := range c.Sessions {
+		next := uint64(0)
+		if len(c.NextRevocation) > 0 {
+			next = c.NextRevocation[i]
 		}
-		applied.Renewals = append(applied.Renewals, renewal)
+		applied.Renewals = append(applied.Renewals, Renewal{Session: id, Status: m.renewSession(id, next, applied)})
 	}
 	return Result{Status: OK}
+}
+
+// renewSession moves a session's deadline only if the answer can tell its client of every revocation that it has not
+// acknowledged. A client that does not understand revocations extends its lease on every status but UnknownSession.
+func (m *Machine) renewSession(id SessionID, nextRevocation uint64, applied *Applied) Status {
+	s := m.sessions.edit(sessionKey(id))
+	if s == nil {
+		return UnknownSession
+	}
+	s.understands = nextRevocation != 0
+	m.deleteNotices(id, nextRevocation, applied.Work+MaxNotices, applied)
+	switch untold := m.countNotices(id, MaxNotices+1); {
+	case untold > 0 && !s.understands:
+		return UnknownSession
+	case untold > MaxNotices:
+		return NotRenewed
+	}
+	m.extendDeadline(id, s)
+	return OK
 }
 
 func (m *Machine) extendDeadline(id SessionID, s *session) {
@@ -63,7 +81,11 @@ func (m *Machine) close(c Close, applied *Applied) Result {
 		return Result{Status: UnknownSession, Session: c.Session}
 	}
 	m.removeSession(c.Session, applied)
-	m.clearSessions(applied.Ended, applied)
+	cause := CauseClosed
+	if c.Forced {
+		cause = CauseForced
+	}
+	m.clearSessions(applied.Ended, cause, applied)
 	return Result{Status: OK, Session: c.Session}
 }
 
@@ -78,7 +100,7 @@ func (m *Machine) expire(c Expire, applied *Applied) Result {
 			m.totals.expiries++
 		}
 	}
-	m.clearSessions(applied.Ended, applied)
+	m.clearSessions(applied.Ended, CauseExpired, applied)
 	return Result{Status: OK}
 }
 

@@ -3,6 +3,7 @@ package lockfsm
 import (
 	"encoding/binary"
 	"iter"
+	"time"
 )
 
 // chunkSize is the approximate size of a chunk of an encoded snapshot.
@@ -21,6 +22,9 @@ func (m *Machine) Snapshot() *Snapshot {
 	frozen.queue = m.queue.clone()
 	frozen.requests = m.requests.clone()
 	frozen.minimums = m.minimums.clone()
+	frozen.maximums = m.maximums.clone()
+	frozen.revoked = m.revoked.clone()
+	frozen.notices = m.notices.clone()
 	return &Snapshot{frozen}
 }
 
@@ -48,15 +52,23 @@ func (s *Snapshot) Encode() []byte {
 //
 //	version   byte      the one in force
 //	header              revision, time, last token, digest, totals (five numbers);
-//	                    from version 6 on: the time of the first grant, the size of a step
+//	                    from version 6 on: the time of the first grant, the size of a step;
+//	                    from version 7 on: the number of revocations, the time of day at cluster time zero
 //	sessions  number    how many, then each: id, nonce, TTL, deadline, owner, acknowledged;
-//	                    from version 6 on: the refused number, and the acknowledged mark then
+//	                    from version 6 on: the refused number, and the acknowledged mark then;
+//	                    from version 7 on: whether its client understands revocations
 //	ending    number    from version 6 on: how many, then each: id, owner
-//	locks     number    how many, then each: name, token, session, place, since, value
+//	locks     number    how many, then each: name, token, session, place, since, value;
+//	                    from version 7 on: the time of day of the grant
 //	waiters   number    how many, then each: name, place, session, sequence, since, until, value
 //	requests  number    how many, then each: session, sequence, fingerprint, kind, status, name,
 //	                    token, place, revision
 //	minimums  number    from version 4 on: how many, then each: name, place, length, owner
+//	maximums  number    from version 7 on: how many, then each: name, place, length
+//	revoked   number    from version 7 on: how many, then each: place, until, revocation
+//	notices   number    from version 7 on: how many, then each: session, revocation
+//
+// A revocation is: number, name, token, by, reason, maximum time.
 //
 // Records are sorted by their keys. Numbers are varints, durations are zigzag varints, and texts are preceded by their
 // length. Derived state is left out. There is no checksum: whoever stores or sends the bytes adds one.
@@ -66,19 +78,20 @@ func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 		w := &writer{yield: yield, buffer: make([]byte, 0, min(chunkSize+chunkSize/4, 64*(records+1)))}
 		w.buffer = append(w.buffer, byte(s.version))
 		w.buffer = appendHeader(w.buffer, &s.primary)
-		if s.writeSessions(w) && writeTree(w, &s.locks, appendLock) &&
+		if s.writeSessions(w) && writeTree(w, &s.locks, s.version.appendLock) &&
 			writeTree(w, &s.queue, appendWaiter) && writeTree(w, &s.requests, appendStoredRequest) &&
-			(s.version < version4 || writeTree(w, &s.minimums, appendMinimum)) {
+			(s.version < version4 || writeTree(w, &s.minimums, appendMinimum)) && (s.version < version7 || s.writeRevocations(w)) {
 			yield(w.buffer)
 		}
 	}
 }
 
 func (s *Snapshot) writeSessions(w *writer) bool {
-	if s.version < version6 {
-		return writeTree(w, &s.sessions, appendSession)
-	}
-	return writeTree(w, &s.sessions, appendSessionAndRefusal) && writeTree(w, &s.ending, appendEnding)
+	return writeTree(w, &s.sessions, s.version.appendSession) && (s.version < version6 || writeTree(w, &s.ending, appendEnding))
+}
+
+func (s *Snapshot) writeRevocations(w *writer) bool {
+	return writeTree(w, &s.maximums, appendMaximum) && writeTree(w, &s.revoked, appendRevoked) && writeTree(w, &s.notices, appendNotice)
 }
 
 // writer collects records until they fill a chunk.
@@ -120,34 +133,44 @@ func appendHeader(dst []byte, p *primary) []byte {
 		dst = binary.AppendVarint(dst, int64(p.settings.GrantsFrom))
 		dst = binary.AppendVarint(dst, int64(p.settings.Step))
 	}
+	if p.version >= version7 {
+		dst = binary.AppendVarint(binary.AppendUvarint(dst, p.totals.revocations), int64(p.origin))
+	}
 	return dst
 }
 
-func appendSession(dst []byte, id sessionKey, s session) []byte {
+func (v Version) appendSession(dst []byte, id sessionKey, s session) []byte {
 	dst = binary.AppendUvarint(dst, uint64(id))
 	dst = binary.AppendUvarint(dst, s.nonce)
 	dst = binary.AppendVarint(dst, int64(s.ttl))
 	dst = binary.AppendVarint(dst, int64(s.deadline))
 	dst = appendText(dst, s.owner)
-	return binary.AppendUvarint(dst, uint64(s.acknowledged))
-}
-
-func appendSessionAndRefusal(dst []byte, id sessionKey, s session) []byte {
-	dst = binary.AppendUvarint(appendSession(dst, id, s), uint64(s.refused.sequence))
-	return binary.AppendUvarint(dst, uint64(s.refused.acknowledged))
+	dst = binary.AppendUvarint(dst, uint64(s.acknowledged))
+	if v >= version6 {
+		dst = binary.AppendUvarint(dst, uint64(s.refused.sequence))
+		dst = binary.AppendUvarint(dst, uint64(s.refused.acknowledged))
+	}
+	if v >= version7 {
+		dst = appendFlag(dst, s.understands)
+	}
+	return dst
 }
 
 func appendEnding(dst []byte, id sessionKey, owner string) []byte {
 	return appendText(binary.AppendUvarint(dst, uint64(id)), owner)
 }
 
-func appendLock(dst []byte, name nameKey, l lock) []byte {
+func (v Version) appendLock(dst []byte, name nameKey, l lock) []byte {
 	dst = appendText(dst, name)
 	dst = binary.AppendUvarint(dst, uint64(l.token))
 	dst = binary.AppendUvarint(dst, uint64(l.session))
 	dst = binary.AppendUvarint(dst, uint64(l.place))
 	dst = binary.AppendVarint(dst, int64(l.since))
-	return appendText(dst, l.value)
+	dst = appendText(dst, l.value)
+	if v >= version7 {
+		dst = binary.AppendVarint(dst, int64(l.sinceAt))
+	}
+	return dst
 }
 
 func appendWaiter(dst []byte, at queueKey, w waiter) []byte {
@@ -176,4 +199,25 @@ func appendMinimum(dst []byte, at queueKey, asked minimum) []byte {
 	dst = binary.AppendUvarint(dst, uint64(at.place))
 	dst = binary.AppendVarint(dst, int64(asked.length))
 	return appendText(dst, asked.owner)
+}
+
+func appendMaximum(dst []byte, at queueKey, length time.Duration) []byte {
+	dst = binary.AppendUvarint(appendText(dst, at.name), uint64(at.place))
+	return binary.AppendVarint(dst, int64(length))
+}
+
+func appendRevoked(dst []byte, at queueKey, r revokedGrant) []byte {
+	dst = binary.AppendUvarint(dst, uint64(at.place))
+	return appendRevocation(binary.AppendVarint(dst, int64(r.until)), r.Revocation)
+}
+
+func appendNotice(dst []byte, at noticeKey, r *Revocation) []byte {
+	return appendRevocation(binary.AppendUvarint(dst, uint64(at.session)), r)
+}
+
+func appendRevocation(dst []byte, r *Revocation) []byte {
+	dst = appendText(binary.AppendUvarint(dst, r.Number), r.Name)
+	dst = binary.AppendUvarint(dst, uint64(r.Token))
+	dst = appendText(appendText(dst, r.By), r.Reason)
+	return binary.AppendVarint(dst, int64(r.AtMost))
 }

@@ -22,6 +22,7 @@ type primary struct {
 	digest    hash
 	totals    totals
 	settings  Settings
+	origin    UnixTime // the time of day at cluster time zero, by the last Stamp; zero: there was none
 
 	sessions tree[sessionKey, session]
 	ending   tree[sessionKey, string]  // the owners of sessions that have ended, and are not cleared yet
@@ -29,6 +30,11 @@ type primary struct {
 	queue    tree[queueKey, waiter]    // the waiters of each lock, in order of their places
 	requests tree[requestKey, request] // stored answers, and Acquires that still wait
 	minimums tree[queueKey, minimum]   // of the holders and waiters that have asked for one; empty below version 4
+
+	// These are empty below version 7.
+	maximums tree[queueKey, time.Duration] // of the waiters and holders that have asked for one, until they are revoked
+	revoked  tree[queueKey, revokedGrant]  // whose locks are still unavailable
+	notices  tree[noticeKey, *Revocation]  // that the clients of the sessions have not acknowledged
 }
 
 // indexes are secondary indexes. They follow from the primary part and are rebuilt by Restore.
@@ -40,18 +46,20 @@ type indexes struct {
 	waitersBySession   tree[waitKey, string] // the name of the lock that the session waits for
 	waitersByDeadline  tree[deadlineKey, string]
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
-	textBytes          int64                     // of the names and values of all locks and waiters
+	revocationsByTime  tree[deadlineKey, string] // grants by the end of their maximum time, or of their wait once revoked
+	textBytes          int64                     // of the names and values of locks and waiters, and the texts of revocations
 }
 
 // totals count what the machine has done since its first entry.
 type totals struct {
-	grants, releases, expiries, timedOut, cancels uint64
+	grants, releases, expiries, timedOut, cancels, revocations uint64
 }
 
 // session is a live session.
 //
 // Invariants: ttl is between MinTTL and MaxTTL. deadline is at most one ttl ahead of the machine's time. held, waiting
-// and requests count the session's locks, waiters and stored requests. tokens is the sum of its locks' tokens.
+// and requests count the session's locks, waiters and stored requests. tokens is the sum of its locks' tokens. Revoked
+// grants count for neither.
 type session struct {
 	nonce           uint64 // zero: none
 	ttl             time.Duration
@@ -59,6 +67,7 @@ type session struct {
 	owner           string
 	acknowledged    Sequence // the client has received every answer up to this number
 	refused         refusal
+	understands     bool // its last renewal has said that its client understands revocations
 	held            int
 	tokens          uint64
 	waiting         int
@@ -81,6 +90,7 @@ type lock struct {
 	session SessionID // the holder; zero: the lock has none any more, and is kept
 	place   Place     // of the Acquire that was granted
 	since   time.Duration
+	sinceAt UnixTime
 	value   []byte
 	waiters int
 }
@@ -139,6 +149,10 @@ type (
 		session SessionID
 		place   Place
 	}
+	noticeKey struct {
+		session SessionID
+		number  uint64
+	}
 	deadlineKey struct {
 		until time.Duration
 		place Place
@@ -183,6 +197,13 @@ func (k waitKey) compare(other waitKey) int {
 		return order
 	}
 	return cmp.Compare(k.place, other.place)
+}
+
+func (k noticeKey) compare(other noticeKey) int {
+	if order := cmp.Compare(k.session, other.session); order != 0 {
+		return order
+	}
+	return cmp.Compare(k.number, other.number)
 }
 
 func (k deadlineKey) compare(other deadlineKey) int {

@@ -15,11 +15,14 @@ type Version uint8
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
-	Newest = version6
+	Newest = version7
 )
 
 // HoldVersion is the first version in which all members know the call Hold of package server.
 const HoldVersion = version5
+
+// RevocationVersion is the first version that has revocations, maximum times and times of day.
+const RevocationVersion = version7
 
 const (
 	version1 Version = 1
@@ -31,13 +34,26 @@ const (
 	// version6 has the commands of version 4. It ends sessions, waits and minimum times in steps, remembers requests
 	// that found no room, and has Settings. Members tell each other their memory budgets, and that one was rolled back.
 	version6 Version = 6
+	version7 Version = 7 // see RevocationVersion
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older
 // binary would carry the command out without it.
 func (v Version) Supports(command Command) bool {
-	acquire, is := command.(Acquire)
-	return !is || acquire.AtLeast == 0 || v >= version4
+	if v >= version7 {
+		return true
+	}
+	switch c := command.(type) {
+	case Acquire:
+		return c.AtMost == 0 && (c.AtLeast == 0 || v >= version4)
+	case Renew:
+		return len(c.NextRevocation) == 0
+	case Close:
+		return !c.Forced
+	case Revoke, Stamp:
+		return false
+	}
+	return true
 }
 
 // VersionError means that data is of a later version than the reader supports. The reader must neither guess what it

@@ -17,6 +17,13 @@ type LockView struct {
 	// time. A lock of a large session that has ended is also shown so, until a step gives it back.
 	Kept    bool
 	Waiters int
+	// GrantedAt is the time of day of the grant.
+	GrantedAt UnixTime
+	// AtMost is the maximum time of a grant that has one, until the grant is revoked or its holder is gone.
+	AtMost time.Duration
+	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the time for which the
+	// lock stays unavailable at most. The caller must not change it.
+	Revocation *Revocation
 }
 
 // WaiterView is one waiter in a lock's queue.

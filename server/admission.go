@@ -77,7 +77,7 @@ func (s *Server) lackOfMemory(command lockfsm.Command) string {
 	}
 	limit := budget
 	switch command.(type) {
-	case lockfsm.Release, lockfsm.Cancel:
+	case lockfsm.Release, lockfsm.Cancel, lockfsm.Revoke:
 		// Even one that frees nothing lets its client go on, such as the Cancel of an Acquire that was refused here.
 		limit += budget / 2
 	}
@@ -104,4 +104,4 @@ func (s *Server) countInherited() {
 const maxGrowth = fixedGrowth + lockfsm.MaxName + lockfsm.MaxValue
 
 // fixedGrowth is more than any command adds to the state beside the bytes of its entry.
-const fixedGrowth = 1536
+const fixedGrowth = 2048

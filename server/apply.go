@@ -20,6 +20,8 @@ const (
 	maxUnapplied = 1 << 20
 	// maxCopies bounds the calls that wait for the answer of one Acquire.
 	maxCopies = 16
+	// maxIdleEvents bounds the buffer for events that is kept after a burst.
+	maxIdleEvents = 4096
 )
 
 // apply applies committed entries to the lock machine, and answers the calls that waited for them.
@@ -30,6 +32,7 @@ func (s *Server) apply() {
 			panic(err.Error()) // the leader's snapshot can't be read: going on would only spread the damage
 		}
 		s.machine, s.bytesSinceSnapshot, s.unapplied = machine, 0, nil
+		s.noteRestored(install)
 		if s.pendingSnapshot != nil { // an older snapshot, not handed out yet
 			s.pendingSnapshot, s.snapshotInProgress = nil, false
 		}
@@ -43,14 +46,26 @@ func (s *Server) apply() {
 	s.answerClosing()
 }
 
+// noteRestored is called when the machine was restored from a snapshot.
+func (s *Server) noteRestored(snapshot *raft.Snapshot) {
+	s.appliedTerm = snapshot.Term
+	s.pastGrants.skipTo(s.machine)
+	s.relocateWatchers()
+}
+
 // applySome applies entries until the work of one Drain is done.
 func (s *Server) applySome() {
 	before := s.machine.Counts()
 	left := cmp.Or(s.config.DrainWork, defaultDrainWork)
+	if s.events = s.events[:0]; cap(s.events) > maxIdleEvents {
+		s.events = nil
+	}
 	for ; len(s.unapplied) > 0 && (left > 0 || len(s.unapplied) > maxUnapplied); s.unapplied = s.unapplied[1:] {
 		s.applyEntry(&s.unapplied[0])
 		left -= 1 + s.applied.Work + len(s.applied.Renewals)
-		if !s.baseline.precedes(&s.unapplied[0]) {
+		if s.baseline.precedes(&s.unapplied[0]) {
+			s.events = append(s.events, s.applied.Events...)
+		} else {
 			before = s.machine.Counts()
 		}
 	}
@@ -74,6 +89,8 @@ func (s *Server) applyEntry(e *raft.Entry) {
 	if err := applyToMachine(s.machine, e, &s.applied); err != nil {
 		panic(fmt.Sprintf("server: entry %d can't be applied: %v", e.Index, err))
 	}
+	s.appliedTerm = e.Term
+	s.publishEvents()
 	if e.Kind == raft.KindEmpty && e.Term == s.leaderTerm {
 		s.collectOrphans()
 		s.versionUpgrade.appliedAll, s.inheritedGrowth = true, 0
@@ -81,6 +98,16 @@ func (s *Server) applyEntry(e *raft.Entry) {
 	s.answer(e.Index)
 	s.expiry.applied(e.Index)
 	s.versionUpgrade.applied(e.Index)
+}
+
+// publishEvents passes the events of the last applied entry to watchers and histories.
+func (s *Server) publishEvents() {
+	for i := range s.applied.Events {
+		e := &s.applied.Events[i]
+		if s.watchers.publish(e); e.Kind == lockfsm.EventEnded {
+			s.pastGrants.add(e)
+		}
+	}
 }
 
 // answer answers the calls that the last applied entry has decided.
@@ -99,11 +126,7 @@ func (s *Server) answer(index raft.Index) {
 	}
 	for i, r := range p.renewals {
 		if r.call != 0 {
-			view, lives := s.machine.Session(r.session)
-			s.reply(r.call, lockfsm.Result{
-				Status: s.applied.Renewals[i].Status, Session: r.session, Last: s.machine.Last(), Revision: uint64(index),
-				HeldTokens: view.Tokens, HeldKnown: lives,
-			})
+			s.reply(r.call, s.renewed(r, s.applied.Renewals[i].Status))
 		}
 	}
 	s.answerProposal(p)
@@ -126,10 +149,13 @@ func (s *Server) answerProposal(p proposal) {
 	result := s.ownResult()
 	acquire, _ := p.command.(lockfsm.Acquire)
 	_, closes := p.command.(lockfsm.Close)
+	revoke, revokes := p.command.(lockfsm.Revoke)
 	switch {
 	case p.abandoned && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting):
 		s.withdraw(lockfsm.Withdraw{Name: acquire.Name, Place: lockfsm.Place(p.index)})
 	case p.call == 0:
+	case revokes:
+		s.reply(p.call, s.revoked(revoke, result))
 	case closes && s.machine.Ending(result.Session):
 		s.calls.closing[p.call] = result
 	case result.Status == lockfsm.Waiting:

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ type BatchItem struct {
 	Hold
 	AtLeast time.Duration // see lockfsm.Acquire
 	Action  TicketAction
+	AtMost  time.Duration // see lockfsm.Acquire
 }
 
 // TicketAction says what to do with a ticket. The numbers are on the wire and never change.
@@ -73,7 +75,10 @@ const (
 	codeRecovering    ItemCode = "RECOVERING"
 )
 
-const duplicateMessage = "an earlier item of this call holds or asks with the same ticket"
+const (
+	duplicateMessage   = "an earlier item of this call holds or asks with the same ticket"
+	unsupportedMessage = "a maximum time needs a newer lockd on every member: upgrade the old ones, start them, or remove them"
+)
 
 // statusRefusals has the state and the code for each status with which the lock machine may refuse a Hold.
 var statusRefusals = map[lockfsm.Status]struct {
@@ -85,6 +90,8 @@ var statusRefusals = map[lockfsm.Status]struct {
 	lockfsm.InvalidOwner:    {HoldInvalid, "INVALID_OWNER"},
 	lockfsm.InvalidTTL:      {HoldInvalid, "INVALID_TTL"},
 	lockfsm.InvalidAtLeast:  {HoldInvalid, "INVALID_AT_LEAST"},
+	lockfsm.InvalidAtMost:   {HoldInvalid, "INVALID_AT_MOST"},
+	lockfsm.Unsupported:     {HoldInvalid, "UNSUPPORTED"},
 	lockfsm.TooManySessions: {HoldDeferred, "TOO_MANY_SESSIONS"},
 	lockfsm.TooManyLocks:    {HoldDeferred, "TOO_MANY_LOCKS"},
 	lockfsm.TooManyWaiters:  {HoldDeferred, "TOO_MANY_WAITERS"},
@@ -96,7 +103,7 @@ func (item *BatchItem) refusedBy(status lockfsm.Status) ItemAnswer {
 	if !known {
 		panic("server: a Hold was refused with a status that has no code")
 	}
-	return item.refused(refusal.state, refusal.code, status.Limit())
+	return item.refused(refusal.state, refusal.code, cmp.Or(status.Limit(), unsupportedMessage))
 }
 
 // refusedFor returns the answer for an item that the leader refuses, for a reason other than its leadership.
@@ -110,7 +117,7 @@ func (item *BatchItem) refusedFor(r Refusal) ItemAnswer {
 		return item.refused(HoldInvalid, codeMissingTicket, r.Detail)
 	}
 	return item.refused(HoldInvalid, codeTicketReused,
-		"the ticket is for another request: send the same name, value, noWait, ttlMs and atLeastMs in each call")
+		"the ticket is for another request: send the same name, value, noWait, ttlMs, atLeastMs and atMostMs in each call")
 }
 
 func (item *BatchItem) refused(state HoldState, code ItemCode, message string) ItemAnswer {

@@ -10,14 +10,14 @@ import (
 // CallID identifies a call in flight. The shell chooses a fresh one for each call.
 type CallID uint64
 
-// Request is what a call asks for: one of the lockfsm commands Open, Renew, Close, Acquire, Release and
-// Cancel, by value, a Hold, an Unhold or a HoldBatch, or one of the queries below.
+// Request is what a call asks for: one of the lockfsm commands Open, Renew, Close, Acquire, Release, Cancel and
+// Revoke, by value, a Hold, an Unhold or a HoldBatch, a Watch or a History, or one of the queries below.
 type Request any
 
 // Check, Show, List and Sessions have a field Lease. If it is set, the leader's lease is enough to confirm the answer
 // (raft.ByLease).
 
-// Check asks whether a token is its lock's current one.
+// Check asks whether a token is its lock's current one, and not revoked.
 type Check struct {
 	Name  string
 	Token lockfsm.Token
@@ -78,7 +78,7 @@ type Init struct{ Above lockfsm.Token }
 
 // Answer is what a call gets: a lockfsm.Result for a command, one of the answers below for a query, or a Refusal.
 // A Hold or an Unhold gets a Holding, or the lockfsm.Result or Refusal that refuses it. A HoldBatch gets a
-// BatchAnswered likewise.
+// BatchAnswered likewise, and a lockfsm.Revoke a Revoked.
 type Answer any
 
 // Initialized answers an Init. All later tokens are higher than Last.
@@ -98,6 +98,11 @@ type Shown struct {
 	Waiters  []lockfsm.WaiterView
 	Last     lockfsm.Token
 	Revision uint64
+	// Time is the cluster time of the entry Revision. Subtract the Since of a view from it to get an age. It is zero if
+	// the server is older than 0.3.0.
+	Time time.Duration
+	// AlsoLost is how many other locks the holder loses if this one is revoked: see lockfsm.Machine.AlsoLost.
+	AlsoLost int
 }
 
 // Listed answers a List.
@@ -106,6 +111,7 @@ type Listed struct {
 	More     bool
 	Last     lockfsm.Token
 	Revision uint64
+	Time     time.Duration // as in Shown
 }
 
 // SessionsListed answers a Sessions.

@@ -112,8 +112,13 @@ func (s *Server) handleCommand(call Call, command lockfsm.Command) {
 		return
 	}
 	p := proposal{call: id}
-	switch command.(type) {
-	case lockfsm.Acquire, lockfsm.Close:
+	switch c := command.(type) {
+	case lockfsm.Acquire, lockfsm.Revoke:
+		p.command = command
+	case lockfsm.Close:
+		if !s.machine.Version().Supports(command) {
+			command = lockfsm.Close{Session: c.Session} // Forced is only for people
+		}
 		p.command = command
 	}
 	if limit := s.obstacle(command); limit.why != "" {
@@ -142,8 +147,13 @@ func (s *Server) tooManyWait(command lockfsm.Command) bool {
 	return waits || 4*s.calls.blocking >= 3*s.config.MaxCalls
 }
 
-// propose appends a command to the log.
+// propose appends a command to the log, after a Stamp if one is due.
 func (s *Server) propose(command lockfsm.Command, p proposal) error {
+	s.proposeStamp()
+	return s.appendCommand(command, p)
+}
+
+func (s *Server) appendCommand(command lockfsm.Command, p proposal) error {
 	s.encoded = s.machine.Version().Encode(s.encoded[:0], command)
 	index, err := s.node.Propose(s.now, s.encoded)
 	if err != nil {
@@ -182,6 +192,10 @@ func clientMessage(err error) string {
 func (s *Server) hangup(id CallID) {
 	if b := s.batches.calls[id]; b != nil {
 		s.dropBatch(b)
+		return
+	}
+	if w := s.watchers.calls[id]; w != nil {
+		s.watchers.remove(w)
 		return
 	}
 	delete(s.holds, id)

@@ -26,6 +26,12 @@
 // its renewal is applied. A HoldBatch carries the Holds of many tickets, each of which runs as a call of its own
 // (batch_call.go).
 //
+// # Events
+//
+// Every member keeps the latest events of the entries that it has applied (event_buffer.go), and the last grants of each
+// lock (past_grants.go), both in bounded memory. It answers a Watch and a History from them. Answers to watchers are
+// paced, and wait for no reader (watchers.go). The leader dates the log for them (stamp.go).
+//
 // # What a caller may rely on
 //
 // Every call gets exactly one answer, unless the caller hangs up. A Refusal means that nothing was executed, with one

@@ -38,7 +38,7 @@ const (
 	HoldHeld                            // granted, and renewed in the log
 	HoldNotRenewed                      // no leader could be asked: the lease of the last HoldHeld runs on
 	HoldBusy                            // another client holds the lock, and this one would not wait
-	HoldLost                            // the ticket has ended, or its lock was released by its token
+	HoldLost                            // the ticket has ended, or its lock was revoked or released by its token
 	HoldReleased                        // answers every Unhold
 )
 
@@ -49,6 +49,9 @@ type Holding struct {
 	Token  lockfsm.Token // HoldHeld, HoldNotRenewed
 	Lease  time.Duration // HoldHeld: for so long no other client is granted the lock
 	Next   time.Duration // when to call again
+	// Revocation is set with HoldLost if the grant was revoked. The lock passes on when the ticket is ended, or when the
+	// lease of the last HoldHeld has run out.
+	Revocation *lockfsm.Revocation
 }
 
 const (
@@ -65,14 +68,15 @@ const (
 // continueHold.
 type holdCall struct {
 	Hold
-	atLeast time.Duration // only the part of a batch has one
+	atLeast time.Duration // only the part of a batch has a minimum or a maximum time
+	atMost  time.Duration
 	ending  bool          // it is an Unhold
 	began   time.Duration // when the leader took it
 }
 
 func (h *holdCall) acquire() lockfsm.Acquire {
 	a := h.Hold.acquire()
-	a.AtLeast = h.atLeast
+	a.AtLeast, a.AtMost = h.atLeast, h.atMost
 	return a
 }
 
@@ -104,13 +108,13 @@ func (s *Server) handleHold(call Call, request Hold) {
 	id, h := call.ID, &holdCall{Hold: request, began: s.now}
 	item := s.batches.item(id)
 	if item != nil {
-		h.atLeast = item.AtLeast
+		h.atLeast, h.atMost = item.AtLeast, item.AtMost
 	}
 	if status := lockfsm.Validate(h.acquire()); status != lockfsm.OK {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
-	if !s.supports(request) {
+	if !s.supports(request) || h.atMost != 0 && !s.supports(h.acquire()) {
 		s.handleUnsupported(call)
 		return
 	}
@@ -142,7 +146,8 @@ func (s *Server) handleHold(call Call, request Hold) {
 			return
 		}
 	}
-	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}})
+	// A ticket acknowledges no revocation: it is told LOST for as long as it asks.
+	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}, NextRevocation: []uint64{1}})
 }
 
 // proposesAcquire tells whether a Hold still has to ask for its lock. After that it only renews its ticket.
@@ -197,7 +202,7 @@ func (s *Server) continueHold(id CallID, h *holdCall, answer Answer) Answer {
 	case h.ending:
 		return Holding{State: HoldReleased, Ticket: h.Ticket}
 	case h.Ticket != 0:
-		return s.standing(id, h)
+		return s.standing(id, h, result.Status != lockfsm.NotRenewed)
 	case result.Status == lockfsm.OK:
 		return Holding{State: HoldWaiting, Ticket: result.Session}
 	}
@@ -205,14 +210,14 @@ func (s *Server) continueHold(id CallID, h *holdCall, answer Answer) Answer {
 }
 
 // standing answers a Hold from the lock machine, right after the entry that has renewed its ticket or ended its wait.
-func (s *Server) standing(id CallID, h *holdCall) Answer {
-	lost := Holding{State: HoldLost, Ticket: h.Ticket}
+func (s *Server) standing(id CallID, h *holdCall, renewed bool) Answer {
 	session, lives := s.machine.Session(h.Ticket)
 	acquired, asked := s.machine.Answer(h.acquire())
+	lost := s.lostTicket(h, acquired.Token)
 	switch {
 	case lives && acquired.Status == lockfsm.SequenceReused:
 		return Refusal{Reason: Invalid, Detail: "the ticket is for another request: send the same name, value and noWait in each call"}
-	case !lives, !asked, acquired.Status == lockfsm.Canceled:
+	case !lives, !renewed, !asked, acquired.Status == lockfsm.Canceled:
 		return lost
 	case h.Token != 0 && h.Token != acquired.Token:
 		return lost

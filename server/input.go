@@ -41,6 +41,9 @@ type Output struct {
 	Replies []Reply
 	// Queued lists the Acquires without a sequence number that wait from now on. Their answers come later.
 	Queued []Queued
+	// Events are those of the entries that this Drain has applied. Like the totals of Statistics, they leave out what
+	// the node had to catch up with at its start, and what a snapshot from another member stands for.
+	Events []lockfsm.Event
 	// Membership says that the cluster's membership has changed. Server.Node has the new one.
 	Membership bool
 	// Snapshot, when not nil, is to be encoded and made durable, and then to be reported by raft.Snapshotted.

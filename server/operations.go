@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 
@@ -22,6 +23,9 @@ func init() {
 	})
 	command(func(r lockfsm.Release) traits { return traits{Retry: byNumber(r.Request)} })
 	command(func(c lockfsm.Cancel) traits { return traits{Retry: byNumber(c.Request)} })
+	command(func(lockfsm.Revoke) traits {
+		return traits{Retry: operation.Idempotent, Since: lockfsm.RevocationVersion}
+	})
 
 	define((*Server).handleHold, func(h Hold) traits {
 		return traits{
@@ -43,7 +47,11 @@ func init() {
 	query((*Server).sessions, func(q Sessions) traits { return traits{ByLease: q.Lease, Page: true} })
 	query((*Server).initialized, func(Init) traits { return traits{} })
 	query((*Server).backUp, func(Backup) traits { return traits{Streams: true} }) // for emergencies: it trusts no clock
+	query((*Server).history, func(q History) traits { return traits{Path: localIf(q.Local), HasLock: true, Lock: q.Name} })
 
+	define((*Server).handleWatch, func(Watch) traits {
+		return traits{Path: operation.Local, Retry: operation.Idempotent, Streams: true}
+	})
 	define((*Server).handleResume, func(Resume) traits { return traits{Path: operation.Leader} })
 	define((*Server).transfer, func(Transfer) traits { return traits{Path: operation.Leader} })
 	define((*Server).changeMembers, func(ChangeMembers) traits { return traits{Path: operation.Leader} })
@@ -57,6 +65,13 @@ func deduplicatedIf(identified bool) operation.Retry {
 	return operation.Unsafe
 }
 
+func localIf(local bool) operation.Path {
+	if local {
+		return operation.Local
+	}
+	return operation.Read
+}
+
 func byNumber(r lockfsm.Request) operation.Retry {
 	return deduplicatedIf(r.Session != 0 && r.Sequence != 0)
 }
@@ -64,7 +79,7 @@ func byNumber(r lockfsm.Request) operation.Retry {
 // versionOf returns the first version in which an Acquire can be written.
 func versionOf(a lockfsm.Acquire) lockfsm.Version {
 	version := lockfsm.Oldest
-	for a.AtLeast != 0 && !version.Supports(a) {
+	for (a.AtLeast != 0 || a.AtMost != 0) && !version.Supports(a) {
 		version++
 	}
 	return version
@@ -99,7 +114,7 @@ func command[C lockfsm.Command](traitsOf func(C) traits) {
 func query[Q, A any](read func(*Server, Q) A, traitsOf func(Q) traits) {
 	operation.Define(func(q Q) traits {
 		t := traitsOf(q)
-		t.Path, t.Retry = operation.Read, operation.Idempotent
+		t.Path, t.Retry = cmp.Or(t.Path, operation.Read), operation.Idempotent
 		return t
 	})
 	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, r Request) Answer { return read(s, r.(Q)) }}

@@ -15,6 +15,10 @@ func (s *Server) handleQuery(call Call) {
 		s.refuse(id, Invalid, "the name is empty, too long, not UTF-8, or has a control character")
 		return
 	}
+	if t.Path == operation.Local {
+		s.reply(id, s.readMachine(request))
+		return
+	}
 	if t.Page && s.tooManyPages() {
 		s.refuse(id, Overloaded, "too many listings are in flight at this member")
 		return
@@ -70,19 +74,23 @@ func (s *Server) answerQueries() {
 func (s *Server) check(q Check) Checked {
 	m := s.machine
 	current := m.Current(q.Name)
-	return Checked{Valid: q.Token != 0 && q.Token == current, Current: current, Last: m.Last(), Revision: m.Revision()}
+	valid := q.Token != 0 && q.Token == current && m.Lock(q.Name).Revocation == nil
+	return Checked{Valid: valid, Current: current, Last: m.Last(), Revision: m.Revision()}
 }
 
 func (s *Server) initialized(Init) Initialized { return Initialized{Last: s.machine.Last()} }
 
 func (s *Server) show(q Show) Shown {
 	m := s.machine
-	return Shown{Lock: m.Lock(q.Name), Waiters: m.Waiters(q.Name, q.After, page(q.Limit)), Last: m.Last(), Revision: m.Revision()}
+	return Shown{
+		Lock: m.Lock(q.Name), Waiters: m.Waiters(q.Name, q.After, page(q.Limit)), AlsoLost: m.AlsoLost(q.Name),
+		Last: m.Last(), Revision: m.Revision(), Time: m.Time(),
+	}
 }
 
 func (s *Server) list(q List) Listed {
 	locks, more := s.machine.Locks(q.Prefix, q.After, page(q.Limit))
-	return Listed{Locks: locks, More: more, Last: s.machine.Last(), Revision: s.machine.Revision()}
+	return Listed{Locks: locks, More: more, Last: s.machine.Last(), Revision: s.machine.Revision(), Time: s.machine.Time()}
 }
 
 func (s *Server) sessions(q Sessions) SessionsListed {

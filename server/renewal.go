@@ -29,12 +29,14 @@ type renewals struct {
 type renewal struct {
 	call    CallID
 	session lockfsm.SessionID
+	// nextRevocation is as in lockfsm.Renew.
+	nextRevocation uint64
 }
 
 // renew accepts a renewal.
 func (s *Server) renew(id CallID, c lockfsm.Renew) {
 	switch {
-	case len(c.Sessions) != 1:
+	case len(c.Sessions) != 1 || len(c.NextRevocation) > 1:
 		s.refuse(id, Invalid, "a call renews one session")
 	case s.diskFull:
 		s.refuse(id, DiskFull, "")
@@ -44,7 +46,11 @@ func (s *Server) renew(id CallID, c lockfsm.Renew) {
 		if len(r.waiting) == 0 || due < r.due {
 			r.due = due
 		}
-		r.waiting = append(r.waiting, renewal{id, c.Sessions[0]})
+		added := renewal{call: id, session: c.Sessions[0]}
+		if len(c.NextRevocation) > 0 {
+			added.nextRevocation = c.NextRevocation[0]
+		}
+		r.waiting = append(r.waiting, added)
 		if len(r.waiting) == maxRenewals {
 			s.proposeRenewals()
 		}
@@ -73,14 +79,25 @@ func (s *Server) proposeRenewals() {
 	if len(batch) == 0 {
 		return
 	}
-	command := lockfsm.Renew{Sessions: make([]lockfsm.SessionID, len(batch))}
-	for i, r := range batch {
-		command.Sessions[i] = r.session
-	}
-	if err := s.propose(command, proposal{renewals: slices.Clone(batch)}); err != nil {
+	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch)}); err != nil {
 		for _, r := range batch {
 			s.refuse(r.call, reasonOf(err), err.Error())
 		}
 	}
 	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
+}
+
+// renewCommand leaves out what the clients say of revocations if the version in force has none.
+func (s *Server) renewCommand(batch []renewal) lockfsm.Renew {
+	command := lockfsm.Renew{Sessions: make([]lockfsm.SessionID, len(batch))}
+	for i, r := range batch {
+		command.Sessions[i] = r.session
+	}
+	if s.machine.Version() >= lockfsm.RevocationVersion {
+		command.NextRevocation = make([]uint64, len(batch))
+		for i, r := range batch {
+			command.NextRevocation[i] = r.nextRevocation
+		}
+	}
+	return command
 }

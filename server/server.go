@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -34,6 +35,11 @@ type Config struct {
 	// DrainWork is about how many entries one Drain applies; an entry counts once more for each session that it renews
 	// and each wait or grant that it ends. The rest is left to the next Drain, which is due at once. Zero: 32,768.
 	DrainWork int
+	// EventBytes is about how much memory the events for watchers may take, and again the histories of locks. Zero:
+	// 16 MiB.
+	EventBytes int
+	// Cluster tells this cluster's cursors from those of other clusters. All members have the same.
+	Cluster uint64
 }
 
 // Server is one node. It is not safe for concurrent use. Make it with New.
@@ -50,6 +56,9 @@ type Server struct {
 	holds        map[CallID]*holdCall
 	holdTimeouts []holdTimeout // by their time; some calls are answered already
 	batches      batches
+	watchers     watchers
+	pastGrants   pastGrants
+	stamps       stamps
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals     []lockfsm.Withdraw
 	orphans         orphans
@@ -70,6 +79,7 @@ type Server struct {
 	baseline           baseline
 	leaderTerm         raft.Term // the term in which this node leads; zero: it does not lead
 	lastTerm           raft.Term
+	appliedTerm        raft.Term // of the last entry that the machine has applied
 	statistics         Statistics
 
 	unapplied []raft.Entry // committed, and left to the next Drain
@@ -79,6 +89,7 @@ type Server struct {
 
 	replies []Reply
 	queued  []Queued
+	events  []lockfsm.Event // of the present Drain
 	output  raft.Output
 	applied lockfsm.Applied
 	encoded []byte // buffer for encoded commands
@@ -111,6 +122,10 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 	}
 	s.node, s.machine = raft.New(config.Raft, stored, now), machine
 	s.lastTerm = s.node.Term()
+	s.watchers = watchers{calls: map[CallID]*watcher{}, byPrefix: map[string][]*watcher{}}
+	s.watchers.buffer.maxBytes = cmp.Or(config.EventBytes, defaultEventBytes)
+	s.pastGrants.maxBytes = s.watchers.buffer.maxBytes
+	s.noteRestored(&stored.Snapshot)
 	return s, nil
 }
 
@@ -150,6 +165,9 @@ func (s *Server) Step(now time.Duration, input Input) {
 		s.considerApplication(in)
 	case Stop:
 		s.stop()
+		s.dismissWatchers()
+	case TimeOfDay:
+		s.stamps.clockOrigin = in.At - unixTime(now)
 	case raft.Input:
 		s.stepNode(in)
 	default:
@@ -197,6 +215,7 @@ func (s *Server) Drain(out *Output) {
 	s.apply()
 	s.answerQueries()
 	s.answerPages()
+	s.answerWatchers()
 	s.answerBatches()
 	s.endHoldWaits()
 	s.noteHandover()
@@ -207,6 +226,7 @@ func (s *Server) Drain(out *Output) {
 	out.Send = s.output.Send
 	out.Replies = append(out.Replies[:0], s.replies...)
 	out.Queued = append(out.Queued[:0], s.queued...)
+	out.Events = s.events
 	out.Snapshot = s.takeSnapshot()
 	out.Membership = s.output.Membership
 	clear(s.replies)
@@ -231,6 +251,9 @@ func (s *Server) Deadline() time.Duration {
 	if len(s.holdTimeouts) > 0 {
 		due = min(due, s.holdTimeouts[0].due)
 	}
+	if next, watched := s.watchers.deadline(s.now); watched {
+		due = min(due, next)
+	}
 	if len(s.leaderless.held) > 0 {
 		due = min(due, s.leaderless.until)
 	}
@@ -253,7 +276,7 @@ func (s *Server) noteRole() {
 		s.leaderTerm = s.node.Term()
 		s.versionUpgrade = versionUpgrade{unsureUntil: s.now + s.node.ElectionTimeout()}
 		s.expiry = expiry{clockDue: s.now + s.config.ClockInterval}
-		s.applicants = autojoin.Applicants{}
+		s.applicants, s.stamps.logOrigin = autojoin.Applicants{}, 0
 		s.countInherited()
 		s.statistics.Elected++
 		s.setBaseline()

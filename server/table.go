@@ -44,7 +44,7 @@ type proposal struct {
 	abandoned bool
 	growth    int64
 	bytes     int
-	command   lockfsm.Command // kept for an Acquire, a Close, and for the Withdraw of a wait that a caller wanted to resume
+	command   lockfsm.Command // kept for an Acquire, a Close, a Revoke, and the Withdraw of a wait that was to be resumed
 	renewals  []renewal       // of a Renew
 }
 

@@ -29,6 +29,10 @@ func (j *judge) checkCounters(m *member) {
 	from, to := raft.Index(m.serving.revision), raft.Index(m.server.Machine().Revision())
 	if m.output.Record.Snapshot == nil && from > j.base && to > from {
 		j.checkTotals(m, &got, from, to)
+		j.checkEvents(m, from, to)
+	}
+	if to == from && len(m.output.Events) > 0 {
+		j.fail(Status, "server %d has applied nothing, and reports the events %+v", m.id, m.output.Events)
 	}
 	if m.Status().Leader != 0 && c.countsFrom == 0 && to > from {
 		c.countsFrom = j.world.consensus.LastCommitted()
@@ -63,6 +67,23 @@ func (j *judge) checkTotals(m *member, got *server.Statistics, from, to raft.Ind
 	}
 	if added != should || got.Applied-c.before.Applied != uint64(to-from) {
 		j.fail(Status, "server %d counts %v grants, releases, expiries and timeouts for the entries %d to %d, which have %v", m.id, added, from+1, to, should)
+	}
+}
+
+// checkEvents checks that a member reports the events of the entries of one drain, each once and in order.
+func (j *judge) checkEvents(m *member, from, to raft.Index) {
+	left, countsFrom := m.output.Events, m.serving.counted.countsFrom
+	for index := from + 1; index <= to; index++ {
+		should := j.stateAt(index).applied.Events
+		switch {
+		case len(left) >= len(should) && slices.Equal(left[:len(should)], should):
+			left = left[len(should):]
+		case countsFrom != 0 && index > countsFrom: // the entries from around its start may be left out
+			j.fail(Status, "server %d reports the events %+v, and entry %d has %+v", m.id, left, index, should)
+		}
+	}
+	if len(left) > 0 {
+		j.fail(Status, "server %d reports the events %+v, which the entries %d to %d don't have", m.id, left, from+1, to)
 	}
 }
 

@@ -63,10 +63,12 @@ func (l *lockJudge) answerTo(request server.Request) server.Answer {
 		current := l.Current(q.Name)
 		return server.Checked{Valid: current != 0 && q.Token == current, Current: current, Last: l.Last, Revision: l.Revision}
 	case server.Show:
-		return server.Shown{Lock: l.LockView(q.Name), Waiters: l.WaiterViews(q.Name, q.After, pageSize(q.Limit)), Last: l.Last, Revision: l.Revision}
+		return server.Shown{
+			Lock: l.LockView(q.Name), Waiters: l.WaiterViews(q.Name, q.After, pageSize(q.Limit)), Last: l.Last, Revision: l.Revision, Time: l.Time,
+		}
 	case server.List:
 		locks, more := l.LockViews(q.Prefix, q.After, pageSize(q.Limit))
-		return server.Listed{Locks: locks, More: more, Last: l.Last, Revision: l.Revision}
+		return server.Listed{Locks: locks, More: more, Last: l.Last, Revision: l.Revision, Time: l.Time}
 	case server.Sessions:
 		sessions, more := l.SessionViews(q.After, pageSize(q.Limit))
 		return server.SessionsListed{Sessions: sessions, More: more, Revision: l.Revision}

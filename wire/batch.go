@@ -15,13 +15,14 @@ import (
 func batchToProto(b server.HoldBatch) (*lockdv1.HoldBatchRequest, error) {
 	m := &lockdv1.HoldBatchRequest{Wait: b.Wait}
 	for _, item := range b.Items {
-		if !isMilliseconds(item.TTL) || !isMilliseconds(item.AtLeast) {
-			return nil, invalid("A TTL of %v or a minimum time of %v is not a number of milliseconds.", item.TTL, item.AtLeast)
+		if !isMilliseconds(item.TTL) || !isMilliseconds(item.AtLeast) || !isMilliseconds(item.AtMost) {
+			return nil, invalid("A TTL of %v, a minimum time of %v or a maximum time of %v is not a number of milliseconds.",
+				item.TTL, item.AtLeast, item.AtMost)
 		}
 		m.Tickets = append(m.Tickets, &lockdv1.TicketRequest{
 			Name: item.Name, Ticket: uint64(item.Ticket), Token: uint64(item.Token), TtlMs: uint32(item.TTL.Milliseconds()),
 			NoWait: item.NoWait, Owner: item.Owner, Value: string(item.Value), AtLeastMs: uint32(item.AtLeast.Milliseconds()),
-			Action: lockdv1.TicketRequest_Action(item.Action),
+			AtMostMs: uint32(item.AtMost.Milliseconds()), Action: lockdv1.TicketRequest_Action(item.Action),
 		})
 	}
 	return m, nil
@@ -67,7 +68,7 @@ func itemFromProto(m *lockdv1.TicketRequest) server.BatchItem {
 			Name: m.GetName(), Value: append([]byte(nil), m.GetValue()...), NoWait: m.GetNoWait(), TTL: milliseconds(m.GetTtlMs()),
 			Owner: m.GetOwner(), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
 		},
-		AtLeast: milliseconds(m.GetAtLeastMs()), Action: server.TicketAction(m.GetAction()),
+		AtLeast: milliseconds(m.GetAtLeastMs()), AtMost: milliseconds(m.GetAtMostMs()), Action: server.TicketAction(m.GetAction()),
 	}
 }
 
@@ -79,7 +80,7 @@ func batchAnsweredToProto(a server.BatchAnswered) *lockdv1.HoldBatchResponse {
 func itemAnswerToProto(a server.ItemAnswer) *lockdv1.TicketResponse {
 	m := &lockdv1.TicketResponse{
 		State: lockdv1.TicketResponse_Standing(a.State), Ticket: uint64(a.Ticket), Token: uint64(a.Token),
-		LeaseMs: uint32(a.Lease.Milliseconds()), NextMs: uint32(a.Next.Milliseconds()),
+		LeaseMs: uint32(a.Lease.Milliseconds()), NextMs: uint32(a.Next.Milliseconds()), Revocation: revocationToProto(a.Revocation),
 	}
 	if a.Code != "" {
 		m.Code, m.Message = new(readable(string(a.Code))), new(readable(a.Message))
@@ -101,7 +102,7 @@ func itemAnswerFromProto(m *lockdv1.TicketResponse) server.ItemAnswer {
 	return server.ItemAnswer{
 		Holding: server.Holding{
 			State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
-			Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()),
+			Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()), Revocation: revocationFromProto(m.GetRevocation()),
 		},
 		Code: server.ItemCode(m.GetCode()), Message: m.GetMessage(),
 	}

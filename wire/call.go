@@ -100,7 +100,7 @@ func decodeCall(b []byte) (Call, error) {
 }
 
 // EncodeReplies appends a ServerFrame with the replies to dst. It panics if an answer is not one of package server's,
-// or is a server.BackedUp, which is sent as SnapshotChunks.
+// or is a server.BackedUp or a server.Watched, which need streams of their own.
 func EncodeReplies(dst []byte, replies []Reply) []byte {
 	for i := range replies {
 		begun, at := beginField(dst, elementField)
@@ -110,7 +110,7 @@ func EncodeReplies(dst []byte, replies []Reply) []byte {
 }
 
 func appendReply(dst []byte, reply *Reply) []byte {
-	if result, is := reply.Answer.(lockfsm.Result); is {
+	if result, is := reply.Answer.(lockfsm.Result); is && result.Notices == nil {
 		return appendResultReply(dst, reply.ID, result)
 	}
 	message := &lockdv1.Reply{Id: reply.ID}

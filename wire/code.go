@@ -42,6 +42,9 @@ var statusCodes = map[lockfsm.Status]codes.Code{
 	lockfsm.TooManyRequests:   codes.ResourceExhausted,
 	lockfsm.InvalidAtLeast:    codes.InvalidArgument,
 	lockfsm.Unsupported:       codes.FailedPrecondition,
+	lockfsm.InvalidAtMost:     codes.InvalidArgument,
+	lockfsm.InvalidReason:     codes.InvalidArgument,
+	lockfsm.NotRenewed:        codes.FailedPrecondition,
 }
 
 // advice explains a refusal to the caller, and says what to do.
@@ -66,6 +69,18 @@ var advice = map[lockfsm.Status]string{
 		"Send the highest sequence up to which you have all answers as acknowledged.", lockfsm.MaxRequests),
 	lockfsm.InvalidAtLeast: fmt.Sprintf(" A minimum time is from 0 to %v.", lockfsm.MaxTTL),
 	lockfsm.Unsupported:    " A member runs an older binary, or has been down since before the upgrade: upgrade it, start it, or remove it.",
+	lockfsm.InvalidAtMost:  fmt.Sprintf(" A maximum time is from the minimum time to %v.", lockfsm.MaxAtMost),
+	lockfsm.InvalidReason:  fmt.Sprintf(" A reason is at most %d bytes of UTF-8 without control characters.", lockfsm.MaxReason),
+	lockfsm.NotRenewed:     " The session has more revocations than this answer holds: end their locks, acknowledge them, and renew again.",
+}
+
+// adviceFor is advice, except for a session that lives on but is no longer renewed.
+func adviceFor(r lockfsm.Result) string {
+	if revoked := r.Notices.All(); r.Status == lockfsm.UnknownSession && len(revoked) > 0 {
+		return fmt.Sprintf(" The lock %q was revoked, so the session is no longer renewed: stop the work under all its locks, "+
+			"then close it.", revoked[0].Name)
+	}
+	return advice[r.Status]
 }
 
 var reasonCodes = map[server.Reason]codes.Code{
@@ -103,7 +118,7 @@ func Response[Message proto.Message](answer server.Answer, leader Address) (Mess
 	case lockfsm.Result:
 		if code := Code(a.Status); code != codes.OK {
 			result := resultToProto(a)
-			detail := fmt.Sprintf("The lock service refused: %s.%s", result.GetStatus(), advice[a.Status])
+			detail := fmt.Sprintf("The lock service refused: %s.%s", result.GetStatus(), adviceFor(a))
 			return none, refusalError(code, &lockdv1.Refusal{Cause: &lockdv1.Refusal_Result{Result: result}, Detail: detail})
 		}
 	}

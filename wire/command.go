@@ -3,6 +3,7 @@ package wire
 import (
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"lockd/lockfsm"
@@ -22,32 +23,79 @@ func openFromProto(m *lockdv1.OpenSessionRequest) (lockfsm.Open, error) {
 }
 
 func renewToProto(r lockfsm.Renew) (*lockdv1.RenewSessionRequest, error) {
-	if len(r.Sessions) != 1 {
+	if len(r.Sessions) != 1 || len(r.NextRevocation) > 1 {
 		return nil, invalid("A client renews one session at a time, not %d.", len(r.Sessions))
 	}
-	return &lockdv1.RenewSessionRequest{Session: uint64(r.Sessions[0])}, nil
+	return &lockdv1.RenewSessionRequest{Session: uint64(r.Sessions[0]), NextRevocation: nextRevocation(r)}, nil
+}
+
+func nextRevocation(r lockfsm.Renew) uint64 {
+	if len(r.NextRevocation) == 0 {
+		return 0
+	}
+	return r.NextRevocation[0]
+}
+
+func renewal(session, nextRevocation uint64) lockfsm.Renew {
+	r := lockfsm.Renew{Sessions: []lockfsm.SessionID{lockfsm.SessionID(session)}}
+	if nextRevocation != 0 {
+		r.NextRevocation = []uint64{nextRevocation}
+	}
+	return r
 }
 
 func renewFromProto(m *lockdv1.RenewSessionRequest) lockfsm.Renew {
-	return lockfsm.Renew{Sessions: []lockfsm.SessionID{lockfsm.SessionID(m.GetSession())}}
+	return renewal(m.GetSession(), m.GetNextRevocation())
 }
 
 func closeToProto(c lockfsm.Close) *lockdv1.CloseSessionRequest {
-	return &lockdv1.CloseSessionRequest{Session: uint64(c.Session)}
+	return &lockdv1.CloseSessionRequest{Session: uint64(c.Session), Forced: c.Forced}
 }
 
 func closeFromProto(m *lockdv1.CloseSessionRequest) lockfsm.Close {
-	return lockfsm.Close{Session: lockfsm.SessionID(m.GetSession())}
+	return lockfsm.Close{Session: lockfsm.SessionID(m.GetSession()), Forced: m.GetForced()}
 }
 
-func acquireToProto(a lockfsm.Acquire) *lockdv1.AcquireRequest {
+// acquireToProto takes the newer message only for what the older one can't say, so that older servers understand the rest.
+func acquireToProto(a lockfsm.Acquire) proto.Message {
+	if a.AtMost != 0 {
+		return &lockdv1.AcquireStrictRequest{
+			Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast), AtMost: duration(a.AtMost),
+			Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
+		}
+	}
 	return &lockdv1.AcquireRequest{
 		Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast),
 		Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
 	}
 }
 
-func acquireFromProto(m *lockdv1.AcquireRequest) (lockfsm.Acquire, error) {
+// acquireMessage has the fields that both messages for an Acquire share.
+type acquireMessage interface {
+	numberedMessage
+	GetName() string
+	GetValue() string
+	GetWait() *durationpb.Duration
+	GetAtLeast() *durationpb.Duration
+}
+
+// strictAcquireFromProto needs a sequence, because the wait of an Acquire without one is relayed in the older message.
+func strictAcquireFromProto(m *lockdv1.AcquireStrictRequest) (lockfsm.Acquire, error) {
+	if err := refuseUnknownFields(m); err != nil {
+		return lockfsm.Acquire{}, err
+	}
+	if m.GetSequence() == 0 {
+		return lockfsm.Acquire{}, invalid("This call needs a sequence: number the session's requests from 1.")
+	}
+	a, err := acquireFromProto(m)
+	if err != nil {
+		return a, err
+	}
+	a.AtMost, err = span("maximum time", m.GetAtMost())
+	return a, err
+}
+
+func acquireFromProto[M acquireMessage](m M) (lockfsm.Acquire, error) {
 	wait, err := waitFromProto(m.GetWait())
 	if err != nil {
 		return lockfsm.Acquire{}, err
@@ -112,12 +160,14 @@ func waitFromProto(d *durationpb.Duration) (time.Duration, error) {
 	return wait, err
 }
 
-// numbered reads the session and the sequence, by which a request is executed exactly once.
-func numbered(m interface {
+type numberedMessage interface {
 	GetSession() uint64
 	GetSequence() uint64
 	GetAcknowledged() uint64
-}) lockfsm.Request {
+}
+
+// numbered reads the session and the sequence, by which a request is executed exactly once.
+func numbered(m numberedMessage) lockfsm.Request {
 	return lockfsm.Request{
 		Session:      lockfsm.SessionID(m.GetSession()),
 		Sequence:     lockfsm.Sequence(m.GetSequence()),
@@ -129,7 +179,7 @@ func resultToProto(r lockfsm.Result) *lockdv1.Result {
 	m := &lockdv1.Result{
 		Status: lockdv1.Result_Status(r.Status), Session: uint64(r.Session), Ttl: duration(r.TTL),
 		Token: uint64(r.Token), CurrentToken: uint64(r.Current), LastToken: uint64(r.Last),
-		Place: uint64(r.Place), Revision: r.Revision,
+		Place: uint64(r.Place), Revision: r.Revision, Notices: noticesToProto(r.Notices),
 	}
 	if r.HeldKnown {
 		m.HeldTokens = new(r.HeldTokens)
@@ -144,6 +194,7 @@ func resultFromProto(m *lockdv1.Result) (lockfsm.Result, bool) {
 		Status: lockfsm.Status(m.GetStatus()), Session: lockfsm.SessionID(m.GetSession()), TTL: m.GetTtl().AsDuration(),
 		Token: lockfsm.Token(m.GetToken()), Current: lockfsm.Token(m.GetCurrentToken()), Last: lockfsm.Token(m.GetLastToken()),
 		Place: lockfsm.Place(m.GetPlace()), Revision: m.GetRevision(), HeldTokens: m.GetHeldTokens(), HeldKnown: m.HeldTokens != nil,
+		Notices: noticesFromProto(m.GetNotices()),
 	}, isKnown(m.GetStatus())
 }
 

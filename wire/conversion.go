@@ -18,7 +18,15 @@ var (
 
 // defineCheckedRequest adds the conversions of a request that can be invalid. Their errors are *InvalidRequest.
 func defineCheckedRequest[R any, M proto.Message](to func(R) (M, error), from func(M) (R, error)) {
+	defineRequestEncoder(to)
+	defineRequestDecoder(from)
+}
+
+func defineRequestEncoder[R any, M proto.Message](to func(R) (M, error)) {
 	requestEncoders[reflect.TypeFor[R]()] = func(r server.Request) (proto.Message, error) { return to(r.(R)) }
+}
+
+func defineRequestDecoder[R any, M proto.Message](from func(M) (R, error)) {
 	requestDecoders[reflect.TypeFor[M]()] = func(m proto.Message) (server.Request, error) {
 		request, err := from(m.(M))
 		if err != nil {

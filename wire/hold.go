@@ -33,7 +33,7 @@ func unholdFromProto(m *lockdv1.UnholdRequest) server.Unhold {
 func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
 	return &lockdv1.HoldResponse{
 		State: lockdv1.HoldResponse_State(h.State), Ticket: uint64(h.Ticket), Token: uint64(h.Token),
-		LeaseMs: uint32(h.Lease.Milliseconds()), NextMs: uint32(h.Next.Milliseconds()),
+		LeaseMs: uint32(h.Lease.Milliseconds()), NextMs: uint32(h.Next.Milliseconds()), Revocation: revocationToProto(h.Revocation),
 	}
 }
 
@@ -41,6 +41,6 @@ func holdingToProto(h server.Holding) *lockdv1.HoldResponse {
 func holdingFromProto(m *lockdv1.HoldResponse) (server.Holding, bool) {
 	return server.Holding{
 		State: server.HoldState(m.GetState()), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
-		Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()),
+		Lease: milliseconds(m.GetLeaseMs()), Next: milliseconds(m.GetNextMs()), Revocation: revocationFromProto(m.GetRevocation()),
 	}, m.GetState() >= lockdv1.HoldResponse_WAITING && m.GetState() <= lockdv1.HoldResponse_RELEASED
 }

@@ -12,10 +12,14 @@ func init() {
 	defineCheckedRequest(alwaysValid(openToProto), openFromProto)
 	defineCheckedRequest(renewToProto, alwaysValid(renewFromProto))
 	defineRequest(closeToProto, closeFromProto)
-	defineCheckedRequest(alwaysValid(acquireToProto), acquireFromProto)
+	defineRequestEncoder(alwaysValid(acquireToProto))
+	defineRequestDecoder(acquireFromProto[*lockdv1.AcquireRequest])
+	defineRequestDecoder(strictAcquireFromProto)
 	defineRequest(releaseToProto, releaseFromProto)
 	defineRequest(cancelToProto, cancelFromProto)
 	defineExtensibleAnswer(resultToProto, resultFromProto)
+	defineCheckedRequest(alwaysValid(revokeToProto), revokeFromProto)
+	defineAnswer(revokedToProto, revokedFromProto)
 
 	defineRequest(holdToProto, holdFromProto)
 	defineRequest(unholdToProto, unholdFromProto)
@@ -31,6 +35,9 @@ func init() {
 	defineAnswer(listedToProto, listedFromProto)
 	defineRequest(sessionsToProto, sessionsFromProto)
 	defineAnswer(sessionsListedToProto, sessionsListedFromProto)
+	defineRequest(historyToProto, historyFromProto)
+	defineAnswer(historyListedToProto, historyListedFromProto)
+	defineCheckedRequest(alwaysValid(watchToProto), watchFromProto)  // WatchEvents converts its answers
 	defineEmptyRequest[server.Backup, lockdv1.SaveSnapshotRequest]() // snapshot.go converts its answer to chunks
 
 	defineEmptyRequest[server.Inspect, lockdv1.StatusRequest]()

@@ -33,7 +33,7 @@ const (
 func appendPlain(dst []byte, call Call) ([]byte, bool) {
 	switch r := call.Request.(type) {
 	case lockfsm.Acquire:
-		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 {
+		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 || r.AtMost != 0 {
 			return dst, false
 		}
 		dst, at := beginField(appendNumber(dst, idField, call.ID), acquireField)
@@ -45,11 +45,11 @@ func appendPlain(dst []byte, call Call) ([]byte, bool) {
 		dst, at := beginField(appendNumber(dst, idField, call.ID), releaseField)
 		return endField(appendRelease(dst, r), at), true
 	case lockfsm.Renew:
-		if len(r.Sessions) != 1 {
+		if len(r.Sessions) != 1 || len(r.NextRevocation) > 1 {
 			return dst, false
 		}
 		dst, at := beginField(appendNumber(dst, idField, call.ID), renewField)
-		return endField(appendNumber(dst, 1, uint64(r.Sessions[0])), at), true
+		return endField(appendNumber(appendNumber(dst, 1, uint64(r.Sessions[0])), 2, nextRevocation(r)), at), true
 	}
 	return dst, false
 }
@@ -71,7 +71,7 @@ func appendRelease(dst []byte, r lockfsm.Release) []byte {
 	return appendNumber(dst, 5, uint64(r.Acknowledged))
 }
 
-// appendResultReply appends the message of a reply whose answer is a result.
+// appendResultReply appends the message of a reply whose answer is a result without notices.
 func appendResultReply(dst []byte, id uint64, result lockfsm.Result) []byte {
 	dst, at := beginField(appendNumber(dst, idField, id), resultField)
 	return endField(appendResult(dst, result), at)
@@ -143,7 +143,7 @@ func readCall(b []byte) (Call, bool) {
 		return call, acquire.end() && f.end()
 	}
 	if renew, is := f.message(renewField); is {
-		call.Request = lockfsm.Renew{Sessions: []lockfsm.SessionID{lockfsm.SessionID(renew.number(1))}}
+		call.Request = renewal(renew.number(1), renew.number(2))
 		return call, renew.end() && f.end()
 	}
 	if release, is := f.message(releaseField); is {

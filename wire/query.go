@@ -36,13 +36,14 @@ func showFromProto(m *lockdv1.ShowRequest) server.Show {
 func shownToProto(a server.Shown) *lockdv1.ShowResponse {
 	return &lockdv1.ShowResponse{
 		Lock: lockToProto(a.Lock), Waiters: each(a.Waiters, waiterToProto), LastToken: uint64(a.Last), Revision: a.Revision,
+		Time: duration(a.Time), AlsoLost: count(a.AlsoLost),
 	}
 }
 
 func shownFromProto(m *lockdv1.ShowResponse) server.Shown {
 	return server.Shown{
 		Lock: lockFromProto(m.GetLock()), Waiters: each(m.GetWaiters(), waiterFromProto),
-		Last: lockfsm.Token(m.GetLastToken()), Revision: m.GetRevision(),
+		Last: lockfsm.Token(m.GetLastToken()), Revision: m.GetRevision(), Time: m.GetTime().AsDuration(), AlsoLost: size(m.GetAlsoLost()),
 	}
 }
 
@@ -55,13 +56,15 @@ func listFromProto(m *lockdv1.ListRequest) server.List {
 }
 
 func listedToProto(a server.Listed) *lockdv1.ListResponse {
-	return &lockdv1.ListResponse{Locks: each(a.Locks, lockToProto), More: a.More, LastToken: uint64(a.Last), Revision: a.Revision}
+	return &lockdv1.ListResponse{
+		Locks: each(a.Locks, lockToProto), More: a.More, LastToken: uint64(a.Last), Revision: a.Revision, Time: duration(a.Time),
+	}
 }
 
 func listedFromProto(m *lockdv1.ListResponse) server.Listed {
 	return server.Listed{
 		Locks: each(m.GetLocks(), lockFromProto), More: m.GetMore(),
-		Last: lockfsm.Token(m.GetLastToken()), Revision: m.GetRevision(),
+		Last: lockfsm.Token(m.GetLastToken()), Revision: m.GetRevision(), Time: m.GetTime().AsDuration(),
 	}
 }
 

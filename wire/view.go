@@ -13,7 +13,7 @@ func lockToProto(l lockfsm.LockView) *lockdv1.Lock {
 	return &lockdv1.Lock{
 		Name: readable(l.Name), Token: uint64(l.Token), Session: uint64(l.Session), Owner: readable(l.Owner),
 		Value: readable(string(l.Value)), Since: duration(l.Since), Left: duration(l.Left), Waiters: count(l.Waiters),
-		Kept: l.Kept,
+		Kept: l.Kept, GrantedAt: timestamp(l.GrantedAt), AtMost: duration(l.AtMost), Revocation: revocationToProto(l.Revocation),
 	}
 }
 
@@ -21,7 +21,8 @@ func lockFromProto(m *lockdv1.Lock) lockfsm.LockView {
 	l := lockfsm.LockView{
 		Name: m.GetName(), Token: lockfsm.Token(m.GetToken()), Session: lockfsm.SessionID(m.GetSession()), Owner: m.GetOwner(),
 		Since: m.GetSince().AsDuration(), Left: m.GetLeft().AsDuration(), Waiters: size(m.GetWaiters()),
-		Kept: m.GetKept(),
+		Kept: m.GetKept(), GrantedAt: unixTime(m.GetGrantedAt()), AtMost: m.GetAtMost().AsDuration(),
+		Revocation: revocationFromProto(m.GetRevocation()),
 	}
 	if m.GetValue() != "" {
 		l.Value = []byte(m.GetValue())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,7 +56,7 @@ func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, na
 	if err := request.check(name); err != nil {
 		return client.Grant{}, err
 	}
-	reached, err := servers.dial()
+	reached, err := servers.dial(request.ownerOption(os.Args[0]))
 	if err != nil {
 		return client.Grant{}, err
 	}

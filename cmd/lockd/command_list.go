@@ -32,9 +32,9 @@ func newList() *cobra.Command {
 
 func (p *printer) printLocks(locks []lockRow) error {
 	return p.print(map[string][]lockRow{"locks": locks}, func(table io.Writer) {
-		row(table, "NAME", "TOKEN", "SESSION", "LEFT", "WAITERS", "OWNER", "VALUE")
+		row(table, "NAME", "TOKEN", "SESSION", "LEFT", "WAITERS", "HELD", "OWNER", "VALUE")
 		for _, l := range locks {
-			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, dash(l.Owner), dash(l.Value))
+			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, l.HeldFor, dash(l.Owner), dash(l.Value))
 		}
 	})
 }
@@ -55,7 +55,7 @@ func readLocks(ctx context.Context, reached *client.Client, prefix string) ([]lo
 			return nil, err
 		}
 		for _, view := range page.Locks {
-			locks, after = append(locks, lockOf(view)), view.Name
+			locks, after = append(locks, lockOf(view, page.Time)), view.Name
 		}
 		if !page.More || len(page.Locks) == 0 {
 			return locks, nil

@@ -77,7 +77,7 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 	if err != nil {
 		return commandError(err)
 	}
-	reached, err := servers.dial()
+	reached, err := servers.dial(request.ownerOption(arguments[0]))
 	if err != nil {
 		return err
 	}

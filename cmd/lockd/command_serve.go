@@ -15,6 +15,7 @@ import (
 
 	"lockd/daemon"
 	"lockd/internal/product/certificates"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/processors"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -37,6 +38,7 @@ type serveFlags struct {
 	scrubInterval                  *durationFlag
 	memory                         *memoryFlag
 	logging                        *logging
+	logEvents                      *commandline.Choice
 }
 
 func newServe() *cobra.Command {
@@ -78,6 +80,8 @@ On SIGTERM or SIGINT the member transfers leadership and exits. A second signal 
 func newServeFlags(command *cobra.Command) *serveFlags {
 	flags := command.Flags()
 	s := &serveFlags{logging: newLogging(command, "info")}
+	s.logEvents = commandline.AddChoice(flags, "log-events", "abnormal",
+		"which events of locks to log, at the level info; abnormal are expired grants and forced releases", "abnormal", "all")
 	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
 	flags.StringVar(&s.data, "data", "", "data `directory`, created if it does not exist; required")
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")
@@ -155,7 +159,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 		AwaitInit: s.awaitInit, AutoJoin: s.autoJoin,
 		PeerAddress: s.peerListen, ClientAddress: s.listen, HTTPAddress: s.httpListen,
 		AdvertiseClient: s.advertise, AdvertiseHTTP: s.advertiseHTTP,
-		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger,
+		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger, LogAllEvents: s.logEvents.String() == "all",
 		PublicMetrics: s.publicMetrics, HTTPHosts: *s.httpHosts,
 	}
 	if s.timed() {

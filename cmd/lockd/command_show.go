@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +21,7 @@ type lockRow struct {
 	Session number `json:"session"`
 	Owner   string `json:"owner"`
 	Value   string `json:"value"`
+	HeldFor age    `json:"heldFor"` // unknown unless the lock has a holder
 	Left    length `json:"left"`
 	Kept    bool   `json:"kept"` // nobody holds the lock any more, and Left is the rest of its minimum time
 	Waiters int    `json:"waiters"`
@@ -29,6 +31,7 @@ type waiterRow struct {
 	Place   number `json:"place"`
 	Session number `json:"session"`
 	Owner   string `json:"owner"`
+	Waited  age    `json:"waited"`
 }
 
 type shownLock struct {
@@ -36,19 +39,26 @@ type shownLock struct {
 	Queue []waiterRow `json:"queue"`
 }
 
-func lockOf(view lockfsm.LockView) lockRow {
-	return lockRow{
+// lockOf describes a lock at the cluster time now.
+func lockOf(view lockfsm.LockView, now time.Duration) lockRow {
+	l := lockRow{
 		Name: view.Name, Token: number(view.Token), Session: number(view.Session), Owner: view.Owner,
 		Value: string(view.Value), Left: length(view.Left), Kept: view.Kept, Waiters: view.Waiters,
 	}
+	if view.Session != 0 {
+		l.HeldFor = ageAt(now, view.Since)
+	}
+	return l
 }
 
 func newShow() *cobra.Command {
 	command := &cobra.Command{
 		Use: "show NAME", Short: "Show a lock's holder and its queue", Args: takes("NAME"),
-		Long: `Show a lock's holder, its token, the time left until its session expires, and the waiters in order. A lock that is kept
-for its minimum time (lockd lock --at-least) has no holder. The command then shows its last holder, and how much of the
-minimum time is left.`,
+		Long: `Show a lock's holder, its token, how long it has had the lock, and the time left until its session expires. The waiters
+follow in order, each with how long it has waited.
+
+A lock that is kept for its minimum time (lockd lock --at-least) has no holder. The command then shows its last holder,
+and how much of the minimum time is left.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -73,10 +83,12 @@ func readLock(ctx context.Context, reached *client.Client, name string) (shownLo
 			return shown, err
 		}
 		if first {
-			shown.lockRow = lockOf(page.Lock)
+			shown.lockRow = lockOf(page.Lock, page.Time)
 		}
 		for _, waiter := range page.Waiters {
-			shown.Queue = append(shown.Queue, waiterRow{Place: number(waiter.Place), Session: number(waiter.Session), Owner: waiter.Owner})
+			shown.Queue = append(shown.Queue, waiterRow{
+				Place: number(waiter.Place), Session: number(waiter.Session), Owner: waiter.Owner, Waited: ageAt(page.Time, waiter.Since),
+			})
 			after = waiter.Place
 		}
 		if len(page.Waiters) == 0 || len(shown.Queue) >= page.Lock.Waiters {
@@ -99,6 +111,9 @@ func (s shownLock) text(table io.Writer) {
 		row(table, "session", s.Session)
 	}
 	row(table, "token", s.Token)
+	if s.HeldFor.known {
+		row(table, "held", s.HeldFor)
+	}
 	row(table, "left", s.Left)
 	if s.Value != "" {
 		row(table, "value", s.Value)
@@ -107,8 +122,8 @@ func (s shownLock) text(table io.Writer) {
 	for i, waiter := range s.Queue {
 		if i == 0 {
 			row(table)
-			row(table, "#", "SESSION", "OWNER")
+			row(table, "#", "SESSION", "WAITED", "OWNER")
 		}
-		row(table, i+1, waiter.Session, dash(waiter.Owner))
+		row(table, i+1, waiter.Session, waiter.Waited, dash(waiter.Owner))
 	}
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/owner"
 	"lockd/lockfsm"
 )
 
@@ -15,6 +17,7 @@ type lockRequest struct {
 	nonblock *bool
 	wait     waitFlag
 	ttl      *durationFlag
+	owner    *string
 	value    *string
 	quiet    *bool
 	atLeast  durationFlag // of lockd lock only
@@ -29,6 +32,7 @@ func newLockRequest(command *cobra.Command, ttl time.Duration, quiet string) *lo
 		nonblock: flags.BoolP("nonblock", "n", false, "do not wait if another client holds the lock; overrides --wait"),
 		wait:     waitFlag(client.Forever),
 		ttl:      addDurationFlag(flags, "ttl", ttl, "TTL of the session: how long the lock lasts without a renewal, from 1s to 24h"),
+		owner:    flags.String("owner", "", "`name` to show as the lock's holder or waiter (default: host, process ID and program, without its arguments)"),
 		value:    flags.String("value", "", "`text` to show with the lock while it is held"),
 		quiet:    flags.BoolP(quietSetting, "q", false, quiet),
 	}
@@ -43,9 +47,14 @@ func (s *lockRequest) waitTimeout() time.Duration {
 	return time.Duration(s.wait)
 }
 
+// ownerOption names the client that runs a program. The program's arguments are left out, because they may hold secrets.
+func (s *lockRequest) ownerOption(program string) client.Option {
+	return client.WithOwner(cmp.Or(*s.owner, owner.Running(program)))
+}
+
 // check finds requests that can never succeed before any server is asked.
 func (s *lockRequest) check(name string) error {
-	status := lockfsm.Validate(lockfsm.Open{TTL: time.Duration(*s.ttl)})
+	status := lockfsm.Validate(lockfsm.Open{TTL: time.Duration(*s.ttl), Owner: *s.owner})
 	if status == lockfsm.OK {
 		status = lockfsm.Validate(lockfsm.Acquire{Name: name, Value: []byte(*s.value), Wait: s.waitTimeout(), AtLeast: time.Duration(s.atLeast)})
 	}
@@ -58,6 +67,8 @@ func (s *lockRequest) check(name string) error {
 		return usageError("--wait %v: %s", &s.wait, status.Limit())
 	case lockfsm.InvalidAtLeast:
 		return usageError("--at-least %v: %s", &s.atLeast, status.Limit())
+	case lockfsm.InvalidOwner:
+		return usageError("--owner %q has %d bytes: %s", *s.owner, len(*s.owner), status.Limit())
 	case lockfsm.InvalidValue:
 		return usageError("--value has %d bytes: %s", len(*s.value), status.Limit())
 	}

@@ -44,8 +44,8 @@ func newServerFlags(command *cobra.Command) *serverFlags {
 }
 
 // dial makes the client, which does not connect yet.
-func (f *serverFlags) dial() (*client.Client, error) {
-	options := []client.Option{client.WithLogger(slog.New(f.refusals))}
+func (f *serverFlags) dial(options ...client.Option) (*client.Client, error) {
+	options = append(options, client.WithLogger(slog.New(f.refusals)))
 	if *f.secure || given(f.files) {
 		// The client reads the files itself, and again when they change. They are opened here so that an error names
 		// the flag.

@@ -81,6 +81,35 @@ func (l length) String() string {
 	return time.Duration(l).Truncate(100 * time.Millisecond).String()
 }
 
+// age is a length that may be unknown. JSON then carries null.
+type age struct {
+	length length
+	known  bool
+}
+
+// ageAt returns the time between two cluster times. now is zero if a server is too old to tell it.
+func ageAt(now, since time.Duration) age {
+	if now == 0 {
+		return age{}
+	}
+	return age{length(now - since), true}
+}
+
+func (a age) MarshalJSON() ([]byte, error) {
+	if !a.known {
+		return []byte("null"), nil
+	}
+	return json.Marshal(a.length)
+}
+
+// String leaves out fractions, because the time of an idle cluster advances only once a second.
+func (a age) String() string {
+	if !a.known {
+		return dash("")
+	}
+	return time.Duration(a.length).Truncate(time.Second).String()
+}
+
 // dash stands for an empty cell.
 func dash(text string) string {
 	if text == "" {

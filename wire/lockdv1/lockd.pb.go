@@ -21,7 +21,8 @@
 //                        TOO_MANY_REQUESTS send `acknowledged` instead: waiting doesn't help
 //   INVALID_ARGUMENT     INVALID, INVALID_*, ZERO_TOKEN: can never succeed as it is
 //   NOT_FOUND            UNKNOWN_SESSION
-//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED
+//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED,
+//                        NOT_RENEWED
 //   ALREADY_EXISTS       SEQUENCE_REUSED
 //   UNKNOWN              UNKNOWN: may have been executed, or may yet be; repeat it with the
 //                        same sequence to learn its answer
@@ -48,6 +49,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -72,7 +74,7 @@ const (
 	HoldResponse_NOT_RENEWED HoldResponse_State = 3
 	// Another client holds the lock, and this one would not wait. Final.
 	HoldResponse_BUSY HoldResponse_State = 4
-	// The ticket has expired or was ended, its lock was released by its token, or the queue was full. Final.
+	// The ticket has expired or was ended, its lock was revoked or released by its token, or the queue was full. Final.
 	HoldResponse_LOST HoldResponse_State = 5
 	// The answer to Unhold.
 	HoldResponse_RELEASED HoldResponse_State = 6
@@ -124,7 +126,7 @@ func (x HoldResponse_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use HoldResponse_State.Descriptor instead.
 func (HoldResponse_State) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14, 0}
 }
 
 type TicketRequest_Action int32
@@ -176,7 +178,7 @@ func (x TicketRequest_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketRequest_Action.Descriptor instead.
 func (TicketRequest_Action) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16, 0}
 }
 
 // A second enum with the name State would change the name of the first in the OpenAPI document.
@@ -243,7 +245,7 @@ func (x TicketResponse_Standing) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketResponse_Standing.Descriptor instead.
 func (TicketResponse_Standing) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18, 0}
 }
 
 // The numbers never change. Up to 2 they are successes; the others changed nothing.
@@ -289,7 +291,11 @@ const (
 	Result_INVALID_AT_LEAST  Result_Status = 29
 	// A member of the cluster runs an older binary, which does not know what the command asks for, or has
 	// been down since before the upgrade. The command was not executed.
-	Result_UNSUPPORTED Result_Status = 30
+	Result_UNSUPPORTED     Result_Status = 30
+	Result_INVALID_AT_MOST Result_Status = 31
+	Result_INVALID_REASON  Result_Status = 32
+	// Only with `next_revocation`: the session has more revocations than one answer holds. Act on these, and renew again.
+	Result_NOT_RENEWED Result_Status = 33
 )
 
 // Enum value maps for Result_Status.
@@ -319,6 +325,9 @@ var (
 		28: "TOO_MANY_REQUESTS",
 		29: "INVALID_AT_LEAST",
 		30: "UNSUPPORTED",
+		31: "INVALID_AT_MOST",
+		32: "INVALID_REASON",
+		33: "NOT_RENEWED",
 	}
 	Result_Status_value = map[string]int32{
 		"UNSPECIFIED":        0,
@@ -345,6 +354,9 @@ var (
 		"TOO_MANY_REQUESTS":  28,
 		"INVALID_AT_LEAST":   29,
 		"UNSUPPORTED":        30,
+		"INVALID_AT_MOST":    31,
+		"INVALID_REASON":     32,
+		"NOT_RENEWED":        33,
 	}
 )
 
@@ -372,7 +384,7 @@ func (x Result_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Result_Status.Descriptor instead.
 func (Result_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29, 0}
 }
 
 // All but UNKNOWN mean: not executed.
@@ -440,7 +452,7 @@ func (x Refusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Reason.Descriptor instead.
 func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type StatusResponse_Role int32
@@ -495,7 +507,862 @@ func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StatusResponse_Role.Descriptor instead.
 func (StatusResponse_Role) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45, 0}
+}
+
+// AcquireStrictRequest has the fields of an AcquireRequest, and those that later releases have added.
+type AcquireStrictRequest struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Session      uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	Sequence     uint64                 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	Acknowledged uint64                 `protobuf:"varint,4,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
+	Wait         *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`
+	Value        string                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
+	AtLeast      *durationpb.Duration   `protobuf:"bytes,7,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
+	// A maximum time: the grant is revoked when it has lasted so long. It is refused as UNSUPPORTED until all members of
+	// the cluster know it.
+	AtMost        *durationpb.Duration `protobuf:"bytes,8,opt,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireStrictRequest) Reset() {
+	*x = AcquireStrictRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireStrictRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireStrictRequest) ProtoMessage() {}
+
+func (x *AcquireStrictRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireStrictRequest.ProtoReflect.Descriptor instead.
+func (*AcquireStrictRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *AcquireStrictRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AcquireStrictRequest) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *AcquireStrictRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *AcquireStrictRequest) GetAcknowledged() uint64 {
+	if x != nil {
+		return x.Acknowledged
+	}
+	return 0
+}
+
+func (x *AcquireStrictRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *AcquireStrictRequest) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *AcquireStrictRequest) GetAtLeast() *durationpb.Duration {
+	if x != nil {
+		return x.AtLeast
+	}
+	return nil
+}
+
+func (x *AcquireStrictRequest) GetAtMost() *durationpb.Duration {
+	if x != nil {
+		return x.AtMost
+	}
+	return nil
+}
+
+type RevokeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Which grant is revoked. A later grant of the lock is never affected.
+	Token uint64 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	// For the holder and for people: who revokes, and why. At most 255 bytes each.
+	By     string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Pass the lock on at once, although its holder may still be working. This is safe only if resources check tokens.
+	Now           bool `protobuf:"varint,5,opt,name=now,proto3" json:"now,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeRequest) Reset() {
+	*x = RevokeRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeRequest) ProtoMessage() {}
+
+func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
+func (*RevokeRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RevokeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RevokeRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *RevokeRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RevokeRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RevokeRequest) GetNow() bool {
+	if x != nil {
+		return x.Now
+	}
+	return false
+}
+
+type RevokeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The grant had ended before the call, which has changed nothing.
+	Over bool `protobuf:"varint,1,opt,name=over,proto3" json:"over,omitempty"`
+	// How long the lock stays unavailable at most. Absent: it has passed on, or is free.
+	Left          *durationpb.Duration `protobuf:"bytes,2,opt,name=left,proto3" json:"left,omitempty"`
+	Revision      uint64               `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeResponse) Reset() {
+	*x = RevokeResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeResponse) ProtoMessage() {}
+
+func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeResponse.ProtoReflect.Descriptor instead.
+func (*RevokeResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RevokeResponse) GetOver() bool {
+	if x != nil {
+		return x.Over
+	}
+	return false
+}
+
+func (x *RevokeResponse) GetLeft() *durationpb.Duration {
+	if x != nil {
+		return x.Left
+	}
+	return nil
+}
+
+func (x *RevokeResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+// Revocation says that a grant was taken from its holder, by whom and why.
+type Revocation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Counts the revocations of the cluster, from 1.
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Token  uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	By     string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The grant's maximum time, if its end has revoked the grant. `by` and `reason` are empty then.
+	AtMost        *durationpb.Duration `protobuf:"bytes,6,opt,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revocation) Reset() {
+	*x = Revocation{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revocation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revocation) ProtoMessage() {}
+
+func (x *Revocation) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
+func (*Revocation) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Revocation) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Revocation) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Revocation) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Revocation) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Revocation) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Revocation) GetAtMost() *durationpb.Duration {
+	if x != nil {
+		return x.AtMost
+	}
+	return nil
+}
+
+type HistoryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Answer from what this member has applied, without asking the leader whether that is everything.
+	Local         bool `protobuf:"varint,2,opt,name=local,proto3" json:"local,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryRequest) Reset() {
+	*x = HistoryRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryRequest) ProtoMessage() {}
+
+func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
+func (*HistoryRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *HistoryRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *HistoryRequest) GetLocal() bool {
+	if x != nil {
+		return x.Local
+	}
+	return false
+}
+
+type HistoryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The newest first, beginning with the present one if the lock has a holder.
+	Grants []*Grant `protobuf:"bytes,1,rep,name=grants,proto3" json:"grants,omitempty"`
+	// Every grant is listed that has ended after this entry. Zero: all grants are listed that the lock ever had.
+	CompleteAfterRevision uint64 `protobuf:"varint,2,opt,name=complete_after_revision,json=completeAfterRevision,proto3" json:"complete_after_revision,omitempty"`
+	// The time of day of that entry. Absent: not known.
+	CompleteAfter *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=complete_after,json=completeAfter,proto3" json:"complete_after,omitempty"`
+	Revision      uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryResponse) Reset() {
+	*x = HistoryResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryResponse) ProtoMessage() {}
+
+func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
+func (*HistoryResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *HistoryResponse) GetGrants() []*Grant {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+func (x *HistoryResponse) GetCompleteAfterRevision() uint64 {
+	if x != nil {
+		return x.CompleteAfterRevision
+	}
+	return 0
+}
+
+func (x *HistoryResponse) GetCompleteAfter() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CompleteAfter
+	}
+	return nil
+}
+
+func (x *HistoryResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+// Grant is one grant in the history of a lock.
+type Grant struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Token   uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
+	Session uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	Owner   string                 `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Times of day are for people, and absent if they are not known.
+	GrantedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=granted_at,json=grantedAt,proto3" json:"granted_at,omitempty"`
+	// In cluster time; so far, if the grant has not ended.
+	Duration *durationpb.Duration `protobuf:"bytes,5,opt,name=duration,proto3" json:"duration,omitempty"`
+	// Set if the grant was revoked.
+	Revocation *Revocation `protobuf:"bytes,6,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
+	// How it has ended, as in an Event. Empty: it has not.
+	Cause         string                 `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	EndedAt       *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	EndedRevision uint64                 `protobuf:"varint,9,opt,name=ended_revision,json=endedRevision,proto3" json:"ended_revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Grant) Reset() {
+	*x = Grant{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Grant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Grant) ProtoMessage() {}
+
+func (x *Grant) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Grant.ProtoReflect.Descriptor instead.
+func (*Grant) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Grant) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Grant) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *Grant) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Grant) GetGrantedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.GrantedAt
+	}
+	return nil
+}
+
+func (x *Grant) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *Grant) GetRevocation() *Revocation {
+	if x != nil {
+		return x.Revocation
+	}
+	return nil
+}
+
+func (x *Grant) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Grant) GetEndedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndedAt
+	}
+	return nil
+}
+
+func (x *Grant) GetEndedRevision() uint64 {
+	if x != nil {
+		return x.EndedRevision
+	}
+	return 0
+}
+
+type WatchRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty: all locks.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The cursor of the last event that was received. Empty: begin with the present state.
+	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchRequest) Reset() {
+	*x = WatchRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchRequest) ProtoMessage() {}
+
+func (x *WatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
+func (*WatchRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *WatchRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *WatchRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type WatchResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Events        []*Event               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchResponse) Reset() {
+	*x = WatchResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchResponse) ProtoMessage() {}
+
+func (x *WatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
+func (*WatchResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *WatchResponse) GetEvents() []*Event {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+// Event is a change of one grant or wait, which `name` and `place` identify, or a mark in the stream.
+//
+// To keep a copy of the state: on "reset" forget everything; on "left", "freed", and "ended" without `kept`, delete
+// (name, place); on "present", "queued", "granted", "revoked", and "ended" with `kept`, store the event under (name,
+// place). Ignore kinds that you don't know. The copy is complete from "synced" on.
+type Event struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// reset     the present state follows; `cause` is start, behind (events were missed) or unknown_cursor
+	// present   a grant (with a token) or a wait, as it stands. Changes to those already sent may come in between
+	// synced    the present state is complete
+	// progress  the member hears a leader, and nothing has happened; sent after 3 seconds of silence
+	// queued    an Acquire has joined the queue
+	// left      a waiter has left the queue; `cause` is timed_out, canceled or session_ended
+	// granted   the lock was granted
+	// revoked   the grant was revoked, and "ended" will follow; `cause` is revoked or maximum_over
+	// ended     the holder no longer has the lock; `cause` is released, closed, expired, session_ended, canceled, forced
+	//
+	//	or lease_over
+	//
+	// freed     a lock that was kept for its minimum time is free; `cause` is minimum_over, forced, canceled or revoked
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Where to go on after this event, at any member. It is empty from "reset" until before "synced": start anew then.
+	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cause  string `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	Name   string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Place  uint64 `protobuf:"varint,5,opt,name=place,proto3" json:"place,omitempty"`
+	// Zero for a waiter.
+	Token   uint64 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`
+	Session uint64 `protobuf:"varint,7,opt,name=session,proto3" json:"session,omitempty"`
+	Owner   string `protobuf:"bytes,8,opt,name=owner,proto3" json:"owner,omitempty"`
+	Value   string `protobuf:"bytes,9,opt,name=value,proto3" json:"value,omitempty"`
+	// Nobody holds the lock, and it stays taken for its minimum time.
+	Kept bool `protobuf:"varint,10,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The entry of the log, and its time of day. Times of day are for people, and absent if they are not known.
+	Revision  uint64                 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
+	At        *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=at,proto3" json:"at,omitempty"`
+	GrantedAt *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=granted_at,json=grantedAt,proto3" json:"granted_at,omitempty"`
+	// Of a waiter and of "granted": how long it has waited. Else: how long ago the grant was made.
+	Duration *durationpb.Duration `protobuf:"bytes,14,opt,name=duration,proto3" json:"duration,omitempty"`
+	// How long a lock that is kept or revoked stays unavailable at most.
+	Left *durationpb.Duration `protobuf:"bytes,15,opt,name=left,proto3" json:"left,omitempty"`
+	// Set if the grant was revoked, also in the "ended" that follows.
+	Revocation    *Revocation `protobuf:"bytes,16,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Event) Reset() {
+	*x = Event{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Event) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Event) ProtoMessage() {}
+
+func (x *Event) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Event.ProtoReflect.Descriptor instead.
+func (*Event) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Event) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Event) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *Event) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Event) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Event) GetPlace() uint64 {
+	if x != nil {
+		return x.Place
+	}
+	return 0
+}
+
+func (x *Event) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Event) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *Event) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Event) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Event) GetKept() bool {
+	if x != nil {
+		return x.Kept
+	}
+	return false
+}
+
+func (x *Event) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Event) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *Event) GetGrantedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.GrantedAt
+	}
+	return nil
+}
+
+func (x *Event) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *Event) GetLeft() *durationpb.Duration {
+	if x != nil {
+		return x.Left
+	}
+	return nil
+}
+
+func (x *Event) GetRevocation() *Revocation {
+	if x != nil {
+		return x.Revocation
+	}
+	return nil
 }
 
 type InitRequest struct {
@@ -508,7 +1375,7 @@ type InitRequest struct {
 
 func (x *InitRequest) Reset() {
 	*x = InitRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +1387,7 @@ func (x *InitRequest) String() string {
 func (*InitRequest) ProtoMessage() {}
 
 func (x *InitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[0]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +1400,7 @@ func (x *InitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitRequest.ProtoReflect.Descriptor instead.
 func (*InitRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *InitRequest) GetAbove() uint64 {
@@ -553,7 +1420,7 @@ type InitResponse struct {
 
 func (x *InitResponse) Reset() {
 	*x = InitResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -565,7 +1432,7 @@ func (x *InitResponse) String() string {
 func (*InitResponse) ProtoMessage() {}
 
 func (x *InitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[1]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -578,7 +1445,7 @@ func (x *InitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitResponse.ProtoReflect.Descriptor instead.
 func (*InitResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{1}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *InitResponse) GetLastToken() uint64 {
@@ -610,7 +1477,7 @@ type HoldRequest struct {
 
 func (x *HoldRequest) Reset() {
 	*x = HoldRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +1489,7 @@ func (x *HoldRequest) String() string {
 func (*HoldRequest) ProtoMessage() {}
 
 func (x *HoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[2]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +1502,7 @@ func (x *HoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
 func (*HoldRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{2}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HoldRequest) GetName() string {
@@ -696,7 +1563,7 @@ type UnholdRequest struct {
 
 func (x *UnholdRequest) Reset() {
 	*x = UnholdRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +1575,7 @@ func (x *UnholdRequest) String() string {
 func (*UnholdRequest) ProtoMessage() {}
 
 func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[3]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +1588,7 @@ func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnholdRequest.ProtoReflect.Descriptor instead.
 func (*UnholdRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{3}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UnholdRequest) GetTicket() uint64 {
@@ -741,14 +1608,16 @@ type HoldResponse struct {
 	// With HELD: for this many milliseconds no other client is granted the lock. The drift of clocks is taken off.
 	LeaseMs uint32 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
 	// After this many milliseconds the next call is due.
-	NextMs        uint32 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	NextMs uint32 `protobuf:"varint,5,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	// With LOST, if the grant was revoked. End the ticket when the work has stopped, and not before: the lock passes on then.
+	Revocation    *Revocation `protobuf:"bytes,6,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HoldResponse) Reset() {
 	*x = HoldResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -760,7 +1629,7 @@ func (x *HoldResponse) String() string {
 func (*HoldResponse) ProtoMessage() {}
 
 func (x *HoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -773,7 +1642,7 @@ func (x *HoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldResponse.ProtoReflect.Descriptor instead.
 func (*HoldResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *HoldResponse) GetState() HoldResponse_State {
@@ -811,6 +1680,13 @@ func (x *HoldResponse) GetNextMs() uint32 {
 	return 0
 }
 
+func (x *HoldResponse) GetRevocation() *Revocation {
+	if x != nil {
+		return x.Revocation
+	}
+	return nil
+}
+
 type HoldBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 256 items. Each succeeds or fails by itself.
@@ -824,7 +1700,7 @@ type HoldBatchRequest struct {
 
 func (x *HoldBatchRequest) Reset() {
 	*x = HoldBatchRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +1712,7 @@ func (x *HoldBatchRequest) String() string {
 func (*HoldBatchRequest) ProtoMessage() {}
 
 func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +1725,7 @@ func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchRequest.ProtoReflect.Descriptor instead.
 func (*HoldBatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HoldBatchRequest) GetTickets() []*TicketRequest {
@@ -878,15 +1754,17 @@ type TicketRequest struct {
 	Owner  string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	Value  string `protobuf:"bytes,7,opt,name=value,proto3" json:"value,omitempty"`
 	// The lock stays taken until so many milliseconds after its grant, also if it is released or its ticket ends before.
-	AtLeastMs     uint32               `protobuf:"varint,8,opt,name=at_least_ms,json=atLeastMs,proto3" json:"at_least_ms,omitempty"`
-	Action        TicketRequest_Action `protobuf:"varint,9,opt,name=action,proto3,enum=lockd.v1.TicketRequest_Action" json:"action,omitempty"`
+	AtLeastMs uint32               `protobuf:"varint,8,opt,name=at_least_ms,json=atLeastMs,proto3" json:"at_least_ms,omitempty"`
+	Action    TicketRequest_Action `protobuf:"varint,9,opt,name=action,proto3,enum=lockd.v1.TicketRequest_Action" json:"action,omitempty"`
+	// The grant is revoked when it has lasted so many milliseconds. Zero: never.
+	AtMostMs      uint32 `protobuf:"varint,10,opt,name=at_most_ms,json=atMostMs,proto3" json:"at_most_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -898,7 +1776,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -911,7 +1789,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TicketRequest) GetName() string {
@@ -977,6 +1855,13 @@ func (x *TicketRequest) GetAction() TicketRequest_Action {
 	return TicketRequest_HOLD
 }
 
+func (x *TicketRequest) GetAtMostMs() uint32 {
+	if x != nil {
+		return x.AtMostMs
+	}
+	return 0
+}
+
 type HoldBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each item of the request, in the same order.
@@ -989,7 +1874,7 @@ type HoldBatchResponse struct {
 
 func (x *HoldBatchResponse) Reset() {
 	*x = HoldBatchResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1886,7 @@ func (x *HoldBatchResponse) String() string {
 func (*HoldBatchResponse) ProtoMessage() {}
 
 func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1899,7 @@ func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchResponse.ProtoReflect.Descriptor instead.
 func (*HoldBatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HoldBatchResponse) GetTickets() []*TicketResponse {
@@ -1042,14 +1927,16 @@ type TicketResponse struct {
 	// With INVALID and DEFERRED: the cause, such as INVALID_NAME or TOO_MANY_WAITERS. Later releases may add codes.
 	Code *string `protobuf:"bytes,6,opt,name=code,proto3,oneof" json:"code,omitempty"`
 	// With INVALID and DEFERRED: one sentence for people.
-	Message       *string `protobuf:"bytes,7,opt,name=message,proto3,oneof" json:"message,omitempty"`
+	Message *string `protobuf:"bytes,7,opt,name=message,proto3,oneof" json:"message,omitempty"`
+	// As in HoldResponse.
+	Revocation    *Revocation `protobuf:"bytes,8,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +1948,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1961,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TicketResponse) GetState() TicketResponse_Standing {
@@ -1126,6 +2013,13 @@ func (x *TicketResponse) GetMessage() string {
 	return ""
 }
 
+func (x *TicketResponse) GetRevocation() *Revocation {
+	if x != nil {
+		return x.Revocation
+	}
+	return nil
+}
+
 // ClientFrame packs the calls that a client makes at one moment.
 type ClientFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1136,7 +2030,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +2042,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +2055,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClientFrame) GetCalls() []*Call {
@@ -1197,6 +2091,9 @@ type Call struct {
 	//	*Call_Unhold
 	//	*Call_Init
 	//	*Call_HoldBatch
+	//	*Call_AcquireStrict
+	//	*Call_Revoke
+	//	*Call_History
 	Request       isCall_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1204,7 +2101,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +2113,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +2126,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Call) GetId() uint64 {
@@ -1408,6 +2305,33 @@ func (x *Call) GetHoldBatch() *HoldBatchRequest {
 	return nil
 }
 
+func (x *Call) GetAcquireStrict() *AcquireStrictRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_AcquireStrict); ok {
+			return x.AcquireStrict
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetRevoke() *RevokeRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_Revoke); ok {
+			return x.Revoke
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetHistory() *HistoryRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_History); ok {
+			return x.History
+		}
+	}
+	return nil
+}
+
 type isCall_Request interface {
 	isCall_Request()
 }
@@ -1485,6 +2409,18 @@ type Call_HoldBatch struct {
 	HoldBatch *HoldBatchRequest `protobuf:"bytes,19,opt,name=hold_batch,json=holdBatch,proto3,oneof"`
 }
 
+type Call_AcquireStrict struct {
+	AcquireStrict *AcquireStrictRequest `protobuf:"bytes,20,opt,name=acquire_strict,json=acquireStrict,proto3,oneof"`
+}
+
+type Call_Revoke struct {
+	Revoke *RevokeRequest `protobuf:"bytes,21,opt,name=revoke,proto3,oneof"`
+}
+
+type Call_History struct {
+	History *HistoryRequest `protobuf:"bytes,22,opt,name=history,proto3,oneof"`
+}
+
 func (*Call_OpenSession) isCall_Request() {}
 
 func (*Call_RenewSession) isCall_Request() {}
@@ -1521,6 +2457,12 @@ func (*Call_Init) isCall_Request() {}
 
 func (*Call_HoldBatch) isCall_Request() {}
 
+func (*Call_AcquireStrict) isCall_Request() {}
+
+func (*Call_Revoke) isCall_Request() {}
+
+func (*Call_History) isCall_Request() {}
+
 // ServerFrame packs the replies that are ready at one moment.
 type ServerFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1531,7 +2473,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1543,7 +2485,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1556,7 +2498,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ServerFrame) GetReplies() []*Reply {
@@ -1583,6 +2525,8 @@ type Reply struct {
 	//	*Reply_Hold
 	//	*Reply_Init
 	//	*Reply_HoldBatch
+	//	*Reply_Revoke
+	//	*Reply_History
 	//	*Reply_Refusal
 	Answer        isReply_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
@@ -1591,7 +2535,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +2547,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +2560,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -1732,6 +2676,24 @@ func (x *Reply) GetHoldBatch() *HoldBatchResponse {
 	return nil
 }
 
+func (x *Reply) GetRevoke() *RevokeResponse {
+	if x != nil {
+		if x, ok := x.Answer.(*Reply_Revoke); ok {
+			return x.Revoke
+		}
+	}
+	return nil
+}
+
+func (x *Reply) GetHistory() *HistoryResponse {
+	if x != nil {
+		if x, ok := x.Answer.(*Reply_History); ok {
+			return x.History
+		}
+	}
+	return nil
+}
+
 func (x *Reply) GetRefusal() *Refusal {
 	if x != nil {
 		if x, ok := x.Answer.(*Reply_Refusal); ok {
@@ -1790,6 +2752,14 @@ type Reply_HoldBatch struct {
 	HoldBatch *HoldBatchResponse `protobuf:"bytes,12,opt,name=hold_batch,json=holdBatch,proto3,oneof"`
 }
 
+type Reply_Revoke struct {
+	Revoke *RevokeResponse `protobuf:"bytes,13,opt,name=revoke,proto3,oneof"`
+}
+
+type Reply_History struct {
+	History *HistoryResponse `protobuf:"bytes,14,opt,name=history,proto3,oneof"`
+}
+
 type Reply_Refusal struct {
 	// Of a call that never reached the lock machine, or of which nobody knows whether it did.
 	Refusal *Refusal `protobuf:"bytes,15,opt,name=refusal,proto3,oneof"`
@@ -1817,6 +2787,10 @@ func (*Reply_Init) isReply_Answer() {}
 
 func (*Reply_HoldBatch) isReply_Answer() {}
 
+func (*Reply_Revoke) isReply_Answer() {}
+
+func (*Reply_History) isReply_Answer() {}
+
 func (*Reply_Refusal) isReply_Answer() {}
 
 type OpenSessionRequest struct {
@@ -1834,7 +2808,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +2820,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +2833,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OpenSessionRequest) GetTtl() *durationpb.Duration {
@@ -1884,15 +2858,19 @@ func (x *OpenSessionRequest) GetNonce() uint64 {
 }
 
 type RenewSessionRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       uint64                 `protobuf:"varint,1,opt,name=session,proto3" json:"session,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session uint64                 `protobuf:"varint,1,opt,name=session,proto3" json:"session,omitempty"`
+	// Says that the client understands revocations: 1 at first, then the number of the last Revocation that it has acted
+	// on, plus one. Such a client must end the locks in the Result's `notices` before it extends its lease. With
+	// zero, the renewal of a session that has a revoked lock is refused as UNKNOWN_SESSION.
+	NextRevocation uint64 `protobuf:"varint,2,opt,name=next_revocation,json=nextRevocation,proto3" json:"next_revocation,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RenewSessionRequest) Reset() {
 	*x = RenewSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +2882,7 @@ func (x *RenewSessionRequest) String() string {
 func (*RenewSessionRequest) ProtoMessage() {}
 
 func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +2895,7 @@ func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSessionRequest.ProtoReflect.Descriptor instead.
 func (*RenewSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RenewSessionRequest) GetSession() uint64 {
@@ -1927,16 +2905,25 @@ func (x *RenewSessionRequest) GetSession() uint64 {
 	return 0
 }
 
+func (x *RenewSessionRequest) GetNextRevocation() uint64 {
+	if x != nil {
+		return x.NextRevocation
+	}
+	return 0
+}
+
 type CloseSessionRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       uint64                 `protobuf:"varint,1,opt,name=session,proto3" json:"session,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session uint64                 `protobuf:"varint,1,opt,name=session,proto3" json:"session,omitempty"`
+	// An operator closes the session, not its client. Events and logs then say "forced" instead of "closed".
+	Forced        bool `protobuf:"varint,2,opt,name=forced,proto3" json:"forced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1948,7 +2935,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1961,7 +2948,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CloseSessionRequest) GetSession() uint64 {
@@ -1969,6 +2956,13 @@ func (x *CloseSessionRequest) GetSession() uint64 {
 		return x.Session
 	}
 	return 0
+}
+
+func (x *CloseSessionRequest) GetForced() bool {
+	if x != nil {
+		return x.Forced
+	}
+	return false
 }
 
 type AcquireRequest struct {
@@ -1996,7 +2990,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2008,7 +3002,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2021,7 +3015,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AcquireRequest) GetName() string {
@@ -2090,7 +3084,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +3096,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +3109,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReleaseRequest) GetName() string {
@@ -2168,7 +3162,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +3174,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +3187,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CancelRequest) GetSession() uint64 {
@@ -2245,14 +3239,16 @@ type Result struct {
 	Revision uint64 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Of a RenewSession: the sum of the tokens under which the session holds locks. If it holds one lock, that is its token;
 	// zero: it holds none. A client that expects another sum may have lost a lock to somebody who released it by its token.
-	HeldTokens    *uint64 `protobuf:"varint,9,opt,name=held_tokens,json=heldTokens,proto3,oneof" json:"held_tokens,omitempty"`
+	HeldTokens *uint64 `protobuf:"varint,9,opt,name=held_tokens,json=heldTokens,proto3,oneof" json:"held_tokens,omitempty"`
+	// Of a RenewSession: the revocations of the session's locks that its client has not acknowledged, if there are any.
+	Notices       *Notices `protobuf:"bytes,10,opt,name=notices,proto3,oneof" json:"notices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +3260,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +3273,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Result) GetStatus() Result_Status {
@@ -2343,6 +3339,58 @@ func (x *Result) GetHeldTokens() uint64 {
 	return 0
 }
 
+func (x *Result) GetNotices() *Notices {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
+// Notices are up to 64 revocations, in the order of their numbers.
+type Notices struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revocations   []*Revocation          `protobuf:"bytes,1,rep,name=revocations,proto3" json:"revocations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Notices) Reset() {
+	*x = Notices{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Notices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Notices) ProtoMessage() {}
+
+func (x *Notices) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Notices.ProtoReflect.Descriptor instead.
+func (*Notices) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Notices) GetRevocations() []*Revocation {
+	if x != nil {
+		return x.Revocations
+	}
+	return nil
+}
+
 // Refusal says why a call failed: a Reply carries it, and the status details of a unary call.
 type Refusal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2365,7 +3413,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +3425,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +3438,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Refusal) GetCause() isRefusal_Cause {
@@ -2479,7 +3527,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +3539,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +3552,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -2541,7 +3589,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +3601,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +3614,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CheckRequest) GetName() string {
@@ -2592,7 +3640,7 @@ func (x *CheckRequest) GetLease() bool {
 
 type CheckResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The token is the lock's current one.
+	// The token is the lock's current one, and not revoked.
 	Valid bool `protobuf:"varint,1,opt,name=valid,proto3" json:"valid,omitempty"`
 	// Zero: nobody holds the lock.
 	CurrentToken uint64 `protobuf:"varint,2,opt,name=current_token,json=currentToken,proto3" json:"current_token,omitempty"`
@@ -2605,7 +3653,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +3665,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +3678,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CheckResponse) GetValid() bool {
@@ -2676,7 +3724,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +3736,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +3749,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ShowRequest) GetName() string {
@@ -2738,15 +3786,20 @@ type ShowResponse struct {
 	// In the order in which they will be served.
 	Waiters []*Waiter `protobuf:"bytes,2,rep,name=waiters,proto3" json:"waiters,omitempty"`
 	// The highest token ever granted for any lock.
-	LastToken     uint64 `protobuf:"varint,3,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`
-	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	LastToken uint64 `protobuf:"varint,3,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`
+	Revision  uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Cluster time of that revision. Subtract a `since` from it to get an age. Absent: a server older than 0.3.0.
+	Time *durationpb.Duration `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
+	// How many other locks the holder loses if this one is revoked, because its client has not said that it understands
+	// revocations.
+	AlsoLost      uint32 `protobuf:"varint,6,opt,name=also_lost,json=alsoLost,proto3" json:"also_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +3811,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +3824,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ShowResponse) GetLock() *Lock {
@@ -2802,6 +3855,20 @@ func (x *ShowResponse) GetRevision() uint64 {
 	return 0
 }
 
+func (x *ShowResponse) GetTime() *durationpb.Duration {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *ShowResponse) GetAlsoLost() uint32 {
+	if x != nil {
+		return x.AlsoLost
+	}
+	return 0
+}
+
 type ListRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
@@ -2817,7 +3884,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2829,7 +3896,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2842,7 +3909,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -2879,15 +3946,17 @@ type ListResponse struct {
 	// There are others after the last of these.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The highest token ever granted for any lock.
-	LastToken     uint64 `protobuf:"varint,3,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`
-	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	LastToken uint64 `protobuf:"varint,3,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`
+	Revision  uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// As in ShowResponse.
+	Time          *durationpb.Duration `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +3968,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +3981,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListResponse) GetLocks() []*Lock {
@@ -2943,6 +4012,13 @@ func (x *ListResponse) GetRevision() uint64 {
 	return 0
 }
 
+func (x *ListResponse) GetTime() *durationpb.Duration {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
 type ListSessionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Sessions after this one; zero begins with the first.
@@ -2957,7 +4033,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2969,7 +4045,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2982,7 +4058,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListSessionsRequest) GetAfter() uint64 {
@@ -3018,7 +4094,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +4106,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +4119,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -3086,14 +4162,21 @@ type Lock struct {
 	Waiters uint32 `protobuf:"varint,8,opt,name=waiters,proto3" json:"waiters,omitempty"`
 	// Nobody holds the lock any more, and it stays taken for its minimum time: see `at_least`. `session` is zero then,
 	// and `left` is the rest of that time.
-	Kept          bool `protobuf:"varint,9,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept bool `protobuf:"varint,9,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The time of day of the grant, for people. Absent: not known.
+	GrantedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=granted_at,json=grantedAt,proto3" json:"granted_at,omitempty"`
+	// The grant's maximum time, if it has one and is not revoked yet.
+	AtMost *durationpb.Duration `protobuf:"bytes,11,opt,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`
+	// Set if the grant was revoked, and its holder may still be working. `left` is then how long the lock stays
+	// unavailable at most.
+	Revocation    *Revocation `protobuf:"bytes,12,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3105,7 +4188,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3118,7 +4201,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Lock) GetName() string {
@@ -3184,6 +4267,27 @@ func (x *Lock) GetKept() bool {
 	return false
 }
 
+func (x *Lock) GetGrantedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.GrantedAt
+	}
+	return nil
+}
+
+func (x *Lock) GetAtMost() *durationpb.Duration {
+	if x != nil {
+		return x.AtMost
+	}
+	return nil
+}
+
+func (x *Lock) GetRevocation() *Revocation {
+	if x != nil {
+		return x.Revocation
+	}
+	return nil
+}
+
 // Waiter is one place in a lock's queue.
 type Waiter struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -3200,7 +4304,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +4316,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +4329,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Waiter) GetPlace() uint64 {
@@ -3281,7 +4385,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3293,7 +4397,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3306,7 +4410,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Session) GetSession() uint64 {
@@ -3359,7 +4463,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3371,7 +4475,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3384,7 +4488,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
 }
 
 type StatusResponse struct {
@@ -3453,7 +4557,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +4569,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +4582,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StatusResponse) GetId() uint64 {
@@ -3726,7 +4830,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3738,7 +4842,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3751,7 +4855,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -3788,7 +4892,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3800,7 +4904,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3813,7 +4917,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -3851,7 +4955,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3863,7 +4967,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3876,7 +4980,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Member) GetId() uint64 {
@@ -3919,7 +5023,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3931,7 +5035,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3944,7 +5048,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -4034,7 +5138,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4046,7 +5150,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4059,7 +5163,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -4128,7 +5232,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +5244,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +5257,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -4173,7 +5277,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4185,7 +5289,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4198,7 +5302,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -4222,7 +5326,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +5338,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +5351,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -4282,7 +5386,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4294,7 +5398,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4307,7 +5411,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -4332,7 +5436,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4344,7 +5448,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4357,7 +5461,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -4383,7 +5487,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +5499,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +5512,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -4478,7 +5582,83 @@ var File_lockd_v1_lockd_proto protoreflect.FileDescriptor
 
 const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
-	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"#\n" +
+	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb3\x02\n" +
+	"\x14AcquireStrictRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\x04R\bsequence\x12\"\n" +
+	"\facknowledged\x18\x04 \x01(\x04R\facknowledged\x12-\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x14\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\x124\n" +
+	"\bat_least\x18\a \x01(\v2\x19.google.protobuf.DurationR\aatLeast\x122\n" +
+	"\aat_most\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06atMost\"s\n" +
+	"\rRevokeRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
+	"\x03now\x18\x05 \x01(\bR\x03now\"o\n" +
+	"\x0eRevokeResponse\x12\x12\n" +
+	"\x04over\x18\x01 \x01(\bR\x04over\x12-\n" +
+	"\x04left\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xaa\x01\n" +
+	"\n" +
+	"Revocation\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x122\n" +
+	"\aat_most\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06atMost\":\n" +
+	"\x0eHistoryRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05local\x18\x02 \x01(\bR\x05local\"\xd1\x01\n" +
+	"\x0fHistoryResponse\x12'\n" +
+	"\x06grants\x18\x01 \x03(\v2\x0f.lockd.v1.GrantR\x06grants\x126\n" +
+	"\x17complete_after_revision\x18\x02 \x01(\x04R\x15completeAfterRevision\x12A\n" +
+	"\x0ecomplete_after\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rcompleteAfter\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\"\xfd\x02\n" +
+	"\x05Grant\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x18\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\x14\n" +
+	"\x05owner\x18\x03 \x01(\tR\x05owner\x129\n" +
+	"\n" +
+	"granted_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tgrantedAt\x125\n" +
+	"\bduration\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\bduration\x129\n" +
+	"\n" +
+	"revocation\x18\x06 \x01(\v2\x14.lockd.v1.RevocationH\x00R\n" +
+	"revocation\x88\x01\x01\x12\x14\n" +
+	"\x05cause\x18\a \x01(\tR\x05cause\x125\n" +
+	"\bended_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12%\n" +
+	"\x0eended_revision\x18\t \x01(\x04R\rendedRevisionB\r\n" +
+	"\v_revocation\">\n" +
+	"\fWatchRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"8\n" +
+	"\rWatchResponse\x12'\n" +
+	"\x06events\x18\x01 \x03(\v2\x0f.lockd.v1.EventR\x06events\"\x96\x04\n" +
+	"\x05Event\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\tR\x05cause\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n" +
+	"\x05place\x18\x05 \x01(\x04R\x05place\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x18\n" +
+	"\asession\x18\a \x01(\x04R\asession\x12\x14\n" +
+	"\x05owner\x18\b \x01(\tR\x05owner\x12\x14\n" +
+	"\x05value\x18\t \x01(\tR\x05value\x12\x12\n" +
+	"\x04kept\x18\n" +
+	" \x01(\bR\x04kept\x12\x1a\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\x12*\n" +
+	"\x02at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x129\n" +
+	"\n" +
+	"granted_at\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\tgrantedAt\x125\n" +
+	"\bduration\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\bduration\x12-\n" +
+	"\x04left\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\x04left\x129\n" +
+	"\n" +
+	"revocation\x18\x10 \x01(\v2\x14.lockd.v1.RevocationH\x00R\n" +
+	"revocation\x88\x01\x01B\r\n" +
+	"\v_revocation\"#\n" +
 	"\vInitRequest\x12\x14\n" +
 	"\x05above\x18\x01 \x01(\x04R\x05above\"-\n" +
 	"\fInitResponse\x12\x1d\n" +
@@ -4493,13 +5673,16 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05owner\x18\x06 \x01(\tR\x05owner\x12\x14\n" +
 	"\x05value\x18\a \x01(\tR\x05value\"'\n" +
 	"\rUnholdRequest\x12\x16\n" +
-	"\x06ticket\x18\x01 \x01(\x04R\x06ticket\"\x88\x02\n" +
+	"\x06ticket\x18\x01 \x01(\x04R\x06ticket\"\xd2\x02\n" +
 	"\fHoldResponse\x122\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1c.lockd.v1.HoldResponse.StateR\x05state\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x19\n" +
 	"\blease_ms\x18\x04 \x01(\rR\aleaseMs\x12\x17\n" +
-	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\"b\n" +
+	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\x129\n" +
+	"\n" +
+	"revocation\x18\x06 \x01(\v2\x14.lockd.v1.RevocationH\x00R\n" +
+	"revocation\x88\x01\x01\"b\n" +
 	"\x05State\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\b\n" +
@@ -4507,10 +5690,11 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\vNOT_RENEWED\x10\x03\x12\b\n" +
 	"\x04BUSY\x10\x04\x12\b\n" +
 	"\x04LOST\x10\x05\x12\f\n" +
-	"\bRELEASED\x10\x06\"Y\n" +
+	"\bRELEASED\x10\x06B\r\n" +
+	"\v_revocation\"Y\n" +
 	"\x10HoldBatchRequest\x121\n" +
 	"\atickets\x18\x01 \x03(\v2\x17.lockd.v1.TicketRequestR\atickets\x12\x12\n" +
-	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xb2\x02\n" +
+	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xd0\x02\n" +
 	"\rTicketRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
@@ -4520,7 +5704,10 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05owner\x18\x06 \x01(\tR\x05owner\x12\x14\n" +
 	"\x05value\x18\a \x01(\tR\x05value\x12\x1e\n" +
 	"\vat_least_ms\x18\b \x01(\rR\tatLeastMs\x126\n" +
-	"\x06action\x18\t \x01(\x0e2\x1e.lockd.v1.TicketRequest.ActionR\x06action\"+\n" +
+	"\x06action\x18\t \x01(\x0e2\x1e.lockd.v1.TicketRequest.ActionR\x06action\x12\x1c\n" +
+	"\n" +
+	"at_most_ms\x18\n" +
+	" \x01(\rR\batMostMs\"+\n" +
 	"\x06Action\x12\b\n" +
 	"\x04HOLD\x10\x00\x12\v\n" +
 	"\aRELEASE\x10\x01\x12\n" +
@@ -4528,7 +5715,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06CANCEL\x10\x02\"_\n" +
 	"\x11HoldBatchResponse\x122\n" +
 	"\atickets\x18\x01 \x03(\v2\x18.lockd.v1.TicketResponseR\atickets\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xef\x02\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xb9\x03\n" +
 	"\x0eTicketResponse\x127\n" +
 	"\x05state\x18\x01 \x01(\x0e2!.lockd.v1.TicketResponse.StandingR\x05state\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
@@ -4536,7 +5723,10 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\blease_ms\x18\x04 \x01(\rR\aleaseMs\x12\x17\n" +
 	"\anext_ms\x18\x05 \x01(\rR\x06nextMs\x12\x17\n" +
 	"\x04code\x18\x06 \x01(\tH\x00R\x04code\x88\x01\x01\x12\x1d\n" +
-	"\amessage\x18\a \x01(\tH\x01R\amessage\x88\x01\x01\"u\n" +
+	"\amessage\x18\a \x01(\tH\x01R\amessage\x88\x01\x01\x129\n" +
+	"\n" +
+	"revocation\x18\b \x01(\v2\x14.lockd.v1.RevocationH\x02R\n" +
+	"revocation\x88\x01\x01\"u\n" +
 	"\bStanding\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\b\n" +
@@ -4548,9 +5738,10 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\bDEFERRED\x10\b\"\x04\b\x03\x10\x03B\a\n" +
 	"\x05_codeB\n" +
 	"\n" +
-	"\b_message\"3\n" +
+	"\b_messageB\r\n" +
+	"\v_revocation\"3\n" +
 	"\vClientFrame\x12$\n" +
-	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xb7\b\n" +
+	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xe9\t\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12A\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x1c.lockd.v1.OpenSessionRequestH\x00R\vopenSession\x12D\n" +
@@ -4572,10 +5763,13 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06unhold\x18\x11 \x01(\v2\x17.lockd.v1.UnholdRequestH\x00R\x06unhold\x12+\n" +
 	"\x04init\x18\x12 \x01(\v2\x15.lockd.v1.InitRequestH\x00R\x04init\x12;\n" +
 	"\n" +
-	"hold_batch\x18\x13 \x01(\v2\x1a.lockd.v1.HoldBatchRequestH\x00R\tholdBatchB\t\n" +
+	"hold_batch\x18\x13 \x01(\v2\x1a.lockd.v1.HoldBatchRequestH\x00R\tholdBatch\x12G\n" +
+	"\x0eacquire_strict\x18\x14 \x01(\v2\x1e.lockd.v1.AcquireStrictRequestH\x00R\racquireStrict\x121\n" +
+	"\x06revoke\x18\x15 \x01(\v2\x17.lockd.v1.RevokeRequestH\x00R\x06revoke\x124\n" +
+	"\ahistory\x18\x16 \x01(\v2\x18.lockd.v1.HistoryRequestH\x00R\ahistoryB\t\n" +
 	"\arequest\"8\n" +
 	"\vServerFrame\x12)\n" +
-	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xb5\x05\n" +
+	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xa0\x06\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12/\n" +
@@ -4590,17 +5784,21 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	" \x01(\v2\x16.lockd.v1.HoldResponseH\x00R\x04hold\x12,\n" +
 	"\x04init\x18\v \x01(\v2\x16.lockd.v1.InitResponseH\x00R\x04init\x12<\n" +
 	"\n" +
-	"hold_batch\x18\f \x01(\v2\x1b.lockd.v1.HoldBatchResponseH\x00R\tholdBatch\x12-\n" +
+	"hold_batch\x18\f \x01(\v2\x1b.lockd.v1.HoldBatchResponseH\x00R\tholdBatch\x122\n" +
+	"\x06revoke\x18\r \x01(\v2\x18.lockd.v1.RevokeResponseH\x00R\x06revoke\x125\n" +
+	"\ahistory\x18\x0e \x01(\v2\x19.lockd.v1.HistoryResponseH\x00R\ahistory\x12-\n" +
 	"\arefusal\x18\x0f \x01(\v2\x11.lockd.v1.RefusalH\x00R\arefusalB\b\n" +
 	"\x06answer\"m\n" +
 	"\x12OpenSessionRequest\x12+\n" +
 	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
-	"\x05nonce\x18\x03 \x01(\x04R\x05nonce\"/\n" +
+	"\x05nonce\x18\x03 \x01(\x04R\x05nonce\"X\n" +
 	"\x13RenewSessionRequest\x12\x18\n" +
-	"\asession\x18\x01 \x01(\x04R\asession\"/\n" +
+	"\asession\x18\x01 \x01(\x04R\asession\x12'\n" +
+	"\x0fnext_revocation\x18\x02 \x01(\x04R\x0enextRevocation\"G\n" +
 	"\x13CloseSessionRequest\x12\x18\n" +
-	"\asession\x18\x01 \x01(\x04R\asession\"\xf9\x01\n" +
+	"\asession\x18\x01 \x01(\x04R\asession\x12\x16\n" +
+	"\x06forced\x18\x02 \x01(\bR\x06forced\"\xf9\x01\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x1a\n" +
@@ -4619,7 +5817,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\x04R\x06target\x12\x1a\n" +
 	"\bsequence\x18\x03 \x01(\x04R\bsequence\x12\"\n" +
-	"\facknowledged\x18\x04 \x01(\x04R\facknowledged\"\xf9\x05\n" +
+	"\facknowledged\x18\x04 \x01(\x04R\facknowledged\"\xf1\x06\n" +
 	"\x06Result\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.lockd.v1.Result.StatusR\x06status\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12+\n" +
@@ -4631,7 +5829,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05place\x18\a \x01(\x04R\x05place\x12\x1a\n" +
 	"\brevision\x18\b \x01(\x04R\brevision\x12$\n" +
 	"\vheld_tokens\x18\t \x01(\x04H\x00R\n" +
-	"heldTokens\x88\x01\x01\"\xb4\x03\n" +
+	"heldTokens\x88\x01\x01\x120\n" +
+	"\anotices\x18\n" +
+	" \x01(\v2\x11.lockd.v1.NoticesH\x01R\anotices\x88\x01\x01\"\xee\x03\n" +
 	"\x06Status\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02OK\x10\x01\x12\v\n" +
@@ -4659,8 +5859,15 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x10TOO_MANY_WAITERS\x10\x1b\x12\x15\n" +
 	"\x11TOO_MANY_REQUESTS\x10\x1c\x12\x14\n" +
 	"\x10INVALID_AT_LEAST\x10\x1d\x12\x0f\n" +
-	"\vUNSUPPORTED\x10\x1eB\x0e\n" +
-	"\f_held_tokens\"\xe1\x02\n" +
+	"\vUNSUPPORTED\x10\x1e\x12\x13\n" +
+	"\x0fINVALID_AT_MOST\x10\x1f\x12\x12\n" +
+	"\x0eINVALID_REASON\x10 \x12\x0f\n" +
+	"\vNOT_RENEWED\x10!B\x0e\n" +
+	"\f_held_tokensB\n" +
+	"\n" +
+	"\b_notices\"A\n" +
+	"\aNotices\x126\n" +
+	"\vrevocations\x18\x01 \x03(\v2\x14.lockd.v1.RevocationR\vrevocations\"\xe1\x02\n" +
 	"\aRefusal\x122\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x18.lockd.v1.Refusal.ReasonH\x00R\x06reason\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12\x1b\n" +
@@ -4698,24 +5905,27 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05lease\x18\x04 \x01(\bR\x05lease\"\x99\x01\n" +
+	"\x05lease\x18\x04 \x01(\bR\x05lease\"\xe5\x01\n" +
 	"\fShowResponse\x12\"\n" +
 	"\x04lock\x18\x01 \x01(\v2\x0e.lockd.v1.LockR\x04lock\x12*\n" +
 	"\awaiters\x18\x02 \x03(\v2\x10.lockd.v1.WaiterR\awaiters\x12\x1d\n" +
 	"\n" +
 	"last_token\x18\x03 \x01(\x04R\tlastToken\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"g\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x12-\n" +
+	"\x04time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x1b\n" +
+	"\talso_lost\x18\x06 \x01(\rR\balsoLost\"g\n" +
 	"\vListRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05lease\x18\x04 \x01(\bR\x05lease\"\x83\x01\n" +
+	"\x05lease\x18\x04 \x01(\bR\x05lease\"\xb2\x01\n" +
 	"\fListResponse\x12$\n" +
 	"\x05locks\x18\x01 \x03(\v2\x0e.lockd.v1.LockR\x05locks\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1d\n" +
 	"\n" +
 	"last_token\x18\x03 \x01(\x04R\tlastToken\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"W\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x12-\n" +
+	"\x04time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04time\"W\n" +
 	"\x13ListSessionsRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -4723,7 +5933,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x14ListSessionsResponse\x12-\n" +
 	"\bsessions\x18\x01 \x03(\v2\x11.lockd.v1.SessionR\bsessions\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"\x84\x02\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xbd\x03\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x18\n" +
@@ -4733,7 +5943,15 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05since\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05since\x12-\n" +
 	"\x04left\x18\a \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x18\n" +
 	"\awaiters\x18\b \x01(\rR\awaiters\x12\x12\n" +
-	"\x04kept\x18\t \x01(\bR\x04kept\"\xb0\x01\n" +
+	"\x04kept\x18\t \x01(\bR\x04kept\x129\n" +
+	"\n" +
+	"granted_at\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\tgrantedAt\x122\n" +
+	"\aat_most\x18\v \x01(\v2\x19.google.protobuf.DurationR\x06atMost\x129\n" +
+	"\n" +
+	"revocation\x18\f \x01(\v2\x14.lockd.v1.RevocationH\x00R\n" +
+	"revocation\x88\x01\x01B\r\n" +
+	"\v_revocation\"\xb0\x01\n" +
 	"\x06Waiter\x12\x14\n" +
 	"\x05place\x18\x01 \x01(\x04R\x05place\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x14\n" +
@@ -4867,11 +6085,16 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05Holds\x12J\n" +
 	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
 	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
-	"/v1/unhold2\xb3\x01\n" +
+	"/v1/unhold2\xf3\x03\n" +
 	"\n" +
 	"Operations\x12J\n" +
 	"\x04Init\x12\x15.lockd.v1.InitRequest\x1a\x16.lockd.v1.InitResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/init\x12Y\n" +
-	"\tHoldBatch\x12\x1a.lockd.v1.HoldBatchRequest\x1a\x1b.lockd.v1.HoldBatchResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v2/holdB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
+	"\tHoldBatch\x12\x1a.lockd.v1.HoldBatchRequest\x1a\x1b.lockd.v1.HoldBatchResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v2/hold\x12Y\n" +
+	"\rAcquireStrict\x12\x1e.lockd.v1.AcquireStrictRequest\x1a\x10.lockd.v1.Result\"\x16\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v2/acquire\x12R\n" +
+	"\x06Revoke\x12\x17.lockd.v1.RevokeRequest\x1a\x18.lockd.v1.RevokeResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
+	"/v2/revoke\x12S\n" +
+	"\aHistory\x12\x18.lockd.v1.HistoryRequest\x1a\x19.lockd.v1.HistoryResponse\"\x13\x82\xd3\xe4\x93\x02\r\x12\v/v2/history\x12:\n" +
+	"\x05Watch\x12\x16.lockd.v1.WatchRequest\x1a\x17.lockd.v1.WatchResponse0\x01B\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
 	file_lockd_v1_lockd_proto_rawDescOnce sync.Once
@@ -4886,7 +6109,7 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 }
 
 var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
 	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
@@ -4894,175 +6117,226 @@ var file_lockd_v1_lockd_proto_goTypes = []any{
 	(Result_Status)(0),             // 3: lockd.v1.Result.Status
 	(Refusal_Reason)(0),            // 4: lockd.v1.Refusal.Reason
 	(StatusResponse_Role)(0),       // 5: lockd.v1.StatusResponse.Role
-	(*InitRequest)(nil),            // 6: lockd.v1.InitRequest
-	(*InitResponse)(nil),           // 7: lockd.v1.InitResponse
-	(*HoldRequest)(nil),            // 8: lockd.v1.HoldRequest
-	(*UnholdRequest)(nil),          // 9: lockd.v1.UnholdRequest
-	(*HoldResponse)(nil),           // 10: lockd.v1.HoldResponse
-	(*HoldBatchRequest)(nil),       // 11: lockd.v1.HoldBatchRequest
-	(*TicketRequest)(nil),          // 12: lockd.v1.TicketRequest
-	(*HoldBatchResponse)(nil),      // 13: lockd.v1.HoldBatchResponse
-	(*TicketResponse)(nil),         // 14: lockd.v1.TicketResponse
-	(*ClientFrame)(nil),            // 15: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 16: lockd.v1.Call
-	(*ServerFrame)(nil),            // 17: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 18: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 19: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 20: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 21: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 22: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 23: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 24: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 25: lockd.v1.Result
-	(*Refusal)(nil),                // 26: lockd.v1.Refusal
-	(*Failure)(nil),                // 27: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 28: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 29: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 30: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 31: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 32: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 33: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 34: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 35: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 36: lockd.v1.Lock
-	(*Waiter)(nil),                 // 37: lockd.v1.Waiter
-	(*Session)(nil),                // 38: lockd.v1.Session
-	(*StatusRequest)(nil),          // 39: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 40: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 41: lockd.v1.Link
-	(*Unreached)(nil),              // 42: lockd.v1.Unreached
-	(*Member)(nil),                 // 43: lockd.v1.Member
-	(*Counts)(nil),                 // 44: lockd.v1.Counts
-	(*Progress)(nil),               // 45: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 46: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 47: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 48: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 49: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 50: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 51: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 52: google.protobuf.Duration
+	(*AcquireStrictRequest)(nil),   // 6: lockd.v1.AcquireStrictRequest
+	(*RevokeRequest)(nil),          // 7: lockd.v1.RevokeRequest
+	(*RevokeResponse)(nil),         // 8: lockd.v1.RevokeResponse
+	(*Revocation)(nil),             // 9: lockd.v1.Revocation
+	(*HistoryRequest)(nil),         // 10: lockd.v1.HistoryRequest
+	(*HistoryResponse)(nil),        // 11: lockd.v1.HistoryResponse
+	(*Grant)(nil),                  // 12: lockd.v1.Grant
+	(*WatchRequest)(nil),           // 13: lockd.v1.WatchRequest
+	(*WatchResponse)(nil),          // 14: lockd.v1.WatchResponse
+	(*Event)(nil),                  // 15: lockd.v1.Event
+	(*InitRequest)(nil),            // 16: lockd.v1.InitRequest
+	(*InitResponse)(nil),           // 17: lockd.v1.InitResponse
+	(*HoldRequest)(nil),            // 18: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 19: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 20: lockd.v1.HoldResponse
+	(*HoldBatchRequest)(nil),       // 21: lockd.v1.HoldBatchRequest
+	(*TicketRequest)(nil),          // 22: lockd.v1.TicketRequest
+	(*HoldBatchResponse)(nil),      // 23: lockd.v1.HoldBatchResponse
+	(*TicketResponse)(nil),         // 24: lockd.v1.TicketResponse
+	(*ClientFrame)(nil),            // 25: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 26: lockd.v1.Call
+	(*ServerFrame)(nil),            // 27: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 28: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 29: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 30: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 31: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 32: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 33: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 34: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 35: lockd.v1.Result
+	(*Notices)(nil),                // 36: lockd.v1.Notices
+	(*Refusal)(nil),                // 37: lockd.v1.Refusal
+	(*Failure)(nil),                // 38: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 39: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 40: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 41: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 42: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 43: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 44: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 45: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 46: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 47: lockd.v1.Lock
+	(*Waiter)(nil),                 // 48: lockd.v1.Waiter
+	(*Session)(nil),                // 49: lockd.v1.Session
+	(*StatusRequest)(nil),          // 50: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 51: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 52: lockd.v1.Link
+	(*Unreached)(nil),              // 53: lockd.v1.Unreached
+	(*Member)(nil),                 // 54: lockd.v1.Member
+	(*Counts)(nil),                 // 55: lockd.v1.Counts
+	(*Progress)(nil),               // 56: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 57: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 58: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 59: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 60: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 61: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 62: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 63: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 64: google.protobuf.Timestamp
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	52, // 0: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
-	0,  // 1: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	12, // 2: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
-	1,  // 3: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	14, // 4: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
-	2,  // 5: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
-	16, // 6: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	19, // 7: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	20, // 8: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	21, // 9: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	22, // 10: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	23, // 11: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	24, // 12: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	28, // 13: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	30, // 14: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	32, // 15: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	34, // 16: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	39, // 17: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	46, // 18: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	48, // 19: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	22, // 20: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	8,  // 21: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	9,  // 22: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	6,  // 23: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	11, // 24: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
-	18, // 25: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	25, // 26: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	29, // 27: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	31, // 28: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	33, // 29: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	35, // 30: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	40, // 31: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	47, // 32: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	49, // 33: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	10, // 34: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	7,  // 35: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	13, // 36: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	26, // 37: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	52, // 38: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	52, // 39: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	52, // 40: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	3,  // 41: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	52, // 42: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	4,  // 43: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	25, // 44: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	26, // 45: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	36, // 46: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	37, // 47: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	36, // 48: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	38, // 49: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	52, // 50: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	52, // 51: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	52, // 52: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	52, // 53: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	52, // 54: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	52, // 55: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	5,  // 56: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	43, // 57: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	52, // 58: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	44, // 59: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	45, // 60: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	43, // 61: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	43, // 62: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	42, // 63: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	52, // 64: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	52, // 65: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	41, // 66: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	52, // 67: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	52, // 68: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	52, // 69: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	43, // 70: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	43, // 71: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	43, // 72: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	52, // 73: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	43, // 74: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	43, // 75: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	43, // 76: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	19, // 77: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	20, // 78: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	21, // 79: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	22, // 80: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	23, // 81: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	24, // 82: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	28, // 83: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	30, // 84: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	32, // 85: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	34, // 86: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	39, // 87: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	46, // 88: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	48, // 89: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	50, // 90: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	15, // 91: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	8,  // 92: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	9,  // 93: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	6,  // 94: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	11, // 95: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	25, // 96: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	25, // 97: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	25, // 98: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	25, // 99: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	25, // 100: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	25, // 101: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	29, // 102: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	31, // 103: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	33, // 104: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	35, // 105: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	40, // 106: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	47, // 107: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	49, // 108: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	51, // 109: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	17, // 110: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	10, // 111: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	10, // 112: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	7,  // 113: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	13, // 114: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	96, // [96:115] is the sub-list for method output_type
-	77, // [77:96] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	63,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
+	63,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
+	63,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
+	63,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	63,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	12,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
+	64,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	64,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	63,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	9,   // 9: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
+	64,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	15,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	64,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	64,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	63,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	63,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	9,   // 16: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
+	63,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	0,   // 18: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
+	9,   // 19: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
+	22,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	1,   // 21: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
+	24,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	2,   // 23: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
+	9,   // 24: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
+	26,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	29,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	30,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	31,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	32,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	33,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	34,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	39,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	41,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	43,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	45,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	50,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	57,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	59,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	32,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	18,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	19,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	16,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	21,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	6,   // 44: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
+	7,   // 45: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
+	10,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	28,  // 47: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	35,  // 48: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	40,  // 49: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	42,  // 50: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	44,  // 51: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	46,  // 52: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	51,  // 53: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	58,  // 54: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	60,  // 55: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	20,  // 56: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	17,  // 57: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	23,  // 58: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	8,   // 59: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	11,  // 60: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	37,  // 61: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	63,  // 62: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	63,  // 63: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	63,  // 64: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,   // 65: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	63,  // 66: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	36,  // 67: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	9,   // 68: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	4,   // 69: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	35,  // 70: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	37,  // 71: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	47,  // 72: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	48,  // 73: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	63,  // 74: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	47,  // 75: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	63,  // 76: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	49,  // 77: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	63,  // 78: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	63,  // 79: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	64,  // 80: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	63,  // 81: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	9,   // 82: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	63,  // 83: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	63,  // 84: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	63,  // 85: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	63,  // 86: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	5,   // 87: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	54,  // 88: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	63,  // 89: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	55,  // 90: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	56,  // 91: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	54,  // 92: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	54,  // 93: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	53,  // 94: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	63,  // 95: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	63,  // 96: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	52,  // 97: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	63,  // 98: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	63,  // 99: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	63,  // 100: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	54,  // 101: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	54,  // 102: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	54,  // 103: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	63,  // 104: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	54,  // 105: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	54,  // 106: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	54,  // 107: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	29,  // 108: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	30,  // 109: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	31,  // 110: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	32,  // 111: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	33,  // 112: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	34,  // 113: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	39,  // 114: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	41,  // 115: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	43,  // 116: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	45,  // 117: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	50,  // 118: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	57,  // 119: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	59,  // 120: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	61,  // 121: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	25,  // 122: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	18,  // 123: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	19,  // 124: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	16,  // 125: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	21,  // 126: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	6,   // 127: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	7,   // 128: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	10,  // 129: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	13,  // 130: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	35,  // 131: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	35,  // 132: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	35,  // 133: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	35,  // 134: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	35,  // 135: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	35,  // 136: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	40,  // 137: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	42,  // 138: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	44,  // 139: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	46,  // 140: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	51,  // 141: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	58,  // 142: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	60,  // 143: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	62,  // 144: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	27,  // 145: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	20,  // 146: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	20,  // 147: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	17,  // 148: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	23,  // 149: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	35,  // 150: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	8,   // 151: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	11,  // 152: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	14,  // 153: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	131, // [131:154] is the sub-list for method output_type
+	108, // [108:131] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -5070,8 +6344,11 @@ func file_lockd_v1_lockd_proto_init() {
 	if File_lockd_v1_lockd_proto != nil {
 		return
 	}
-	file_lockd_v1_lockd_proto_msgTypes[8].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[10].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[6].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[9].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[14].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[18].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[20].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
 		(*Call_CloseSession)(nil),
@@ -5090,8 +6367,11 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Call_Unhold)(nil),
 		(*Call_Init)(nil),
 		(*Call_HoldBatch)(nil),
+		(*Call_AcquireStrict)(nil),
+		(*Call_Revoke)(nil),
+		(*Call_History)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[12].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[22].OneofWrappers = []any{
 		(*Reply_Result)(nil),
 		(*Reply_Check)(nil),
 		(*Reply_Show)(nil),
@@ -5103,20 +6383,23 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Reply_Hold)(nil),
 		(*Reply_Init)(nil),
 		(*Reply_HoldBatch)(nil),
+		(*Reply_Revoke)(nil),
+		(*Reply_History)(nil),
 		(*Reply_Refusal)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[19].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[20].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[29].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[31].OneofWrappers = []any{
 		(*Refusal_Reason_)(nil),
 		(*Refusal_Result)(nil),
 	}
+	file_lockd_v1_lockd_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   46,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

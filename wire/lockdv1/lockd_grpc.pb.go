@@ -21,7 +21,8 @@
 //                        TOO_MANY_REQUESTS send `acknowledged` instead: waiting doesn't help
 //   INVALID_ARGUMENT     INVALID, INVALID_*, ZERO_TOKEN: can never succeed as it is
 //   NOT_FOUND            UNKNOWN_SESSION
-//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED
+//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED,
+//                        NOT_RENEWED
 //   ALREADY_EXISTS       SEQUENCE_REUSED
 //   UNKNOWN              UNKNOWN: may have been executed, or may yet be; repeat it with the
 //                        same sequence to learn its answer
@@ -91,7 +92,7 @@ type LockdClient interface {
 	// Cancel takes an earlier Acquire back, whatever has become of it: a waiter leaves its
 	// queue, a granted lock is released, and an Acquire that arrives only later is refused.
 	Cancel(ctx context.Context, in *CancelRequest, opts ...grpc.CallOption) (*Result, error)
-	// Check asks whether a token is its lock's current one.
+	// Check asks whether a token is its lock's current one, and not revoked.
 	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckResponse, error)
 	// Show describes one lock, its holder and its queue.
 	Show(ctx context.Context, in *ShowRequest, opts ...grpc.CallOption) (*ShowResponse, error)
@@ -307,7 +308,7 @@ type LockdServer interface {
 	// Cancel takes an earlier Acquire back, whatever has become of it: a waiter leaves its
 	// queue, a granted lock is released, and an Acquire that arrives only later is refused.
 	Cancel(context.Context, *CancelRequest) (*Result, error)
-	// Check asks whether a token is its lock's current one.
+	// Check asks whether a token is its lock's current one, and not revoked.
 	Check(context.Context, *CheckRequest) (*CheckResponse, error)
 	// Show describes one lock, its holder and its queue.
 	Show(context.Context, *ShowRequest) (*ShowResponse, error)
@@ -892,8 +893,12 @@ var Holds_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Operations_Init_FullMethodName      = "/lockd.v1.Operations/Init"
-	Operations_HoldBatch_FullMethodName = "/lockd.v1.Operations/HoldBatch"
+	Operations_Init_FullMethodName          = "/lockd.v1.Operations/Init"
+	Operations_HoldBatch_FullMethodName     = "/lockd.v1.Operations/HoldBatch"
+	Operations_AcquireStrict_FullMethodName = "/lockd.v1.Operations/AcquireStrict"
+	Operations_Revoke_FullMethodName        = "/lockd.v1.Operations/Revoke"
+	Operations_History_FullMethodName       = "/lockd.v1.Operations/History"
+	Operations_Watch_FullMethodName         = "/lockd.v1.Operations/Watch"
 )
 
 // OperationsClient is the client API for Operations service.
@@ -909,6 +914,18 @@ type OperationsClient interface {
 	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/batches.md. Any member takes it, and it is
 	// idempotent. It refuses unknown fields. UNIMPLEMENTED means that a member of the cluster needs an upgrade.
 	HoldBatch(ctx context.Context, in *HoldBatchRequest, opts ...grpc.CallOption) (*HoldBatchResponse, error)
+	// AcquireStrict is Acquire with every option. It refuses unknown fields, and needs a sequence.
+	AcquireStrict(ctx context.Context, in *AcquireStrictRequest, opts ...grpc.CallOption) (*Result, error)
+	// Revoke takes a grant from its holder, safely: the lock stays unavailable until the holder has given it back, or the
+	// lease that it was promised has run out. It is idempotent, and refuses unknown fields. It is refused as UNSUPPORTED
+	// until all members of the cluster know it.
+	Revoke(ctx context.Context, in *RevokeRequest, opts ...grpc.CallOption) (*RevokeResponse, error)
+	// History lists the last grants of a lock, as far as the member that answers remembers them.
+	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryResponse, error)
+	// Watch sends the present state of the locks with a prefix, and then all their events in the order of the log. Any
+	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
+	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
+	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 }
 
 type operationsClient struct {
@@ -939,6 +956,55 @@ func (c *operationsClient) HoldBatch(ctx context.Context, in *HoldBatchRequest, 
 	return out, nil
 }
 
+func (c *operationsClient) AcquireStrict(ctx context.Context, in *AcquireStrictRequest, opts ...grpc.CallOption) (*Result, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Result)
+	err := c.cc.Invoke(ctx, Operations_AcquireStrict_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *operationsClient) Revoke(ctx context.Context, in *RevokeRequest, opts ...grpc.CallOption) (*RevokeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeResponse)
+	err := c.cc.Invoke(ctx, Operations_Revoke_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *operationsClient) History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HistoryResponse)
+	err := c.cc.Invoke(ctx, Operations_History_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *operationsClient) Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Operations_ServiceDesc.Streams[0], Operations_Watch_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WatchRequest, WatchResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Operations_WatchClient = grpc.ServerStreamingClient[WatchResponse]
+
 // OperationsServer is the server API for Operations service.
 // All implementations must embed UnimplementedOperationsServer
 // for forward compatibility.
@@ -952,6 +1018,18 @@ type OperationsServer interface {
 	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/batches.md. Any member takes it, and it is
 	// idempotent. It refuses unknown fields. UNIMPLEMENTED means that a member of the cluster needs an upgrade.
 	HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error)
+	// AcquireStrict is Acquire with every option. It refuses unknown fields, and needs a sequence.
+	AcquireStrict(context.Context, *AcquireStrictRequest) (*Result, error)
+	// Revoke takes a grant from its holder, safely: the lock stays unavailable until the holder has given it back, or the
+	// lease that it was promised has run out. It is idempotent, and refuses unknown fields. It is refused as UNSUPPORTED
+	// until all members of the cluster know it.
+	Revoke(context.Context, *RevokeRequest) (*RevokeResponse, error)
+	// History lists the last grants of a lock, as far as the member that answers remembers them.
+	History(context.Context, *HistoryRequest) (*HistoryResponse, error)
+	// Watch sends the present state of the locks with a prefix, and then all their events in the order of the log. Any
+	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
+	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
+	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	mustEmbedUnimplementedOperationsServer()
 }
 
@@ -967,6 +1045,18 @@ func (UnimplementedOperationsServer) Init(context.Context, *InitRequest) (*InitR
 }
 func (UnimplementedOperationsServer) HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HoldBatch not implemented")
+}
+func (UnimplementedOperationsServer) AcquireStrict(context.Context, *AcquireStrictRequest) (*Result, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcquireStrict not implemented")
+}
+func (UnimplementedOperationsServer) Revoke(context.Context, *RevokeRequest) (*RevokeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Revoke not implemented")
+}
+func (UnimplementedOperationsServer) History(context.Context, *HistoryRequest) (*HistoryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method History not implemented")
+}
+func (UnimplementedOperationsServer) Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error {
+	return status.Error(codes.Unimplemented, "method Watch not implemented")
 }
 func (UnimplementedOperationsServer) mustEmbedUnimplementedOperationsServer() {}
 func (UnimplementedOperationsServer) testEmbeddedByValue()                    {}
@@ -1025,6 +1115,71 @@ func _Operations_HoldBatch_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Operations_AcquireStrict_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcquireStrictRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).AcquireStrict(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_AcquireStrict_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).AcquireStrict(ctx, req.(*AcquireStrictRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Operations_Revoke_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).Revoke(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_Revoke_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).Revoke(ctx, req.(*RevokeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Operations_History_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).History(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_History_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).History(ctx, req.(*HistoryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Operations_Watch_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(OperationsServer).Watch(m, &grpc.GenericServerStream[WatchRequest, WatchResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Operations_WatchServer = grpc.ServerStreamingServer[WatchResponse]
+
 // Operations_ServiceDesc is the grpc.ServiceDesc for Operations service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1040,7 +1195,25 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "HoldBatch",
 			Handler:    _Operations_HoldBatch_Handler,
 		},
+		{
+			MethodName: "AcquireStrict",
+			Handler:    _Operations_AcquireStrict_Handler,
+		},
+		{
+			MethodName: "Revoke",
+			Handler:    _Operations_Revoke_Handler,
+		},
+		{
+			MethodName: "History",
+			Handler:    _Operations_History_Handler,
+		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Watch",
+			Handler:       _Operations_Watch_Handler,
+			ServerStreams: true,
+		},
+	},
 	Metadata: "lockd/v1/lockd.proto",
 }

@@ -18,6 +18,8 @@ func (d *drill) compareQueries() {
 	}
 	prefix, after := pick(d, "", "a", "a/", "b", "zz"), pick(d, "", d.drawName())
 	d.same("Locks", both(m.Locks(prefix, after, limit)), both(d.LockViews(prefix, after, limit)))
+	d.same("Queues", m.Queues(after, limit), d.Queues(after, limit))
+	d.same("OldestGrant", m.OldestGrant(), d.OldestGrant())
 	d.compareSessions(limit)
 	d.compareDeadlines(limit)
 	d.compareAnswers()

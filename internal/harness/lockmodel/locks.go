@@ -22,6 +22,7 @@ func (m *Model) acquire(c lockfsm.Acquire) answer {
 	default:
 		result.Status = lockfsm.Waiting
 		m.Queue = append(m.Queue, w)
+		m.noteWaiter(lockfsm.EventQueued, w, 0, 0)
 	}
 	return m.storeAnswer(c.Request, command, answer{result, c.Name})
 }
@@ -51,7 +52,7 @@ func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
 		return lockfsm.WrongName
 	case c.Session == 0:
 		m.observer.ReleasedByOther(h)
-		m.revoke(h)
+		m.revoke(h, lockfsm.CauseForced)
 	case h.Session == 0:
 		return lockfsm.StaleToken // a kept lock was given back already
 	default:
@@ -59,7 +60,7 @@ func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
 			m.observer.ReleasedByOther(h)
 		}
 		m.counts.Releases++
-		m.giveBack(h)
+		m.giveBack(h, lockfsm.CauseReleased)
 	}
 	return lockfsm.OK
 }
@@ -105,7 +106,7 @@ func (m *Model) undoAcquire(name string, place lockfsm.Place, withdrawn bool) {
 	}
 	if h := m.Holder(name); h != nil && h.place == place && (withdrawn || h.Session != 0) {
 		m.observer.Reached(GrantTakenBack)
-		m.revoke(h)
+		m.revoke(h, lockfsm.CauseCanceled)
 	}
 }
 
@@ -115,6 +116,7 @@ func (m *Model) endWait(w *Waiter, why lockfsm.Status) {
 	if why == lockfsm.TimedOut {
 		m.counts.TimedOut++
 	}
+	m.noteWaiter(lockfsm.EventLeft, w, leavingCauses[why], 0)
 	m.settle(w, why, 0)
 }
 
@@ -127,8 +129,10 @@ func (m *Model) settle(w *Waiter, status lockfsm.Status, token lockfsm.Token) {
 }
 
 // giveBack takes a lock from its holder. If its minimum time is not over, the lock is kept.
-func (m *Model) giveBack(h *Holder) {
-	if h.MinimumEnd() > m.Time {
+func (m *Model) giveBack(h *Holder, cause lockfsm.Cause) {
+	kept := h.MinimumEnd() > m.Time
+	m.noteEnd(h, cause, kept)
+	if kept {
 		m.observer.Reached(LockKept)
 		h.Session = 0
 		m.work++
@@ -138,7 +142,8 @@ func (m *Model) giveBack(h *Holder) {
 }
 
 // revoke ends a grant at once, whatever its minimum time is.
-func (m *Model) revoke(h *Holder) {
+func (m *Model) revoke(h *Holder, cause lockfsm.Cause) {
+	m.noteEnd(h, cause, false)
 	if h.Session != 0 {
 		m.counts.Releases++
 	}
@@ -165,6 +170,7 @@ func (m *Model) grant(w *Waiter) *Holder {
 		place: w.Place, Value: w.Value, since: m.Time,
 	}
 	m.Holders = append(m.Holders, h)
+	m.noteWaiter(lockfsm.EventGranted, w, 0, h.Token)
 	m.observer.Granted(h)
 	return h
 }

@@ -165,7 +165,7 @@ func (m *Model) execute(command lockfsm.Command) answer {
 		if m.Sessions[c.Session] == nil {
 			return answerWith(lockfsm.UnknownSession, c.Session, "")
 		}
-		m.endSessions(c.Session)
+		m.endSessions(lockfsm.CauseClosed, c.Session)
 		return answerWith(lockfsm.OK, c.Session, "")
 	case lockfsm.Expire:
 		m.expire(c)
@@ -231,17 +231,17 @@ func (m *Model) expire(c lockfsm.Expire) {
 		m.counts.Expiries++
 		m.observer.Expires(s)
 	}
-	m.endSessions(over...)
+	m.endSessions(lockfsm.CauseExpired, over...)
 }
 
 // endSessions ends sessions, and takes the first step of clearing them.
-func (m *Model) endSessions(sessions ...lockfsm.SessionID) {
+func (m *Model) endSessions(cause lockfsm.Cause, sessions ...lockfsm.SessionID) {
 	for _, id := range sessions {
 		delete(m.nonces, m.Sessions[id].nonce)
 		delete(m.Sessions, id)
 	}
 	m.applied.Ended, m.ending = append(m.applied.Ended, sessions...), append(m.ending, sessions...)
-	m.clearSessions(sessions)
+	m.clearSessions(sessions, cause)
 }
 
 func (m *Model) holds(id lockfsm.SessionID) bool {

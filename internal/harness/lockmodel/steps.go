@@ -56,13 +56,14 @@ func (m *Model) endMinimumTimes() {
 			return
 		}
 		m.observer.MinimumEnds(due)
+		m.noteEnd(due, lockfsm.CauseMinimumOver, false)
 		m.handOver(due)
 	}
 }
 
 // clearSessions takes a step for sessions that have ended. First their waits end, then their locks are handed over,
 // and then their answers are deleted.
-func (m *Model) clearSessions(sessions []lockfsm.SessionID) {
+func (m *Model) clearSessions(sessions []lockfsm.SessionID, cause lockfsm.Cause) {
 	limit := m.work + m.step
 	for _, id := range sessions {
 		for _, w := range slices.Clone(m.Queue) {
@@ -75,7 +76,7 @@ func (m *Model) clearSessions(sessions []lockfsm.SessionID) {
 	for _, id := range sessions {
 		for _, h := range slices.Clone(m.Holders) {
 			if h.Session == id && m.work < limit {
-				m.giveBack(h)
+				m.giveBack(h, cause)
 			}
 		}
 	}
@@ -108,14 +109,14 @@ func (m *Model) deleteAnswers(id lockfsm.SessionID, limit int) bool {
 func (m *Model) continueEnding() {
 	if len(m.ending) > 0 {
 		m.observer.Reached(EndedInSteps)
-		m.clearSessions(slices.Sorted(slices.Values(m.ending))[:min(m.step, len(m.ending))])
+		m.clearSessions(slices.Sorted(slices.Values(m.ending))[:min(m.step, len(m.ending))], lockfsm.CauseSessionEnded)
 	}
 }
 
 // takeFromEnded gives a lock back if its holder's session has ended.
 func (m *Model) takeFromEnded(name string) {
 	if h := m.Holder(name); h != nil && slices.Contains(m.ending, h.Session) {
-		m.giveBack(h)
+		m.giveBack(h, lockfsm.CauseSessionEnded)
 	}
 }
 

@@ -120,6 +120,28 @@ func (m *Model) WaiterViews(name string, after lockfsm.Place, limit int) (views 
 	return views
 }
 
+// Queues returns what Machine.Queues must return.
+func (m *Model) Queues(after string, limit int) (views []lockfsm.QueueView) {
+	waited := map[string]time.Duration{}
+	for _, w := range m.Queue {
+		waited[w.Name] = max(waited[w.Name], m.Time-w.since)
+	}
+	for _, name := range slices.Sorted(maps.Keys(waited)) {
+		if name > after && len(views) < limit {
+			views = append(views, lockfsm.QueueView{Name: name, Waited: waited[name], Stalled: min(waited[name], m.Time-m.Holder(name).since)})
+		}
+	}
+	return views
+}
+
+// OldestGrant returns what Machine.OldestGrant must return.
+func (m *Model) OldestGrant() (age time.Duration) {
+	for _, h := range m.Holders {
+		age = max(age, m.Time-h.since)
+	}
+	return age
+}
+
 // SessionViews returns what Machine.Sessions must return.
 func (m *Model) SessionViews(after lockfsm.SessionID, limit int) (views []lockfsm.SessionView, more bool) {
 	for _, id := range slices.Sorted(maps.Keys(m.Sessions)) {

@@ -1,0 +1,117 @@
+package daemon
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockd/lockfsm"
+)
+
+// lockMeters measure the waits and grants that a member applies. No metric names a lock: their number has no useful
+// bound, and /metrics may be public.
+type lockMeters struct {
+	wait, hold prometheus.Histogram
+	ends       [len(causeNames)]prometheus.Counter // nil for the causes with which no grant ends
+}
+
+// lockSeconds are the buckets for waits and grants, which last from a millisecond to days.
+var lockSeconds = []float64{0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 4 * 3600, 24 * 3600}
+
+func newLockMeters(registry *prometheus.Registry) *lockMeters {
+	m := &lockMeters{
+		wait: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "lockd_wait_seconds", Buckets: lockSeconds,
+			Help: "How long each grant was waited for in the lock's queue; 0 if the lock was free. Every member counts all grants.",
+		}),
+		hold: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "lockd_hold_seconds", Buckets: lockSeconds,
+			Help: "How long each holder had its lock, counted when the grant ends. Every member counts all grants.",
+		}),
+	}
+	ends := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "lockd_grants_ended_total", Help: "Grants that have ended while this process ran, by cause.",
+	}, []string{"cause"})
+	for cause := lockfsm.CauseReleased; cause <= lockfsm.CauseSessionEnded; cause++ {
+		m.ends[cause] = ends.WithLabelValues(causeNames[cause])
+	}
+	registry.MustRegister(m.wait, m.hold, ends)
+	return m
+}
+
+func (m *lockMeters) add(e *lockfsm.Event) {
+	switch e.Kind {
+	case lockfsm.EventGranted:
+		m.wait.Observe(e.Duration.Seconds())
+	case lockfsm.EventEnded:
+		m.hold.Observe(e.Duration.Seconds())
+		m.ends[e.Cause].Inc()
+	}
+}
+
+var (
+	oldestGrantDesc = prometheus.NewDesc("lockd_oldest_grant_seconds",
+		"The age of the oldest grant of a lock that is held or kept, 0 when there is none.", nil, nil)
+	oldestWaiterDesc = prometheus.NewDesc("lockd_oldest_waiter_seconds",
+		"How long the oldest waiter of any lock has waited, 0 when there is none.", nil, nil)
+	stalledDesc = prometheus.NewDesc("lockd_stalled_queues",
+		"Locks whose first waiter has waited for the same grant to end for at least 1, 15, 60 or 1440 minutes.", []string{"minutes"}, nil)
+)
+
+// stallMinutes are the values of the label of stalledDesc.
+var stallMinutes = [...]int{1, 15, 60, 24 * 60}
+
+// queuesPerTurn is how many queues the loop looks at for one request, which takes less than a millisecond.
+const queuesPerTurn = 500
+
+// queuesRequest asks the loop for the next queues after a name. The channel must have room for the answer.
+type queuesRequest struct {
+	after  string
+	answer chan []lockfsm.QueueView
+}
+
+// queueAges sums up all queues.
+type queueAges struct {
+	oldestWaiter time.Duration
+	stalled      [len(stallMinutes)]int
+}
+
+func (a *queueAges) add(q lockfsm.QueueView) {
+	a.oldestWaiter = max(a.oldestWaiter, q.Waited)
+	for i, minutes := range stallMinutes {
+		if q.Stalled >= time.Duration(minutes)*time.Minute {
+			a.stalled[i]++
+		}
+	}
+}
+
+// observeQueues reads all queues, in many turns of the loop if there are many.
+func (i *inbox) observeQueues(ctx context.Context) (queueAges, error) {
+	var ages queueAges
+	request := queuesRequest{answer: make(chan []lockfsm.QueueView, 1)}
+	for {
+		page, err := askLoop(ctx, i, request, request.answer)
+		for _, q := range page {
+			ages.add(q)
+			request.after = q.Name
+		}
+		if len(page) < queuesPerTurn {
+			return ages, err
+		}
+	}
+}
+
+// collectAges leaves out the metrics of queues if not all could be read in time: a part would look healthier.
+func (c collector) collectAges(ctx context.Context, out chan<- prometheus.Metric, v *view) {
+	out <- prometheus.MustNewConstMetric(oldestGrantDesc, prometheus.GaugeValue, v.oldestGrant.Seconds())
+	ages, err := c.daemon.inbox.observeQueues(ctx)
+	if err != nil {
+		return
+	}
+	out <- prometheus.MustNewConstMetric(oldestWaiterDesc, prometheus.GaugeValue, ages.oldestWaiter.Seconds())
+	for i, minutes := range stallMinutes {
+		out <- prometheus.MustNewConstMetric(stalledDesc, prometheus.GaugeValue, float64(ages.stalled[i]), strconv.Itoa(minutes))
+	}
+}

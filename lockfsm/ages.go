@@ -1,0 +1,38 @@
+package lockfsm
+
+import (
+	"math"
+	"time"
+)
+
+// QueueView tells how long the queue of a lock has stood, as of the last entry applied.
+type QueueView struct {
+	Name    string
+	Waited  time.Duration // by its first waiter, which has waited longest
+	Stalled time.Duration // the part of Waited that has passed since the lock's present grant
+}
+
+// Queues lists at most limit queues that have a waiter, in the byte order of their locks' names, from the first name
+// that comes after the name after. Its cost does not depend on the lengths of the queues.
+func (m *Machine) Queues(after string, limit int) (views []QueueView) {
+	for len(views) < limit {
+		at, first, found := m.queue.ceiling(queueKey{after, math.MaxUint64})
+		if !found {
+			break
+		}
+		held, _ := m.locks.get(nameKey(at.name))
+		views = append(views, QueueView{Name: at.name, Waited: m.time - first.since, Stalled: m.time - max(first.since, held.since)})
+		after = at.name
+	}
+	return views
+}
+
+// OldestGrant returns the age of the oldest grant of a lock that is held or kept, or zero if all locks are free.
+func (m *Machine) OldestGrant() time.Duration {
+	_, name, found := m.lockByToken.ceiling(0) // tokens rise with time
+	if !found {
+		return 0
+	}
+	held, _ := m.locks.get(nameKey(name))
+	return m.time - held.since
+}

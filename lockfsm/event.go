@@ -1,0 +1,144 @@
+package lockfsm
+
+import "time"
+
+// Event is a change of one grant or one wait, which Name and Place identify. Every replica reports the same events for
+// an entry, in the same order. Events are not part of the state, and no decision depends on them. The receiver must not
+// change Value or Revocation, which belong to the machine.
+type Event struct {
+	Kind     EventKind
+	Cause    Cause  // of EventLeft, EventRevoked, EventEnded and EventFreed; else zero
+	Kept     bool   // of EventEnded and EventPresent: the lock stays taken for its minimum time, until an EventFreed
+	Index    uint32 // the event's position among those of its entry, from zero
+	Revision uint64 // index of the entry
+	At       UnixTime
+	Name     string
+	Place    Place     // of the Acquire that the event is about
+	Session  SessionID // of the waiter or the holder; zero for a lock that was kept before
+	Owner    string    // of that session, or of the last holder's
+	Value    []byte    // of the Acquire
+	Token    Token     // of the grant; zero for a waiter
+	// GrantedAt is the time of day of the grant; zero for a waiter.
+	GrantedAt UnixTime
+	// Duration is the cluster time since the Acquire for a waiter and for EventGranted, and else since the grant.
+	Duration time.Duration
+	// Left is how long a lock that is kept or revoked stays unavailable at most; else zero.
+	Left time.Duration
+	// Revocation is set if the grant was revoked, also in the EventEnded that follows.
+	Revocation *Revocation
+}
+
+// EventKind says what has happened to a lock. Later releases may add kinds.
+type EventKind uint8
+
+// The kinds of events.
+const (
+	EventQueued  EventKind = iota + 1 // an Acquire has joined the queue
+	EventLeft                         // a waiter has left the queue without a grant
+	EventGranted                      // the lock was granted, at once or to its first waiter
+	EventEnded                        // the holder no longer has the lock
+	EventFreed                        // a kept lock is no longer kept
+	EventRevoked                      // the grant was revoked; an EventEnded follows when the lock may pass on
+	EventPresent                      // no change: Machine.Present describes a grant or a wait as it stands
+)
+
+// Cause says why a wait, a grant or a minimum time has ended. Later releases may add causes.
+type Cause uint8
+
+// The causes.
+const (
+	CauseReleased Cause = iota + 1 // a Release in a session
+	CauseForced                    // a Release without a session, a Close with Forced, or a Revoke with Now
+	CauseCanceled                  // a Cancel or a Withdraw
+	CauseClosed                    // the holder's session was closed
+	CauseExpired                   // the holder's session has expired
+	// CauseSessionEnded stands for both of the above, where the machine does not tell them apart: for waiters, and for
+	// locks that are given back by a later entry than the one that has ended their session (see "Work in steps").
+	CauseSessionEnded
+	CauseTimedOut    // a bounded wait has run out
+	CauseMinimumOver // the minimum time of a kept lock has passed
+	CauseRevoked     // a Revoke
+	CauseMaximumOver // the grant has lasted for its maximum time
+	CauseLeaseOver   // the lease that was promised before the revocation has run out
+)
+
+var (
+	kindNames = [...]string{
+		EventQueued: "queued", EventLeft: "left", EventGranted: "granted", EventEnded: "ended", EventFreed: "freed",
+		EventRevoked: "revoked", EventPresent: "present",
+	}
+	causeNames = [...]string{
+		CauseReleased: "released", CauseForced: "forced", CauseCanceled: "canceled", CauseClosed: "closed",
+		CauseExpired: "expired", CauseSessionEnded: "session_ended", CauseTimedOut: "timed_out",
+		CauseMinimumOver: "minimum_over", CauseRevoked: "revoked", CauseMaximumOver: "maximum_over", CauseLeaseOver: "lease_over",
+	}
+)
+
+// String returns the name that the kind has in the API, or "" if there is no such kind.
+func (k EventKind) String() string { return nameIn(kindNames[:], int(k)) }
+
+// String returns the name that the cause has in the API, in logs and in metrics, or "" if there is no such cause.
+func (c Cause) String() string { return nameIn(causeNames[:], int(c)) }
+
+func nameIn(names []string, number int) string {
+	if number >= len(names) {
+		return ""
+	}
+	return names[number]
+}
+
+// recordWait records an event of a waiter, or of an Acquire that is granted at once.
+func (m *Machine) recordWait(e Event, w waiter) {
+	e.Session, e.Value, e.Duration = w.session, w.value, m.time-w.since
+	if s := m.session(w.session); s != nil {
+		e.Owner = s.owner
+	} else {
+		e.Owner = m.ownerOf(w.session)
+	}
+	m.record(e)
+}
+
+// recordEnd records that a lock's holder no longer has it, or that a kept lock is freed. It is called before the lock
+// changes.
+func (m *Machine) recordEnd(name, owner string, cause Cause, kept bool) {
+	held := m.lock(name)
+	e := m.describeGrant(name, owner, held, kept)
+	if e.Kind, e.Cause = EventEnded, cause; held.session == 0 {
+		e.Kind = EventFreed
+	}
+	if !kept {
+		e.Left = 0
+	}
+	m.record(e)
+}
+
+func (m *Machine) record(e Event) {
+	e.Index, e.Revision, e.At = uint32(len(m.events)), m.revision, m.TimeOfDay()
+	m.events = append(m.events, e)
+}
+
+// describeGrant returns the fields that all events of a grant have after the EventGranted.
+func (m *Machine) describeGrant(name, owner string, held *lock, kept bool) Event {
+	e := Event{
+		Kept: kept, Name: name, Place: held.place, Session: held.session, Owner: owner, Value: held.value, Token: held.token,
+		GrantedAt: held.sinceAt, Duration: m.time - held.since,
+	}
+	if r, is := m.revoked.get(queueKey{name, held.place}); is {
+		e.Revocation, e.Left = r.Revocation, max(0, r.until-m.time)
+	} else if kept {
+		asked, _ := m.minimums.get(queueKey{name, held.place})
+		e.Left = max(0, held.since+asked.length-m.time)
+	}
+	return e
+}
+
+// causeOfLeaving returns the cause that corresponds to the answer of a waiter that is not granted its lock.
+func causeOfLeaving(answer Status) Cause {
+	switch answer {
+	case TimedOut:
+		return CauseTimedOut
+	case Canceled:
+		return CauseCanceled
+	}
+	return CauseSessionEnded
+}

@@ -1,0 +1,77 @@
+package lockfsm
+
+// MaxNotices is the maximum number of revocations in the answer to one renewal.
+const MaxNotices = 64
+
+// Notices are revocations that the client of a session has not acknowledged, in the order of their numbers.
+type Notices []Revocation
+
+// All returns the revocations. A nil pointer has none.
+func (n *Notices) All() []Revocation {
+	if n == nil {
+		return nil
+	}
+	return *n
+}
+
+// Notices returns the first MaxNotices revocations that a session has not acknowledged, or nil if there is none.
+func (m *Machine) Notices(id SessionID) *Notices {
+	count := m.countNotices(id, MaxNotices)
+	if count == 0 || m.Ending(id) {
+		return nil
+	}
+	notices := make(Notices, 0, count)
+	for _, r := range m.notices.from(noticeKey{session: id}) {
+		if notices = append(notices, *r); len(notices) == count {
+			break
+		}
+	}
+	return &notices
+}
+
+// countNotices counts a session's notices, up to limit.
+func (m *Machine) countNotices(id SessionID, limit int) (count int) {
+	for at := (noticeKey{session: id}); count < limit; count++ {
+		next, _, found := m.notices.ceiling(at)
+		if !found || next.session != id {
+			break
+		}
+		at.number = next.number + 1
+	}
+	return count
+}
+
+func (m *Machine) addNotice(id SessionID, r *Revocation) {
+	m.notices.set(noticeKey{id, r.Number}, r)
+	m.textBytes += r.textBytes()
+}
+
+// deleteNotices deletes a session's notices with numbers below next, until the entry's work reaches limit. It reports
+// whether none of them is left.
+func (m *Machine) deleteNotices(id SessionID, next uint64, limit int, applied *Applied) bool {
+	for ; ; applied.Work++ {
+		first, _, found := m.notices.ceiling(noticeKey{session: id})
+		if !found || first.session != id || first.number >= next {
+			return true
+		}
+		if applied.Work >= limit {
+			return false
+		}
+		m.deleteNotice(first)
+	}
+}
+
+// deleteNoticeOf is called when a holder gives its lock back. If the grant was revoked, the holder need not be told any
+// more, so a client that does not understand revocations keeps its session.
+func (m *Machine) deleteNoticeOf(name string) {
+	held := m.lock(name)
+	if r, is := m.revoked.get(queueKey{name, held.place}); is {
+		m.deleteNotice(noticeKey{held.session, r.Number})
+	}
+}
+
+func (m *Machine) deleteNotice(at noticeKey) {
+	if r, found := m.notices.delete(at); found {
+		m.textBytes -= r.textBytes()
+	}
+}

@@ -1,0 +1,20 @@
+package lockfsm
+
+import "time"
+
+// UnixTime is a time of day, in milliseconds since 1970 UTC. It is only ever shown to people. Zero means that the time
+// is not known, as before the first Stamp.
+type UnixTime int64
+
+// TimeOfDay returns the time of day of the last entry: that of the last Stamp, plus the cluster time since then.
+func (m *Machine) TimeOfDay() UnixTime {
+	if m.origin == 0 {
+		return 0
+	}
+	return m.origin + UnixTime(m.time/time.Millisecond)
+}
+
+func (m *Machine) stamp(c Stamp) Result {
+	m.origin = c.At - UnixTime(m.time/time.Millisecond)
+	return Result{Status: OK}
+}

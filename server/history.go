@@ -1,0 +1,69 @@
+package server
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// MaxHistory is the maximum number of ended grants that a member remembers of one lock.
+const MaxHistory = 32
+
+// History asks for the last grants of a lock, as far as the member that answers remembers them.
+type History struct {
+	Name string
+	// Local takes the answer from what the member has applied, without asking the leader whether that is everything. So
+	// it is also answered while there is no leader.
+	Local bool
+}
+
+// HistoryListed answers a History.
+type HistoryListed struct {
+	Grants []Grant // the newest first, beginning with the present one if the lock has a holder
+	// Horizon says which grants may be missing.
+	Horizon  Horizon
+	Revision uint64
+}
+
+// Horizon is an entry of the log. A history has every grant that has ended after it. If it is zero, the history has all
+// grants that the lock ever had.
+type Horizon struct {
+	Revision uint64
+	At       lockfsm.UnixTime
+}
+
+// Grant is one grant in the history of a lock.
+type Grant struct {
+	Token      lockfsm.Token
+	Session    lockfsm.SessionID
+	Owner      string
+	GrantedAt  lockfsm.UnixTime
+	Duration   time.Duration       // in cluster time; so far, if the grant has not ended
+	Revocation *lockfsm.Revocation // nil: it was not revoked
+
+	// These are zero if the grant has not ended.
+	Cause         lockfsm.Cause
+	EndedAt       lockfsm.UnixTime
+	EndedRevision uint64
+}
+
+func (s *Server) history(q History) HistoryListed {
+	answer := HistoryListed{Revision: s.machine.Revision()}
+	for e := range s.machine.Present(q.Name, "", 0) { // the lock's grant is the first, if there is one
+		if e.Name == q.Name && !e.Kept {
+			answer.Grants = append(answer.Grants, grantOf(&e))
+		}
+		break
+	}
+	answer.Grants, answer.Horizon = s.pastGrants.of(q.Name, answer.Grants)
+	return answer
+}
+
+// grantOf describes the grant that an EventEnded or an EventPresent is about.
+func grantOf(e *lockfsm.Event) Grant {
+	g := Grant{Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.GrantedAt, Duration: e.Duration, Revocation: e.Revocation}
+	if e.Kind == lockfsm.EventEnded {
+		g.Cause, g.EndedAt, g.EndedRevision = e.Cause, e.At, e.Revision
+	}
+	return g
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// Revoked answers a lockfsm.Revoke whose token was granted for that lock, or for none that is held now.
+type Revoked struct {
+	// Over says that the grant had ended before the call, which has changed nothing.
+	Over bool
+	// Left is how long the lock stays unavailable at most, in cluster time. Zero: it has passed on, or is free.
+	Left     time.Duration
+	Revision uint64
+}
+
+// revoked returns the answer to a Revoke, right after its entry.
+func (s *Server) revoked(c lockfsm.Revoke, result lockfsm.Result) Answer {
+	if result.Status != lockfsm.OK && result.Status != lockfsm.StaleToken {
+		return result
+	}
+	answer := Revoked{Over: result.Status == lockfsm.StaleToken, Revision: result.Revision}
+	if lock := s.machine.Lock(c.Name); lock.Token == c.Token {
+		answer.Left = lock.Left
+	}
+	return answer
+}
+
+// renewed returns the answer to one renewal of the last applied entry.
+func (s *Server) renewed(r renewal, status lockfsm.Status) lockfsm.Result {
+	view, lives := s.machine.Session(r.session)
+	if lives && status == lockfsm.UnknownSession && r.nextRevocation != 0 {
+		// This leader has proposed the renewal before it had applied the Upgrade, so the entry could not say that the
+		// client understands revocations.
+		status = lockfsm.NotRenewed
+	}
+	return lockfsm.Result{
+		Status: status, Session: r.session, Last: s.machine.Last(), Revision: s.machine.Revision(),
+		HeldTokens: view.Tokens, HeldKnown: lives, Notices: s.machine.Notices(r.session),
+	}
+}
+
+// lostTicket answers a Hold whose ticket has no lock any more, with the revocation if that is the cause.
+func (s *Server) lostTicket(h *holdCall, token lockfsm.Token) Holding {
+	lost := Holding{State: HoldLost, Ticket: h.Ticket}
+	for _, notice := range s.machine.Notices(h.Ticket).All() {
+		if notice.Token == token {
+			lost.Revocation = &notice
+		}
+	}
+	return lost
+}

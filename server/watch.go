@@ -1,0 +1,234 @@
+package server
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// ProgressInterval is how long a Watch waits for an event before it is answered without one.
+const ProgressInterval = 3 * time.Second
+
+// Watch asks for the next events of the locks whose names begin with Prefix. Every member answers from what it has
+// applied, without asking the leader. The server keeps nothing between two calls: a stream of events is a series of
+// them, each of which is the Next of the answer before. So a reader that stops costs the server nothing.
+type Watch struct {
+	Prefix string
+	// From is where to go on. If it is zero, or the member no longer has the events from there on, the answer has Reset
+	// set, and begins to describe the present state.
+	From Cursor
+	// Limit is the maximum number of events in an answer. Zero: as many as the server gives at once.
+	Limit int
+
+	// While Listing is set, the state is described up to the grant or wait (AfterName, AfterPlace).
+	Listing    bool
+	AfterName  string
+	AfterPlace lockfsm.Place
+}
+
+// Cursor is a position among the events of a cluster: before the event with this Index of the entry Revision. It is
+// valid at every member.
+type Cursor struct {
+	Cluster  uint64 // Config.Cluster
+	Revision uint64
+	Index    uint32
+}
+
+// Watched answers a Watch.
+//
+// The present state is described by events of the kind EventPresent. A large state takes many answers, and changes to
+// the part that is described already come in between, as ordinary events. So whoever applies all events in order has a
+// true copy of the state from the answer with Synced on, and the member needs no snapshot for it.
+//
+// An answer without Reset, Synced or an event is a progress mark: the member hears a leader, and nothing has happened
+// before Next.From. A member that hears no leader refuses as NotLeader instead, and does not begin a listing either.
+type Watched struct {
+	Reset  ResetCause // not zero: forget all earlier events before those of this answer
+	Events []lockfsm.Event
+	Synced bool  // the description of the state is complete with these events
+	Next   Watch // the call that goes on from here; only its From is needed to resume, unless it is Listing
+}
+
+// ResetCause says why a watch begins with the present state.
+type ResetCause uint8
+
+// The causes.
+const (
+	ResetStart         ResetCause = iota + 1 // the Watch had no cursor
+	ResetBehind                              // the member no longer has the events after the cursor
+	ResetUnknownCursor                       // the cursor is another cluster's
+)
+
+// watcher is a Watch in flight.
+type watcher struct {
+	Watch
+	call  CallID        // zero: it is answered, or has hung up
+	due   time.Duration // of its progress mark
+	reset ResetCause
+
+	found   []uint64 // the numbers in the buffer of the events for its answer
+	bytes   int      // of those
+	next    uint64   // the first number that was not looked at; while it is indexed, that is the buffer's end instead
+	indexed bool     // each new event is offered to it
+	ready   bool     // it waits for its turn to be served
+}
+
+// maxWatchBytes is about the maximum size of the events in one answer.
+const maxWatchBytes = 128 << 10
+
+func (w *watcher) isFull() bool { return len(w.found) >= page(w.Limit) || w.bytes >= maxWatchBytes }
+
+func (w *watcher) from() logPosition { return logPosition{w.From.Revision, w.From.Index} }
+
+// offer adds an event whose lock has the watcher's prefix to its answer. An event is left out if the watcher has had it
+// from another member, or if the listing has yet to come to its grant or wait.
+func (w *watcher) offer(number uint64, e *lockfsm.Event) {
+	unlisted := w.Listing && (e.Name > w.AfterName || e.Name == w.AfterName && e.Place > w.AfterPlace)
+	if !unlisted && !positionOf(e).before(w.from()) {
+		w.found, w.bytes = append(w.found, number), w.bytes+eventBytes(e)
+	}
+}
+
+// handleWatch starts a Watch.
+func (s *Server) handleWatch(call Call, request Watch) {
+	switch {
+	case len(request.Prefix) > lockfsm.MaxName:
+		s.refuse(call.ID, Invalid, "the prefix is longer than any name")
+	case s.handover.stopping:
+		s.refuse(call.ID, Stopping, "")
+	case len(s.watchers.calls) >= min(maxWatchers, s.config.MaxCalls):
+		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
+	default:
+		w := &watcher{Watch: request, call: call.ID, due: s.now + ProgressInterval}
+		s.watchers.add(w)
+		s.locate(w)
+	}
+}
+
+// locate finds a watcher's cursor in the buffer.
+func (s *Server) locate(w *watcher) {
+	next, found := s.watchers.buffer.find(w.from())
+	switch {
+	case w.From == Cursor{}:
+		w.reset = ResetStart
+	case w.From.Cluster != s.config.Cluster:
+		w.reset = ResetUnknownCursor
+	case !found:
+		w.reset = ResetBehind
+	default:
+		w.next = next
+		s.watchers.scan(w, promptScan)
+	}
+	if !w.indexed || len(w.found) > 0 || w.Listing {
+		s.watchers.makeReady(w)
+	}
+}
+
+// cursorOf returns the position up to which a watcher has looked at the events.
+func (s *Server) cursorOf(w *watcher) Cursor {
+	at := logPosition{revision: s.machine.Revision() + 1}
+	if b := &s.watchers.buffer; !w.indexed && w.next < b.end {
+		at = positionOf(b.at(w.next))
+	}
+	if at.before(w.from()) {
+		return w.From
+	}
+	return Cursor{s.config.Cluster, at.revision, at.index}
+}
+
+// serveWatcher answers a watcher whose turn it is, or lets it wait on if its part of the buffer has nothing for it. It
+// returns the number of events in the answer.
+func (s *Server) serveWatcher(w *watcher) int {
+	b := &s.watchers.buffer
+	if w.reset == 0 && (len(w.found) > 0 && w.found[0] < b.first || !w.indexed && w.next < b.first) {
+		w.reset = ResetBehind
+	}
+	if w.reset != 0 {
+		return s.resetWatcher(w)
+	}
+	s.watchers.scan(w, longScan)
+	if w.indexed && len(w.found) == 0 && !w.Listing {
+		return 0
+	}
+	answer := Watched{Events: make([]lockfsm.Event, len(w.found)), Next: w.Watch}
+	for i, number := range w.found {
+		answer.Events[i] = *b.at(number)
+	}
+	switch answer.Next.From = s.cursorOf(w); {
+	case w.Listing && w.indexed: // it has all events, so the part that is described agrees with the machine
+		s.listPresent(&answer, w.bytes)
+	case len(w.found) == 0:
+		w.From = answer.Next.From
+		s.watchers.makeReady(w)
+		return 0
+	}
+	return s.answerWatcher(w, answer)
+}
+
+func (s *Server) resetWatcher(w *watcher) int {
+	if !s.isCurrent() {
+		s.refuseWatcher(w, NotLeader, notCurrent)
+		return 0
+	}
+	from := Cursor{Cluster: s.config.Cluster, Revision: s.machine.Revision() + 1}
+	answer := Watched{Reset: w.reset, Next: Watch{Prefix: w.Prefix, From: from, Limit: w.Limit, Listing: true}}
+	s.listPresent(&answer, 0)
+	return s.answerWatcher(w, answer)
+}
+
+// listPresent fills an answer that has events of the given size with the next part of the state.
+func (s *Server) listPresent(answer *Watched, bytes int) {
+	next := &answer.Next
+	for e := range s.machine.Present(next.Prefix, next.AfterName, next.AfterPlace) {
+		if len(answer.Events) >= page(next.Limit) || bytes >= maxWatchBytes {
+			return
+		}
+		answer.Events, bytes = append(answer.Events, e), bytes+eventBytes(&e)
+		next.AfterName, next.AfterPlace = e.Name, e.Place
+	}
+	answer.Synced, next.Listing, next.AfterName, next.AfterPlace = true, false, "", 0
+}
+
+// markProgress answers a watcher that has waited in vain.
+func (s *Server) markProgress(w *watcher) {
+	switch {
+	case !s.isCurrent():
+		s.refuseWatcher(w, NotLeader, notCurrent)
+	case w.From.Revision > s.machine.Revision()+1: // a member that keeps up would have come to the cursor by now
+		w.reset = ResetUnknownCursor
+		s.watchers.makeReady(w)
+	default:
+		w.From = s.cursorOf(w)
+		s.answerWatcher(w, Watched{Next: w.Watch})
+	}
+}
+
+const notCurrent = "this member hears no leader or is catching up, so it can't tell what happens"
+
+// maxCurrentLag is by how many entries a member may lag and still count as current.
+const maxCurrentLag = 4096
+
+// isCurrent reports whether the member hears a leader and has applied nearly all that is committed. An entry of the
+// present term shows that the leader itself knows how far its predecessors have committed.
+func (s *Server) isCurrent() bool {
+	return s.node.Leader() != 0 && s.appliedTerm == s.node.Term() && s.Behind() <= maxCurrentLag
+}
+
+func (s *Server) answerWatcher(w *watcher, answer Watched) int {
+	s.reply(s.watchers.remove(w), answer)
+	return len(answer.Events)
+}
+
+func (s *Server) refuseWatcher(w *watcher, reason Reason, detail string) {
+	s.refuse(s.watchers.remove(w), reason, detail)
+}
+
+// relocateWatchers is called when a snapshot has replaced the machine. The events before it are not known here.
+func (s *Server) relocateWatchers() {
+	s.watchers.buffer.restart(s.machine.Revision())
+	for _, w := range s.watchers.all() {
+		s.watchers.unindex(w)
+		w.found, w.bytes = nil, 0
+		s.locate(w)
+	}
+}

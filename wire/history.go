@@ -1,0 +1,75 @@
+package wire
+
+import (
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func historyToProto(q server.History) *lockdv1.HistoryRequest {
+	return &lockdv1.HistoryRequest{Name: q.Name, Local: q.Local}
+}
+
+func historyFromProto(m *lockdv1.HistoryRequest) server.History {
+	return server.History{Name: m.GetName(), Local: m.GetLocal()}
+}
+
+func historyListedToProto(a server.HistoryListed) *lockdv1.HistoryResponse {
+	return &lockdv1.HistoryResponse{
+		Grants: each(a.Grants, grantToProto), CompleteAfterRevision: a.Horizon.Revision, CompleteAfter: timestamp(a.Horizon.At),
+		Revision: a.Revision,
+	}
+}
+
+func historyListedFromProto(m *lockdv1.HistoryResponse) server.HistoryListed {
+	return server.HistoryListed{
+		Grants: each(m.GetGrants(), grantFromProto), Revision: m.GetRevision(),
+		Horizon: server.Horizon{Revision: m.GetCompleteAfterRevision(), At: unixTime(m.GetCompleteAfter())},
+	}
+}
+
+func grantToProto(g server.Grant) *lockdv1.Grant {
+	return &lockdv1.Grant{
+		Token: uint64(g.Token), Session: uint64(g.Session), Owner: readable(g.Owner), GrantedAt: timestamp(g.GrantedAt),
+		Duration: duration(g.Duration), Revocation: revocationToProto(g.Revocation),
+		Cause: g.Cause.String(), EndedAt: timestamp(g.EndedAt), EndedRevision: g.EndedRevision,
+	}
+}
+
+func grantFromProto(m *lockdv1.Grant) server.Grant {
+	return server.Grant{
+		Token: lockfsm.Token(m.GetToken()), Session: lockfsm.SessionID(m.GetSession()), Owner: m.GetOwner(),
+		GrantedAt: unixTime(m.GetGrantedAt()), Duration: m.GetDuration().AsDuration(), Revocation: revocationFromProto(m.GetRevocation()),
+		Cause: causeNamed(m.GetCause()), EndedAt: unixTime(m.GetEndedAt()), EndedRevision: m.GetEndedRevision(),
+	}
+}
+
+// causeNamed returns zero for no name, and a cause without a name for one that a later version has added.
+func causeNamed(name string) lockfsm.Cause {
+	cause := lockfsm.Cause(0)
+	for cause < math.MaxUint8 && cause.String() != name {
+		cause++
+	}
+	return cause
+}
+
+// timestamp leaves out a time that is not known, or that a leader with a broken clock has put beyond the year 9999,
+// which JSON could not carry.
+func timestamp(t lockfsm.UnixTime) *timestamppb.Timestamp {
+	if t == 0 {
+		return nil
+	}
+	if m := timestamppb.New(time.UnixMilli(int64(t))); m.IsValid() {
+		return m
+	}
+	return nil
+}
+
+func unixTime(m *timestamppb.Timestamp) lockfsm.UnixTime {
+	return lockfsm.UnixTime(m.GetSeconds()*1000 + int64(m.GetNanos())/1e6)
+}
