@@ -62,7 +62,7 @@ func (d *Daemon) enterCluster(c formation.Target) {
 	} else {
 		d.logger.Info("cluster formed", "cluster", c.Cluster.String(), "members", roster.List(roster.IDs(c.Membership.Members)))
 	}
-	node, err := d.newServer(stored)
+	node, err := d.newServer(c.Cluster, stored)
 	if err != nil {
 		d.fail(err)
 		return

@@ -26,7 +26,7 @@ type inbox struct {
 	closed    bool
 }
 
-// event is a server.Input, a transport.Call, or a viewRequest.
+// event is a server.Input, a transport.Call, a viewRequest or a queuesRequest.
 type event any
 
 func newInbox() *inbox {

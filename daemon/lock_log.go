@@ -18,15 +18,11 @@ const (
 
 var eventMessages = [...]string{
 	lockfsm.EventQueued: "waiter queued", lockfsm.EventLeft: "waiter left", lockfsm.EventGranted: "lock granted",
-	lockfsm.EventEnded: "grant ended", lockfsm.EventFreed: "kept lock freed",
+	lockfsm.EventEnded: "grant ended", lockfsm.EventFreed: "kept lock freed", lockfsm.EventRevoked: "grant revoked",
 }
 
-// causeNames are used in the log and as the values of a metric's label.
-var causeNames = [...]string{
-	lockfsm.CauseReleased: "released", lockfsm.CauseForced: "forced", lockfsm.CauseCanceled: "canceled",
-	lockfsm.CauseClosed: "closed", lockfsm.CauseExpired: "expired", lockfsm.CauseSessionEnded: "session_ended",
-	lockfsm.CauseTimedOut: "timed_out", lockfsm.CauseMinimumOver: "minimum_over",
-}
+// causes is more than the number of any lockfsm.Cause.
+const causes = lockfsm.CauseLeaseOver + 1
 
 // lockLog writes the events of locks to the member's log.
 type lockLog struct {
@@ -34,13 +30,18 @@ type lockLog struct {
 	all    bool // log every event, without a limit
 
 	windowEnd time.Duration
-	counts    [len(causeNames)]int // of the abnormal events in the present window
+	counts    [causes]int // of the abnormal events in the present window
 }
 
 // isAbnormal reports whether an event may have taken a lock from a holder that had not given it up.
 func isAbnormal(e *lockfsm.Event) bool {
-	return e.Kind != lockfsm.EventLeft &&
-		(e.Cause == lockfsm.CauseForced || e.Cause == lockfsm.CauseExpired || e.Cause == lockfsm.CauseSessionEnded)
+	switch e.Cause {
+	case lockfsm.CauseForced, lockfsm.CauseExpired, lockfsm.CauseRevoked:
+		return true
+	case lockfsm.CauseSessionEnded:
+		return e.Kind != lockfsm.EventLeft
+	}
+	return e.Revocation != nil
 }
 
 // add logs an event if it is wanted. The caller has called advance with the present time.
@@ -66,7 +67,7 @@ func (l *lockLog) advance(now time.Duration) {
 func (l *lockLog) closeWindow() {
 	for cause, count := range l.counts {
 		if count > lockLogLines {
-			l.logger.Info("further lock events were not logged", "cause", causeNames[cause], "count", count-lockLogLines)
+			l.logger.Info("further lock events were not logged", "cause", lockfsm.Cause(cause).String(), "count", count-lockLogLines)
 		}
 	}
 	clear(l.counts[:])
@@ -74,9 +75,12 @@ func (l *lockLog) closeWindow() {
 
 // write gives numbers of 64 bits as strings, because most readers of JSON would round them.
 func (l *lockLog) write(e *lockfsm.Event) {
-	attributes := append(make([]slog.Attr, 0, 9), slog.String("lock", e.Name), slog.String("owner", e.Owner))
+	attributes := append(make([]slog.Attr, 0, 11), slog.String("lock", e.Name), slog.String("owner", e.Owner))
 	if e.Cause != 0 {
-		attributes = append(attributes, slog.String("cause", causeNames[e.Cause]))
+		attributes = append(attributes, slog.String("cause", e.Cause.String()))
+	}
+	if r := e.Revocation; r != nil && r.AtMost == 0 {
+		attributes = append(attributes, slog.String("by", r.By), slog.String("reason", r.Reason))
 	}
 	if e.Kept {
 		attributes = append(attributes, slog.Bool("kept", true))

@@ -13,8 +13,9 @@ import (
 // lockMeters measure the waits and grants that a member applies. No metric names a lock: their number has no useful
 // bound, and /metrics may be public.
 type lockMeters struct {
-	wait, hold prometheus.Histogram
-	ends       [len(causeNames)]prometheus.Counter // nil for the causes with which no grant ends
+	wait, hold  prometheus.Histogram
+	revocations prometheus.Counter
+	ends        [causes]prometheus.Counter // nil for the causes with which no grant ends
 }
 
 // lockSeconds are the buckets for waits and grants, which last from a millisecond to days.
@@ -34,10 +35,16 @@ func newLockMeters(registry *prometheus.Registry) *lockMeters {
 	ends := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockd_grants_ended_total", Help: "Grants that have ended while this process ran, by cause.",
 	}, []string{"cause"})
-	for cause := lockfsm.CauseReleased; cause <= lockfsm.CauseSessionEnded; cause++ {
-		m.ends[cause] = ends.WithLabelValues(causeNames[cause])
+	for _, cause := range [...]lockfsm.Cause{
+		lockfsm.CauseReleased, lockfsm.CauseForced, lockfsm.CauseCanceled, lockfsm.CauseClosed, lockfsm.CauseExpired,
+		lockfsm.CauseSessionEnded, lockfsm.CauseLeaseOver,
+	} {
+		m.ends[cause] = ends.WithLabelValues(cause.String())
 	}
-	registry.MustRegister(m.wait, m.hold, ends)
+	m.revocations = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "lockd_revocations_total", Help: "Grants that were revoked while this process ran, also by their maximum time.",
+	})
+	registry.MustRegister(m.wait, m.hold, ends, m.revocations)
 	return m
 }
 
@@ -45,6 +52,8 @@ func (m *lockMeters) add(e *lockfsm.Event) {
 	switch e.Kind {
 	case lockfsm.EventGranted:
 		m.wait.Observe(e.Duration.Seconds())
+	case lockfsm.EventRevoked:
+		m.revocations.Inc()
 	case lockfsm.EventEnded:
 		m.hold.Observe(e.Duration.Seconds())
 		m.ends[e.Cause].Inc()

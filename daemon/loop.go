@@ -38,21 +38,22 @@ type loop struct {
 	// graceUntil is how long an overdue Timeout is put off. Zero: none is put off.
 	graceUntil time.Duration
 
-	callers      map[server.CallID]transport.Caller
-	answered     []transport.Caller // in this turn, and not woken yet
-	renewals     uint64             // number of renewals requested
-	output       server.Output
-	leadership   leadership
-	electionTime time.Duration // as last passed on
-	hole         raft.Hole     // the missing part of the log, as last logged
-	version      lockfsm.Version
-	fail         func(error) // stops the node; nil: it was called
-	abstains     bool        // whether the node abstains from votes, as last logged
-	rejected     rejections
-	removed      bool                  // whether the node was removed from its cluster, as last logged
-	rollbacks    map[raft.ID]raft.Term // the members whose rollback was logged, and in which term
-	nextStatus   time.Duration
-	delays       delayWatch // as last logged
+	callers       map[server.CallID]transport.Caller
+	answered      []transport.Caller // in this turn, and not woken yet
+	renewals      uint64             // number of renewals requested
+	output        server.Output
+	leadership    leadership
+	electionTime  time.Duration // as last passed on
+	hole          raft.Hole     // the missing part of the log, as last logged
+	version       lockfsm.Version
+	fail          func(error) // stops the node; nil: it was called
+	abstains      bool        // whether the node abstains from votes, as last logged
+	rejected      rejections
+	removed       bool                  // whether the node was removed from its cluster, as last logged
+	rollbacks     map[raft.ID]raft.Term // the members whose rollback was logged, and in which term
+	nextStatus    time.Duration
+	nextTimeOfDay time.Duration
+	delays        delayWatch // as last logged
 	// explainAt is when to log next why there is no leader. Zero: there is one.
 	explainAt                time.Duration
 	checkParticipation       func(*raft.Status) error // says why the node takes no part in its cluster
@@ -98,6 +99,7 @@ func (l *loop) run() {
 // server's.
 func (l *loop) turn(now time.Duration, events []event, due bool) {
 	began := time.Now()
+	l.tellTimeOfDay(now, began)
 	for i := range events {
 		l.step(now, events[i])
 	}
@@ -110,6 +112,14 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	l.watchStatus(now)
 	l.shareMemory()
 	l.meters.turn.Observe(time.Since(began).Seconds())
+}
+
+// tellTimeOfDay passes the wall clock on once a second, because it may have been set.
+func (l *loop) tellTimeOfDay(now time.Duration, wall time.Time) {
+	if now >= l.nextTimeOfDay {
+		l.nextTimeOfDay = now + time.Second
+		l.server.Step(now, server.TimeOfDay{At: lockfsm.UnixTime(wall.UnixMilli())})
+	}
 }
 
 // watchStatus logs what shows only over time. It does not run in every turn, because a status allocates memory.

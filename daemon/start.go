@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -43,7 +44,7 @@ func (d *Daemon) open() error {
 	d.scrubber = &scrubber{log: d.log, inbox: d.inbox, logger: d.logger, interval: d.config.ScrubInterval, stop: make(chan struct{})}
 	var node *server.Server
 	if recovered.Identity.Formed() {
-		if node, err = d.newServer(stored); err != nil {
+		if node, err = d.newServer(recovered.Identity.Cluster, stored); err != nil {
 			return err
 		}
 	}
@@ -162,10 +163,14 @@ func (d *Daemon) serveHTTP() {
 	})
 }
 
-func (d *Daemon) newServer(stored raft.Stored) (*server.Server, error) {
+// maxEventBytes is server.Config.EventBytes of a member that has enough memory, or no limit.
+const maxEventBytes = 16 << 20
+
+func (d *Daemon) newServer(cluster wal.ClusterID, stored raft.Stored) (*server.Server, error) {
 	return server.New(server.Config{
 		Raft: d.config.raft(d.incarnation), Version: supported, SnapshotBytes: d.config.Limits.SnapshotBytes,
 		MaxCalls: d.config.Limits.Calls, ClockInterval: clockInterval, RenewalDelay: renewalDelay, LeaderWait: d.config.ElectionTimeout,
+		Cluster: binary.BigEndian.Uint64(cluster[:]), EventBytes: int(min(d.config.Limits.StateBytes/8, maxEventBytes)),
 	}, stored, 0)
 }
 

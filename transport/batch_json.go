@@ -47,6 +47,8 @@ func (r *plainReader) ticket() *lockdv1.TicketRequest {
 			t.Value, field = string(r.text()), 7
 		case "atLeastMs":
 			t.AtLeastMs, field = uint32(r.number(math.MaxUint32)), 8
+		case "atMostMs":
+			t.AtMostMs, field = uint32(r.number(math.MaxUint32)), 10
 		case "action":
 			action, known := lockdv1.TicketRequest_Action_value[string(r.text())]
 			r.require(known)

@@ -40,6 +40,8 @@
 // The calls for tickets (hold.go) never redirect, and bypass the gateway (hold_http.go). Requests that web pages of
 // other sites make are refused (browsers.go).
 //
+// Events are streamed over gRPC (watch.go) and as server-sent events (watch_http.go), by the member that is asked.
+//
 // Each accepted connection takes a slot in a pool that leaves file descriptors for the disk and the members (slots.go).
 // The slot is charged with the memory that the connection holds (memory.go), and large listings are encoded one at a
 // time (pages.go).

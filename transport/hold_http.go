@@ -58,7 +58,7 @@ const ticketBytes = 128
 
 func holdJSON(m *lockdv1.HoldResponse) []byte {
 	state := lockdv1.HoldResponse_State_name[int32(m.GetState())]
-	return append(appendTicket(make([]byte, 0, ticketBytes), state, m), '}')
+	return append(appendRevocation(appendTicket(make([]byte, 0, ticketBytes), state, m), m.GetRevocation()), '}')
 }
 
 func batchJSON(m *lockdv1.HoldBatchResponse) []byte {
@@ -72,7 +72,7 @@ func batchJSON(m *lockdv1.HoldBatchResponse) []byte {
 			text = appendString(append(text, `,"code":`...), t.GetCode())
 			text = appendString(append(text, `,"message":`...), t.GetMessage())
 		}
-		text = append(text, '}')
+		text = append(appendRevocation(text, t.GetRevocation()), '}')
 	}
 	return append(appendString(append(text, `],"leader":`...), m.GetLeader()), '}')
 }

@@ -74,7 +74,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 		panic(fmt.Sprintf("transport: the JSON gateway does not take the service: %v", err))
 	}
 	mux, public := config.routes()
-	handler := splitRoutes(bodyLimiter{gateway, config.Clients.shortcuts()}, mux)
+	handler := splitRoutes(bodyLimiter{gateway, config.Clients, config.Clients.shortcuts()}, mux)
 	if config.TLS != nil && config.TLS.ClientAuth == tls.RequireAndVerifyClientCert {
 		config.TLS, handler = optionalCertificate(config.TLS), certificateCheck{handler, public, gateway}
 	}
@@ -158,12 +158,17 @@ func splitRoutes(gateway, rest http.Handler) http.Handler {
 // call, which may wait for a lock.
 type bodyLimiter struct {
 	gateway   *runtime.ServeMux
+	clients   *Clients
 	shortcuts map[string]shortcut // by path
 }
 
 func (b bodyLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if serve := b.shortcuts[r.URL.Path]; serve != nil && isPlainPost(r) {
 		b.withBody(w, r, func(body jsonBody) { b.serveShortcut(w, r, serve, body) })
+		return
+	}
+	if r.URL.Path == watchPath {
+		b.serveWatch(w, r)
 		return
 	}
 	if !utf8.ValidString(r.URL.Path) { // protobuf could neither relay such a name nor quote it in an error

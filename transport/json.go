@@ -23,7 +23,7 @@ import (
 
 // Dropping a misspelt field would change what a call means: {"wiat": "10s"} would be an Acquire that does not wait. So
 // a name that is one slip away from a field's is refused. Any other unknown name is ignored and listed in a Warning
-// header, because a client may be newer than this server. Only /v2/hold refuses every unknown name.
+// header, because a client may be newer than this server. Only the POSTs to /v2/ refuse every unknown name.
 
 // jsonFormat encodes and decodes the messages of the service as JSON.
 type jsonFormat struct{ runtime.JSONPb }
@@ -53,8 +53,14 @@ func decodeBody(body jsonBody, message proto.Message) error {
 	if !utf8.Valid(data) {
 		return errors.New("the body is not UTF-8")
 	}
-	if batch, is := message.(*lockdv1.HoldBatchRequest); is {
-		return decodeBatch(data, batch)
+	switch m := message.(type) {
+	case *lockdv1.HoldBatchRequest:
+		if readPlainBatch(data, m) {
+			return nil
+		}
+		return decodeStrictly(data, m)
+	case *lockdv1.AcquireStrictRequest, *lockdv1.RevokeRequest:
+		return decodeStrictly(data, m)
 	}
 	if protojson.Unmarshal(data, message) == nil {
 		return nil // what programs send needs no rewriting
@@ -70,11 +76,8 @@ func decodeBody(body jsonBody, message proto.Message) error {
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(plain, message)
 }
 
-func decodeBatch(data []byte, batch *lockdv1.HoldBatchRequest) error {
-	if readPlainBatch(data, batch) {
-		return nil
-	}
-	if err := protojson.Unmarshal(data, batch); err != nil {
+func decodeStrictly(data []byte, message proto.Message) error {
+	if err := protojson.Unmarshal(data, message); err != nil {
 		return fmt.Errorf("the body is not a valid request: %s", strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
 	}
 	return nil

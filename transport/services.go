@@ -8,7 +8,10 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -144,4 +147,32 @@ func (s operationsService) Init(ctx context.Context, m *lockdv1.InitRequest) (*l
 func (s operationsService) HoldBatch(ctx context.Context, m *lockdv1.HoldBatchRequest) (*lockdv1.HoldBatchResponse, error) {
 	response, err := unary[*lockdv1.HoldBatchResponse](ctx, s.clients, m)
 	return response, holdService{clients: s.clients}.plainError(ctx, err, errBatchUnsupported)
+}
+
+func (s operationsService) AcquireStrict(ctx context.Context, m *lockdv1.AcquireStrictRequest) (*lockdv1.Result, error) {
+	if answer, isHTTP := ctx.Value(longPollKey{}).(*longPoll); isHTTP && m.GetWait().AsDuration() != 0 {
+		answer.start()
+		defer answer.stop()
+	}
+	response, err := unary[*lockdv1.Result](ctx, s.clients, m)
+	return response, unsupportedIfUnknown(err)
+}
+
+func (s operationsService) Revoke(ctx context.Context, m *lockdv1.RevokeRequest) (*lockdv1.RevokeResponse, error) {
+	response, err := unary[*lockdv1.RevokeResponse](ctx, s.clients, m)
+	return response, unsupportedIfUnknown(err)
+}
+
+func (s operationsService) History(ctx context.Context, m *lockdv1.HistoryRequest) (*lockdv1.HistoryResponse, error) {
+	response, err := unary[*lockdv1.HistoryResponse](ctx, s.clients, m)
+	return response, unsupportedIfUnknown(err)
+}
+
+// unsupportedIfUnknown gives a call that was relayed to a leader which lacks its method the same refusal as a newer
+// leader gives while another member is old.
+func unsupportedIfUnknown(err error) error {
+	if status.Code(err) == codes.Unimplemented {
+		_, err = wire.Response[*lockdv1.Result](lockfsm.Result{Status: lockfsm.Unsupported}, wire.Address{})
+	}
+	return err
 }

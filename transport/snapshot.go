@@ -12,7 +12,7 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// sendTimeout is how long a client may take to read one chunk of a snapshot, or an HTTP response.
+// sendTimeout is how long a client may take to read one message of a stream, or an HTTP response.
 const sendTimeout = 30 * time.Second
 
 var errSnapshotNotRead = status.Errorf(codes.DeadlineExceeded, "the client has not read a chunk of the snapshot within %v", sendTimeout)
@@ -41,21 +41,21 @@ func (c *Clients) SaveSnapshot(_ *lockdv1.SaveSnapshotRequest, stream grpc.Serve
 	}
 	backup.Snapshot.Data = backup.Machine.Encode()
 	for chunk := range wire.SnapshotChunks(backup) {
-		if err := sendChunk(stream, chunk); err != nil {
+		if err := sendInTime(stream, chunk, errSnapshotNotRead); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sendChunk gives up after sendTimeout. Send has no timeout of its own, but returns when the handler has.
-func sendChunk(stream grpc.ServerStreamingServer[lockdv1.SnapshotChunk], chunk *lockdv1.SnapshotChunk) error {
+// sendInTime gives up after sendTimeout. Send has no timeout of its own, but returns when the handler has.
+func sendInTime[M any](stream grpc.ServerStreamingServer[M], message *M, tooLate error) error {
 	sent := make(chan error, 1)
-	go func() { sent <- stream.Send(chunk) }()
+	go func() { sent <- stream.Send(message) }()
 	select {
 	case err := <-sent:
 		return err
 	case <-time.After(sendTimeout):
-		return errSnapshotNotRead
+		return tooLate
 	}
 }

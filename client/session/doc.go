@@ -81,6 +81,13 @@
 // the lock is held now. Tokens are never reused, so if it is another token, the lock is lost. Servers of earlier
 // versions do not send the sum, and there such a loss goes unnoticed.
 //
+// # Revoked locks
+//
+// The servers hold a revoked lock back until the lease that they had promised is over, and report the revocation in the
+// answer to each renewal until one acknowledges it. The session ends that lock before it extends its lease, and keeps
+// its other locks. The report may overtake the answer that granted the lock, so an unanswered Acquire remembers it. The
+// session never releases a revoked lock by itself, because the application may still be working: it waits for Return.
+//
 // # What is left out
 //
 // Reentrancy, and a mutex between the goroutines of one process: two Acquires of one name queue behind each other.

@@ -24,8 +24,8 @@ type Correlation uint64
 type Input interface{ isInput() }
 
 // Answer is the lock machine's answer to a command that was executed. For a Renew, Status is that of the session's own
-// Renewal: OK or UnknownSession. An answer with status Waiting is optional. It announces that another answer with the
-// same correlation will follow.
+// Renewal: OK, UnknownSession or NotRenewed, and Result.Notices must be passed on. An answer with status Waiting is
+// optional. It announces that another answer with the same correlation will follow.
 type Answer struct {
 	Correlation Correlation
 	Result      lockfsm.Result
@@ -54,6 +54,8 @@ type Acquire struct {
 	Wait   time.Duration // lockfsm.NoWait, lockfsm.Forever, or the longest wait in cluster time
 	// AtLeast is the lock's minimum time: see lockfsm.Acquire.
 	AtLeast time.Duration
+	// AtMost is its maximum time.
+	AtMost time.Duration
 }
 
 // Release releases a granted lock. Before the grant it acts like Cancel. From this step on the lock is not held. A
@@ -69,6 +71,15 @@ type Cancel struct {
 	Handle Handle
 }
 
+// Return gives back a lock that was reported as Lost with a Revocation, so that it passes on before its lease has run
+// out. The application steps it once its work under that lock has stopped. Handle is one that is not in use, such as
+// that of the lost lock. The outcome is as that of a Release; it is Refused if the lock has passed on already.
+type Return struct {
+	Handle Handle
+	Name   string
+	Token  lockfsm.Token
+}
+
 // Close ends the session. From this step on no lock is held, and the servers hand the locks over.
 type Close struct{}
 
@@ -81,6 +92,7 @@ func (Disconnected) isInput() {}
 func (Acquire) isInput()      {}
 func (Release) isInput()      {}
 func (Cancel) isInput()       {}
+func (Return) isInput()       {}
 func (Close) isInput()        {}
 func (Timeout) isInput()      {}
 

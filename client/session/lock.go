@@ -29,6 +29,8 @@ type lock struct {
 	serverGrant serverGrant   // also set if the Acquire is being canceled
 	// refusal is the outcome to report when a Cancel is answered that the session has sent by itself; nil: Canceled.
 	refusal *lockfsm.Result
+	// revoked is the latest grant of this name that was reported as revoked while the Acquire had no answer.
+	revoked *lockfsm.Revocation
 }
 
 // serverGrant is what the servers granted, as far as an answer said so.
@@ -50,7 +52,7 @@ func (s *Session) acquire(input Acquire) {
 	default:
 		l := &lock{handle: input.Handle, name: input.Name, stage: requested, minimum: input.AtLeast > 0}
 		l.request = s.addNumbered(&request{
-			command: lockfsm.Acquire{Name: input.Name, Value: input.Value, Wait: input.Wait, AtLeast: input.AtLeast},
+			command: lockfsm.Acquire{Name: input.Name, Value: input.Value, Wait: input.Wait, AtLeast: input.AtLeast, AtMost: input.AtMost},
 			lock:    l,
 		})
 		s.locks[l.handle] = l
@@ -66,8 +68,8 @@ func (s *Session) acquireAnswered(r *request, result lockfsm.Result) {
 		return // the Cancel takes back whatever was granted
 	}
 	switch {
-	case result.Status == lockfsm.OK && result.Current != result.Token:
-		s.finish(l, Lost{Handle: l.handle}) // another client has released it by its token
+	case result.Status == lockfsm.OK && (result.Current != result.Token || l.overtaken(result.Token)):
+		s.finish(l, l.lostEarly(result.Token)) // another client has revoked it, or released it by its token
 	case result.Status == lockfsm.OK:
 		assert(result.Token != 0, "a grant has a token")
 		s.removeRequest(r)

@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"lockd/lockfsm"
 )
@@ -73,10 +74,14 @@ type Rejected struct {
 	Err    error
 }
 
-// Lost says that a lock was granted and is no longer held. Either the session has ended, or another client has released
-// the lock by its token while the session lives. The handle is no longer used.
+// Lost says that a lock was granted and is no longer held. Either the session has ended, or another client has revoked
+// the grant or released it by its token while the session lives. The handle is no longer used.
 type Lost struct {
 	Handle Handle
+	// Revocation is set if the grant was revoked. No other client is granted the lock before Until, unless the revocation
+	// was forced, the application steps a Return, or it closes the session. Until is zero if no Granted came before.
+	Revocation *lockfsm.Revocation
+	Until      time.Duration
 }
 
 // Unknown says that a request was sent and that its outcome will never be known. If it was granted a lock, that grant

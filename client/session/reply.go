@@ -28,8 +28,11 @@ func (s *Session) answer(a Answer) {
 		s.opened(r, a.Result)
 	case lockfsm.Renew:
 		s.removeRequest(r)
-		s.renewed(r.firstSent)
-		s.compareHeld(a.Result)
+		s.noteRevocations(a.Result)
+		if a.Result.Status != lockfsm.NotRenewed { // otherwise the next renewal is due at once
+			s.renewed(r.firstSent)
+			s.compareHeld(a.Result)
+		}
 	case lockfsm.Close:
 		s.closed(a.Result)
 	case lockfsm.Acquire:

@@ -169,12 +169,15 @@ func (s *Session) answerTimeout(r *request) time.Duration {
 	return max(1, min(s.resend<<doublings, longest))
 }
 
-// stampedCommand returns the command with the fields that change between attempts: the low-water mark and, for requests
-// made before the session was open, its ID.
+// stampedCommand returns the command with the fields that change between attempts: the low-water marks and, for
+// requests made before the session was open, its ID.
 func (s *Session) stampedCommand(r *request) lockfsm.Command {
 	// One of the two sequence numbers is zero.
 	stamp := lockfsm.Request{Session: s.id, Sequence: r.sequence + r.verifiedSequence, Acknowledged: s.acknowledged()}
 	switch c := r.command.(type) {
+	case lockfsm.Renew:
+		c.NextRevocation = []uint64{s.lastRevocation + 1}
+		return c
 	case lockfsm.Acquire:
 		c.Request = stamp
 		return c

@@ -29,6 +29,8 @@ type Session struct {
 	locks    map[Handle]*lock // those whose handles are in use
 	toVerify []*lock          // those whose holders the session still has to ask for
 
+	lastRevocation uint64 // the number of the last one that the session has acted on
+
 	closeDeadline time.Duration // until when an unanswered Close is repeated
 	dismissed     bool          // the servers ended the session before the end of its lease
 	ended         bool
@@ -73,6 +75,8 @@ func (s *Session) Step(now time.Duration, input Input) {
 		s.releaseOrCancel(input.Handle, false)
 	case Cancel:
 		s.releaseOrCancel(input.Handle, true)
+	case Return:
+		s.giveBackRevoked(input)
 	case Close:
 		s.close()
 	case Timeout:

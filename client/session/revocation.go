@@ -1,0 +1,52 @@
+package session
+
+import "lockd/lockfsm"
+
+// noteRevocations ends the locks that the answer to a renewal reports as revoked. It is called before the lease is
+// extended: the servers hold such a lock back only for the lease that was promised until now.
+func (s *Session) noteRevocations(renewal lockfsm.Result) {
+	if renewal.Notices == nil {
+		return
+	}
+	locks := s.byHandle()
+	for _, r := range renewal.Notices.All() {
+		s.lastRevocation = max(s.lastRevocation, r.Number)
+		for _, l := range locks {
+			switch {
+			case l.name != r.Name || l.reported:
+			case l.stage == granted && l.token == r.Token:
+				s.finish(l, Lost{Handle: l.handle, Revocation: &r, Until: s.lease.end})
+			case l.stage == requested && (l.revoked == nil || l.revoked.Token < r.Token):
+				l.revoked = &r // it may be this Acquire's grant, whose answer is still on its way
+			}
+		}
+	}
+}
+
+// overtaken reports whether a renewal has told that the grant with this token, or a later one of the lock, was revoked.
+func (l *lock) overtaken(token lockfsm.Token) bool {
+	return l.revoked != nil && token <= l.revoked.Token
+}
+
+// lostEarly is the outcome of an Acquire whose grant was over before its answer arrived.
+func (l *lock) lostEarly(token lockfsm.Token) Lost {
+	if l.revoked != nil && l.revoked.Token == token {
+		return Lost{Handle: l.handle, Revocation: l.revoked}
+	}
+	return Lost{Handle: l.handle}
+}
+
+// giveBackRevoked handles Return. The end of a session gives its revoked locks back, too.
+func (s *Session) giveBackRevoked(input Return) {
+	assert(s.locks[input.Handle] == nil, "a handle is fresh")
+	switch {
+	case s.state == Closed:
+		s.emit(Rejected{Handle: input.Handle, Err: ErrClosed})
+	case !s.usable():
+		s.emit(Rejected{Handle: input.Handle, Err: ErrLost})
+	default:
+		l := &lock{handle: input.Handle, name: input.Name, stage: releasing, token: input.Token}
+		l.request = s.addNumbered(&request{command: lockfsm.Release{Name: l.name, Token: l.token}, lock: l})
+		s.locks[l.handle] = l
+	}
+}

@@ -1,0 +1,96 @@
+package transport
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+const (
+	// watchRetry is the pause before a watch asks a member again that heard no leader.
+	watchRetry = 100 * time.Millisecond
+	// watchPatience is for how long it does so. An election does not end the stream, and a member that is cut off says
+	// so before its clients give up on its silence.
+	watchPatience = 4 * time.Second
+	// eventBytes is the memory that an event takes while it is sent, beside its texts.
+	eventBytes = 1024
+)
+
+var errEventsNotRead = status.Errorf(codes.DeadlineExceeded, "the client has not read its events within %v", sendTimeout)
+
+// Watch streams events.
+func (s operationsService) Watch(m *lockdv1.WatchRequest, stream grpc.ServerStreamingServer[lockdv1.WatchResponse]) error {
+	return s.clients.watch(stream.Context(), m, func(events *lockdv1.WatchResponse) error {
+		return sendInTime(stream, events, errEventsNotRead)
+	})
+}
+
+// watch passes events to send until either fails. It asks the node for more only when send has returned, so a client
+// that stops reading costs the node nothing, and is told later that it has fallen behind.
+func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(*lockdv1.WatchResponse) error) error {
+	request, err := wire.RequestFromProto(m)
+	if err != nil {
+		return refuse(server.Invalid, err.Error())
+	}
+	slot := slotIn(ctx)
+	slot.Use()
+	slot.BeginWait()
+	defer slot.EndWait()
+	for {
+		answer, err := c.nextEvents(ctx, request)
+		if err != nil {
+			return err
+		}
+		bytes := watchedBytes(&answer)
+		if err = errEvicted; slot.Hold(bytes) {
+			err = send(wire.WatchEvents(answer))
+		}
+		if slot.Hold(-bytes); err != nil {
+			return err
+		}
+		request = answer.Next
+	}
+}
+
+// nextEvents asks the node once, or again and again while it waits for a leader.
+func (c *Clients) nextEvents(ctx context.Context, request server.Request) (server.Watched, error) {
+	var giveUp time.Time
+	for {
+		a, err := c.ask(ctx, request)
+		if watched, is := a.answer.(server.Watched); is || err != nil {
+			return watched, err
+		}
+		refusal := a.answer.(server.Refusal)
+		if giveUp.IsZero() {
+			giveUp = time.Now().Add(watchPatience)
+		}
+		if refusal.Reason == server.Unknown { // the node has stopped, and a watch executes nothing
+			refusal.Reason = server.Stopping
+		}
+		if refusal.Reason != server.NotLeader || time.Now().After(giveUp) {
+			return server.Watched{}, refuse(refusal.Reason, refusal.Detail) // without a leader: any member will do
+		}
+		select {
+		case <-time.After(watchRetry):
+		case <-ctx.Done():
+			return server.Watched{}, status.FromContextError(ctx.Err()).Err()
+		case <-c.closing:
+			return server.Watched{}, errStopping
+		}
+	}
+}
+
+func watchedBytes(a *server.Watched) (bytes int) {
+	for i := range a.Events {
+		e := &a.Events[i]
+		bytes += eventBytes + jsonFactor*(len(e.Name)+len(e.Owner)+len(e.Value))
+	}
+	return bytes
+}
