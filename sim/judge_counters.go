@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -76,7 +77,7 @@ func (j *judge) checkEvents(m *member, from, to raft.Index) {
 	for index := from + 1; index <= to; index++ {
 		should := j.stateAt(index).applied.Events
 		switch {
-		case len(left) >= len(should) && slices.Equal(left[:len(should)], should):
+		case len(left) >= len(should) && lockmodel.SameEvents(left[:len(should)], should):
 			left = left[len(should):]
 		case countsFrom != 0 && index > countsFrom: // the entries from around its start may be left out
 			j.fail(Status, "server %d reports the events %+v, and entry %d has %+v", m.id, left, index, should)

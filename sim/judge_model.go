@@ -156,6 +156,8 @@ func (l *lockJudge) Granted(h *lockmodel.Holder) {
 	l.world.strayAtGrant(h.Name, h.Session, h.Token)
 }
 
+func (l *lockJudge) Revoked(*lockmodel.Holder) {}
+
 func (l *lockJudge) ReleasedByOther(h *lockmodel.Holder) {
 	l.world.judge.releasedElsewhere[h.Token] = l.Revision
 }

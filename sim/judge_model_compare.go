@@ -57,7 +57,7 @@ func (l *lockJudge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		l.world.judge.fail(Status, "entry %d, %T, gives %+v and %+v, and should give %+v and %+v",
 			l.Revision, command, result, l.applied.Settled, want, expected.Settled)
 	}
-	if !slices.Equal(l.applied.Events, expected.Events) {
+	if !lockmodel.SameEvents(l.applied.Events, expected.Events) {
 		l.world.judge.fail(Status, "entry %d, %T, has the events %+v, and should have %+v", l.Revision, command, l.applied.Events, expected.Events)
 	}
 	if counts := l.replica.Counts(); counts != l.Counts() {

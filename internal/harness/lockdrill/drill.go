@@ -145,7 +145,7 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 
 func sameEffects(a, b *lockfsm.Applied) bool {
 	return a.Result == b.Result && slices.Equal(a.Renewals, b.Renewals) && slices.Equal(a.Settled, b.Settled) &&
-		slices.Equal(a.Ended, b.Ended) && slices.Equal(a.Events, b.Events)
+		slices.Equal(a.Ended, b.Ended) && lockmodel.SameEvents(a.Events, b.Events)
 }
 
 // recoverCluster replaces the cluster by a recovered one, whose tokens and indexes lie in the next generation.

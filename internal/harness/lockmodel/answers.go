@@ -24,12 +24,13 @@ type identity struct {
 	verb          verb
 	name, value   string
 	wait, minimum time.Duration
+	maximum       time.Duration
 	token         lockfsm.Token
 	target        lockfsm.Sequence
 }
 
 func identityOf(c lockfsm.Acquire) identity {
-	return identity{verb: acquires, name: c.Name, value: string(c.Value), wait: c.Wait, minimum: c.AtLeast}
+	return identity{verb: acquires, name: c.Name, value: string(c.Value), wait: c.Wait, minimum: c.AtLeast, maximum: c.AtMost}
 }
 
 type verb uint8

@@ -1,28 +1,101 @@
 package lockmodel
 
-import "lockd/lockfsm"
+import (
+	"bytes"
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
 
-// noteWaiter adds an event about an Acquire that waits, or that has waited until now.
-func (m *Model) noteWaiter(kind lockfsm.EventKind, w *Waiter, cause lockfsm.Cause, token lockfsm.Token) {
-	m.applied.Events = append(m.applied.Events, lockfsm.Event{
-		Kind: kind, Cause: cause, Revision: m.Revision, Name: w.Name, Place: w.Place, Session: w.Session, Owner: w.owner,
-		Token: token, Duration: m.Time - w.since,
+	"lockd/lockfsm"
+)
+
+// SameEvents reports whether two lists have the same events. Values and revocations are compared by their contents.
+func SameEvents(a, b []lockfsm.Event) bool {
+	return slices.EqualFunc(a, b, func(a, b lockfsm.Event) bool {
+		sameValue := bytes.Equal(a.Value, b.Value)
+		a.Value, b.Value = nil, nil
+		return sameValue && reflect.DeepEqual(a, b)
 	})
+}
+
+// waitEvent describes an Acquire that waits, or that has waited until now.
+func (m *Model) waitEvent(kind lockfsm.EventKind, w *Waiter) lockfsm.Event {
+	return lockfsm.Event{
+		Kind: kind, Revision: m.Revision, At: m.TimeOfDay(), Name: w.Name, Place: w.Place, Session: w.Session, Owner: w.owner,
+		Value: w.Value, Duration: m.Time - w.since,
+	}
+}
+
+// grantEvent describes a grant that was made earlier.
+func (m *Model) grantEvent(kind lockfsm.EventKind, h *Holder) lockfsm.Event {
+	return lockfsm.Event{
+		Kind: kind, Revision: m.Revision, At: m.TimeOfDay(), Name: h.Name, Place: h.place, Session: h.Session, Owner: h.Owner,
+		Value: h.Value, Token: h.Token, GrantedAt: h.grantedAt, Duration: m.Time - h.since, Revocation: h.Revocation,
+	}
+}
+
+// note adds an event to those of the present entry.
+func (m *Model) note(event lockfsm.Event, cause lockfsm.Cause) {
+	event.Index, event.Cause = uint32(len(m.applied.Events)), cause
+	m.applied.Events = append(m.applied.Events, event)
 }
 
 // noteEnd adds the event for the end of a grant, or of the time for which its lock was kept.
 func (m *Model) noteEnd(h *Holder, cause lockfsm.Cause, kept bool) {
-	event := lockfsm.Event{
-		Kind: lockfsm.EventFreed, Cause: cause, Kept: kept, Revision: m.Revision, Name: h.Name, Place: h.place,
-		Session: h.Session, Owner: h.Owner, Token: h.Token, Duration: m.Time - h.since,
+	event := m.grantEvent(lockfsm.EventEnded, h)
+	if h.Session == 0 {
+		event.Kind = lockfsm.EventFreed
 	}
-	if h.Session != 0 {
-		event.Kind = lockfsm.EventEnded
+	if kept {
+		event.Kept, event.Left = true, m.left(h.MinimumEnd())
 	}
-	m.applied.Events = append(m.applied.Events, event)
+	m.note(event, cause)
 }
 
 // leavingCauses are the causes of the answers with which waits end without a grant.
 var leavingCauses = map[lockfsm.Status]lockfsm.Cause{
 	lockfsm.TimedOut: lockfsm.CauseTimedOut, lockfsm.Canceled: lockfsm.CauseCanceled, lockfsm.UnknownSession: lockfsm.CauseSessionEnded,
+}
+
+// Present returns what Machine.Present must yield.
+func (m *Model) Present(prefix, afterName string, afterPlace lockfsm.Place) []lockfsm.Event {
+	var all []lockfsm.Event
+	for _, h := range m.Holders {
+		event := m.grantEvent(lockfsm.EventPresent, h)
+		switch {
+		case h.Revocation != nil:
+			event.Left = m.left(h.RevokedUntil)
+		case h.Session == 0:
+			event.Kept, event.Left = true, m.left(h.MinimumEnd())
+		}
+		all = append(all, event)
+	}
+	for _, w := range m.Queue {
+		all = append(all, m.waitEvent(lockfsm.EventPresent, w))
+	}
+	order := func(a, b lockfsm.Event) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Place, b.Place))
+	}
+	all = slices.DeleteFunc(all, func(e lockfsm.Event) bool {
+		return !strings.HasPrefix(e.Name, prefix) || order(e, lockfsm.Event{Name: afterName, Place: afterPlace}) <= 0
+	})
+	slices.SortFunc(all, order)
+	return all
+}
+
+// stamp is a time of day, and the cluster time of the Stamp that has told it.
+type stamp struct {
+	timeOfDay lockfsm.UnixTime
+	at        time.Duration
+}
+
+// TimeOfDay returns what Machine.TimeOfDay must return. A clock by which the cluster began exactly in 1970 was not set.
+func (m *Model) TimeOfDay() lockfsm.UnixTime {
+	began := m.stamp.timeOfDay - lockfsm.UnixTime(m.stamp.at.Milliseconds())
+	if began == 0 {
+		return 0
+	}
+	return began + lockfsm.UnixTime(m.Time.Milliseconds())
 }

@@ -26,6 +26,13 @@ func validate(command lockfsm.Command) (refusal answer, invalid bool) {
 		check(len(c.Value) <= lockfsm.MaxValue, lockfsm.InvalidValue)
 		check(c.Wait == lockfsm.Forever || within(c.Wait, 0, lockfsm.MaxWait), lockfsm.InvalidWait)
 		check(within(c.AtLeast, 0, lockfsm.MaxTTL), lockfsm.InvalidAtLeast)
+		check(c.AtMost == 0 || within(c.AtMost, c.AtLeast, lockfsm.MaxAtMost), lockfsm.InvalidAtMost)
+	case lockfsm.Revoke:
+		refusal = answerWith(0, 0, c.Name)
+		check(isText(c.By, 0, lockfsm.MaxOwner), lockfsm.InvalidOwner)
+		check(isText(c.Reason, 0, lockfsm.MaxReason), lockfsm.InvalidReason)
+		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
+		check(c.Token != 0, lockfsm.ZeroToken)
 	case lockfsm.Release:
 		refusal = answerWith(0, c.Session, c.Name)
 		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
@@ -61,6 +68,8 @@ func (m *Model) NeedsMemory(command lockfsm.Command) bool {
 		}
 		acknowledged := c.Sequence <= c.Acknowledged || s != nil && c.Sequence <= s.acknowledged
 		return c.Sequence == 0 || !acknowledged && !m.stores(c.Session, c.Sequence)
+	case lockfsm.Revoke:
+		return true
 	case lockfsm.Release:
 		return m.hoards(c.Request) && c.Sequence != 0 && c.Token != m.Current(c.Name)
 	case lockfsm.Cancel:

@@ -22,7 +22,7 @@ func (m *Model) acquire(c lockfsm.Acquire) answer {
 	default:
 		result.Status = lockfsm.Waiting
 		m.Queue = append(m.Queue, w)
-		m.noteWaiter(lockfsm.EventQueued, w, 0, 0)
+		m.note(m.waitEvent(lockfsm.EventQueued, w), 0)
 	}
 	return m.storeAnswer(c.Request, command, answer{result, c.Name})
 }
@@ -39,30 +39,42 @@ func (m *Model) release(c lockfsm.Release) answer {
 }
 
 func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
-	at := slices.IndexFunc(m.Holders, func(h *Holder) bool { return h.Token == c.Token })
-	switch {
-	case c.Token > m.Last:
-		return lockfsm.FutureToken
-	case at < 0:
-		m.observer.Reached(StaleReleaseRefused)
-		return lockfsm.StaleToken
-	}
-	switch h := m.Holders[at]; {
-	case h.Name != c.Name:
-		return lockfsm.WrongName
+	switch h, status := m.findGrant(c.Name, c.Token); {
+	case h == nil:
+		if status == lockfsm.StaleToken {
+			m.observer.Reached(StaleReleaseRefused)
+		}
+		return status
 	case c.Session == 0:
 		m.observer.ReleasedByOther(h)
-		m.revoke(h, lockfsm.CauseForced)
+		m.free(h, lockfsm.CauseForced)
 	case h.Session == 0:
 		return lockfsm.StaleToken // a kept lock was given back already
+	case h.Revocation != nil && c.Session != h.Session:
+		return lockfsm.StaleToken // only the holder knows that its work is over
 	default:
 		if c.Session != h.Session {
 			m.observer.ReleasedByOther(h)
 		}
 		m.counts.Releases++
+		m.dropNoticeOf(h)
 		m.giveBack(h, lockfsm.CauseReleased)
 	}
 	return lockfsm.OK
+}
+
+// findGrant returns the grant that a command names, or nil and the refusal.
+func (m *Model) findGrant(name string, token lockfsm.Token) (*Holder, lockfsm.Status) {
+	switch at := slices.IndexFunc(m.Holders, func(h *Holder) bool { return h.Token == token }); {
+	case token > m.Last:
+		return nil, lockfsm.FutureToken
+	case at < 0:
+		return nil, lockfsm.StaleToken
+	case m.Holders[at].Name != name:
+		return nil, lockfsm.WrongName
+	default:
+		return m.Holders[at], lockfsm.OK
+	}
 }
 
 func (m *Model) cancel(c lockfsm.Cancel) answer {
@@ -106,7 +118,8 @@ func (m *Model) undoAcquire(name string, place lockfsm.Place, withdrawn bool) {
 	}
 	if h := m.Holder(name); h != nil && h.place == place && (withdrawn || h.Session != 0) {
 		m.observer.Reached(GrantTakenBack)
-		m.revoke(h, lockfsm.CauseCanceled)
+		m.dropNoticeOf(h)
+		m.free(h, lockfsm.CauseCanceled)
 	}
 }
 
@@ -116,7 +129,7 @@ func (m *Model) endWait(w *Waiter, why lockfsm.Status) {
 	if why == lockfsm.TimedOut {
 		m.counts.TimedOut++
 	}
-	m.noteWaiter(lockfsm.EventLeft, w, leavingCauses[why], 0)
+	m.note(m.waitEvent(lockfsm.EventLeft, w), leavingCauses[why])
 	m.settle(w, why, 0)
 }
 
@@ -134,15 +147,15 @@ func (m *Model) giveBack(h *Holder, cause lockfsm.Cause) {
 	m.noteEnd(h, cause, kept)
 	if kept {
 		m.observer.Reached(LockKept)
-		h.Session = 0
+		h.Session, h.Maximum = 0, 0
 		m.work++
 		return
 	}
 	m.handOver(h)
 }
 
-// revoke ends a grant at once, whatever its minimum time is.
-func (m *Model) revoke(h *Holder, cause lockfsm.Cause) {
+// free ends a grant at once, whatever its minimum time is.
+func (m *Model) free(h *Holder, cause lockfsm.Cause) {
 	m.noteEnd(h, cause, false)
 	if h.Session != 0 {
 		m.counts.Releases++
@@ -166,11 +179,13 @@ func (m *Model) grant(w *Waiter) *Holder {
 	m.Last++
 	m.counts.Grants++
 	h := &Holder{
-		Name: w.Name, Token: m.Last, Session: w.Session, Owner: w.owner, Minimum: w.AtLeast,
-		place: w.Place, Value: w.Value, since: m.Time,
+		Name: w.Name, Token: m.Last, Session: w.Session, Owner: w.owner, Minimum: w.AtLeast, Maximum: w.AtMost,
+		place: w.Place, Value: w.Value, since: m.Time, grantedAt: m.TimeOfDay(),
 	}
 	m.Holders = append(m.Holders, h)
-	m.noteWaiter(lockfsm.EventGranted, w, 0, h.Token)
+	event := m.waitEvent(lockfsm.EventGranted, w)
+	event.Token, event.GrantedAt = h.Token, h.grantedAt
+	m.note(event, 0)
 	m.observer.Granted(h)
 	return h
 }

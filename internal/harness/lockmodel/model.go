@@ -30,6 +30,10 @@ type Model struct {
 	answers  map[answerKey]*storedAnswer
 	ending   []lockfsm.SessionID // sessions that have ended, and are not cleared yet
 	counts   lockfsm.Counts
+	stamp    stamp // the last one
+
+	revocations uint64                                // the number of the last one
+	notices     map[lockfsm.SessionID]lockfsm.Notices // the revocations that each session has not acknowledged
 
 	// These describe the present entry.
 	step, work    int
@@ -47,7 +51,8 @@ type Session struct {
 	nonce        uint64
 	deadline     time.Duration // cluster time
 	acknowledged lockfsm.Sequence
-	stored       int // the number of its stored answers
+	understands  bool // its last renewal has said that the client understands revocations
+	stored       int  // the number of its stored answers
 	// Acquires up to refused found the session full, the last one when it had acknowledged up to refusedAt.
 	refused, refusedAt lockfsm.Sequence
 }
@@ -59,10 +64,17 @@ type Holder struct {
 	Session lockfsm.SessionID // zero: the holder is gone, and the lock is kept for its minimum time
 	Owner   string
 	Minimum time.Duration
+	Maximum time.Duration
 	Value   []byte
 
-	place lockfsm.Place
-	since time.Duration // cluster time
+	// Revocation is set if the grant was revoked. Minimum and Maximum are zero then, and the lock passes on at the
+	// cluster time RevokedUntil at the latest.
+	Revocation   *lockfsm.Revocation
+	RevokedUntil time.Duration
+
+	place     lockfsm.Place
+	since     time.Duration // cluster time
+	grantedAt lockfsm.UnixTime
 }
 
 // MinimumEnd returns the cluster time before which the lock does not pass on.
@@ -98,6 +110,7 @@ func New(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings
 	return &Model{
 		Revision: uint64(epoch), Last: lockfsm.Token(epoch), Version: version, settings: settings, observer: observer,
 		Sessions: map[lockfsm.SessionID]*Session{}, nonces: map[uint64]lockfsm.SessionID{}, answers: map[answerKey]*storedAnswer{},
+		notices: map[lockfsm.SessionID]lockfsm.Notices{},
 	}
 }
 
@@ -109,13 +122,13 @@ func (m *Model) Apply(index uint64, at time.Duration, command lockfsm.Command) l
 	m.applied, m.settledLocks = lockfsm.Applied{}, m.settledLocks[:0]
 	m.endOverdueWaits()
 	switch command.(type) {
-	case nil: // such an entry takes one step of minimum times only
+	case nil: // such an entry takes one step of minimum times and revocations only
 	case lockfsm.Close, lockfsm.Expire: // no lock passes to a session that the same entry ends
 	default:
-		m.endMinimumTimes()
+		m.endTimes()
 	}
 	own := m.execute(command)
-	m.endMinimumTimes()
+	m.endTimes()
 	m.applied.Result = m.complete(own)
 	for i := range m.applied.Settled {
 		settled := &m.applied.Settled[i]
@@ -135,7 +148,7 @@ func answerWith(status lockfsm.Status, session lockfsm.SessionID, lock string) a
 }
 
 // complete adds to an answer what holds at the end of the entry. The answer to a repeated Acquire must show whether its
-// session still holds the lock, so a kept lock is not reported as current to its former holder.
+// session still holds the lock, so a kept or revoked lock is not reported as current to its former holder.
 func (m *Model) complete(a answer) lockfsm.Result {
 	r := a.result
 	r.Last = m.Last
@@ -143,8 +156,8 @@ func (m *Model) complete(a answer) lockfsm.Result {
 		r.Revision = m.Revision
 	}
 	if h := m.Holder(a.lock); h != nil {
-		held, kept := m.Sessions[h.Session] != nil, h.Session == 0 || h.MinimumEnd() > m.Time
-		if held || kept && h.Token != r.Token && r.Status != lockfsm.SequenceForgotten {
+		held, taken := m.holdsLive(h), m.Current(h.Name) != 0
+		if held || taken && h.Token != r.Token && r.Status != lockfsm.SequenceForgotten {
 			r.Current = h.Token
 		}
 	}
@@ -162,11 +175,7 @@ func (m *Model) execute(command lockfsm.Command) answer {
 	case lockfsm.Renew:
 		m.renew(c)
 	case lockfsm.Close:
-		if m.Sessions[c.Session] == nil {
-			return answerWith(lockfsm.UnknownSession, c.Session, "")
-		}
-		m.endSessions(lockfsm.CauseClosed, c.Session)
-		return answerWith(lockfsm.OK, c.Session, "")
+		return answerWith(m.close(c), c.Session, "")
 	case lockfsm.Expire:
 		m.expire(c)
 	case lockfsm.Acquire:
@@ -178,6 +187,10 @@ func (m *Model) execute(command lockfsm.Command) answer {
 	case lockfsm.Withdraw:
 		m.undoAcquire(c.Name, c.Place, true)
 		return answerWith(lockfsm.OK, 0, c.Name)
+	case lockfsm.Revoke:
+		return answerWith(m.revoke(c), 0, c.Name)
+	case lockfsm.Stamp:
+		m.stamp = stamp{c.At, m.Time}
 	case lockfsm.Clock:
 		m.continueEnding()
 	case lockfsm.Upgrade:
@@ -203,16 +216,47 @@ func (m *Model) open(c lockfsm.Open) lockfsm.Result {
 }
 
 func (m *Model) renew(c lockfsm.Renew) {
-	for _, id := range c.Sessions {
-		status := lockfsm.UnknownSession
-		if s := m.Sessions[id]; s != nil {
-			s.deadline, status = m.Time+s.TTL, lockfsm.OK
-			m.observer.Renewed(id)
-		} else {
-			m.observer.Reached(RenewalTooLate)
+	for i, id := range c.Sessions {
+		var next uint64
+		if len(c.NextRevocation) > 0 {
+			next = c.NextRevocation[i]
 		}
-		m.applied.Renewals = append(m.applied.Renewals, lockfsm.Renewal{Session: id, Status: status})
+		m.applied.Renewals = append(m.applied.Renewals, lockfsm.Renewal{Session: id, Status: m.renewSession(id, next)})
 	}
+}
+
+// renewSession moves a deadline only if the answer tells the client of all revocations that it has not acknowledged.
+func (m *Model) renewSession(id lockfsm.SessionID, nextRevocation uint64) lockfsm.Status {
+	s := m.Sessions[id]
+	if s == nil {
+		m.observer.Reached(RenewalTooLate)
+		return lockfsm.UnknownSession
+	}
+	s.understands = nextRevocation != 0
+	m.acknowledgeNotices(id, nextRevocation)
+	switch untold := len(m.notices[id]); {
+	case untold > 0 && !s.understands:
+		m.observer.Reached(OldRenewalRefused)
+		return lockfsm.UnknownSession
+	case untold > lockfsm.MaxNotices:
+		m.observer.Reached(TooManyNotices)
+		return lockfsm.NotRenewed
+	}
+	s.deadline = m.Time + s.TTL
+	m.observer.Renewed(id)
+	return lockfsm.OK
+}
+
+func (m *Model) close(c lockfsm.Close) lockfsm.Status {
+	switch {
+	case m.Sessions[c.Session] == nil:
+		return lockfsm.UnknownSession
+	case c.Forced:
+		m.endSessions(lockfsm.CauseForced, c.Session)
+	default:
+		m.endSessions(lockfsm.CauseClosed, c.Session)
+	}
+	return lockfsm.OK
 }
 
 // expire ends the sessions whose deadline is still the one that the leader saw pass.
@@ -243,6 +287,12 @@ func (m *Model) endSessions(cause lockfsm.Cause, sessions ...lockfsm.SessionID) 
 	m.applied.Ended, m.ending = append(m.applied.Ended, sessions...), append(m.ending, sessions...)
 	m.clearSessions(sessions, cause)
 }
+
+// holdsLive reports whether a grant counts for a live session.
+func (m *Model) holdsLive(h *Holder) bool { return m.Sessions[h.Session] != nil && h.Revocation == nil }
+
+// left returns the time until a cluster time, or zero if that has passed.
+func (m *Model) left(until time.Duration) time.Duration { return max(0, until-m.Time) }
 
 func (m *Model) holds(id lockfsm.SessionID) bool {
 	return slices.ContainsFunc(m.Holders, func(h *Holder) bool { return h.Session == id })

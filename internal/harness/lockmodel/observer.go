@@ -11,8 +11,11 @@ type Observer interface {
 	Upgraded(to lockfsm.Version)
 
 	Granted(*Holder)
-	ReleasedByOther(*Holder) // the Release came from another session or from none; called before GrantEnds
-	MinimumEnds(*Holder)     // a kept lock is about to pass on; called before GrantEnds
+	Revoked(*Holder) // called when Revocation and RevokedUntil are set
+	// ReleasedByOther is called before GrantEnds, for a Release from another session or from none, and for a Revoke that
+	// frees the lock at once.
+	ReleasedByOther(*Holder)
+	MinimumEnds(*Holder) // a kept lock is about to pass on; called before GrantEnds
 	GrantEnds(*Holder)
 	Passed(from, to *Holder) // a waiter was granted the lock
 
@@ -36,6 +39,13 @@ const (
 	LockKept                      // a lock is kept for its minimum time
 	EndedInSteps                  // clearing a session takes more than one entry
 	RefusedCopyRefused            // a late copy of an Acquire that found its session full is refused
+	MaximumOver                   // a grant is revoked for its maximum time
+	RevokedGivenBack              // the holder releases or cancels a revoked grant
+	RevokedLeaseOver              // a revoked lock passes on because its holder's lease is over
+	RevokedByForce                // a Revoke with Now takes a lock from its holder
+	NoticeAcknowledged            // a renewal acknowledges a revocation
+	OldRenewalRefused             // a session with a notice is renewed by a client that does not understand revocations
+	TooManyNotices                // a renewal is answered with NotRenewed
 	Situations                    // the number of situations
 )
 
@@ -47,6 +57,7 @@ func (nobody) Renewed(lockfsm.SessionID) {}
 func (nobody) Expires(*Session)          {}
 func (nobody) Upgraded(lockfsm.Version)  {}
 func (nobody) Granted(*Holder)           {}
+func (nobody) Revoked(*Holder)           {}
 func (nobody) ReleasedByOther(*Holder)   {}
 func (nobody) MinimumEnds(*Holder)       {}
 func (nobody) GrantEnds(*Holder)         {}

@@ -40,6 +40,11 @@ func (m *Model) endOverdueWaits() {
 	}
 }
 
+func (m *Model) endTimes() {
+	m.endMinimumTimes()
+	m.advanceRevocations()
+}
+
 // endMinimumTimes passes on the kept locks whose minimum time is over at this entry, the most overdue first.
 func (m *Model) endMinimumTimes() {
 	before := func(a, b *Holder) bool {
@@ -62,7 +67,7 @@ func (m *Model) endMinimumTimes() {
 }
 
 // clearSessions takes a step for sessions that have ended. First their waits end, then their locks are handed over,
-// and then their answers are deleted.
+// and then their answers and notices are deleted.
 func (m *Model) clearSessions(sessions []lockfsm.SessionID, cause lockfsm.Cause) {
 	limit := m.work + m.step
 	for _, id := range sessions {
@@ -83,7 +88,7 @@ func (m *Model) clearSessions(sessions []lockfsm.SessionID, cause lockfsm.Cause)
 	limit = m.work + max(m.step, lockfsm.MaxRequests)
 	for _, id := range sessions {
 		waits := slices.ContainsFunc(m.Queue, func(w *Waiter) bool { return w.Session == id })
-		if !waits && !m.holds(id) && m.deleteAnswers(id, limit) {
+		if !waits && !m.holds(id) && m.deleteAnswers(id, limit) && m.deleteNotices(id, limit) {
 			m.ending = slices.DeleteFunc(m.ending, func(other lockfsm.SessionID) bool { return other == id })
 		}
 	}

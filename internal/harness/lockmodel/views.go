@@ -46,7 +46,7 @@ func (m *Model) Current(name string) lockfsm.Token {
 
 // FindAcquire returns what Machine.FindAcquire must return.
 func (m *Model) FindAcquire(name string, place lockfsm.Place, id lockfsm.SessionID) (token lockfsm.Token, waits bool) {
-	if h := m.Holder(name); h != nil && h.place == place && h.Session == id && m.Sessions[id] != nil {
+	if h := m.Holder(name); h != nil && h.place == place && h.Session == id && m.holdsLive(h) {
 		return h.Token, false
 	}
 	return 0, slices.ContainsFunc(m.Queue, func(w *Waiter) bool { return w.Name == name && w.Place == place && w.Session == id })
@@ -82,13 +82,16 @@ func (m *Model) LockView(name string) lockfsm.LockView {
 		return lockfsm.LockView{Name: name}
 	}
 	view := lockfsm.LockView{
-		Name: name, Token: h.Token, Session: h.Session, Owner: h.Owner, Value: h.Value, Since: h.since,
+		Name: name, Token: h.Token, Session: h.Session, Owner: h.Owner, Value: h.Value, Since: h.since, GrantedAt: h.grantedAt,
 		Waiters: len(m.WaiterViews(name, 0, len(m.Queue))),
 	}
-	if s := m.Sessions[h.Session]; s != nil {
-		view.Left = max(0, s.deadline-m.Time)
-	} else {
-		view.Kept, view.Session, view.Left = true, 0, max(0, h.MinimumEnd()-m.Time)
+	switch s := m.Sessions[h.Session]; {
+	case s == nil:
+		view.Kept, view.Session, view.Left = true, 0, m.left(h.MinimumEnd())
+	case h.Revocation != nil:
+		view.Revocation, view.Left = h.Revocation, m.left(h.RevokedUntil)
+	default:
+		view.AtMost, view.Left = h.Maximum, m.left(s.deadline)
 	}
 	return view
 }
@@ -152,9 +155,9 @@ func (m *Model) SessionViews(after lockfsm.SessionID, limit int) (views []lockfs
 			return views, true
 		}
 		s := m.Sessions[id]
-		view := lockfsm.SessionView{Session: id, Owner: s.Owner, TTL: s.TTL, Left: max(0, s.deadline-m.Time)}
+		view := lockfsm.SessionView{Session: id, Owner: s.Owner, TTL: s.TTL, Left: m.left(s.deadline)}
 		for _, h := range m.Holders {
-			if h.Session == id {
+			if h.Session == id && h.Revocation == nil {
 				view.Held++
 				view.Tokens += uint64(h.Token)
 			}
@@ -182,7 +185,8 @@ func (m *Model) Due(at time.Duration) (due []lockfsm.Expiry) {
 	return due
 }
 
-// NextEnd returns the earliest cluster time at which a wait times out or a kept lock passes on.
+// NextEnd returns the earliest cluster time at which a wait times out, a kept or revoked lock passes on, or a maximum
+// time ends.
 func (m *Model) NextEnd() (at time.Duration, found bool) {
 	var ends []time.Duration
 	for _, w := range m.Queue {
@@ -193,6 +197,9 @@ func (m *Model) NextEnd() (at time.Duration, found bool) {
 	for _, h := range m.Holders {
 		if h.Session == 0 {
 			ends = append(ends, h.MinimumEnd())
+		}
+		if due, found := h.revocationDue(); found {
+			ends = append(ends, due)
 		}
 	}
 	if len(ends) == 0 {

@@ -40,6 +40,8 @@ type Checker struct {
 	nonce    uint64           // of the last Open that was sent
 	locks    map[session.Handle]*lock
 	toVerify []*lock
+
+	lastRevocation uint64 // the highest number that a renewal has reported
 }
 
 // New returns the checker of a session that was just made. Its first Check is that of a Timeout at the same time.
@@ -87,6 +89,8 @@ func (c *Checker) take(input session.Input) {
 		c.giveBack(in.Handle, false)
 	case session.Cancel:
 		c.giveBack(in.Handle, true)
+	case session.Return:
+		c.returnRevoked(in)
 	case session.Close:
 		c.close()
 	}

@@ -22,6 +22,7 @@ const (
 // lock is a handle in use.
 type lock struct {
 	handle        session.Handle
+	name          string
 	stage         stage
 	minimum, told bool
 	token         lockfsm.Token  // that the application was told
@@ -29,6 +30,7 @@ type lock struct {
 	request       *request       // its unanswered Acquire, Release or Cancel; nil while it is granted
 	grant         lockfsm.Result // the servers' answer, also if the Acquire is being canceled
 	refusal       *lockfsm.Result
+	revoked       lockfsm.Notices // of its name, that were reported while its Acquire had no answer
 }
 
 func (c *Checker) allLocks() []*lock {
@@ -71,8 +73,8 @@ func (c *Checker) acquire(in session.Acquire) {
 	case c.room() <= 0:
 		c.tell(session.Rejected{Handle: in.Handle, Err: session.ErrTooManyRequests})
 	default:
-		l := &lock{handle: in.Handle, minimum: in.AtLeast > 0}
-		l.acquire = c.addNumbered(lockfsm.Acquire{Name: in.Name, Value: in.Value, Wait: in.Wait, AtLeast: in.AtLeast}, l)
+		l := &lock{handle: in.Handle, name: in.Name, minimum: in.AtLeast > 0}
+		l.acquire = c.addNumbered(lockfsm.Acquire{Name: in.Name, Value: in.Value, Wait: in.Wait, AtLeast: in.AtLeast, AtMost: in.AtMost}, l)
 		l.request, c.locks[in.Handle] = l.acquire, l
 	}
 }
@@ -91,7 +93,7 @@ func (c *Checker) giveBack(handle session.Handle, unused bool) {
 		c.cancel(l)
 	default:
 		l.stage = releasing
-		release := lockfsm.Release{Name: l.acquire.command.(lockfsm.Acquire).Name, Token: l.token}
+		release := lockfsm.Release{Name: l.name, Token: l.token}
 		if unused && l.minimum {
 			l.request = c.add(&request{command: release, lock: l})
 		} else if c.state != session.Closed {
@@ -111,8 +113,8 @@ func (c *Checker) acquireAnswered(l *lock, result lockfsm.Result) {
 	}
 	switch status := result.Status; {
 	case l.stage == releasing: // the Cancel takes back whatever was granted
-	case status == lockfsm.OK && result.Current != result.Token:
-		c.finish(l, session.Lost{Handle: l.handle})
+	case status == lockfsm.OK && (result.Current != result.Token || l.knownOver(result.Token)):
+		c.finish(l, session.Lost{Handle: l.handle, Revocation: l.latestRevocationIf(result.Token)})
 	case status == lockfsm.OK:
 		c.remove(l.request)
 		l.stage, l.token, l.request = granted, result.Token, nil

@@ -33,8 +33,7 @@ func (c *Checker) decide(r *request, result lockfsm.Result) {
 	case is[lockfsm.Open](r):
 		c.opened(r, result)
 	case is[lockfsm.Renew](r):
-		c.renewed(r)
-		c.compareHeld(result)
+		c.renewalAnswered(r, result)
 	case is[lockfsm.Close](r):
 		for _, l := range c.allLocks() {
 			c.report(l, session.Released{Handle: l.handle, Result: result})

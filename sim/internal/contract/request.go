@@ -178,6 +178,9 @@ func (c *Checker) isSend(r *request, sent lockfsm.Command, acknowledged lockfsm.
 			command.Nonce = open.Nonce
 		}
 		r.command, want, c.nonce = command, command, command.Nonce
+	case lockfsm.Renew:
+		command.NextRevocation = []uint64{c.lastRevocation + 1}
+		want = command
 	case lockfsm.Acquire:
 		command.Request, command.Sequence = stamp, r.lock.acquire.sequence
 		want = command

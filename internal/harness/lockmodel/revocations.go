@@ -1,0 +1,140 @@
+package lockmodel
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+func (m *Model) revoke(c lockfsm.Revoke) lockfsm.Status {
+	m.takeFromEnded(c.Name)
+	h, status := m.findGrant(c.Name, c.Token)
+	switch {
+	case h == nil:
+		return status
+	case h.Session == 0:
+		m.observer.ReleasedByOther(h)
+		m.free(h, lockfsm.CauseRevoked)
+		return lockfsm.OK
+	case h.Revocation == nil:
+		m.beginRevocation(h, lockfsm.Revocation{By: c.By, Reason: c.Reason}, lockfsm.CauseRevoked)
+	}
+	if c.Now {
+		m.observer.Reached(RevokedByForce)
+		m.observer.ReleasedByOther(h)
+		m.noteEnd(h, lockfsm.CauseForced, false)
+		m.handOver(h)
+	}
+	return lockfsm.OK
+}
+
+// beginRevocation leaves the lock taken until the deadline that the holder's session has now.
+func (m *Model) beginRevocation(h *Holder, r lockfsm.Revocation, cause lockfsm.Cause) {
+	m.revocations++
+	r.Number, r.Name, r.Token = m.revocations, h.Name, h.Token
+	h.Revocation, h.RevokedUntil, h.Minimum, h.Maximum = &r, m.Sessions[h.Session].deadline, 0, 0
+	m.notices[h.Session] = append(m.notices[h.Session], r)
+	event := m.grantEvent(lockfsm.EventRevoked, h)
+	event.Left = m.left(h.RevokedUntil)
+	m.note(event, cause)
+	m.observer.Revoked(h)
+}
+
+// revocationDue returns the cluster time at which a grant is revoked for its maximum time, or at which a revoked one
+// passes on.
+func (h *Holder) revocationDue() (at time.Duration, found bool) {
+	if h.Revocation != nil {
+		return h.RevokedUntil, true
+	}
+	return h.since + h.Maximum, h.Maximum != 0
+}
+
+// advanceRevocations takes a step of the revocations that are due at this entry, the most overdue first.
+func (m *Model) advanceRevocations() {
+	for limit := m.work + m.step; m.work < limit; {
+		switch h := m.mostOverdueRevocation(); {
+		case h == nil:
+			return
+		case m.Clears(h.Session):
+			m.giveBack(h, lockfsm.CauseSessionEnded)
+		case h.Revocation == nil:
+			m.observer.Reached(MaximumOver)
+			m.beginRevocation(h, lockfsm.Revocation{AtMost: h.Maximum}, lockfsm.CauseMaximumOver)
+			m.work++
+		default:
+			m.observer.Reached(RevokedLeaseOver)
+			m.noteEnd(h, lockfsm.CauseLeaseOver, false)
+			m.handOver(h)
+		}
+	}
+}
+
+func (m *Model) mostOverdueRevocation() (first *Holder) {
+	var earliest time.Duration
+	for _, h := range m.Holders {
+		at, found := h.revocationDue()
+		if found && at <= m.Time && (first == nil || cmp.Or(cmp.Compare(at, earliest), cmp.Compare(h.place, first.place)) < 0) {
+			first, earliest = h, at
+		}
+	}
+	return first
+}
+
+// dropNoticeOf is called when a holder gives its lock back: it need not be told of a revocation any more.
+func (m *Model) dropNoticeOf(h *Holder) {
+	if h.Revocation != nil {
+		m.observer.Reached(RevokedGivenBack)
+		m.notices[h.Session] = slices.DeleteFunc(m.notices[h.Session], func(r lockfsm.Revocation) bool { return r.Token == h.Token })
+	}
+}
+
+// acknowledgeNotices deletes the notices with numbers below next, but no more than one answer holds.
+func (m *Model) acknowledgeNotices(id lockfsm.SessionID, next uint64) {
+	for range lockfsm.MaxNotices {
+		if len(m.notices[id]) == 0 || m.notices[id][0].Number >= next {
+			return
+		}
+		m.observer.Reached(NoticeAcknowledged)
+		m.notices[id] = m.notices[id][1:]
+		m.work++
+	}
+}
+
+// deleteNotices deletes the notices of an ended session until the work reaches the limit, and reports whether all are
+// gone.
+func (m *Model) deleteNotices(id lockfsm.SessionID, limit int) bool {
+	for len(m.notices[id]) > 0 {
+		if m.work >= limit {
+			return false
+		}
+		m.notices[id] = m.notices[id][1:]
+		m.work++
+	}
+	delete(m.notices, id)
+	return true
+}
+
+// Notices returns what Machine.Notices must return.
+func (m *Model) Notices(id lockfsm.SessionID) *lockfsm.Notices {
+	all := m.notices[id]
+	if m.Sessions[id] == nil || len(all) == 0 {
+		return nil
+	}
+	return new(slices.Clone(all[:min(len(all), lockfsm.MaxNotices)]))
+}
+
+// AlsoLost returns what Machine.AlsoLost must return.
+func (m *Model) AlsoLost(name string) (count int) {
+	h := m.Holder(name)
+	if h == nil || m.Sessions[h.Session] == nil || m.Sessions[h.Session].understands {
+		return 0
+	}
+	for _, other := range m.Holders {
+		if other != h && other.Session == h.Session && other.Revocation == nil {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,62 @@
+package contract
+
+import (
+	"slices"
+
+	"lockd/client/session"
+	"lockd/lockfsm"
+)
+
+// renewalAnswered ends the revoked locks first, so that they are reported with the lease that was promised before. A
+// renewal that was not granted is replaced by the next one, which is overdue.
+func (c *Checker) renewalAnswered(r *request, result lockfsm.Result) {
+	for _, revocation := range result.Notices.All() {
+		c.noteRevocation(revocation)
+	}
+	if result.Status == lockfsm.NotRenewed {
+		c.remove(r)
+		return
+	}
+	c.renewed(r)
+	c.compareHeld(result)
+}
+
+// noteRevocation is the rule for one notice. Nothing is sent for the lock: the application may still be working.
+func (c *Checker) noteRevocation(r lockfsm.Revocation) {
+	c.lastRevocation = max(c.lastRevocation, r.Number)
+	for _, l := range c.allLocks() {
+		switch {
+		case l.stage == granted && l.token == r.Token:
+			c.finish(l, session.Lost{Handle: l.handle, Revocation: &r, Until: c.leaseEnd})
+		case l.stage == requested && l.name == r.Name:
+			l.revoked = append(l.revoked, r)
+		}
+	}
+}
+
+// knownOver reports whether a grant of the lock must be over, because it was revoked, or a later one was.
+func (l *lock) knownOver(token lockfsm.Token) bool {
+	return slices.ContainsFunc(l.revoked, func(r lockfsm.Revocation) bool { return r.Token >= token })
+}
+
+// latestRevocationIf returns the latest revocation of the lock if it is that of a token. Earlier ones are forgotten.
+func (l *lock) latestRevocationIf(token lockfsm.Token) *lockfsm.Revocation {
+	at := slices.IndexFunc(l.revoked, func(r lockfsm.Revocation) bool { return r.Token == token })
+	if at < 0 || l.knownOver(token+1) {
+		return nil
+	}
+	return &l.revoked[at]
+}
+
+// returnRevoked is the rule for Return. A session that is over gives its revoked locks back by its Close.
+func (c *Checker) returnRevoked(in session.Return) {
+	switch {
+	case c.state == session.Closed:
+		c.tell(session.Rejected{Handle: in.Handle, Err: session.ErrClosed})
+	case !c.usable():
+		c.tell(session.Rejected{Handle: in.Handle, Err: session.ErrLost})
+	default:
+		l := &lock{handle: in.Handle, name: in.Name, stage: releasing, token: in.Token}
+		l.request, c.locks[in.Handle] = c.addNumbered(lockfsm.Release{Name: in.Name, Token: in.Token}, l), l
+	}
+}
