@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/internal/product/socket"
+	"lockd/internal/product/webpage"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -126,6 +127,7 @@ func (c *HTTPConfig) routes() (mux *http.ServeMux, public map[string]bool) {
 		public["/metrics"] = true
 	}
 	mux.Handle("GET /openapi.json", openAPI())
+	webpage.Register(mux)
 	return mux, public
 }
 

@@ -32,7 +32,7 @@ var allowedImports = map[string][]string{
 	"lockd/wire":                        {"lockd/internal/product/operation", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wire/lockdv1"},
 	"lockd/wire/lockdv1":                {},
 	"lockd/transport": {"lockd/internal/product/leadersearch", "lockd/internal/product/operation", "lockd/internal/product/grpccall", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wire", "lockd/wire/lockdv1", "lockd/internal/product/socket",
-		"lockd/internal/product/spelling", "lockd/internal/product/poller", "lockd/internal/product/connlimit"},
+		"lockd/internal/product/spelling", "lockd/internal/product/poller", "lockd/internal/product/connlimit", "lockd/internal/product/webpage"},
 	"lockd/daemon": {"lockd/internal/product/formation", "lockd/internal/product/roster", "lockd/internal/product/firstsnapshot", "lockd/internal/product/logqueue", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/wire", "lockd/wire/lockdv1", "lockd/transport",
 		"lockd/internal/product/connlimit", "lockd/internal/product/boottime", "lockd/internal/product/operation"},
 	"lockd/client": {"lockd/internal/product/grpccall", "lockd/lockfsm", "lockd/client/session", "lockd/server", "lockd/wire", "lockd/wire/lockdv1", "lockd/internal/product/boottime",
@@ -143,6 +143,7 @@ var allowedImports = map[string][]string{
 	"lockd/internal/product/uring":               {},
 	"lockd/internal/product/processors":          {},
 	"lockd/internal/product/spelling":            {},
+	"lockd/internal/product/webpage":             {},
 	"lockd/examples/shared-file":                 {"lockd/client", "lockd/fence"},
 }
 

@@ -1,0 +1,136 @@
+// The member's HTTP API, as far as the page uses it. Numbers of 64 bits are strings, and durations read "1.500s".
+
+/**
+ * @typedef {{ by: string, reason: string, atMost?: string | null }} Revocation
+ * @typedef {{ kind: string, cursor?: string, cause?: string, name?: string, place?: string, token?: string,
+ *   session?: string, owner?: string, value?: string, kept?: boolean, at?: string, grantedAt?: string,
+ *   duration?: string, left?: string, revocation?: Revocation }} LockEvent
+ * @typedef {{ token: string, session: string, owner: string, grantedAt: string | null, duration: string | null,
+ *   revocation?: Revocation, cause: string }} Grant
+ * @typedef {{ grants: Grant[], completeAfterRevision: string, completeAfter: string | null }} History
+ * @typedef {{ name: string, token: string, session: string, owner: string, left: string | null, waiters: number,
+ *   kept: boolean }} ShownLock
+ * @typedef {{ member: string, lag: string, active: boolean, slow: boolean, supports: number, full: boolean }} Progress
+ * @typedef {{ id: string, address: string }} Member
+ * @typedef {{ id: string, role: string, term: string, leader: string, commit: string, applied: string,
+ *   members: Member[], former: Member[], learners: Member[], progress: Progress[], version: number, supports: number,
+ *   sync: string | null, inDoubt: boolean, removed: string, missingFirst: string, rolledBack: boolean,
+ *   links: { member: string, roundTrip: string | null, sync: string | null }[],
+ *   unreached: { member: string, cause: string }[],
+ *   counts: { locks: number, waiters: number, sessions: number, grants: string } }} Status
+ */
+
+/** After so many milliseconds without a word from the member, the page is cut off. */
+export const PATIENCE = 10_000;
+
+/** The member has answered with an error. */
+export class Refusal extends Error {
+  /** @param {Response} response */
+  static async of(response) {
+    const failure = await response.json().catch(() => null); // a proxy's answer need not be JSON
+    return new Refusal(failure?.message ?? `HTTP status ${response.status}`);
+  }
+}
+
+/**
+ * Says why a call has failed.
+ * @param {unknown} error
+ */
+export function explain(error) {
+  return error instanceof Refusal ? error.message : "the member does not answer";
+}
+
+/** By how many milliseconds the member's clock is ahead of the browser's. */
+let skew = 0;
+
+/** Returns the member's time of day in milliseconds, so that ages are right even if the browser's clock is not. */
+export function now() {
+  return Date.now() + skew;
+}
+
+/**
+ * Corrects the skew by no more than is certain: the header Date counts whole seconds, and was made at some moment
+ * during the call.
+ * @param {Response} response
+ * @param {number} sent
+ */
+function noteClock(response, sent) {
+  const date = Date.parse(response.headers.get("Date") ?? "");
+  if (!Number.isNaN(date)) skew = Math.min(Math.max(skew, date - Date.now()), date + 1000 - sent);
+}
+
+/**
+ * @param {string} path
+ * @param {RequestInit} [options]
+ */
+async function call(path, options) {
+  const sent = Date.now();
+  const response = await fetch(`../${path}`, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE), ...options });
+  if (!response.ok) throw await Refusal.of(response);
+  noteClock(response, sent);
+  return response.json();
+}
+
+/**
+ * @param {string} path
+ * @param {object} body
+ */
+function post(path, body) {
+  return call(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+}
+
+/** @returns {Promise<Status>} */
+export function status() {
+  return call("v1/status");
+}
+
+/**
+ * @param {string} name
+ * @returns {Promise<History>}
+ */
+export function history(name) {
+  return call(`v2/history?${new URLSearchParams({ name, local: "true" })}`);
+}
+
+/**
+ * Returns a lock as the leader has it, and how many other locks its holder loses if it is revoked. If `exact` is false,
+ * that number is a maximum.
+ * @param {string} name
+ * @returns {Promise<{ lock: ShownLock | undefined, alsoLost: number, exact: boolean }>}
+ */
+export async function show(name) {
+  if (survivesInPath(name)) {
+    const { lock, alsoLost } = await call(`v1/locks/${encodeURIComponent(name)}?limit=1`);
+    if (lock?.name === name) return { lock, alsoLost, exact: true };
+  }
+  const [lock] = (await call(`v1/locks?${new URLSearchParams({ prefix: name, limit: "1" })}`)).locks;
+  if (lock?.name !== name) return { lock: undefined, alsoLost: 0, exact: true };
+  if (lock.kept) return { lock, alsoLost: 0, exact: true };
+  const [session] = (await call(`v1/sessions?after=${BigInt(lock.session) - 1n}&limit=1`)).sessions;
+  return { lock, alsoLost: session?.session === lock.session ? session.held - 1 : 0, exact: false };
+}
+
+/**
+ * Browsers resolve "." and ".." in a path however they are encoded. Proxies also do so between encoded slashes, and
+ * merge slashes.
+ * @param {string} name
+ */
+function survivesInPath(name) {
+  return name.split("/").every((segment) => !["", ".", ".."].includes(segment));
+}
+
+/**
+ * @param {{ name: string, token: string, by: string, reason: string }} request
+ * @returns {Promise<{ over: boolean, left: string | null }>}
+ */
+export function revoke(request) {
+  return post("v2/revoke", request);
+}
+
+/**
+ * @param {string} to
+ * @returns {Promise<{ leader: string }>}
+ */
+export function transfer(to) {
+  return post("v1/leader/transfer", { to });
+}

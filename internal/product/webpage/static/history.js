@@ -1,0 +1,77 @@
+// The last grants of the selected lock.
+import * as api from "./api.js";
+import { byId, element, fill } from "./dom.js";
+import { sleep } from "./watch.js";
+import * as words from "./words.js";
+
+/** The minimum milliseconds between two requests, however busy the lock is. */
+const PAUSE = 500;
+
+/**
+ * @param {api.Grant} grant
+ * @param {number} longest
+ */
+function line(grant, longest) {
+  const duration = words.milliseconds(grant.duration);
+  const when = grant.grantedAt ? `${words.timeOfDay(Date.parse(grant.grantedAt))} · ` : "";
+  const bar = element("i", grant.revocation ? "danger" : words.toneOf(grant.cause));
+  bar.style.width = `${Math.round((100 * duration) / longest)}%`;
+  const measure = [element("span", "bar", bar), element("span", "time", words.span(duration))];
+  return element(
+    "li",
+    "grant",
+    element("p", "", words.owner(grant), words.badge(grant.cause || (grant.revocation ? "revoked" : "held"))),
+    element("p", "", element("span", "faint", `${when}token ${grant.token}`), ...(grant.cause ? measure : [])),
+    ...(grant.revocation ? [element("div", "why", ...words.revocation(grant.revocation))] : []),
+  );
+}
+
+/** @param {api.History} history */
+function completeness({ grants, completeAfterRevision, completeAfter }) {
+  if (completeAfterRevision === "0") return grants.length > 0 ? "These are all its grants." : "It was never granted.";
+  const since = completeAfter ? words.timeOfDay(Date.parse(completeAfter)) : `log entry ${completeAfterRevision}`;
+  return `Complete since ${since}.`;
+}
+
+export class HistoryPanel {
+  #name = "";
+  #isStale = false;
+  #isLoading = false;
+
+  /** @param {string} name "" for none */
+  select(name) {
+    if (name === this.#name) return;
+    this.#name = name;
+    fill(byId("history"));
+    fill(byId("history-note"), "Loading…");
+    this.refresh();
+  }
+
+  async refresh() {
+    this.#isStale = true;
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    while (this.#isStale && this.#name && !document.hidden) {
+      this.#isStale = false;
+      await this.#load(this.#name);
+      await sleep(PAUSE);
+    }
+    this.#isLoading = false;
+  }
+
+  /** @param {string} name */
+  async #load(name) {
+    try {
+      const history = await api.history(name);
+      if (name !== this.#name) return;
+      const longest = Math.max(
+        1,
+        ...history.grants.map((grant) => (grant.cause ? words.milliseconds(grant.duration) : 0)),
+      );
+      fill(byId("history"), ...history.grants.map((grant) => line(grant, longest)));
+      fill(byId("history-note"), completeness(history));
+    } catch (error) {
+      if (name === this.#name) fill(byId("history-note"), `The history can't be loaded: ${api.explain(error)}.`);
+    }
+  }
+}
