@@ -22,6 +22,9 @@ type Schedule struct {
 	// Varied says that the run draws an operator's queries, callers without sequence numbers, mistakes of applications,
 	// small limits, and whether it is quiet or idle. Older schedules lack this field.
 	Varied bool `json:"varied,omitempty"`
+	// Revocations says that the run draws whether it has revocations, maximum times, times of day and watchers. Older
+	// schedules lack this field.
+	Revocations bool `json:"revocations,omitempty"`
 	// Operations limits how many locks some clients ask for while there are faults, by their names, such as "c4". The
 	// other clients have no limit.
 	Operations map[string]int `json:"operations,omitempty"`

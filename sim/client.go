@@ -31,6 +31,9 @@ type client struct {
 	lastMistakeRefused session.Handle
 	mistakesMade       session.Handle
 	minimumDraws       draw.Draws // of the locks' minimum times
+	revocationDraws    draw.Draws // of their maximum times, and of what it does when one is revoked
+	isOld              bool       // its library does not understand revocations
+	closes             bool       // it has closed its present session
 
 	balancer *balancer       // nil: the client knows all members
 	tickets  []*ticketClient // empty: the client makes no Holds
@@ -50,6 +53,7 @@ type client struct {
 
 	// The clock totals when the session first sent the renewal that its lease counts from, and the renewal under way.
 	leaseTotals, renewalTotals clockTotals
+	earlierTotals              clockTotals // leaseTotals before the last step
 	renewalPending             bool
 	leaseUntil                 time.Duration
 
@@ -76,6 +80,8 @@ func newClient(w *world, place int) *client {
 		processDraws: draw.New(seed, "client luck", place), leaseDraws: draw.New(seed, "trust", place), minimumDraws: draw.New(seed, "minimum times", place),
 	}
 	c.mistakeDraws = draw.New(seed, "mistakes", place)
+	c.revocationDraws = draw.New(seed, "revocations", place)
+	c.isOld = c.revocationDraws.Chance(w.knobs.oldClients)
 	c.straySite = w.Site(schedule.Stray, w.config.Members+place, environment.Nowhere)
 	c.earlyStraySite = w.Site(schedule.Stray, w.config.Members+place, 0)
 	c.lateDemandSite = w.Site(schedule.LateDemand, w.config.Members+place, environment.Nowhere)
@@ -198,6 +204,7 @@ func (c *client) step(input session.Input) {
 
 // drain sends the calls that an input has led to, and hands the session's events to the workers.
 func (c *client) drain(input session.Input) {
+	c.earlierTotals = c.leaseTotals
 	if until := c.session.Until(); until > c.leaseUntil {
 		if c.world.Log() != nil {
 			c.traceLease(until)
@@ -210,7 +217,7 @@ func (c *client) drain(input session.Input) {
 		c.recordSent(send)
 		c.noteRenewalSent(send)
 		member := c.memberAt(send.Endpoint)
-		c.frames[member] = append(c.frames[member], wire.Call{ID: uint64(send.Correlation), Request: send.Command})
+		c.frames[member] = append(c.frames[member], wire.Call{ID: uint64(send.Correlation), Request: c.onWire(send.Command)})
 	}
 	c.sendFrames()
 	if c.world.Log() != nil {
@@ -336,7 +343,7 @@ func (c *client) receive(e environment.Event) {
 				c.balancer.fruitlessSince = 0
 			}
 			c.recordAnswered(session.Correlation(reply.ID), answer)
-			c.step(session.Answer{Correlation: session.Correlation(reply.ID), Result: answer})
+			c.step(session.Answer{Correlation: session.Correlation(reply.ID), Result: c.offWire(answer)})
 		case server.Refusal:
 			c.step(session.Refusal{
 				Correlation: session.Correlation(reply.ID), Reason: session.Reason(answer.Reason),
@@ -380,11 +387,7 @@ func (c *client) handleEvent(told session.Event) {
 	case session.Rejected:
 		c.worker(t.Handle).rejected(t.Handle)
 	case session.Lost:
-		if w := c.worker(t.Handle); w.handle == t.Handle && w.stage == holding && c.session.State() != session.Gone {
-			c.world.hit(releaseNoticed)
-		}
-		c.world.Tell("client %d has lost lock %s, token %d", c.place+1, c.worker(t.Handle).name, c.worker(t.Handle).token)
-		c.worker(t.Handle).done(t.Handle)
+		c.worker(t.Handle).lost(t)
 	case session.Unknown:
 		c.worker(t.Handle).done(t.Handle)
 	}
@@ -407,7 +410,7 @@ func (c *client) stateChanged(state session.State) {
 func (c *client) restart() {
 	c.boot++
 	c.session, c.timerAt, c.pauseAtRenewal = nil, 0, 0
-	c.leaseUntil, c.renewalPending = 0, false
+	c.leaseUntil, c.renewalPending, c.closes = 0, false, false
 	clear(c.sent)
 	clear(c.directCalls)
 	c.unnumberedToken = 0

@@ -18,12 +18,13 @@ const batchedTickets = 3
 
 // drawBatching decides how the next ticket is used. A third of the TTL must be whole milliseconds, too.
 func (t *ticketClient) drawBatching() {
-	t.batched, t.atLeast = t.client.world.knobs.batches && t.draws.Chance(9*draw.Million/10), 0
+	t.batched, t.atLeast, t.atMost = t.client.world.knobs.batches && t.draws.Chance(9*draw.Million/10), 0, 0
 	if t.batched {
 		t.request.TTL = (t.request.TTL + 3*millisecond).Truncate(3 * millisecond)
 		if !t.client.world.Healed() {
 			t.atLeast = draw.Pick(t.draws, 0, 0, 0, 20*millisecond, second)
 		}
+		t.atMost = t.client.drawMaximum(t.atLeast)
 	}
 }
 
@@ -50,7 +51,7 @@ func (t *ticketClient) mayJoin(other *ticketClient) bool {
 func (t *ticketClient) item() server.BatchItem {
 	switch {
 	case t.stage != leaving:
-		return server.BatchItem{Hold: t.request, AtLeast: t.atLeast}
+		return server.BatchItem{Hold: t.request, AtLeast: t.atLeast, AtMost: t.atMost}
 	case t.atLeast != 0 && t.request.Token == 0:
 		t.client.world.judge.noteCancelAsked(t.request.Ticket)
 		return server.BatchItem{Hold: server.Hold{Ticket: t.request.Ticket}, Action: server.CancelTicket}
@@ -75,12 +76,15 @@ func drawBadItem(d draw.Draws) server.BatchItem {
 func (t *ticketClient) ownAnswer(answer server.Answer) server.Answer {
 	switch a := answer.(type) {
 	case lockfsm.Result:
-		if a.Status == lockfsm.Unsupported && (t.atLeast == 0 || t.request.Ticket == 0) {
-			t.batched, t.atLeast = false, 0
+		if a.Status == lockfsm.Unsupported && (t.atLeast == 0 && t.atMost == 0 || t.request.Ticket == 0) {
+			t.batched, t.atLeast, t.atMost = false, 0, 0
 		}
 	case server.BatchAnswered:
 		switch item := a.Items[t.sent.index]; item.State {
 		case server.HoldInvalid:
+			if item.Code == codeUnsupported {
+				return t.maximumRefused()
+			}
 			return server.Refusal{Reason: server.Invalid, Detail: item.Message}
 		case server.HoldDeferred:
 			return server.Refusal{Reason: server.Overloaded}
@@ -89,6 +93,14 @@ func (t *ticketClient) ownAnswer(answer server.Answer) server.Answer {
 		}
 	}
 	return answer
+}
+
+// maximumRefused goes on without a maximum time, unless a request with one may have been made with the ticket.
+func (t *ticketClient) maximumRefused() server.Answer {
+	if t.request.Ticket == 0 {
+		t.atMost = 0
+	}
+	return lockfsm.Result{Status: lockfsm.Unsupported}
 }
 
 // keepSpare sometimes puts a new ticket aside, perhaps for longer than it lives, and reports whether it did.

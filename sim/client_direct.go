@@ -132,7 +132,9 @@ func (c *client) directAnswered(reply wire.Reply) {
 	case server.Checked:
 		outcome := linearizability.Refused
 		c.world.hit(checkAnswered)
-		if a.Valid {
+		// A revoked token is not valid, but the lock is still held under it, which is all that the history knows of.
+		if held := a.Current == lockfsm.Token(c.world.history.Operations[number].Token); a.Valid || held {
+			c.world.judge.checkValidity(a)
 			outcome = linearizability.Done
 		} else {
 			c.world.hit(staleTokenChecked)

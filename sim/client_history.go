@@ -65,7 +65,11 @@ func (c *client) recordAnswered(correlation session.Correlation, result lockfsm.
 	}
 	delete(c.sent, correlation)
 	outcome := linearizability.Done
-	if result.Status != lockfsm.OK {
+	switch {
+	case result.Status == lockfsm.OK:
+	case result.Notices != nil: // the session lives, and is not renewed because of its revocations
+		outcome = linearizability.Rejected
+	default:
 		outcome = linearizability.Refused
 	}
 	o := c.world.recordReturn(number, outcome)

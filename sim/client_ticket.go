@@ -31,6 +31,7 @@ type ticketClient struct {
 	request server.Hold
 	batched bool          // it calls by HoldBatch (client_batch.go)
 	atLeast time.Duration // only if it does
+	atMost  time.Duration // likewise
 	spare   bool          // it is idle, and has a ticket for its next lock
 	leaveAt time.Duration // true time at which it gives up its wait, or gives the lock back
 	sent    sentHold
@@ -234,6 +235,8 @@ func (t *ticketClient) follow(answer server.Holding) {
 	case answer.State == server.HoldBusy:
 		w.recordReturn(t.acquire, linearizability.Refused)
 		t.stage = leaving
+	case answer.State == server.HoldLost && t.worksOn(answer.Revocation):
+		return
 	case answer.State == server.HoldLost:
 		w.Tell("client %d has lost ticket %d", t.client.place+1, t.request.Ticket)
 		t.reset() // and leaves the ticket to late duplicates
@@ -262,6 +265,7 @@ func (t *ticketClient) held(answer server.Holding) {
 	if h := w.judge.model.Holder(t.request.Name); h == nil || h.Token != answer.Token {
 		w.judge.checkTicketGrantEnded(answer.Token)
 	}
+	w.judge.checkRevokedHolder(answer.Token)
 }
 
 func (t *ticketClient) granted(token lockfsm.Token) {
@@ -273,6 +277,9 @@ func (t *ticketClient) granted(token lockfsm.Token) {
 	t.leaveAt = w.Now() + t.draws.Exponential(w.knobs.hold)
 	if !w.Healed() && t.draws.Chance(draw.Million/3) {
 		t.leaveAt = w.Now() + t.draws.Between(0, 3*second)
+	}
+	if !w.Healed() && c.hangs(token, t.atMost) {
+		t.leaveAt += t.atMost + t.request.TTL
 	}
 	if c.straySite.Occurs() {
 		c.straySite.RecordOccurred()

@@ -21,6 +21,7 @@ const (
 	waiting
 	holding
 	leaving
+	stopping // its lock is revoked, and its work has yet to stop
 )
 
 // worker acquires a lock, works while it holds it, and releases it, again and again.
@@ -33,6 +34,8 @@ type worker struct {
 	handle        session.Handle
 	name          string
 	atLeast       time.Duration // the minimum time that it has asked for
+	atMost        time.Duration // and the maximum time
+	revokedWork   revokedWork
 	token         lockfsm.Token
 	tokenFloor    lockfsm.Token // the highest token that any client knew when the lock was asked for
 	since         time.Duration
@@ -86,6 +89,8 @@ func (w *worker) act() {
 		w.checkOwnToken()
 		w.releaseElsewhere()
 		w.release()
+	case stopping:
+		w.stopped()
 	}
 }
 
@@ -193,10 +198,12 @@ func (w *worker) acquire() {
 	}
 	if d.Chance(k.closes) && !c.world.Healed() {
 		c.world.Tell("client %d closes its session", c.place+1)
+		c.closes = true
 		c.step(session.Close{})
 		return
 	}
 	w.atLeast, w.unused = w.drawMinimum(), false
+	w.atMost = c.drawMaximum(w.atLeast)
 	c.lastHandle += session.Handle(len(c.workers))
 	w.handle = c.lastHandle + session.Handle(w.number)
 	w.stage, w.name, w.token, w.since = waiting, name, 0, c.world.Now()
@@ -206,7 +213,7 @@ func (w *worker) acquire() {
 		w.actAfter(cancelDelay)
 	}
 	w.operation = c.world.recordCall(w.asOperation(linearizability.Acquire))
-	c.step(session.Acquire{Handle: w.handle, Name: name, Value: w.value(), Wait: wait, AtLeast: w.atLeast})
+	c.step(session.Acquire{Handle: w.handle, Name: name, Value: w.value(), Wait: wait, AtLeast: w.atLeast, AtMost: w.atMost})
 }
 
 // value returns the value of the worker's Acquires, by which the judge tells them from others of its session.
@@ -270,10 +277,13 @@ func (w *worker) granted(result lockfsm.Result) {
 		return
 	}
 	w.stage = holding
+	c.world.judge.checkRevokedHolder(w.token)
 	switch {
 	case c.world.Healed():
 	case c.keptToken == w.token:
 		hold = 30 * second
+	case c.hangs(w.token, w.atMost):
+		hold = w.atMost + c.watch.ttl + longer
 	case long:
 		hold = longer
 	}
@@ -285,7 +295,9 @@ func (w *worker) granted(result lockfsm.Result) {
 // lock has no sequence number: if it was repeated, an earlier attempt may have freed the lock.
 func (w *worker) refused(t session.Refused) {
 	if t.Result.Status == lockfsm.Unsupported {
-		w.client.world.hit(minimumRefused)
+		if w.atMost == 0 {
+			w.client.world.hit(minimumRefused)
+		}
 		w.done(t.Handle) // a late copy of the request may have taken the lock before it was canceled
 		return
 	}
@@ -293,6 +305,21 @@ func (w *worker) refused(t session.Refused) {
 		o := w.client.world.recordReturn(w.operation, linearizability.Refused)
 		o.Current, o.Tells, o.Revision = uint64(t.Result.Current), true, t.Result.Revision
 	}
+	w.done(t.Handle)
+}
+
+// lost handles a lock that the worker has not given back, and holds no more.
+func (w *worker) lost(t session.Lost) {
+	c := w.client
+	if t.Revocation != nil {
+		c.world.judge.checkToldRevocation(c, w.name, t.Revocation)
+		w.revoked(t)
+		return
+	}
+	if w.handle == t.Handle && w.stage == holding && c.session.State() != session.Gone {
+		c.world.hit(releaseNoticed)
+	}
+	c.world.Tell("client %d has lost lock %s, token %d", c.place+1, w.name, w.token)
 	w.done(t.Handle)
 }
 

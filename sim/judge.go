@@ -30,6 +30,8 @@ type judge struct {
 	goal              raft.Index    // the entry that every member must apply after the healing
 	drains            uint64
 	unnumbered        unnumbered
+	revocations       revocations
+	pastGrants        map[string][]pastGrant     // by lock, the oldest first; only in runs with watchers
 	dismissing        map[lockfsm.SessionID]bool // an operator has asked to close them
 	dismissed         map[lockfsm.SessionID]bool // and a Close has ended them
 	settledAt         time.Duration              // before then no leader need hand over for speed
@@ -42,6 +44,7 @@ type judge struct {
 // machineState is what every member's lock machine must be after an entry.
 type machineState struct {
 	digest   uint64
+	term     raft.Term       // of the entry
 	version  lockfsm.Version // in force
 	time     time.Duration
 	counts   lockfsm.Counts
@@ -73,6 +76,7 @@ func newJudge(w *world) *judge {
 		tickets:         tickets{map[lockfsm.SessionID]bool{}, map[lockfsm.SessionID]lockfsm.Token{}, map[lockfsm.SessionID]int{}},
 		wallClockGrants: map[string]time.Duration{}, dismissing: map[lockfsm.SessionID]bool{}, dismissed: map[lockfsm.SessionID]bool{},
 		unnumbered: unnumbered{map[lockfsm.Place]raft.Term{}, map[lockfsm.Place]bool{}}, damageDraws: draw.New(w.config.Seed, "damage"),
+		revocations: revocations{map[lockfsm.Token]*revocation{}, map[lockfsm.SessionID]bool{}}, pastGrants: map[string][]pastGrant{},
 	}
 }
 

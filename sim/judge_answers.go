@@ -56,6 +56,10 @@ func (j *judge) wrongIn(m *member, c *call, answer server.Answer) string {
 		return j.wrongHolding(m, c, a)
 	case server.BatchAnswered:
 		return j.wrongBatch(m, c, a)
+	case server.Revoked:
+		return j.wrongRevoked(c.request.(lockfsm.Revoke), a)
+	case server.Watched, server.HistoryListed:
+		return "" // the watcher that has asked has them checked
 	case server.Transferred:
 		return unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader")
 	case server.MembersChanged:
@@ -111,6 +115,13 @@ func (j *judge) mayBeUnsupported(m *member, c *call) bool {
 	if _, is := c.request.(server.HoldBatch); is {
 		needs = batchVersion
 	}
+	if _, is := c.request.(lockfsm.Revoke); is {
+		needs = lockfsm.RevocationVersion
+	}
+	return j.mayLackVersion(m, c, needs)
+}
+
+func (j *judge) mayLackVersion(m *member, c *call, needs lockfsm.Version) bool {
 	asked := m.Now() >= m.serving.electedAt+m.ElectionTimeout() || m.server.Machine().Version() == m.supports
 	return m.stopping || asked && j.stateAt(min(c.committed, m.Status().Last)).version < needs || m.supports < needs
 }
@@ -140,11 +151,20 @@ func (j *judge) wrongRenewal(renew lockfsm.Renew, result lockfsm.Result) string 
 		return "it names another session or no entry"
 	}
 	applied := &j.stateAt(raft.Index(result.Revision)).applied
+	decided := func(status lockfsm.Status) bool {
+		return slices.Contains(applied.Renewals, lockfsm.Renewal{Session: result.Session, Status: status})
+	}
+	// The entry may not say that the client understands revocations, if it was proposed before the Upgrade was applied.
+	understands := len(renew.NextRevocation) > 0
 	switch {
-	case !slices.Contains(applied.Renewals, lockfsm.Renewal{Session: result.Session, Status: result.Status}) || result.Last != applied.Result.Last:
+	case !decided(result.Status) && (result.Status != lockfsm.NotRenewed || !decided(lockfsm.UnknownSession)), result.Last != applied.Result.Last:
 		return "that entry says otherwise"
-	case result.HeldKnown != (result.Status == lockfsm.OK):
-		return "a session that lives is told which locks it holds"
+	case result.HeldKnown != (result.Status == lockfsm.OK || result.Notices != nil):
+		return "a session that lives is told which locks it holds, and only revocations keep it from being renewed"
+	case result.Notices != nil && understands == (result.Status == lockfsm.UnknownSession):
+		return "a session with revocations is refused if its client does not understand them, and only then"
+	case result.Revision == j.model.Revision && !slices.Equal(result.Notices.All(), j.model.Notices(result.Session).All()):
+		return "the session has other revocations"
 	case result.HeldKnown && result.Revision == j.model.Revision && len(j.model.Holders) < manyLocks:
 		return unless(result.HeldTokens == j.model.heldTokens(result.Session), "the session holds other tokens")
 	}

@@ -18,6 +18,9 @@ import (
 // batchVersion is the first version in which every member knows a HoldBatch.
 const batchVersion lockfsm.Version = 6
 
+// codeUnsupported refuses an item with a maximum time while the version in force has none.
+const codeUnsupported server.ItemCode = "UNSUPPORTED"
+
 // wrongBatch says what is wrong with the answer to a batch. Empty: nothing.
 func (j *judge) wrongBatch(m *member, c *call, answer server.BatchAnswered) string {
 	batch := c.request.(server.HoldBatch)
@@ -55,6 +58,8 @@ func (j *judge) wrongItem(m *member, c *call, item server.BatchItem, answer serv
 		return "the call must fail as a whole"
 	case answer.State == server.HoldDeferred:
 		return j.wrongDeferral(m, c, item, answer)
+	case answer.Code == codeUnsupported:
+		return unless(answer.State == server.HoldInvalid && item.AtMost != 0 && j.mayLackVersion(m, c, lockfsm.RevocationVersion), "the version in force supports it")
 	case answer.State == server.HoldInvalid:
 		if answer.Code == "MISSING_TICKET" || answer.Code == "TICKET_REUSED" {
 			m.serving.counted.Refused[server.Invalid]++
@@ -183,6 +188,9 @@ func (j *judge) batchWaitsUntil(m *member, c *call, batch server.HoldBatch) time
 	switch {
 	case j.model.IsClearing():
 		return environment.Never
+	case j.model.Version < lockfsm.RevocationVersion && slices.ContainsFunc(batch.Items, func(i server.BatchItem) bool { return i.AtMost != 0 }):
+		c.idleAt = 0 // its own waits begin when the version is in force
+		return max(collected, m.serving.electedAt+max(j.world.knobs.election, j.world.knobs.longest))
 	case waits && !m.waitsTwice(c, batch):
 		return max(collected, c.idleAt+min(shortest/3, 15*second))
 	}

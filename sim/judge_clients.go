@@ -21,6 +21,9 @@ func (j *judge) checkToldGrant(w *worker, current lockfsm.Token) {
 	if g.minimum != w.atLeast {
 		j.fail(MinimumTime, "client %d asked for lock %s for at least %v, and is granted it for at least %v", client.place+1, w.name, w.atLeast, g.minimum)
 	}
+	if g.maximum != w.atMost {
+		j.fail(Revocation, "client %d asked for lock %s for at most %v, and is granted it for at most %v", client.place+1, w.name, w.atMost, g.maximum)
+	}
 	if w.token <= w.tokenFloor {
 		j.fail(Tokens, "client %d asked for lock %s after token %d was known, and got token %d", client.place+1, w.name, w.tokenFloor, w.token)
 	}

@@ -41,7 +41,11 @@ func (j *judge) Committed(e *raft.Entry) {
 		j.fail(StateMachine, "the digest does not cover entry %d, so members that differ there would not notice", e.Index)
 	}
 	state.logBytes = j.states[len(j.states)-1].logBytes + entryBytes + len(e.Data)
+	state.term = e.Term
 	j.states = append(j.states, &state)
+	if j.world.knobs.watchers > 0 {
+		j.notePastGrants(state.applied.Events)
+	}
 	if e.Time < j.world.formerLease+clockInterval {
 		j.grantsBegan = j.world.Now()
 	}

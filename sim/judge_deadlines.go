@@ -38,6 +38,9 @@ func (j *judge) waitsUntil(m *member, c *call) time.Duration {
 	if _, transfers := c.request.(server.Transfer); transfers {
 		return foreverIf(status.Transfer != 0 || status.Leader == 0 && m.Now() < c.at.client+time.Minute)
 	}
+	if _, watches := c.request.(server.Watch); watches {
+		return c.at.client + server.ProgressInterval
+	}
 	switch path := c.traits.Path; {
 	case status.Role == raft.Leader && path == operation.Log:
 		return j.commandWaitsUntil(m, c)
@@ -110,7 +113,7 @@ func (j *judge) checkNothingOverdue(m *member) {
 	if due := j.model.Due(wakes); len(due) > 0 {
 		what = fmt.Sprintf("session %d expires at %v", due[0].Session, due[0].Deadline)
 	} else if end, ends := j.model.NextEnd(); ends && end <= wakes {
-		what = fmt.Sprintf("a wait or a minimum time ends at %v", end)
+		what = fmt.Sprintf("a wait, a minimum or maximum time or a revocation ends at %v", end)
 	} else if j.model.IsClearing() && wakes >= m.server.Node().Clock() {
 		what = "a session has ended and still has locks"
 	} else if len(j.model.Sessions) > 0 && wakes >= j.model.Time+clockInterval && m.isCalmFor(clockInterval+k.heartbeat) {

@@ -33,11 +33,12 @@ type renewal struct {
 	latest   time.Duration // the latest time at which a renewal may have been proposed
 }
 
-// grant is a lock that was granted, to which session, for how long at least, and when.
+// grant is a lock that was granted, to which session, for how long at least and at most, and when.
 type grant struct {
 	name        string
 	session     lockfsm.SessionID
 	minimum     time.Duration
+	maximum     time.Duration
 	proposed    proposalTime
 	committedAt time.Duration
 }
@@ -64,6 +65,7 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if e.Kind != raft.KindCommand {
 		expected := l.Apply(index, e.Time, nil)
 		l.replica.Advance(index, e.Time, &l.applied)
+		l.world.judge.checkRevocations(l.applied.Events)
 		l.compare(expected, nil)
 		return l.state(expected)
 	}
@@ -80,12 +82,13 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if err := l.replica.Apply(index, e.Time, e.Data, &l.applied); err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
-	l.compare(expected, command)
-	l.checkLimits(step)
-	l.checkAdmitted(command, bytesBefore)
 	if closed, is := command.(lockfsm.Close); is && slices.Contains(expected.Ended, closed.Session) {
 		l.world.judge.noteClosed(closed.Session)
 	}
+	l.world.judge.checkRevocations(l.applied.Events)
+	l.compare(expected, command)
+	l.checkLimits(step)
+	l.checkAdmitted(command, bytesBefore)
 	if withdraw, is := command.(lockfsm.Withdraw); is {
 		l.world.judge.checkWithdrawal(withdraw, e.Term)
 	}
@@ -151,12 +154,18 @@ func (l *lockJudge) Granted(h *lockmodel.Holder) {
 		l.traceGrant(h)
 	}
 	l.world.judge.checkOldLeasesOver(h.Token)
-	l.grants[h.Token] = grant{name: h.Name, session: h.Session, minimum: h.Minimum, proposed: l.proposed, committedAt: l.world.Now()}
+	l.grants[h.Token] = grant{
+		name: h.Name, session: h.Session, minimum: h.Minimum, maximum: h.Maximum,
+		proposed: l.proposed, committedAt: l.world.Now(),
+	}
 	l.world.judge.checkTicketGrant(h)
 	l.world.strayAtGrant(h.Name, h.Session, h.Token)
+	l.world.revoker.noteGrant(h)
 }
 
-func (l *lockJudge) Revoked(*lockmodel.Holder) {}
+func (l *lockJudge) Revoked(h *lockmodel.Holder) {
+	l.world.Tell("committed: token %d of lock %s is revoked", h.Token, h.Name)
+}
 
 func (l *lockJudge) ReleasedByOther(h *lockmodel.Holder) {
 	l.world.judge.releasedElsewhere[h.Token] = l.Revision
@@ -201,4 +210,11 @@ var modelProbes = [lockmodel.Situations]probe{
 	lockmodel.LockKept:            lockKept,
 	lockmodel.EndedInSteps:        endedInSteps,
 	lockmodel.RefusedCopyRefused:  refusedCopyRefused,
+	lockmodel.MaximumOver:         maximumOver,
+	lockmodel.RevokedGivenBack:    revokedLockReturned,
+	lockmodel.RevokedLeaseOver:    revokedLeaseOver,
+	lockmodel.RevokedByForce:      revocationForced,
+	lockmodel.NoticeAcknowledged:  revocationAcknowledged,
+	lockmodel.OldRenewalRefused:   renewalRefused,
+	lockmodel.TooManyNotices:      renewalRefused,
 }

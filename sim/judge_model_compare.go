@@ -43,7 +43,7 @@ func (l *lockJudge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		l.world.judge.fail(ExactlyOnce, "entry %d ends sessions %v, and should end %v", l.Revision, l.applied.Ended, expected.Ended)
 	}
 	if renew, renews := command.(lockfsm.Renew); renews {
-		l.compareRenewals(renew)
+		l.compareRenewals(renew, expected.Renewals)
 	}
 	if result.Status != want.Status || result.Session != want.Session || result.Token != want.Token || result.Place != want.Place {
 		l.world.judge.fail(ExactlyOnce, "entry %d, %T, is answered with status %d, session %d, token %d, place %d, and should be with %d, %d, %d, %d", l.Revision, command,
@@ -96,15 +96,14 @@ func (l *lockJudge) wrongGrant(name string, session lockfsm.SessionID, token loc
 }
 
 // compareRenewals compares which sessions the machine has renewed.
-func (l *lockJudge) compareRenewals(c lockfsm.Renew) {
+func (l *lockJudge) compareRenewals(c lockfsm.Renew, expected []lockfsm.Renewal) {
 	if len(l.applied.Renewals) != len(c.Sessions) {
 		l.world.judge.fail(ExactlyOnce, "entry %d renews %d sessions, and answers %d", l.Revision, len(c.Sessions), len(l.applied.Renewals))
 		return
 	}
 	for i, id := range c.Sessions {
-		told, lives := l.applied.Renewals[i], l.Sessions[id] != nil
-		if told.Session != id || (told.Status == lockfsm.OK) != lives {
-			l.world.judge.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and it lives: %v", l.Revision, id, told.Status, lives)
+		if told := l.applied.Renewals[i]; told != expected[i] {
+			l.world.judge.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and should tell it %d", l.Revision, id, told.Status, expected[i].Status)
 		}
 	}
 }
@@ -112,9 +111,13 @@ func (l *lockJudge) compareRenewals(c lockfsm.Renew) {
 // checkLimits checks the machine after an entry: the entry has done a bounded amount of work, and the state fits into
 // the memory of the members.
 func (l *lockJudge) checkLimits(step int) {
-	// An entry takes a step of waits, two of minimum times, and one each of an ended session's locks and answers.
-	// Beside that it drops the dead waiters of the locks that it hands over, and its command may end two grants.
+	// An entry takes a step of waits, two each of minimum times and revocations, and one each of an ended session's locks
+	// and answers. Beside that it drops the dead waiters of the locks that it hands over, and its command may end two
+	// grants.
 	steps := 4*int64(step) + int64(max(step, lockfsm.MaxRequests))
+	if l.world.knobs.isOverseen() {
+		steps += 2 * int64(step)
+	}
 	if most := steps + int64(len(l.applied.Settled)) + 2; int64(l.applied.Work) > most {
 		l.world.judge.fail(Bounded, "entry %d ends %d waits, grants and answers, and may end %d", l.Revision, l.applied.Work, most)
 	}

@@ -11,9 +11,10 @@ import (
 
 // These methods ask the model what the committed log says.
 
-// wants reports whether a session holds a lock or waits for it, by an Acquire with this value.
+// wants reports whether a session holds a lock or waits for it, by an Acquire with this value. A revoked grant does not
+// count, here and in heldTokens.
 func (l *lockJudge) wants(id lockfsm.SessionID, name string, value []byte) bool {
-	if h := l.Holder(name); h != nil && h.Session == id && bytes.Equal(h.Value, value) {
+	if h := l.Holder(name); h != nil && h.Session == id && h.Revocation == nil && bytes.Equal(h.Value, value) {
 		return true
 	}
 	return slices.ContainsFunc(l.Queue, func(w *lockmodel.Waiter) bool {
@@ -39,7 +40,7 @@ func (l *lockJudge) ttlOf(id lockfsm.SessionID) time.Duration {
 // heldTokens returns the sum of the tokens under which a session holds locks.
 func (l *lockJudge) heldTokens(id lockfsm.SessionID) (sum uint64) {
 	for _, h := range l.Holders {
-		if h.Session == id {
+		if h.Session == id && h.Revocation == nil {
 			sum += uint64(h.Token)
 		}
 	}

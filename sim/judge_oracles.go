@@ -41,6 +41,12 @@ const (
 	EarlyExpiry Oracle = "early-expiry"
 	// No lock is free or passes on before the minimum time is over that was asked for, in true time, within the drift.
 	MinimumTime Oracle = "minimum-time"
+	// A revoked lock passes on only when its holder no longer counts on it, and no maximum time ends early.
+	Revocation Oracle = "revocation"
+	// A watcher gets the events of the log in order, none missed and none twice, and they reproduce the state.
+	Watching Oracle = "watch"
+	// The history of a lock has its last grants as the log has them, and all that have ended after its horizon.
+	LockHistory Oracle = "lock-history"
 	// No entry does more than a step of work, and the state fits into the memory of every voter.
 	Bounded Oracle = "bounded"
 	Belief  Oracle = "belief" // no client believes in a lock that the servers have taken from it
@@ -78,7 +84,7 @@ var early = []Oracle{TimeBound, Reason, Status, Encoding, Protocol}
 var Judges = []Oracle{
 	Election, Completeness, Matching, StateMachine, Monotonic, Loyalty, Stability, Removal, Leasing, Durability,
 	Tokens, Exclusion, FirstCome, DeadSession, ExactlyOnce, EarlyExpiry, MinimumTime, Bounded, Belief, Reply, InForce, Fencing, Linearizable, Sweep,
-	Admission, TimeBound, Reason, Status, Encoding, Protocol, Guarantees,
+	Revocation, Watching, LockHistory, Admission, TimeBound, Reason, Status, Encoding, Protocol, Guarantees,
 }
 
 // violation is the panic of a check that failed. It ends the run.

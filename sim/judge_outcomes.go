@@ -15,7 +15,7 @@ import (
 func (j *judge) checkOutcome(w *worker, handle session.Handle, outcome session.Event) {
 	c := w.client
 	usable := c.session.Until() != 0
-	if handle != w.handle || w.stage == idle {
+	if handle != w.handle || w.stage == idle || w.stage == stopping {
 		if rejected, _ := outcome.(session.Rejected); !errors.Is(rejected.Err, session.ErrNotHeld) {
 			j.fail(Reply, "client %d is told a second outcome of a request: %T%+v", c.place+1, outcome, outcome)
 		}
@@ -36,6 +36,7 @@ func (j *judge) checkOutcome(w *worker, handle session.Handle, outcome session.E
 // mayEndSo reports whether a turn may have an outcome while its session is usable.
 func (j *judge) mayEndSo(w *worker, outcome session.Event) bool {
 	takenAway := j.dismissed[w.client.session.ID()] || w.client.world.knobs.Enabled[schedule.Stray] || j.model.Sessions[w.client.session.ID()] == nil
+	revoked := j.revocations.byToken[w.token] != nil || w.token == 0 && j.revocations.sessions[w.client.session.ID()]
 	switch o := outcome.(type) {
 	case session.Released:
 		return w.stage == leaving && o.Result.Revision != 0
@@ -44,13 +45,13 @@ func (j *judge) mayEndSo(w *worker, outcome session.Event) bool {
 	case session.Rejected:
 		return w.stage == leaving && errors.Is(o.Err, session.ErrCanceled) || errors.Is(o.Err, session.ErrTooManyRequests) && w.client.session.Room() <= 0
 	case session.Lost:
-		return j.releasedElsewhere[w.token] != 0 || w.token == 0 && takenAway || j.model.Sessions[w.client.session.ID()] == nil
+		return revoked || j.releasedElsewhere[w.token] != 0 || w.token == 0 && takenAway || j.model.Sessions[w.client.session.ID()] == nil
 	case session.Refused:
 		switch o.Result.Status {
 		case lockfsm.Busy, lockfsm.TimedOut, lockfsm.Unsupported:
 			return w.token == 0
 		case lockfsm.StaleToken:
-			return takenAway || w.unused
+			return takenAway || revoked || w.unused
 		}
 	}
 	return false
@@ -68,7 +69,7 @@ func (j *judge) checkHeld(w *worker) {
 func (j *judge) checkAllEnded(c *client) {
 	for _, w := range c.workers {
 		// A request that is made in the step in which the session ends is rejected afterwards.
-		if w.stage != idle && !slices.ContainsFunc(c.output.Events, func(e session.Event) bool { return handleOf(e) == w.handle }) {
+		if w.stage != idle && w.stage != stopping && !slices.ContainsFunc(c.output.Events, func(e session.Event) bool { return handleOf(e) == w.handle }) {
 			j.fail(Reply, "the session of client %d has ended, and its request for lock %s has no outcome", c.place+1, w.name)
 		}
 	}

@@ -61,10 +61,12 @@ func (l *lockJudge) answerTo(request server.Request) server.Answer {
 	switch q := request.(type) {
 	case server.Check:
 		current := l.Current(q.Name)
-		return server.Checked{Valid: current != 0 && q.Token == current, Current: current, Last: l.Last, Revision: l.Revision}
+		valid := current != 0 && q.Token == current && l.Holder(q.Name).Revocation == nil
+		return server.Checked{Valid: valid, Current: current, Last: l.Last, Revision: l.Revision}
 	case server.Show:
 		return server.Shown{
 			Lock: l.LockView(q.Name), Waiters: l.WaiterViews(q.Name, q.After, pageSize(q.Limit)), Last: l.Last, Revision: l.Revision, Time: l.Time,
+			AlsoLost: l.AlsoLost(q.Name),
 		}
 	case server.List:
 		locks, more := l.LockViews(q.Prefix, q.After, pageSize(q.Limit))

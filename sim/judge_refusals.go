@@ -50,6 +50,10 @@ func (j *judge) hasReason(m *member, id server.CallID, c *call, r server.Refusal
 func (j *judge) mayLackLeader(m *member, id server.CallID, c *call, r server.Refusal) bool {
 	s := &m.serving
 	switch c.traits.Path {
+	case operation.Local:
+		if _, watches := c.request.(server.Watch); watches { // the member must also have applied an entry of that leader
+			return id <= s.sameLeaderAfter || s.leader == 0 || j.stateAt(raft.Index(s.revision)).term != s.term
+		}
 	case operation.Read:
 		return id <= s.sameLeaderAfter || s.leader == 0 || s.leader != m.id && m.Now() >= c.at.client+m.ElectionTimeout()
 	case operation.Log:
@@ -76,7 +80,7 @@ func (j *judge) isAtLimit(m *member, c *call) bool {
 		return true // another change may be under way, or too few may have answered
 	case server.Show, server.List, server.Sessions:
 		calls, bytes, grows = calls/8, noLimit, false
-	case server.Check, server.Init, server.Backup, server.Transfer, server.Resume:
+	case server.Check, server.History, server.Init, server.Backup, server.Transfer, server.Resume:
 		bytes, grows = noLimit, false
 	case lockfsm.Renew, lockfsm.Close, server.Unhold:
 		grows = false
@@ -112,7 +116,7 @@ const entryBytes = 64
 
 // mayLackMemory reports whether the state, with all that may be added to it, may fill the smallest budget.
 func (j *judge) mayLackMemory(m *member) bool {
-	const growth = 1536 + lockfsm.MaxName + lockfsm.MaxValue // of one command at most
+	const growth = 2048 + lockfsm.MaxName + lockfsm.MaxValue // of one command at most
 	budget, pending := j.world.knobs.budget, int64(m.Status().Last-m.serving.unsettled+2)
 	return budget > 0 && j.stateAt(m.serving.unsettled-1).bytes+pending*growth > budget
 }
@@ -181,7 +185,7 @@ func (j *judge) checkCallLimits(m *member) {
 			early++
 		}
 		switch c.request.(type) {
-		case server.Transfer, server.ChangeMembers:
+		case server.Transfer, server.ChangeMembers, server.Watch:
 			continue
 		case server.Show, server.List, server.Sessions:
 			pages++

@@ -40,12 +40,13 @@ type serving struct {
 	transfers         bool          // at the last drain
 	idle              bool          // it had applied its whole log at the last drain
 
-	since     raft.Index // of its membership at the last drain
-	revision  uint64     // of its machine at the last drain
-	counted   counters
-	handovers handovers
-	led       bool // since its calls were last checked
-	timedOut  bool // its last input was a Timeout
+	since      raft.Index // of its membership at the last drain
+	revision   uint64     // of its machine at the last drain
+	restoredAt raft.Index // of the last snapshot that it has started from or received
+	counted    counters
+	handovers  handovers
+	led        bool // since its calls were last checked
+	timedOut   bool // its last input was a Timeout
 }
 
 // arrival is how things stood when a call arrived.

@@ -134,6 +134,7 @@ func (r *sentRequest) replaces(earlier *sentRequest) bool {
 func (c *client) checkLoss() {
 	s, j := &c.watch, c.world.judge
 	switch dismissed := c.session.Dismissed(); {
+	case dismissed && c.isOld && j.revocations.sessions[c.session.ID()]: // it can't be told of a revocation in another way
 	case dismissed && j.model.Sessions[c.session.ID()] != nil:
 		j.fail(Reason, "client %d gives its session up with some of its lease left, and the servers still have it", c.place+1)
 	case !dismissed && s.renewedBy != nil && c.isServedBy(s.renewedBy, s.renewedAt, s.lease):

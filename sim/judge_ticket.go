@@ -27,6 +27,9 @@ func (j *judge) checkHolding(t *ticketClient, answer server.Holding) {
 	if answer.State == server.HoldHeld && j.model.notRenewedSince(answer.Ticket, t.sent.at.world) {
 		j.fail(Belief, "client %d is given a lease for ticket %d, which no entry of the log has renewed since it asked", t.client.place+1, answer.Ticket)
 	}
+	if answer.Revocation != nil {
+		j.checkToldRevocation(t.client, t.request.Name, answer.Revocation)
+	}
 	j.tickets.told[answer.Ticket] = true
 }
 
@@ -44,7 +47,11 @@ func (j *judge) contradiction(t *ticketClient, answer server.Holding) string {
 		return "of a grant with another minimum time than it has asked for"
 	case state == server.HoldHeld && releasedBy != 0 && releasedBy <= t.sent.revision:
 		return "that it holds the lock, which was released before it asked"
-	case state == server.HoldLost && lives && releasedBy == 0:
+	case state == server.HoldHeld && j.model.grants[token].maximum != t.atMost:
+		return "of a grant with another maximum time than it has asked for"
+	case state == server.HoldHeld && j.revocations.revokedBy(token, t.sent.revision):
+		return "that it holds the lock, which was revoked before it asked"
+	case state == server.HoldLost && lives && releasedBy == 0 && answer.Revocation == nil:
 		return "that it has lost, although its ticket lives"
 	case state == server.HoldBusy && (token != 0 || !t.request.NoWait):
 		return "that the lock is busy, although it waits or was granted it"

@@ -42,6 +42,7 @@ type knobs struct {
 
 	topology
 	variety
+	oversight
 
 	drift         int64 // that the protocol allows, in parts of a million
 	maxDrift      int64 // that the clocks have at most
@@ -101,6 +102,7 @@ func drawKnobs(c Config) knobs {
 	k.drawMinimums(c)
 	k.drawDirectWrites(c)
 	k.drawVariety(c)
+	k.drawOversight(c)
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	return k
 }

@@ -67,6 +67,7 @@ func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, ti
 		Raft:    w.knobs.raft(m.id, incarnation, election, draw.New(w.config.Seed, "election", m.place, int(m.Boot()))),
 		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: clockInterval,
 		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
+		EventBytes: w.knobs.eventBytes, Cluster: cursorCluster,
 	}
 	var err error
 	if m.server, err = server.New(config, stored, m.Now()); err != nil {
@@ -76,6 +77,7 @@ func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, ti
 	w.judge.checkReadable(m, &stored.Snapshot, stored.Entries)
 	m.serving = serving{term: stored.Term, acceptsAfter: m.lastCall, sameLeaderAfter: m.lastCall, revision: m.server.Machine().Revision()}
 	m.serving.unsettled, m.serving.counted.snapshotAt = stored.Snapshot.Index+1, stored.Snapshot.Index
+	m.serving.restoredAt = stored.Snapshot.Index
 	w.judge.noteStarted(m)
 	m.noteMixedVersions()
 	m.followMembership()
@@ -132,6 +134,9 @@ func (m *member) Output(out *cluster.Output) bool {
 	}
 	m.world.judge.checkUpgradeProposed(m)
 	m.world.judge.afterDrain(m)
+	if received := m.output.Record.Snapshot; received != nil {
+		m.serving.restoredAt = max(m.serving.restoredAt, received.Index)
+	}
 	if m.output.Membership {
 		m.followMembership()
 	}

@@ -24,6 +24,8 @@ type call struct {
 	place   lockfsm.Place // in the queue, if the server has told it
 	traced  trace.ID      // its last event, if the run is recorded
 	arrival               // for the judge
+
+	answered func(server.Answer) // gets the answer to an operator's call; nil: only the judge reads it
 }
 
 // caller identifies a call on a client's connection.
@@ -140,6 +142,8 @@ func (m *member) Reply() {
 		c := m.takeCall(reply)
 		switch {
 		case c == nil:
+		case c.answered != nil:
+			c.answered(reply.Answer)
 		case c.line != nil:
 			c.line.answer(reply.Answer)
 		case c.caller != nil:

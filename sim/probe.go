@@ -74,6 +74,22 @@ const (
 	damagedBytesDecoded
 	mistakeRefused
 	partTaken
+	grantRevoked
+	maximumOver
+	revokedTooLate
+	revocationTold
+	ticketRevoked
+	revocationAcknowledged
+	renewalRefused
+	revokedLockReturned
+	revokedLeaseOver
+	revocationForced
+	watcherCompared
+	stateListedInParts
+	watcherFellBehind
+	progressMarked
+	historyCompared
+	historyIncomplete
 	probes
 )
 
@@ -149,6 +165,22 @@ var probeNames = [probes]string{
 	damagedBytesDecoded:    "a decoder is given damaged bytes",
 	mistakeRefused:         "an application's mistake is refused",
 	partTaken:              "a member without a leader is given a part of another member's snapshot",
+	grantRevoked:           "an operator revokes a grant",
+	maximumOver:            "a maximum time revokes a grant",
+	revokedTooLate:         "a revocation comes after its grant has ended",
+	revocationTold:         "a session is told of a revocation",
+	ticketRevoked:          "a ticket is told of a revocation",
+	revocationAcknowledged: "a renewal acknowledges a revocation",
+	renewalRefused:         "a renewal is refused because of a revocation",
+	revokedLockReturned:    "a revoked lock is given back",
+	revokedLeaseOver:       "a revoked lock passes on when its lease is over",
+	revocationForced:       "a revoked lock is freed by force",
+	watcherCompared:        "a watcher's state is compared with the model",
+	stateListedInParts:     "a watcher gets the state in several answers",
+	watcherFellBehind:      "a watcher falls behind, and starts again",
+	progressMarked:         "a watcher gets a progress mark",
+	historyCompared:        "a lock's history is compared with the model",
+	historyIncomplete:      "a lock's history lacks grants before its horizon",
 }
 
 func (w *world) hit(p probe) { w.probes[p]++ }

@@ -98,11 +98,12 @@ func (c *client) traceBeliefs() {
 
 func (c *client) traceBelief(number int, stage stage, name string, token lockfsm.Token) {
 	log, b := c.world.Log(), &c.beliefs[number]
-	if b.span != nil && (stage != holding || b.token != token) {
+	works := stage == holding || stage == stopping
+	if b.span != nil && (!works || b.token != token) {
 		log.EndSpan(b.span)
 		b.span = nil
 	}
-	if b.span == nil && stage == holding {
+	if b.span == nil && works {
 		span := trace.Span{Kind: trace.BeliefSpan, Place: trace.ClientPlace(c.place + 1), Lock: name, Label: fmt.Sprint(token)}
 		*b = belief{token, log.BeginSpan(span)}
 	}

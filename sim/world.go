@@ -27,6 +27,7 @@ type world struct {
 	members        []*member
 	clients        []*client
 	hoarder        hoarder
+	revoker        revoker
 	orchestrator   *orchestrator // nil: the simulation forms the cluster, and lets nodes join
 	formerLease    time.Duration // the longest TTL of the lost cluster, if grants are held back for it
 	resource       resource
@@ -171,6 +172,7 @@ func (w *world) begin() {
 	w.startOperator()
 	w.startScripts()
 	w.startErratic()
+	w.startOversight()
 	if w.orchestrator != nil {
 		w.orchestrator.start()
 	}

@@ -31,7 +31,8 @@ func Recorded(world sim.Config, r sim.Report) schedule.Schedule {
 		Duration: schedule.Duration(world.Duration), Measured: world.Schedule == nil || world.Schedule.Measured,
 		Waits: world.Schedule == nil || world.Schedule.Waits, Minimums: world.Schedule == nil || world.Schedule.Minimums,
 		Direct: world.Schedule == nil || world.Schedule.Direct, Varied: world.Schedule == nil || world.Schedule.Varied,
-		Operations: operations, Oracle: string(r.Oracle), Faults: r.Strikes,
+		Revocations: world.Schedule == nil || world.Schedule.Revocations,
+		Operations:  operations, Oracle: string(r.Oracle), Faults: r.Strikes,
 	}
 }
 

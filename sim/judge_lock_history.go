@@ -1,0 +1,87 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/codec"
+)
+
+// pastGrant is a grant as the model's events have described it so far, and the entries that have made and revoked it.
+type pastGrant struct {
+	server.Grant
+	grantedBy, revokedBy uint64
+}
+
+// notePastGrants adds the model's events of one entry to the histories of their locks.
+func (j *judge) notePastGrants(events []lockfsm.Event) {
+	for i := range events {
+		e := &events[i]
+		switch past := j.pastGrants[e.Name]; e.Kind {
+		case lockfsm.EventGranted:
+			granted := server.Grant{Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.At}
+			j.pastGrants[e.Name] = append(past, pastGrant{Grant: granted, grantedBy: e.Revision})
+		case lockfsm.EventRevoked:
+			g := &past[len(past)-1]
+			g.Revocation, g.revokedBy = e.Revocation, e.Revision
+		case lockfsm.EventEnded:
+			g := &past[len(past)-1]
+			g.Cause, g.EndedAt, g.EndedRevision, g.Duration = e.Cause, e.At, e.Revision, e.Duration
+		}
+	}
+}
+
+// checkLockHistory checks the answer to a History, which was asked for when the log was committed up to a revision.
+func (j *judge) checkLockHistory(m *member, query server.History, committed uint64, answer server.HistoryListed) {
+	if wrong := j.wrongHistory(m, query, committed, answer); wrong != "" {
+		j.fail(LockHistory, "server %d answers %+v with %s: %s", m.id, query, describe(answer), wrong)
+	}
+}
+
+func (j *judge) wrongHistory(m *member, query server.History, committed uint64, answer server.HistoryListed) string {
+	switch horizon := answer.Horizon.Revision; {
+	case answer.Revision > j.model.Revision || horizon > answer.Revision:
+		return "it names an entry that it can't know"
+	case !query.Local && answer.Revision < committed:
+		return "a later entry was committed before the query"
+	case horizon > uint64(m.serving.restoredAt) && j.world.knobs.eventBytes == 0 && len(answer.Grants) < server.MaxHistory:
+		return "the member had no reason to forget anything"
+	}
+	j.world.hit(historyCompared)
+	return j.wrongGrants(j.pastGrants[query.Name], answer)
+}
+
+// wrongGrants demands the newest grants without a gap, and at least those that have ended after the horizon.
+func (j *judge) wrongGrants(past []pastGrant, answer server.HistoryListed) string {
+	listed := answer.Grants
+	for _, g := range slices.Backward(past) {
+		if g.grantedBy > answer.Revision {
+			continue
+		}
+		should := j.grantAt(g, answer.Revision)
+		if len(listed) == 0 && should.Cause != 0 && should.EndedRevision <= answer.Horizon.Revision {
+			j.world.hit(historyIncomplete)
+			return ""
+		}
+		if len(listed) == 0 || !codec.Same(listed[0], should) {
+			return fmt.Sprintf("grant %d should be %s", len(answer.Grants)-len(listed)+1, describe(should))
+		}
+		listed = listed[1:]
+	}
+	return unless(len(listed) == 0, "it has more grants than were made")
+}
+
+// grantAt returns a grant as it was after an entry.
+func (j *judge) grantAt(g pastGrant, revision uint64) server.Grant {
+	if g.revokedBy > revision {
+		g.Revocation = nil
+	}
+	if g.EndedRevision == 0 || g.EndedRevision > revision {
+		g.Cause, g.EndedAt, g.EndedRevision = 0, 0, 0
+		g.Duration = j.stateAt(raft.Index(revision)).time - j.stateAt(raft.Index(g.grantedBy)).time
+	}
+	return g.Grant
+}

@@ -1,0 +1,128 @@
+package sim
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/codec"
+)
+
+// checkWatched checks the answer to a watcher's call, and applies it to the watcher's copy.
+func (j *judge) checkWatched(r *watcher, answer server.Watched) {
+	wrong := j.wrongChanges(r.next, answer)
+	if wrong == "" {
+		wrong = j.wrongCopy(r, answer)
+	}
+	if wrong == "" {
+		wrong = j.wrongWithoutEvents(r.member, r.next, answer)
+	}
+	if wrong != "" {
+		j.fail(Watching, "server %d answers watcher %d, who asks for %+v, with %s: %s", r.member.id, r.number+1, r.next, describe(answer), wrong)
+	}
+}
+
+// wrongChanges compares the changes in an answer with the model's events between the two cursors. Empty: they agree.
+func (j *judge) wrongChanges(asked server.Watch, answer server.Watched) string {
+	from, to := asked.From, answer.Next.From
+	if answer.Reset != 0 {
+		from = to
+	}
+	switch {
+	case to.Cluster != cursorCluster || from.Cluster != cursorCluster || to.Revision > j.model.Revision+1 || isBefore(to, from):
+		return "the next cursor goes back, or is not in this log"
+	case answer.Synced != ((asked.Listing || answer.Reset != 0) && !answer.Next.Listing):
+		return "the end of a listing, and nothing else, is marked as synced"
+	case len(answer.Events) > pageSize(asked.Limit):
+		return "it has too many events"
+	}
+	changes := slices.DeleteFunc(slices.Clone(answer.Events), func(e lockfsm.Event) bool { return e.Kind == lockfsm.EventPresent })
+	for e := range j.eventsBetween(from, to) {
+		switch {
+		case !strings.HasPrefix(e.Name, asked.Prefix):
+		case asked.Listing && (e.Name > asked.AfterName || e.Name == asked.AfterName && e.Place > asked.AfterPlace):
+		case len(changes) == 0 || !codec.Same(e, &changes[0]):
+			return "the next event should be " + describe(*e)
+		default:
+			changes = changes[1:]
+		}
+	}
+	return unless(len(changes) == 0, "it has events that the log does not have between the two cursors")
+}
+
+func isBefore(a, b server.Cursor) bool {
+	return a.Revision < b.Revision || a.Revision == b.Revision && a.Index < b.Index
+}
+
+// eventsBetween yields the model's events from one cursor to before another.
+func (j *judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
+	return func(yield func(*lockfsm.Event) bool) {
+		for revision := max(from.Revision, uint64(j.base)); revision <= min(to.Revision, j.model.Revision); revision++ {
+			events := j.stateAt(raft.Index(revision)).applied.Events
+			for i := range events {
+				at := server.Cursor{Revision: revision, Index: uint32(i)}
+				if !isBefore(at, from) && isBefore(at, to) && !yield(&events[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// wrongCopy applies an answer to the watcher's copy, and compares that with the model if the watcher has caught up.
+func (j *judge) wrongCopy(r *watcher, answer server.Watched) string {
+	if answer.Reset != 0 || r.copied.grants == nil {
+		r.copied = newLockCopy()
+	}
+	for i := range answer.Events {
+		if !r.copied.apply(&answer.Events[i]) {
+			return fmt.Sprintf("event %d is impossible after the earlier ones", i+1)
+		}
+	}
+	if answer.Synced && answer.Reset == 0 {
+		j.world.hit(stateListedInParts)
+	}
+	if answer.Next.Listing || answer.Next.From.Revision <= j.model.Revision {
+		return ""
+	}
+	j.world.hit(watcherCompared)
+	if should := copyOf(j.model.Model, r.next.Prefix); !maps.Equal(r.copied.grants, should.grants) || !maps.Equal(r.copied.waits, should.waits) {
+		return fmt.Sprintf("its events give the state %+v, and should give %+v", r.copied, should)
+	}
+	return ""
+}
+
+// wrongWithoutEvents demands a reason for an answer that is a reset or a progress mark.
+func (j *judge) wrongWithoutEvents(m *member, asked server.Watch, answer server.Watched) string {
+	switch answer.Reset {
+	case server.ResetStart:
+		return unless(asked.From == server.Cursor{}, "the watcher has a cursor")
+	case server.ResetUnknownCursor:
+		return unless(asked.From.Cluster != cursorCluster || asked.From.Revision > m.serving.revision+1, "the member has come to that cursor")
+	case server.ResetBehind:
+		j.world.hit(watcherFellBehind)
+		return unless(j.mayHaveDropped(m, asked.From), "the member has room for all events since that cursor")
+	}
+	if len(answer.Events) > 0 || answer.Synced {
+		return ""
+	}
+	j.world.hit(progressMarked)
+	return unless(m.serving.leader != 0, "a member that knows no leader can't tell that nothing has happened")
+}
+
+// eventBytes is more than a member counts for an event of the simulation, beside its name and value.
+const eventBytes = 224
+
+// mayHaveDropped reports whether a member may lack an event from a cursor on.
+func (j *judge) mayHaveDropped(m *member, from server.Cursor) bool {
+	bytes := 0
+	for e := range j.eventsBetween(from, server.Cursor{Revision: m.server.Machine().Revision() + 1}) {
+		bytes += eventBytes + len(e.Name) + len(e.Value)
+	}
+	return from.Revision <= uint64(m.serving.restoredAt) || j.world.knobs.eventBytes != 0 && bytes > j.world.knobs.eventBytes
+}

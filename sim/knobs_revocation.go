@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/sim/draw"
+)
+
+// oversight holds the knobs of the runs in which an operator watches locks and revokes them. All are zero in the other
+// runs, and in older schedules, without Revocations.
+type oversight struct {
+	revokes    time.Duration // mean time between two grants that the operator picks for a revocation
+	maximums   int           // chance in a million that a lock is asked for with a maximum time
+	oldClients int           // chance in a million that a client does not understand revocations
+	watchers   int
+	eventBytes int // memory of a member for events, and again for histories; zero: the default
+}
+
+func (o *oversight) isOverseen() bool { return o.revokes != 0 }
+
+// overseenShares is the chance in a million that a run of a profile has these knobs.
+var overseenShares = map[string]int{Default: draw.Million / 4, Versions: 3 * draw.Million / 4}
+
+func (k *knobs) drawOversight(c Config) {
+	d := draw.New(c.Seed, "oversight")
+	if !d.Chance(overseenShares[c.Profile]) || c.Schedule != nil && !c.Schedule.Revocations {
+		return
+	}
+	k.revokes = draw.Pick(d, 500*millisecond, 2*second, 5*second)
+	k.maximums = draw.Pick(d, 0, 20_000, 200_000)
+	k.oldClients = draw.Pick(d, 0, 300_000, 700_000)
+	k.watchers = draw.Pick(d, 1, 2, 3)
+	k.eventBytes = draw.Pick(d, 1<<10, 8<<10, 64<<10, 0)
+	k.tickets = k.tickets || d.Chance(draw.Million/4)
+}

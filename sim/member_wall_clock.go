@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// wallClock tells a member the time of day, as its shell does. Times of day decide nothing, so the clock is often
+// wrong: it is off by seconds or years, jumps both ways, and may show a time before 1970.
+type wallClock struct {
+	member *member
+	draws  draw.Draws
+	off    time.Duration
+}
+
+// firstDay is the true time of day at which a run begins, counted from 1970.
+const firstDay = 20_000 * 24 * time.Hour
+
+func (w *world) startWallClocks() {
+	for _, m := range w.members {
+		c := &wallClock{member: m, draws: draw.New(w.config.Seed, "wall clocks", m.place)}
+		c.set()
+		w.after(c.draws.Between(0, second), c.tell)
+	}
+}
+
+func (c *wallClock) set() {
+	most := draw.Pick(c.draws, millisecond, millisecond, second, time.Hour, 2*firstDay)
+	c.off = c.draws.Between(0, 2*most) - most
+}
+
+func (c *wallClock) tell() {
+	m, w := c.member, c.member.world
+	if c.draws.Chance(draw.Million / 20) {
+		c.set()
+	}
+	if m.Running() && !m.Paused() {
+		m.Step(server.TimeOfDay{At: lockfsm.UnixTime((firstDay + w.Now() + c.off) / millisecond)})
+	}
+	w.after(c.draws.Between(second, 2*second), c.tell)
+}

@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// cursorCluster is server.Config.Cluster in all runs.
+const cursorCluster = 7
+
+// watcher follows the events of some locks, and keeps a copy of their state. It calls the members directly, moves from
+// one to another, stalls, and now and then asks for the history of a lock. It stops at the healing.
+type watcher struct {
+	world  *world
+	number int
+	draws  draw.Draws
+	member *member
+	turn   uint64 // counts its calls: only the latest counts
+	next   server.Watch
+	copied lockCopy
+}
+
+func (w *world) startWatchers() {
+	for number := range w.knobs.watchers {
+		r := &watcher{world: w, number: number, draws: draw.New(w.config.Seed, "watchers", number)}
+		r.begin()
+		r.move()
+		r.rest()
+	}
+}
+
+// begin starts another watch, sometimes with the cursor of another cluster.
+func (r *watcher) begin() {
+	d := r.draws
+	r.next = server.Watch{Prefix: draw.Pick(d, "", "", "", "a", "own-", "own-1", "free"), Limit: draw.Pick(d, 0, 0, 1, 3, 20)}
+	if d.Chance(draw.Million / 4) {
+		r.next.From = server.Cursor{Cluster: cursorCluster + 1, Revision: r.world.judge.model.Revision}
+	}
+}
+
+func (r *watcher) move() { r.member = r.world.members[r.draws.Below(len(r.world.members))] }
+
+// rest plans the next call, and disowns the one that is under way.
+func (r *watcher) rest() {
+	pause := draw.Pick(r.draws, millisecond, 20*millisecond, 200*millisecond)
+	if r.draws.Chance(draw.Million / 100) {
+		pause = 3 * second
+	}
+	r.turn++
+	r.world.after(r.draws.Exponential(pause), r.call)
+}
+
+func (r *watcher) call() {
+	w, d := r.world, r.draws
+	if w.Healed() {
+		return
+	}
+	if d.Chance(draw.Million / 50) {
+		r.begin()
+	}
+	if d.Chance(draw.Million / 8) {
+		r.move()
+	}
+	if d.Chance(draw.Million / 8) {
+		r.askHistory(w.members[d.Below(len(w.members))])
+	}
+	if m := r.member; m.Running() && !m.Paused() {
+		r.giveUpAfter(draw.Pick(d, 100*millisecond, 2*server.ProgressInterval, 2*server.ProgressInterval))
+		turn := r.turn
+		m.submit(&call{request: r.next, answered: func(answer server.Answer) { r.answered(turn, answer) }})
+		return
+	}
+	r.move()
+	r.rest()
+}
+
+// giveUpAfter plans to hang up the call that is made next, unless it is answered.
+func (r *watcher) giveUpAfter(patience time.Duration) {
+	m, turn := r.member, r.turn
+	id, boot := m.lastCall+1, m.Boot()
+	r.world.after(patience, func() {
+		if r.turn != turn {
+			return
+		}
+		r.move()
+		r.rest()
+		if m.Boot() == boot && !m.Paused() {
+			m.hangUp(id)
+		}
+	})
+}
+
+func (r *watcher) answered(turn uint64, answer server.Answer) {
+	if r.turn != turn {
+		return
+	}
+	if watched, is := answer.(server.Watched); is {
+		r.world.judge.checkWatched(r, watched)
+		r.next = watched.Next
+	} else {
+		r.move()
+	}
+	r.rest()
+}
+
+func (r *watcher) askHistory(m *member) {
+	w, d := r.world, r.draws
+	query := server.History{Name: draw.Pick(d, "a", "a", "b", "own-1", "own-2", "own-", "free"), Local: d.Chance(draw.Million / 2)}
+	if !m.Running() || m.Paused() {
+		return
+	}
+	committed := w.judge.model.Revision
+	m.submit(&call{request: query, answered: func(answer server.Answer) {
+		if listed, is := answer.(server.HistoryListed); is {
+			w.judge.checkLockHistory(m, query, committed, listed)
+		}
+	}})
+}
