@@ -91,7 +91,7 @@ func TestTheLogSaysWhyThereIsNoLeader(t *testing.T) {
 func TestTheLoopLogsThatThereIsNoLeader(t *testing.T) {
 	w := newObservedLoop(t)
 	alone := raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 1}}}
-	node, err := (&Daemon{config: Config{Member: 1}.withDefaults(), incarnation: 1}).newServer(raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: alone}})
+	node, err := (&Daemon{config: Config{Member: 1}.withDefaults(), incarnation: 1}).newServer([16]byte{}, raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: alone}})
 	require.NoError(t, err)
 	w.server, w.version, w.meters = node, node.Machine().Version(), newMeters()
 	w.disk = newDisk(nil, w.inbox, w.meters, w.logger)

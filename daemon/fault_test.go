@@ -1,6 +1,7 @@
 package daemon_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -131,7 +133,11 @@ type smallDisk struct {
 	wal.FS
 	room   atomic.Int64
 	copies bool
+	filled sync.Once
 }
+
+// fillsTheDisk is the name of a lock whose first entry finds a smallDisk without free space.
+const fillsTheDisk = "fills the disk"
 
 type smallFile struct {
 	wal.File
@@ -161,6 +167,9 @@ func (f smallFile) Allocate(size int64) error {
 }
 
 func (f smallFile) WriteAt(data []byte, offset int64) (int, error) {
+	if bytes.Contains(data, []byte(fillsTheDisk)) {
+		f.disk.filled.Do(func() { f.disk.room.Store(0) })
+	}
 	if f.disk.copies && f.disk.room.Load() == 0 {
 		return 0, fmt.Errorf("write: %w", wal.ErrDiskFull)
 	}
@@ -192,10 +201,10 @@ func TestWhatACommitFoundNoRoomForIsDoneWhenThereIsSome(t *testing.T) {
 	leader := c.leader()
 	session := c.session(c.clients[leader])
 	before := c.acquire("before", session, 1)
-	setRoom(0)
+	// If the disks were full before the call, an entry of the leader's own could come first, and the call would be refused.
 	waiting := make(chan *lockdv1.Result, 1)
 	go func() {
-		result, _ := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: "during", Session: session, Sequence: 2})
+		result, _ := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: fillsTheDisk, Session: session, Sequence: 2})
 		waiting <- result
 	}()
 	c.awaitLog(leader, "disk full")

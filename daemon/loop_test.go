@@ -13,6 +13,7 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
+	"lockd/wal"
 	"lockd/wire"
 )
 
@@ -21,7 +22,7 @@ func idleLoop(t *testing.T) *loop {
 	config := Config{Member: 1, Members: map[raft.ID]string{1: "a:1", 2: "b:1"}}.withDefaults()
 	d := &Daemon{config: config, incarnation: 1}
 	membership := raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 2}}}
-	node, err := d.newServer(raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: membership}})
+	node, err := d.newServer(wal.ClusterID{}, raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: membership}})
 	require.NoError(t, err)
 	return &loop{
 		server: node, inbox: newInbox(), heartbeat: config.Heartbeat, began: boottime.Now(),

@@ -74,15 +74,15 @@ var (
 	}
 )
 
-// String returns the name that the kind has in the API, or "" if there is no such kind.
+// String returns the name that the kind has in the API, "" for zero, or "unknown".
 func (k EventKind) String() string { return nameIn(kindNames[:], int(k)) }
 
-// String returns the name that the cause has in the API, in logs and in metrics, or "" if there is no such cause.
+// String returns the name that the cause has in the API, in logs and in metrics, "" for zero, or "unknown".
 func (c Cause) String() string { return nameIn(causeNames[:], int(c)) }
 
 func nameIn(names []string, number int) string {
 	if number >= len(names) {
-		return ""
+		return "unknown"
 	}
 	return names[number]
 }

@@ -34,7 +34,7 @@ func TestOneCallGrantsAndRenews(t *testing.T) {
 	require.Zero(t, c.leader().server.machine.Counts().Locks, "a late duplicate of a first call must take nothing")
 	for range 3 {
 		held := c.ask(c.leader(), h).(Holding)
-		require.Equal(t, Holding{HoldHeld, h.Ticket, 1, held.Lease, DefaultHoldTTL / 3}, held)
+		require.Equal(t, Holding{State: HoldHeld, Ticket: h.Ticket, Token: 1, Lease: held.Lease, Next: DefaultHoldTTL / 3}, held)
 		require.EqualValues(t, 9980, held.Lease.Milliseconds())
 		c.pass(9 * time.Second)
 	}

@@ -156,7 +156,7 @@ func TestAnOldProgramThatIsSentWhatItCantReadStops(t *testing.T) {
 	var outdated *Outdated
 	require.ErrorAs(t, old.outdated, &outdated)
 	require.Equal(t, lockfsm.Newest, outdated.Needed)
-	require.ErrorContains(t, old.outdated, "install a lockd that supports version 6")
+	require.ErrorContains(t, old.outdated, "install a lockd that supports version 7")
 	require.Less(t, old.server.node.Status().Last, entries, "nothing of it is in the log")
 	for _, e := range old.server.node.Entries(1) {
 		require.LessOrEqual(t, lockfsm.CommandNeeds(e.Data), lockfsm.Oldest)
@@ -229,7 +229,7 @@ func TestALearnerThatIsTooOldIsNotPromoted(t *testing.T) {
 		Message: &raft.Appended{Term: s.node.Term(), Match: 1, Version: uint8(lockfsm.Oldest)}}})
 	refusal := c.ask(leader, ChangeMembers{raft.Change{Promote: []raft.ID{4}}}).(Refusal)
 	require.Equal(t, Invalid, refusal.Reason)
-	require.Contains(t, refusal.Detail, "member 4: version 6 is needed, and the binary supports no more than version 1")
+	require.Contains(t, refusal.Detail, "member 4: version 7 is needed, and the binary supports no more than version 1")
 }
 
 func TestAProgramKnowsWhatItSupports(t *testing.T) {

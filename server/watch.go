@@ -56,7 +56,7 @@ type ResetCause uint8
 const (
 	ResetStart         ResetCause = iota + 1 // the Watch had no cursor
 	ResetBehind                              // the member no longer has the events after the cursor
-	ResetUnknownCursor                       // the cursor is another cluster's
+	ResetUnknownCursor                       // the cursor is another cluster's, or ahead of this member
 )
 
 // watcher is a Watch in flight.
@@ -113,6 +113,8 @@ func (s *Server) locate(w *watcher) {
 		w.reset = ResetStart
 	case w.From.Cluster != s.config.Cluster:
 		w.reset = ResetUnknownCursor
+	case w.Listing && (logPosition{revision: s.machine.Revision() + 1}).before(w.from()):
+		w.reset = ResetUnknownCursor // this member would describe the rest of the state as it was before the cursor
 	case !found:
 		w.reset = ResetBehind
 	default:

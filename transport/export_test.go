@@ -20,3 +20,6 @@ func (p *Peers) Open() int {
 	defer p.mutex.Unlock()
 	return len(p.open)
 }
+
+// AppendEventJSON is the encoder of server-sent events.
+var AppendEventJSON = appendEventJSON

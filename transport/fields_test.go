@@ -48,7 +48,7 @@ func auditCalls(audit *fieldtest.Audit, n *node, exchanges []calltest.Exchange, 
 func withoutMinimum(exchanges []calltest.Exchange) []calltest.Exchange {
 	return slices.DeleteFunc(exchanges, func(e calltest.Exchange) bool {
 		acquire, is := e.Request.(lockfsm.Acquire)
-		return is && acquire.AtLeast != 0
+		return is && acquire.AtLeast != 0 && acquire.AtMost == 0
 	})
 }
 
@@ -57,6 +57,7 @@ func relayExemptions() fieldtest.Exemptions {
 	exempt := maps.Clone(calltest.Exemptions)
 	maps.DeleteFunc(exempt, func(path, _ string) bool { return strings.HasPrefix(path, "server.Inspected.") })
 	exempt["server.Inspect"] = "every member answers it for itself"
+	exempt["server.History"] = "every member answers a local one for itself"
 	return exempt
 }
 

@@ -194,6 +194,10 @@ func throughUnary(r Reply) (server.Answer, Address) {
 		return AnswerIn(Response[*lockdv1.CheckResponse](r.Answer, r.Leader))
 	case server.BatchAnswered:
 		return AnswerIn(Response[*lockdv1.HoldBatchResponse](r.Answer, r.Leader))
+	case server.Revoked:
+		return AnswerIn(Response[*lockdv1.RevokeResponse](r.Answer, r.Leader))
+	case server.HistoryListed:
+		return AnswerIn(Response[*lockdv1.HistoryResponse](r.Answer, r.Leader))
 	case server.Initialized:
 		return AnswerIn(Response[*lockdv1.InitResponse](r.Answer, r.Leader))
 	case server.Shown:

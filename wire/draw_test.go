@@ -138,6 +138,20 @@ func drawRequest(t *rapid.T) server.Request {
 
 var requestDraws = []func(*rapid.T) server.Request{
 	func(t *rapid.T) server.Request {
+		numbered := drawNumbered(t)
+		numbered.Sequence |= 1
+		return lockfsm.Acquire{Request: numbered, Name: rapid.String().Draw(t, "name"), Wait: drawWait(t), AtMost: drawTime(t, "at most") | 1}
+	},
+	func(t *rapid.T) server.Request {
+		return lockfsm.Revoke{
+			Name: rapid.String().Draw(t, "name"), Token: draw[lockfsm.Token](t, "token"), By: rapid.String().Draw(t, "by"),
+			Reason: rapid.String().Draw(t, "reason"), Now: rapid.Bool().Draw(t, "now"),
+		}
+	},
+	func(t *rapid.T) server.Request {
+		return server.History{Name: rapid.String().Draw(t, "name"), Local: rapid.Bool().Draw(t, "local")}
+	},
+	func(t *rapid.T) server.Request {
 		return server.Init{Above: lockfsm.Token(rapid.Uint64Max(1<<62).Draw(t, "above"))}
 	},
 	func(t *rapid.T) server.Request { return drawHold(t, drawTime(t, "ttl")) },
@@ -149,7 +163,7 @@ var requestDraws = []func(*rapid.T) server.Request{
 		return lockfsm.Open{Nonce: draw[uint64](t, "nonce"), TTL: time.Duration(rapid.Int64().Draw(t, "ttl")), Owner: rapid.String().Draw(t, "owner")}
 	},
 	func(t *rapid.T) server.Request {
-		return lockfsm.Renew{Sessions: []lockfsm.SessionID{draw[lockfsm.SessionID](t, "session")}}
+		return renewal(draw[uint64](t, "session"), draw[uint64](t, "next revocation"))
 	},
 	func(t *rapid.T) server.Request {
 		return lockfsm.Close{Session: draw[lockfsm.SessionID](t, "session")}
@@ -200,6 +214,12 @@ func drawReply(t *rapid.T) Reply {
 }
 
 var answerDraws = []func(*rapid.T) server.Answer{
+	func(t *rapid.T) server.Answer {
+		return server.Revoked{Over: rapid.Bool().Draw(t, "over"), Left: drawTime(t, "left"), Revision: draw[uint64](t, "revision")}
+	},
+	func(t *rapid.T) server.Answer {
+		return server.HistoryListed{Grants: drawSlice(t, "grants", drawGrant), Revision: draw[uint64](t, "revision")}
+	},
 	func(t *rapid.T) server.Answer { return server.Initialized{Last: draw[lockfsm.Token](t, "last")} },
 	func(t *rapid.T) server.Answer { return drawResult(t) },
 	func(t *rapid.T) server.Answer {
@@ -245,6 +265,14 @@ func drawResult(t *rapid.T) lockfsm.Result {
 		result.HeldTokens = draw[uint64](t, "held")
 	}
 	return result
+}
+
+func drawGrant(t *rapid.T) server.Grant {
+	return server.Grant{
+		Token: draw[lockfsm.Token](t, "token"), Owner: rapid.String().Draw(t, "owner"), Duration: drawTime(t, "duration"),
+		GrantedAt: lockfsm.UnixTime(rapid.Int64Range(-1<<44, 1<<44).Draw(t, "granted at")),
+		Cause:     lockfsm.Cause(rapid.IntRange(0, int(lockfsm.CauseLeaseOver)).Draw(t, "cause")),
+	}
 }
 
 func drawRefusal(t *rapid.T) server.Refusal {

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"math"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -49,10 +48,10 @@ func grantFromProto(m *lockdv1.Grant) server.Grant {
 	}
 }
 
-// causeNamed returns zero for no name, and a cause without a name for one that a later version has added.
+// causeNamed returns zero for no name, and an unknown cause for one that a later version has added.
 func causeNamed(name string) lockfsm.Cause {
 	cause := lockfsm.Cause(0)
-	for cause < math.MaxUint8 && cause.String() != name {
+	for cause.String() != name && cause.String() != "unknown" {
 		cause++
 	}
 	return cause
@@ -71,5 +70,8 @@ func timestamp(t lockfsm.UnixTime) *timestamppb.Timestamp {
 }
 
 func unixTime(m *timestamppb.Timestamp) lockfsm.UnixTime {
-	return lockfsm.UnixTime(m.GetSeconds()*1000 + int64(m.GetNanos())/1e6)
+	if !m.IsValid() {
+		return 0
+	}
+	return lockfsm.UnixTime(m.AsTime().UnixMilli())
 }

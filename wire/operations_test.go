@@ -21,7 +21,11 @@ func TestEveryMethodIsInTheTableOfOperations(t *testing.T) {
 		t.Run(method.Name, func(t *testing.T) {
 			message, err := protoregistry.GlobalTypes.FindMessageByName(name)
 			require.NoError(t, err)
-			request, err := RequestFromProto(message.New().Interface())
+			empty := message.New().Interface()
+			if acquire, is := empty.(*lockdv1.AcquireStrictRequest); is {
+				acquire.Sequence = 1
+			}
+			request, err := RequestFromProto(empty)
 			require.NoError(t, err, "%s has no row in wire/operations.go", name)
 			traits := operation.Of(request)
 			require.NotZero(t, traits.Path, "%T has no row in server/operations.go", request)

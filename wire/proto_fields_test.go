@@ -17,6 +17,9 @@ import (
 func TestEveryFieldOfEveryMessageIsConverted(t *testing.T) {
 	audit := fieldtest.NewAudit(t, "the conversion from protobuf and back", fieldtest.Exemptions{
 		"lockd.v1.Failure":              "it only describes the errors of HTTP for OpenAPI",
+		"lockd.v1.WatchRequest":         "watch_test.go covers the stream",
+		"lockd.v1.WatchResponse":        "watch_test.go covers the stream",
+		"lockd.v1.Event":                "watch_test.go covers the stream",
 		"lockd.v1.SnapshotChunk.offset": "it is zero in a first chunk; the tests of SnapshotAssembly cover later ones",
 	})
 	f := fieldtest.NewFiller()
@@ -50,6 +53,11 @@ func filledReplies(t *testing.T, f *fieldtest.Filler) *lockdv1.ServerFrame {
 	frame := fieldtest.FillMessage(f, &lockdv1.ServerFrame{})
 	frame.Replies = fieldtest.FillAlternatives(f, &lockdv1.Reply{})
 	require.Len(t, answerDraws, len(frame.Replies), "each kind of reply needs a function in answerDraws")
+	for _, reply := range frame.Replies {
+		for _, grant := range reply.GetHistory().GetGrants() {
+			grant.Cause = "lease_over" // not every text is a cause
+		}
+	}
 	return frame
 }
 

@@ -195,7 +195,7 @@ func TestStoppedProcessFindsItsLeaseEndedAtItsFirstCall(t *testing.T) {
 
 	s.answer(renewal, result(lockfsm.OK))
 	require.False(t, s.held())
-	require.Equal(t, []Event{Changed{Gone}, Lost{1}}, s.told())
+	require.Equal(t, []Event{Changed{Gone}, Lost{Handle: 1}}, s.told())
 	require.Equal(t, Gone, s.session.State())
 	require.Zero(t, s.session.Until())
 }
@@ -226,7 +226,7 @@ func TestUnknownSessionIsLostAtOnce(t *testing.T) {
 	s.pass(2 * second)
 	s.answer(s.only(), result(lockfsm.UnknownSession))
 	require.False(t, s.held())
-	require.Equal(t, []Event{Changed{Gone}, Lost{1}, Ended{}}, s.told())
+	require.Equal(t, []Event{Changed{Gone}, Lost{Handle: 1}, Ended{}}, s.told())
 	s.step(Answer{Result: result(lockfsm.UnknownSession)})
 	s.step(Acquire{Handle: 2, Name: "a"})
 	require.Equal(t, []Event{Rejected{2, ErrLost}}, s.told())

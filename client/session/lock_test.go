@@ -53,7 +53,7 @@ func TestGrantReleasedBeforeItArrivesIsLost(t *testing.T) {
 	over.Current = 6
 	s.answer(s.only(), over)
 	require.False(t, s.held())
-	require.Equal(t, []Event{Lost{1}}, s.told())
+	require.Equal(t, []Event{Lost{Handle: 1}}, s.told())
 }
 
 func TestReleaseEndsHeldBeforeItIsAnswered(t *testing.T) {
@@ -229,7 +229,7 @@ func TestOutcomesWhenTheSessionIsLost(t *testing.T) {
 	s.sent()
 	s.stop(storyLease)
 	s.step(Timeout{})
-	require.Equal(t, []Event{Changed{Gone}, Lost{1}, Unknown{2}, Rejected{3, ErrLost}}, s.told())
+	require.Equal(t, []Event{Changed{Gone}, Lost{Handle: 1}, Unknown{2}, Rejected{3, ErrLost}}, s.told())
 }
 
 // An unknown session in the answer to a repeated Acquire: the first attempt may have been granted while the session
@@ -273,7 +273,7 @@ func TestUnansweredCloseEndsWithTheLease(t *testing.T) {
 	s := holding(t, 1)
 	s.step(Close{})
 	s.pass(storyLease)
-	require.Equal(t, []Event{Changed{Closed}, Lost{1}, Ended{}}, s.told())
+	require.Equal(t, []Event{Changed{Closed}, Lost{Handle: 1}, Ended{}}, s.told())
 	require.Greater(t, len(s.sent()), 3)
 	s.pass(10 * storyTTL)
 	s.silent()

@@ -140,5 +140,5 @@ func (s *story) acquires(send Send, sequence, acknowledged lockfsm.Sequence) {
 }
 
 func (s *story) renews(send Send) {
-	require.Equal(s, lockfsm.Renew{Sessions: []lockfsm.SessionID{1}}, send.Command)
+	require.Equal(s, lockfsm.Renew{Sessions: []lockfsm.SessionID{1}, NextRevocation: []uint64{1}}, send.Command)
 }

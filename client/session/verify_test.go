@@ -28,7 +28,7 @@ func TestALockThatSomebodyElseReleasedIsLost(t *testing.T) {
 	s.acquires(asked, 1, 1)
 	s.answer(asked, forgotten(6))
 	require.False(t, s.held())
-	require.Equal(t, []Event{Lost{1}}, s.told())
+	require.Equal(t, []Event{Lost{Handle: 1}}, s.told())
 	require.Equal(t, Safe, s.session.State())
 	s.pass(4 * second)
 	s.answer(s.only(), renewal(0))
@@ -99,7 +99,7 @@ func TestManyLocksAreVerifiedInTurn(t *testing.T) {
 			s.answer(asked[0], forgotten(lockfsm.Token(sequence)))
 		}
 	}
-	require.Equal(t, []Event{Lost{locks}}, s.told())
+	require.Equal(t, []Event{Lost{Handle: locks}}, s.told())
 }
 
 // If another client has closed the session, the answer to any request says so, also that to a repeated Acquire.
@@ -109,6 +109,6 @@ func TestVerifyingALockFindsItsSessionClosed(t *testing.T) {
 	s.answer(s.only(), renewal(0))
 	require.False(t, s.session.Dismissed())
 	s.answer(s.only(), result(lockfsm.UnknownSession))
-	require.Equal(t, []Event{Changed{Gone}, Lost{1}, Ended{}}, s.told())
+	require.Equal(t, []Event{Changed{Gone}, Lost{Handle: 1}, Ended{}}, s.told())
 	require.True(t, s.session.Dismissed())
 }

@@ -21,8 +21,7 @@
 //                        TOO_MANY_REQUESTS send `acknowledged` instead: waiting doesn't help
 //   INVALID_ARGUMENT     INVALID, INVALID_*, ZERO_TOKEN: can never succeed as it is
 //   NOT_FOUND            UNKNOWN_SESSION
-//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED,
-//                        NOT_RENEWED
+//   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED, NOT_RENEWED
 //   ALREADY_EXISTS       SEQUENCE_REUSED
 //   UNKNOWN              UNKNOWN: may have been executed, or may yet be; repeat it with the
 //                        same sequence to learn its answer

@@ -36,6 +36,8 @@ func Exchanges() []Exchange {
 		{lockfsm.Acquire{}, lockfsm.Result{}},
 		{lockfsm.Release{}, lockfsm.Result{}},
 		{lockfsm.Cancel{}, lockfsm.Result{}},
+		{lockfsm.Revoke{}, server.Revoked{}},
+		{server.History{}, server.HistoryListed{}},
 		{server.Hold{}, server.Holding{}},
 		{server.Unhold{}, server.Holding{}},
 		{server.HoldBatch{}, server.BatchAnswered{}},
@@ -51,7 +53,7 @@ func Exchanges() []Exchange {
 	for i, e := range exchanges {
 		exchanges[i] = Exchange{fieldtest.Fill(f, e.Request), fieldtest.Fill(f, e.Answer)}
 	}
-	return append(exchanges, renewal(f), plainAcquire(f), refusedRelease(f),
+	return append(exchanges, renewal(f), acquireAtLeast(f), plainAcquire(f), refusedRelease(f), confirmedHistory(f),
 		Exchange{server.Init{Above: 1 << 60}, fieldtest.Fill(f, server.Initialized{})}) // not every number is a token
 }
 
@@ -62,29 +64,45 @@ func Backup() Exchange {
 }
 
 // Resume returns the request that continues a relayed wait, with all fields set that such a wait can have: it has no
-// sequence number, and gRPC takes no minimum time.
+// sequence number, and gRPC takes no minimum or maximum time then.
 func Resume() server.Resume {
 	resume := fieldtest.Fill(newFiller(), server.Resume{})
-	resume.Acquire.Sequence, resume.Acquire.AtLeast = 0, 0
+	resume.Acquire.Sequence, resume.Acquire.AtLeast, resume.Acquire.AtMost = 0, 0, 0
 	return resume
 }
 
 func newFiller() *fieldtest.Filler {
-	return fieldtest.NewFiller(lockfsm.OK, raft.Leader, server.HoldHeld, server.CancelTicket, server.Overloaded, lockfsm.New().Snapshot())
+	notices := fieldtest.Fill(fieldtest.NewFiller(), lockfsm.Notices{})
+	return fieldtest.NewFiller(lockfsm.OK, raft.Leader, server.HoldHeld, server.CancelTicket, server.Overloaded, lockfsm.New().Snapshot(),
+		lockfsm.CauseLeaseOver, &notices, &notices[0])
 }
 
 // renewal has one session, because a client renews one at a time.
 func renewal(f *fieldtest.Filler) Exchange {
 	renew := fieldtest.Fill(f, lockfsm.Renew{})
-	renew.Sessions = renew.Sessions[:1]
+	renew.Sessions, renew.NextRevocation = renew.Sessions[:1], renew.NextRevocation[:1]
 	return Exchange{renew, fieldtest.Fill(f, lockfsm.Result{})}
 }
 
-// plainAcquire has no minimum time, so it takes the hand-written encoder, and the usual route in HTTP.
+// acquireAtLeast has no maximum time, so it takes the older message.
+func acquireAtLeast(f *fieldtest.Filler) Exchange {
+	acquire := fieldtest.Fill(f, lockfsm.Acquire{})
+	acquire.AtMost = 0
+	return Exchange{acquire, fieldtest.Fill(f, lockfsm.Result{})}
+}
+
+// confirmedHistory is not local, so a member without a leader relays it.
+func confirmedHistory(f *fieldtest.Filler) Exchange {
+	return Exchange{server.History{Name: "a"}, fieldtest.Fill(f, server.HistoryListed{})}
+}
+
+// plainAcquire has no minimum or maximum time, and its result no notices. So they take the hand-written encoder, and the
+// usual route in HTTP.
 func plainAcquire(f *fieldtest.Filler) Exchange {
 	acquire := fieldtest.Fill(f, lockfsm.Acquire{})
-	acquire.AtLeast = 0
-	return Exchange{acquire, fieldtest.Fill(f, lockfsm.Result{})}
+	result := fieldtest.Fill(f, lockfsm.Result{})
+	acquire.AtLeast, acquire.AtMost, result.Notices = 0, 0, nil
+	return Exchange{acquire, result}
 }
 
 // refusedRelease has a result that a unary call returns in the details of an error.

@@ -13,6 +13,7 @@ var notInCalls = fieldtest.Exemptions{
 	"lockfsm.Expire":   "only the leader proposes it",
 	"lockfsm.Withdraw": "only the leader proposes it",
 	"lockfsm.Clock":    "only the leader proposes it",
+	"lockfsm.Stamp":    "only the leader proposes it",
 	"lockfsm.Upgrade":  "only the leader proposes it",
 
 	"server.Server":       "it is the server itself",
@@ -22,6 +23,10 @@ var notInCalls = fieldtest.Exemptions{
 	"server.Hangup":       "it is an input of the server, which stays in the process",
 	"server.Stop":         "it is an input of the server, which stays in the process",
 	"server.Rot":          "it is an input of the server, which stays in the process",
+	"server.TimeOfDay":    "it is an input of the server, which stays in the process",
+	"server.Watch":        "wire/watch_test.go tests its stream, which carries only what a client needs",
+	"server.Watched":      "as server.Watch",
+	"server.Cursor":       "as server.Watch",
 	"server.Output":       "it is an output of the server, which stays in the process",
 	"server.Queued":       "it is an output of the server, which stays in the process",
 	"server.Reply":        "it is an output of the server, which stays in the process",

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 // FillMessage returns a protobuf message of the same type as example, with all fields set. Of a oneof, the first field
@@ -30,6 +31,10 @@ func FillAlternatives[Message proto.Message](f *Filler, example Message) []Messa
 func (f *Filler) fillMessage(message protoreflect.Message) {
 	if span, is := message.Interface().(*durationpb.Duration); is {
 		span.Seconds, span.Nanos = int64(f.next()), int32(f.next())
+		return
+	}
+	if at, is := message.Interface().(*timestamppb.Timestamp); is {
+		at.Seconds, at.Nanos = int64(f.next()), int32(f.next())*1e6 // times of day have milliseconds
 		return
 	}
 	fields := message.Descriptor().Fields()

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+)
+
+func (c *cluster) history(name string) HistoryListed {
+	return c.await(c.leader(), History{Name: name}).(HistoryListed)
+}
+
+const noon lockfsm.UnixTime = 1_800_000_000_000
+
+func TestARestartChangesNoTimeOfDay(t *testing.T) {
+	c := newCluster(t, 3)
+	c.leader().inbox = append(c.leader().inbox, TimeOfDay{At: noon})
+	session := c.open(10 * time.Second)
+	c.grant(session, 1, "a")
+	c.pass(12 * time.Second)
+	holder := c.open(time.Hour)
+	c.grant(holder, 1, "a")
+	c.grant(holder, 2, "ab")
+	before := c.history("a")
+	require.Equal(t, []Grant{
+		{Token: 2, Session: holder, Owner: "somebody", GrantedAt: noon + 12_000},
+		{
+			Token: 1, Session: session, Owner: "somebody", GrantedAt: noon, Duration: 10 * time.Second,
+			Cause: lockfsm.CauseExpired, EndedAt: noon + 10_000, EndedRevision: before.Grants[1].EndedRevision,
+		},
+	}, before.Grants)
+	require.Zero(t, before.Horizon)
+
+	for _, m := range c.members {
+		require.NoError(t, c.install(m, lockfsm.Newest))
+		m.inbox = append(m.inbox, TimeOfDay{At: noon + 3_600_000})
+	}
+	c.until(func() bool { return c.leader() != nil && c.leader().server.isCurrent() })
+	c.result(lockfsm.Close{Session: holder, Forced: true})
+	after := c.history("a").Grants
+	require.Equal(t, before.Grants[1], after[1])
+	require.Equal(t, noon+12_000, after[0].GrantedAt)
+	require.InDelta(t, int64(noon+3_600_000), int64(after[0].EndedAt), 10_000)
+	require.Equal(t, lockfsm.CauseForced, after[0].Cause)
+	require.Empty(t, c.history("b").Grants)
+}
+
+func TestAStampIsWrittenOnlyWhenTheClockHasMoved(t *testing.T) {
+	c := newCluster(t, 1)
+	entries := func(at lockfsm.UnixTime) int {
+		m := c.leader()
+		before := m.entries
+		m.inbox = append(m.inbox, TimeOfDay{At: at})
+		c.open(time.Hour)
+		return m.entries - before
+	}
+	require.Equal(t, []int{2, 1, 1, 2, 2}, []int{entries(noon), entries(noon + 200), entries(noon - 200), entries(noon + 201), entries(noon)})
+}
+
+func TestBusyLocksDoNotCrowdOutAQuietOne(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.EventBytes = 16 << 10 })
+	c.cycle("nightly")
+	for range MaxHistory + 1 {
+		c.cycle("busy")
+	}
+	busy := c.history("busy")
+	require.Len(t, busy.Grants, MaxHistory)
+	for i, g := range busy.Grants {
+		require.EqualValues(t, MaxHistory+2-i, g.Token)
+	}
+	require.Equal(t, busy.Grants[MaxHistory-1].EndedRevision-3, busy.Horizon.Revision, "the end of the grant that was dropped")
+
+	for i := range 1000 {
+		c.cycle(fmt.Sprint("video/", i))
+	}
+	require.LessOrEqual(t, c.leader().server.pastGrants.bytes, 16<<10)
+	nightly := c.history("nightly")
+	require.Len(t, nightly.Grants, 1)
+	require.Zero(t, nightly.Horizon)
+	require.Len(t, c.history("video/999").Grants, 1)
+	require.Empty(t, c.history("video/0").Grants)
+	c.cycle("video/0")
+	require.Greater(t, c.history("video/0").Horizon.Revision, busy.Revision, "it says that it has forgotten the first grant")
+}
+
+func TestALocalHistoryNeedsNoLeader(t *testing.T) {
+	c := newCluster(t, 3)
+	c.cycle("a")
+	c.pass(electionTimeout)
+	m := c.followers()[0]
+	m.cut = true
+	require.Len(t, c.ask(m, History{Name: "a", Local: true}).(HistoryListed).Grants, 1)
+	require.Equal(t, NotLeader, c.await(m, History{Name: "a"}).(Refusal).Reason)
+	require.Equal(t, Invalid, c.ask(m, History{Local: true}).(Refusal).Reason)
+}

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+)
+
+func (c *cluster) revoke(name string, token lockfsm.Token) Revoked {
+	return c.ask(c.leader(), lockfsm.Revoke{Name: name, Token: token, By: "somebody", Reason: "stuck"}).(Revoked)
+}
+
+func (c *cluster) renewal(session lockfsm.SessionID, next ...uint64) lockfsm.Result {
+	return c.result(lockfsm.Renew{Sessions: []lockfsm.SessionID{session}, NextRevocation: next})
+}
+
+func TestARevokedLockPassesOnWhenThePromisedLeaseIsOver(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.open(10 * time.Second)
+	token := c.grant(holder, 1, "a")
+	waiter := c.send(c.leader(), acquire(c.open(time.Hour), 1, "a"))
+	c.pass(4 * time.Second)
+	require.Equal(t, 6*time.Second, c.revoke("a", token).Left)
+	require.False(t, c.ask(c.leader(), Check{Name: "a", Token: token}).(Checked).Valid)
+
+	c.pass(5 * time.Second)
+	renewed := c.renewal(holder, 1)
+	require.Equal(t, lockfsm.OK, renewed.Status)
+	require.Equal(t, []lockfsm.Revocation{{Number: 1, Name: "a", Token: token, By: "somebody", Reason: "stuck"}}, renewed.Notices.All())
+	require.Equal(t, time.Second, c.revoke("a", token).Left, "neither a renewal nor a repetition moves the time")
+	c.pass(time.Second - time.Millisecond)
+	require.Nil(t, c.answers[waiter])
+	c.pass(time.Millisecond)
+	require.Equal(t, token+1, c.answers[waiter].(lockfsm.Result).Token)
+
+	require.True(t, c.revoke("a", token).Over)
+	require.True(t, c.ask(c.leader(), Check{Name: "a", Token: token + 1}).(Checked).Valid, "a late call hits nobody else")
+	require.Nil(t, c.renewal(holder, 2).Notices)
+	c.requireSameState()
+}
+
+func TestAClientThatDoesNotUnderstandRevocationsLosesItsSession(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.open(10 * time.Second)
+	token := c.grant(holder, 1, "a")
+	c.grant(holder, 2, "b")
+	alsoLost := func() int { return c.ask(c.leader(), Show{Name: "a"}).(Shown).AlsoLost }
+	c.renewal(holder, 1)
+	require.Zero(t, alsoLost())
+	c.renewal(holder)
+	require.Equal(t, 1, alsoLost())
+	c.revoke("a", token)
+	c.pass(9 * time.Second)
+	require.Equal(t, lockfsm.UnknownSession, c.renewal(holder).Status)
+	require.Equal(t, 2, c.leader().server.machine.Counts().Locks)
+	c.pass(time.Second)
+	require.Zero(t, c.leader().server.machine.Counts().Locks)
+}
+
+func TestARevokedTicketIsLostAndItsEndPassesTheLockOn(t *testing.T) {
+	c := newCluster(t, 3)
+	h := c.holder("a")
+	c.revoke("a", h.Token)
+	for range 2 {
+		lost := c.ask(c.leader(), h).(Holding)
+		require.Equal(t, HoldLost, lost.State)
+		require.Equal(t, "stuck", lost.Revocation.Reason)
+		require.Equal(t, h.Token, c.leader().server.machine.Current("a"))
+	}
+	c.stateOf(Unhold{h.Ticket})
+	require.Zero(t, c.leader().server.machine.Current("a"))
+}
+
+// The session of a ticket may hold further locks. If their revocations keep it from being renewed, it must get no lease.
+func TestATicketThatIsNotRenewedIsNotHeld(t *testing.T) {
+	c := newCluster(t, 3)
+	h := c.holder("a")
+	for i := range lockfsm.MaxNotices + 1 {
+		require.Equal(t, HoldHeld, c.stateOf(h))
+		name := fmt.Sprint(i)
+		c.revoke(name, c.grant(h.Ticket, lockfsm.Sequence(i+2), name))
+	}
+	require.Equal(t, HoldLost, c.stateOf(h))
+}
+
+func TestAMaximumTimeRevokesATicketThatKeepsRenewing(t *testing.T) {
+	c := newCluster(t, 3)
+	item := BatchItem{Hold: c.ticket(Hold{Name: "a"}), AtMost: 5 * time.Second}
+	ask := func() ItemAnswer {
+		return c.ask(c.leader(), HoldBatch{Items: []BatchItem{item}}).(BatchAnswered).Items[0]
+	}
+	item.Token = ask().Token
+	c.pass(4 * time.Second)
+	require.Equal(t, HoldHeld, ask().State)
+	c.pass(time.Second)
+	require.Equal(t, 5*time.Second, ask().Revocation.AtMost)
+	require.Equal(t, 9*time.Second, c.leader().server.machine.Lock("a").Left)
+}
+
+func TestRevocationsNeedAllMembersAndTheRestGoesOnWithoutThem(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) {
+		if config.Raft.ID == 3 {
+			config.Version = lockfsm.RevocationVersion - 1
+		}
+	})
+	c.pass(2 * electionTimeout)
+	h := c.holder("a")
+	limited := acquire(h.Ticket, 2, "b")
+	limited.AtMost = time.Minute
+	require.Equal(t, lockfsm.Unsupported, c.result(limited).Status)
+	require.Equal(t, lockfsm.Unsupported, c.result(lockfsm.Revoke{Name: "a", Token: h.Token}).Status)
+	items := c.ask(c.leader(), HoldBatch{Items: []BatchItem{{Hold: h}, {Hold: Hold{Name: "b"}, AtMost: time.Minute}}}).(BatchAnswered).Items
+	require.Equal(t, HoldHeld, items[0].State)
+	require.Equal(t, ItemAnswer{Holding{State: HoldInvalid}, "UNSUPPORTED", unsupportedMessage}, items[1])
+	require.Equal(t, lockfsm.OK, c.renewal(h.Ticket, 1).Status)
+	require.Equal(t, lockfsm.OK, c.result(lockfsm.Close{Session: h.Ticket, Forced: true}).Status)
+}
+
+// All members restart, and the new leader proposes a renewal before it has applied the Upgrade and the Revoke.
+func TestANewLeaderDoesNotDismissAClientThatUnderstandsRevocations(t *testing.T) {
+	c := newFarCluster(t, 3, 20*time.Millisecond)
+	answer := func(request Request) Answer {
+		id := c.send(c.leader(), request)
+		c.pass(100 * time.Millisecond)
+		return c.answers[id]
+	}
+	session := answer(lockfsm.Open{TTL: time.Hour}).(lockfsm.Result).Session
+	answer(lockfsm.Revoke{Name: "a", Token: answer(acquire(session, 1, "a")).(lockfsm.Result).Token})
+	for _, m := range c.members {
+		require.NoError(t, c.install(m, lockfsm.Newest))
+	}
+	c.until(func() bool { return c.leader() != nil })
+	require.Equal(t, lockfsm.Oldest, c.leader().server.machine.Version())
+	renewed := answer(lockfsm.Renew{Sessions: []lockfsm.SessionID{session}, NextRevocation: []uint64{1}}).(lockfsm.Result)
+	require.Equal(t, lockfsm.NotRenewed, renewed.Status)
+	require.Len(t, renewed.Notices.All(), 1)
+}

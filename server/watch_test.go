@@ -1,0 +1,163 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// await makes a call, and lets time pass until it is answered.
+func (c *cluster) await(m *member, request Request) Answer {
+	id := c.send(m, request)
+	c.settle()
+	c.until(func() bool { return c.answers[id] != nil })
+	return c.answers[id]
+}
+
+func (c *cluster) watch(m *member, w Watch) Watched { return c.await(m, w).(Watched) }
+
+// cycle lets a new session take a lock and release it.
+func (c *cluster) cycle(name string) lockfsm.Token {
+	session := c.open(time.Hour)
+	token := c.grant(session, 1, name)
+	c.result(lockfsm.Close{Session: session})
+	return token
+}
+
+func described(a Watched) (events []string) {
+	for _, e := range a.Events {
+		events = append(events, fmt.Sprint(e.Kind, " ", e.Name, " ", e.Token))
+	}
+	return events
+}
+
+func TestAWatchGoesOnAtAnotherMemberWithoutGapOrRepetition(t *testing.T) {
+	c := newCluster(t, 3)
+	session := c.open(time.Hour)
+	c.grant(session, 1, "a/1")
+	first := c.watch(c.leader(), Watch{Prefix: "a/", Limit: 1})
+	require.Equal(t, ResetStart, first.Reset)
+	require.Equal(t, []string{"present a/1 1"}, described(first))
+	require.True(t, first.Synced)
+
+	c.ask(c.leader(), acquire(c.open(time.Hour), 1, "a/1"))
+	c.cycle("b")
+	c.result(lockfsm.Close{Session: session})
+	next, seen := first.Next, []string(nil)
+	for _, m := range c.members { // the cursor passes between the two events of one entry
+		answer := c.watch(m, next)
+		next, seen = answer.Next, append(seen, described(answer)...)
+	}
+	require.Equal(t, []string{"queued a/1 0", "ended a/1 1", "granted a/1 3"}, seen)
+
+	began := c.now
+	mark := c.watch(c.followers()[0], next)
+	require.Equal(t, Watched{Next: mark.Next}, mark)
+	require.Equal(t, ProgressInterval, c.now-began)
+	require.Greater(t, mark.Next.From.Revision, next.From.Revision)
+}
+
+func TestChangesDuringAListingArriveOnce(t *testing.T) {
+	c := newCluster(t, 1)
+	session := c.open(time.Hour)
+	for i, name := range []string{"b", "c", "d", "e"} {
+		c.grant(session, lockfsm.Sequence(i+1), name)
+	}
+	first := c.watch(c.leader(), Watch{Limit: 2})
+	require.Equal(t, []string{"present b 1", "present c 2"}, described(first))
+	require.False(t, first.Synced)
+	c.result(lockfsm.Release{Name: "b", Token: 1})
+	c.result(lockfsm.Release{Name: "d", Token: 3})
+	c.grant(session, 5, "a")
+	c.grant(session, 6, "f")
+	var seen []string
+	for answer := first; !answer.Synced; seen = append(seen, described(answer)...) {
+		answer = c.watch(c.leader(), answer.Next)
+	}
+	require.Equal(t, []string{"ended b 1", "granted a 5", "present e 4", "present f 6"}, seen)
+}
+
+func TestAWatcherIsToldWhenItsCursorIsOfNoUse(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.EventBytes, config.Cluster = 10*eventOverhead, 7 })
+	old := c.watch(c.leader(), Watch{Prefix: "quiet"}).Next
+	waiting := c.send(c.leader(), old)
+	for range 10 {
+		c.cycle("busy")
+	}
+	require.LessOrEqual(t, len(c.leader().server.watchers.buffer.ring), 10)
+	require.Equal(t, ResetBehind, c.watch(c.leader(), old).Reset)
+	c.cycle("quiet")
+	require.Equal(t, []string{"granted quiet 11"}, described(c.answers[waiting].(Watched)), "a watcher that waits misses nothing")
+
+	for _, from := range []Cursor{{Cluster: 8, Revision: c.leader().server.machine.Revision()}, {Cluster: 7, Revision: 1 << 40}} {
+		require.Equal(t, ResetUnknownCursor, c.watch(c.leader(), Watch{From: from}).Reset)
+	}
+}
+
+func TestAMemberThatIsCutOffSendsNeitherProgressNorState(t *testing.T) {
+	c := newCluster(t, 3)
+	for _, m := range []*member{c.followers()[0], c.leader()} {
+		next := c.watch(m, Watch{}).Next
+		m.cut = true
+		require.Equal(t, NotLeader, c.await(m, next).(Refusal).Reason)
+		require.Equal(t, NotLeader, c.await(m, Watch{}).(Refusal).Reason)
+		m.cut = false
+		c.until(m.server.isCurrent)
+	}
+}
+
+func TestASnapshotFromTheLeaderResetsWatchersAndHistories(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.SnapshotBytes = 1 << 10 })
+	leader, follower := c.leader(), c.followers()[0]
+	waiting := c.send(follower, c.watch(follower, Watch{}).Next)
+	c.settle()
+	follower.cut = true
+	for range 200 {
+		if c.cycle("a"); leader.snapshot != nil {
+			leader.snapshot.Snapshot.Data = leader.snapshot.Machine.Encode()
+			leader.inbox, leader.snapshot = append(leader.inbox, raft.Snapshotted{Snapshot: leader.snapshot.Snapshot}), nil
+		}
+	}
+	follower.cut = false
+	c.until(func() bool { return c.answers[waiting] != nil })
+	require.Equal(t, ResetBehind, c.answers[waiting].(Watched).Reset)
+	require.NotZero(t, c.ask(follower, History{Name: "b", Local: true}).(HistoryListed).Horizon)
+}
+
+func TestWatchersAreBoundedPacedAndLeaveRoomForOtherCalls(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.MaxCalls = 2 * maxWatchers })
+	m := c.leader()
+	next := c.watch(m, Watch{Prefix: "a"}).Next
+	for range maxWatchers {
+		c.send(m, next)
+	}
+	require.Equal(t, Overloaded, c.ask(m, next).(Refusal).Reason)
+	require.Zero(t, m.server.inFlight())
+	m.inbox = append(m.inbox, Hangup{c.next - 1})
+	require.Nil(t, c.ask(m, next))
+
+	c.cycle("a")
+	c.pass(time.Second)
+	answered := maxWatchers - len(m.server.watchers.calls)
+	require.InDelta(t, int((watchBurst+time.Second)/answerCharge), answered, 50)
+	m.inbox = append(m.inbox, Stop{})
+	require.Equal(t, Stopping, c.ask(m, next).(Refusal).Reason)
+	require.Empty(t, m.server.watchers.calls)
+	require.Empty(t, m.server.watchers.byPrefix)
+	require.Empty(t, m.server.watchers.lengths)
+}
+
+func TestAQuietLockIsFoundFarBackInTheBuffer(t *testing.T) {
+	c := newCluster(t, 1)
+	next := c.watch(c.leader(), Watch{Prefix: "quiet"}).Next
+	for range longScan + promptScan {
+		c.cycle("busy")
+	}
+	token := c.cycle("quiet")
+	require.Equal(t, []string{fmt.Sprint("granted quiet ", token), fmt.Sprint("ended quiet ", token)}, described(c.watch(c.leader(), next)))
+}

@@ -1,0 +1,94 @@
+package transport_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"lockd/internal/harness/fieldtest"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/transport"
+	"lockd/wire/lockdv1"
+)
+
+func TestTheJSONOfAnEventIsOneLineThatProtojsonReads(t *testing.T) {
+	filled := fieldtest.FillMessage(fieldtest.NewFiller(), &lockdv1.Event{})
+	filled.Value, filled.Revocation.Reason = "two\nlines\r\"</script>\u2028", "a \"reason\""
+	for _, e := range []*lockdv1.Event{filled, {Kind: "progress"}} {
+		text, read := transport.AppendEventJSON(nil, e), &lockdv1.Event{}
+		require.False(t, strings.ContainsAny(string(text), "\r\n"))
+		require.NoError(t, protojson.Unmarshal(text, read), "%s", text)
+		require.True(t, proto.Equal(e, read), "%s", text)
+	}
+}
+
+// watchOverHTTP reads a whole response.
+func watchOverHTTP(t *testing.T, method, url, lastEventID string) (*http.Response, string) {
+	request, err := http.NewRequestWithContext(within(t), method, url, nil)
+	require.NoError(t, err)
+	request.Header.Set("Last-Event-ID", lastEventID)
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	return response, string(body)
+}
+
+func TestServerSentEventsResumeOutlastAnElectionAndSayWhyTheyEnd(t *testing.T) {
+	n, clients, _ := serve(t)
+	next := server.Watch{Prefix: "a/", From: server.Cursor{Cluster: 1, Revision: 9}}
+	script := []server.Answer{
+		server.Watched{Events: []lockfsm.Event{{Kind: lockfsm.EventGranted, Name: "a/b", Token: 4, Revision: 8}}, Next: next},
+		server.Refusal{Reason: server.NotLeader},
+		server.Watched{Next: next},
+		server.Refusal{Reason: server.Stopping, Detail: "it stops"},
+	}
+	requests := make(chan server.Request, len(script))
+	n.always = func(request server.Request) server.Answer {
+		requests <- request
+		return script[len(requests)-1]
+	}
+	response, body := watchOverHTTP(t, http.MethodGet, "http://"+front(t, clients)+"/v2/watch?prefix=a/&cursor=1-2-0", "1-5-3")
+	require.Equal(t, "text/event-stream", response.Header.Get("Content-Type"))
+	require.Equal(t, `id: 1-9-0
+data: {"kind":"granted","cursor":"1-9-0","name":"a/b","token":"4","revision":"8"}
+
+id: 1-9-0
+data: {"kind":"progress","cursor":"1-9-0","revision":"8"}
+
+: "it stops"
+
+`, body)
+	require.Equal(t, server.Watch{Prefix: "a/", From: server.Cursor{Cluster: 1, Revision: 5, Index: 3}}, <-requests)
+	require.Equal(t, next, <-requests)
+}
+
+func TestAWrongWatchIsRefusedWithItsCause(t *testing.T) {
+	n, clients, _ := serve(t)
+	n.always = func(server.Request) server.Answer {
+		return server.Refusal{Reason: server.Overloaded, Detail: "too many"}
+	}
+	url := "http://" + front(t, clients) + "/v2/watch"
+	for _, c := range []struct {
+		method, query, says string
+		code                int
+	}{
+		{http.MethodGet, "?prefx=a", "prefx", http.StatusBadRequest},
+		{http.MethodGet, "?prefix=a&prefix=b", "once each", http.StatusBadRequest},
+		{http.MethodGet, "?prefix=%ff", "UTF-8", http.StatusBadRequest},
+		{http.MethodGet, "?cursor=17", "is not a cursor", http.StatusBadRequest},
+		{http.MethodPost, "", "takes GET", http.StatusMethodNotAllowed},
+		{http.MethodGet, "", "too many", http.StatusTooManyRequests},
+	} {
+		response, body := watchOverHTTP(t, c.method, url+c.query, "")
+		require.Equal(t, c.code, response.StatusCode, c.query)
+		require.Contains(t, body, c.says)
+	}
+}

@@ -1,0 +1,51 @@
+package wire
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/fieldtest"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func TestOnlyAnEventAfterTheStateHasACursor(t *testing.T) {
+	from := server.Cursor{Cluster: 0xab, Revision: 9}
+	events := []lockfsm.Event{{Kind: lockfsm.EventEnded, Revision: 5}, {Kind: lockfsm.EventGranted, Revision: 5, Index: 1}}
+	described := func(a server.Watched) (lines []string) {
+		for _, e := range WatchEvents(a).GetEvents() {
+			lines = append(lines, e.GetKind()+" "+e.GetCause()+" "+e.GetCursor())
+		}
+		return lines
+	}
+	require.Equal(t, []string{"reset behind ", "ended  ", "granted  "},
+		described(server.Watched{Reset: server.ResetBehind, Events: events, Next: server.Watch{From: from, Listing: true}}))
+	require.Equal(t, []string{"ended  ", "granted  ", "synced  ab-9-0"},
+		described(server.Watched{Synced: true, Events: events, Next: server.Watch{From: from}}))
+	require.Equal(t, []string{"ended  ab-5-1", "granted  ab-9-0"}, described(server.Watched{Events: events, Next: server.Watch{From: from}}))
+	require.Equal(t, []string{"progress  ab-9-0"}, described(server.Watched{Next: server.Watch{From: from}}))
+}
+
+func TestACursorIsReadAsItWasWritten(t *testing.T) {
+	w := server.Watch{Prefix: "a/", From: server.Cursor{Cluster: 1<<64 - 1, Revision: 1<<63 + 1, Index: 1<<32 - 1}}
+	require.Equal(t, w, convertedRequest(t, w))
+	for _, cursor := range []string{"7", "ab-9", "ab-9-0-1", "ab-9-0 ", "ab-09-0", "ab--9-0", "ab-9-4294967296"} {
+		_, err := RequestFromProto(&lockdv1.WatchRequest{Cursor: cursor})
+		require.ErrorContains(t, err, "is not a cursor", cursor)
+	}
+}
+
+func TestAnEventFillsEveryFieldOfItsMessage(t *testing.T) {
+	e := fieldtest.Fill(fieldtest.NewFiller(lockfsm.EventRevoked, lockfsm.CauseRevoked, &lockfsm.Revocation{}), lockfsm.Event{})
+	m := WatchEvents(server.Watched{Events: []lockfsm.Event{e}, Next: server.Watch{From: server.Cursor{Revision: 1}}}).GetEvents()[0].ProtoReflect()
+	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len(); i++ {
+		require.True(t, m.Has(fields.Get(i)), fields.Get(i).Name())
+	}
+}
+
+func TestATimeThatJSONCannotCarryIsLeftOut(t *testing.T) {
+	require.Nil(t, timestamp(1<<60))
+	require.Equal(t, lockfsm.UnixTime(-1), unixTime(timestamp(-1)))
+}
