@@ -16,23 +16,32 @@ type attempt struct {
 	// may be gone.
 	events chan session.Event
 	grant  *grant // set by the step that reports the grant
+	// revoked is set by the step that reports the revocation of the grant.
+	revoked *RevokedError
 
 	releasing time.Duration // since when the caller waits for the answer to the Release, by the client's clock
 }
 
+func (s *Session) newAttempt() *attempt {
+	return &attempt{session: s, handle: session.Handle(s.handles.Add(1)), events: make(chan session.Event, 2)}
+}
+
 func (s *Session) attempt(m *Mutex, wait time.Duration) *attempt {
-	a := &attempt{
-		session: s,
-		handle:  session.Handle(s.handles.Add(1)),
-		events:  make(chan session.Event, 2),
-	}
-	s.begin(a, session.Acquire{Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast})
+	a := s.newAttempt()
+	s.begin(a, session.Acquire{Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost})
 	return a
 }
 
-// cancel takes the Acquire back, whatever its state.
+// cancel takes the Acquire back, whatever its state. The caller has not used the grant, if there is one.
 func (a *attempt) cancel() {
-	a.session.step(session.Cancel{Handle: a.handle})
+	s := a.session
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if a.revoked != nil {
+		s.giveBack(a.revoked)
+		return
+	}
+	s.advance(s.client.settings.clock(), session.Cancel{Handle: a.handle})
 }
 
 // refusal is why the servers have refused the request so far, or nil if they have not.
@@ -52,11 +61,15 @@ func (a *attempt) refusal() error {
 	return nil
 }
 
-// release ends the grant, and asks the servers to end it. The error is why the session has ended before.
+// release ends the grant, and asks the servers to end it. The error is why the session has ended before, or the
+// *RevokedError of a grant that the caller has to give back instead.
 func (a *attempt) release() error {
 	s := a.session
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
+	if a.revoked != nil {
+		return a.revoked
+	}
 	a.releasing = s.client.settings.clock()
 	if s.stateAt(a.releasing) == StateLost {
 		s.advance(a.releasing, session.Timeout{}) // a process that was stopped may not have noticed yet

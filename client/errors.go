@@ -20,7 +20,7 @@ var (
 	// ErrTimedOut means that the caller's bounded wait timed out. Every such error is a *RefusedError.
 	ErrTimedOut = errors.New("the wait ran out")
 	// ErrLost means that the session has ended without the caller closing it, so none of its locks is held any more. It
-	// also matches the loss of a single lock (ErrReleasedByOthers).
+	// also matches the loss of a single lock (ErrRevoked, ErrReleasedByOthers).
 	ErrLost = errors.New("the session is lost")
 	// ErrClosedByOthers means that the servers no longer know the session, although it was renewed in time. Either
 	// another client closed it (for example an operator, with lockd sessions close), or the cluster was reinstalled or
@@ -29,6 +29,9 @@ var (
 	// ErrReleasedByOthers means that another client released the lock by its token (for example an operator, with lockd
 	// release). The session is still alive. It matches ErrLost.
 	ErrReleasedByOthers error = lossError("another client has released the lock")
+	// ErrRevoked means that an operator has revoked the lock (see Client.Revoke), or that its maximum time is over (see
+	// AtMost). Every such error wraps a *RevokedError, which tells who and why. It matches ErrLost.
+	ErrRevoked error = lossError("the lock was revoked")
 	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock had already ended. The
 	// work has been done and must not be retried. The error also matches the reason why the lock ended, which is
 	// usually ErrLost. If calls are nested, test for it at each level: an outer work function that returns this error
@@ -38,7 +41,7 @@ var (
 	ErrUnknownOutcome = errors.New("the outcome is not known")
 	// ErrClosed means that the caller has closed the session or the client.
 	ErrClosed = errors.New("the session is closed")
-	// ErrNotHeld means that the lock is not held, so there is nothing to unlock.
+	// ErrNotHeld means that the lock is not held, so there is nothing to unlock or to revoke.
 	ErrNotHeld = errors.New("the lock is not held")
 )
 

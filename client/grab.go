@@ -12,9 +12,10 @@ const Forever = lockfsm.Forever
 
 // GrabOptions configures Grab.
 type GrabOptions struct {
-	TTL   time.Duration // how long the lock is held without a renewal of its session
-	Wait  time.Duration // the maximum time to wait; zero (do not wait) and Forever are allowed
-	Value string        // shown with the lock while it is held
+	TTL    time.Duration // how long the lock is held without a renewal of its session
+	Wait   time.Duration // the maximum time to wait; zero (do not wait) and Forever are allowed
+	Value  string        // shown with the lock while it is held
+	AtMost time.Duration // the maximum time, as with the option AtMost; zero means none
 }
 
 // Grant is a lock with a time limit, independent of the process that acquired it.
@@ -33,7 +34,7 @@ func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Gr
 	if err != nil {
 		return Grant{}, err
 	}
-	mutex := session.Mutex(name, WithValue(options.Value))
+	mutex := session.Mutex(name, WithValue(options.Value), AtMost(options.AtMost))
 	if options.Wait == Forever {
 		err = mutex.Lock(ctx)
 	} else {

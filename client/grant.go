@@ -3,13 +3,16 @@ package client
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // grant is a granted lock.
 type grant struct {
-	attempt *attempt
-	token   uint64
-	place   uint64
+	attempt  *attempt
+	token    uint64
+	place    uint64
+	disowned atomic.Bool // it was revoked and then unlocked, or its Mutex has a later grant
 
 	mutex  sync.Mutex
 	why    error                   // why the grant has ended, or nil
@@ -73,9 +76,16 @@ func (c *leaseContext) Err() error {
 }
 
 // held reports whether the grant is held now, by the clock.
-func (g *grant) held() bool {
+func (g *grant) held() bool { return g.left() > 0 }
+
+// left returns the rest of the grant's lease, or zero if the grant has ended. It reads the session's lease first: a
+// renewal that extends that lease may end this grant, and does so before.
+func (g *grant) left() time.Duration {
+	left := g.attempt.session.Left()
 	g.mutex.Lock()
-	ended := g.why != nil
-	g.mutex.Unlock()
-	return !ended && g.attempt.session.held()
+	defer g.mutex.Unlock()
+	if g.why != nil {
+		return 0
+	}
+	return left
 }

@@ -38,19 +38,16 @@ func (l *Lock) Token() uint64 { return l.grant.token }
 func (l *Lock) Held() bool { return l.grant.held() }
 
 // Left returns how long the lock remains held if no further renewal is acknowledged, or zero if the lock is not held.
-func (l *Lock) Left() time.Duration {
-	if !l.Held() {
-		return 0
-	}
-	return l.mutex.session.Left()
-}
+// After a revocation, RevokedError.Left tells how long the work may take to stop.
+func (l *Lock) Left() time.Duration { return l.grant.left() }
 
 // Context returns a context that is canceled when the lock is no longer held, and that carries the lock's token. See
 // Mutex.Context and Token.
 func (l *Lock) Context() context.Context { return context.WithValue(l.grant.context(), lockKey{}, l) }
 
 // Unlock releases the lock, like Mutex.Unlock. Call it even if the lock was lost, so that other goroutines in this
-// process can acquire the same name. If the lock was already lost, the error matches ErrLost.
+// process can acquire the same name. If the lock was already lost, the error matches ErrLost. Call it only when
+// the work has stopped, because a revoked lock passes on then.
 func (l *Lock) Unlock(ctx context.Context) error {
 	defer l.endTurn()
 	err := l.mutex.Unlock(ctx)
@@ -70,7 +67,8 @@ func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
 // new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over. No
-// other goroutine in this process can acquire the name meanwhile.
+// other goroutine in this process can acquire the name meanwhile. LockAgain does not give a revoked grant back, so it
+// waits at least until the lease of that grant has run out.
 //
 // If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. After Unlock it returns
 // ErrNotHeld. It must not be called concurrently.
@@ -81,7 +79,7 @@ func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	if l.Held() {
 		return l, nil
 	}
-	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast)}
+	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast), AtMost(l.mutex.atMost)}
 	again, err := l.locks.acquire(ctx, l.Name(), lockfsm.Forever, options, func() {})
 	if err != nil {
 		return nil, err
@@ -153,7 +151,7 @@ func (l *Lock) unlockAfterWork(ctx context.Context) error {
 		return err
 	case errors.Is(err, ErrUnknownOutcome):
 		return nil
-	case errors.Is(err, ErrReleasedByOthers), errors.Is(err, ErrClosedByOthers):
+	case errors.Is(err, ErrReleasedByOthers), errors.Is(err, ErrClosedByOthers), errors.Is(err, ErrRevoked):
 		return err // the client learns of that late
 	}
 	return nil

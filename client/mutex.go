@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -14,14 +15,15 @@ import (
 // Mutex is a named lock that all clients of the cluster share. Like a sync.Mutex, it is not reentrant. It is safe for
 // concurrent use.
 //
-// Unlock applies to the name, not to a particular grant. If goroutines share a Mutex and another client releases one
-// goroutine's lock by its token, that goroutine's later Unlock releases the lock of the next goroutine. The Lock that
-// Locks returns does not have this problem.
+// Unlock applies to the name, not to a particular grant. If goroutines share a Mutex and another client revokes one
+// goroutine's lock or releases it by its token, that goroutine's later Unlock may release the lock of the next
+// goroutine. The Lock that Locks returns does not have this problem.
 type Mutex struct {
 	session *Session
 	name    string
 	value   []byte
 	atLeast time.Duration
+	atMost  time.Duration
 	grant   atomic.Pointer[grant] // nil: not locked
 }
 
@@ -75,6 +77,7 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	m.session.client.checkUnit("AtLeast", m.atLeast)
+	m.session.client.checkUnit("AtMost", m.atMost)
 	a := m.session.attempt(m, wait)
 	event, err := a.granted(ctx)
 	if err != nil {
@@ -83,9 +86,11 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	if _, granted := event.(session.Granted); !granted {
-		return m.explainMinimum(ctx, m.outcome(operation, event))
+		return m.explainOptions(ctx, m.outcome(operation, event))
 	}
-	m.grant.Store(a.grant)
+	if earlier := m.grant.Swap(a.grant); earlier != nil {
+		earlier.disowned.Store(true)
+	}
 	return nil
 }
 
@@ -107,7 +112,7 @@ func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, e
 
 // refuse returns the error of a request that the servers would refuse.
 func (m *Mutex) refuse(wait time.Duration) error {
-	status := lockfsm.Validate(lockfsm.Acquire{Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast})
+	status := lockfsm.Validate(lockfsm.Acquire{Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost})
 	if status != lockfsm.OK {
 		return &RefusedError{Operation: "lock", Subject: m.name, Status: status}
 	}
@@ -122,6 +127,9 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 	case session.Rejected:
 		return fromSession(operation, m.name, e.Err)
 	case session.Lost:
+		if e.Revocation != nil {
+			return about(operation, m.name, m.session.revokedEarly(e.Revocation))
+		}
 		return about(operation, m.name, m.session.loss())
 	case session.Unknown:
 		if err := m.session.Err(); err != nil {
@@ -140,6 +148,8 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 // closing the session released it, and a *RefusedError if another client released it by its token. The last case can go
 // unnoticed if the request had to be retried while a Lock call of the same session had been waiting for more than a
 // thousand requests.
+//
+// If the lock was revoked, Unlock lets it pass on before its lease has run out, and the error matches ErrRevoked.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	const operation = "unlock"
 	g := m.grant.Swap(nil)
@@ -147,6 +157,9 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 		return about(operation, m.name, ErrNotHeld)
 	}
 	if err := g.attempt.release(); err != nil {
+		if revoked, is := errors.AsType[*RevokedError](err); is {
+			m.session.unlockRevoked(ctx, revoked)
+		}
 		return about(operation, m.name, err)
 	}
 	event, err := g.attempt.released(ctx)
@@ -191,8 +204,9 @@ func (m *Mutex) Held() bool {
 }
 
 // Context returns a context that is canceled when the lock is no longer held. Its cause matches ErrLost if the session
-// or the lock was lost, ErrClosed if the caller closed the session, and context.Canceled after Unlock. If the lock is
-// not held, the context is already canceled with the cause ErrNotHeld.
+// or the lock was lost, ErrClosed if the caller closed the session, and context.Canceled after Unlock. After a
+// revocation it is a *RevokedError. If the lock is not held, the context is already canceled with the cause
+// ErrNotHeld.
 func (m *Mutex) Context() context.Context {
 	if g := m.grant.Load(); g != nil {
 		return g.context()

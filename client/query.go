@@ -45,13 +45,25 @@ type Holder struct {
 	Left    time.Duration // the rest of the holder's lease, or of the minimum time if Kept is set
 	Kept    bool          // the lock has no holder any more, but stays taken for the duration of AtLeast
 	Waiters int           // how many others wait for the lock
+
+	GrantedAt time.Time     // the time of day of the grant, for people; zero if it is not known
+	AtMost    time.Duration // the grant's maximum time, if it has one and is not revoked yet
+	// Revocation is set if the grant was revoked and its holder may still be working. Left is then how long the lock
+	// stays unavailable at most.
+	Revocation *Revocation
+	// AlsoLost is how many other locks the holder may lose if this one is revoked. A client from before 0.3.0, and a
+	// caller of Renew, lose the whole session. A session counts as such until its first renewal.
+	AlsoLost int
 }
 
 // Holder returns the current holder of the lock name.
 func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
 	shown, err := c.Show(ctx, server.Show{Name: name})
 	l := shown.Lock
-	holder := Holder{Token: uint64(l.Token), Owner: l.Owner, Value: string(l.Value), Left: l.Left, Kept: l.Kept, Waiters: l.Waiters}
+	holder := Holder{
+		Token: uint64(l.Token), Owner: l.Owner, Value: string(l.Value), Left: l.Left, Kept: l.Kept, Waiters: l.Waiters,
+		GrantedAt: timeOfDay(l.GrantedAt), AtMost: l.AtMost, Revocation: revocationOf(l.Revocation), AlsoLost: shown.AlsoLost,
+	}
 	if l.Session != 0 {
 		holder.Age = max(0, shown.Time-l.Since)
 	}
@@ -97,16 +109,17 @@ func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error
 }
 
 // Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those
-// of Grab.
+// of Grab. If a lock of the session was revoked, the session is not renewed, and the error wraps a *RevokedError. Stop
+// the work then, and call Release.
 func (c *Client) Renew(ctx context.Context, session uint64) error {
 	_, err := c.ask(ctx, "renew", fmt.Sprint(session), &lockdv1.RenewSessionRequest{Session: session})
 	return err
 }
 
 // CloseSession closes a session, and the servers grant its locks to the next waiters. If the session does not exist,
-// the error matches ErrLost.
+// the error matches ErrLost. Events and histories report the end of its locks as "forced".
 func (c *Client) CloseSession(ctx context.Context, session uint64) error {
-	request := &lockdv1.CloseSessionRequest{Session: session}
+	request := &lockdv1.CloseSessionRequest{Session: session, Forced: true}
 	u := &unaryCall{client: c, operation: "close", subject: fmt.Sprint(session), try: invoking(request), timeout: attemptTimeout}
 	_, err := u.run(ctx)
 	if errors.Is(err, ErrLost) && u.maybeExecuted {
@@ -116,7 +129,8 @@ func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 }
 
 // Release releases the lock name if it is held under token, regardless of who holds it. ErrUnknownOutcome means that
-// the lock is no longer held under token, and that an earlier attempt whose reply was lost may have released it.
+// the lock is no longer held under token, and that an earlier attempt whose reply was lost may have released it. To
+// take a lock from a holder that may still be working, use Revoke.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	request := &lockdv1.ReleaseRequest{Name: name, Token: token}
 	u := &unaryCall{client: c, operation: "release", subject: name, try: invoking(request), timeout: attemptTimeout}

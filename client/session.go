@@ -44,6 +44,7 @@ type Session struct {
 	// begins, and the state does not change any more.
 	closedLocally bool
 	settled       chan struct{} // closed when nothing that was given back waits for an answer; nil: nobody asks
+	lastRevoked   *RevokedError // of the grant that was revoked last, or nil
 	timer         *time.Timer
 	timerAt       time.Duration // when the timer fires, by the client's clock, or session.Never
 }
@@ -148,14 +149,9 @@ func (s *Session) stateAt(now time.Duration) State {
 
 func (s *sessionStatus) usable() bool { return s.state == StateHeld || s.state == StateJeopardy }
 
-// held reports whether locks granted in this session are held now, by the clock. It never blocks.
-func (s *Session) held() bool {
-	status := s.status.Load()
-	return status.usable() && s.client.settings.clock() < status.until
-}
-
 // Left returns the remaining time of the lease according to the local clock, assuming that no further renewal is
-// acknowledged. The holder of a lock has that long to finish. Left returns zero if the session is lost or closed.
+// acknowledged. The holder of a lock has that long to finish, unless its lock was revoked (see RevokedError.Left).
+// Left returns zero if the session is lost or closed.
 func (s *Session) Left() time.Duration {
 	status := s.status.Load()
 	if !status.usable() {
@@ -200,7 +196,7 @@ func (s *Session) reason() error {
 // Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
 // confirmed this or the lease has expired. If ctx is done first, or was already done, Close gives the servers one
 // second in total and then continues in the background. It is safe to call Close again. It returns ErrLost if the
-// session was already lost, or the context's error.
+// session was already lost, or the context's error. Revoked locks pass on, too, so stop all work first.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()
@@ -227,12 +223,16 @@ func (s *Session) closeError() error {
 
 // Orphan stops renewing the session without closing it. The servers keep the session and its locks for one more TTL,
 // counted from this call, so each lock becomes a time-limited lock that is identified by its token. In this process the
-// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed.
+// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed. It
+// fails with a *RevokedError if a lock was revoked and is not unlocked yet.
 func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
 	if err := s.client.Renew(ctx, s.ID()); err != nil {
+		return err
+	}
+	if err := s.checkNotRevoked(); err != nil { // the servers don't repeat what the session has acknowledged
 		return err
 	}
 	s.abandon()

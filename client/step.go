@@ -42,6 +42,7 @@ func (s *Session) advance(now time.Duration, input session.Input) {
 	}
 	s.logic.Step(now, input)
 	s.logic.Drain(&s.output)
+	s.endRevoked()
 	s.publish()
 	for _, event := range s.output.Events {
 		s.tell(event)

@@ -81,6 +81,9 @@ func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, d
 	case server.Refusal:
 		return nil, false, u.refused(at, a, leader)
 	case lockfsm.Result:
+		if notices := a.Notices.All(); len(notices) > 0 {
+			return nil, false, about(u.operation, u.subject, newRevokedError(&notices[0]))
+		}
 		if a.Status != lockfsm.OK {
 			return nil, false, u.refusal(a.Status, 0, "")
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -25,7 +26,7 @@ func newAcquire() *cobra.Command {
 		Short: "Acquire a lock that lasts for its TTL",
 		Long: `Acquire a lock in a new session, print its token, and exit. The lock is held until lockd release, or until its TTL has
 passed since this command exited. lockd renew SESSION restarts the TTL. While this command waits for the lock, it renews
-the session itself.`,
+the session itself. With --at-most, lockd renew fails once the lock has been held for that duration.`,
 		Args: takes("NAME"),
 	}
 	printer, servers, request := newPrinter(command), newServerFlags(command), newLockRequest(command, 30*time.Second, "print only the token, and nothing if another client holds the lock")
@@ -78,7 +79,10 @@ func acquireOnce(servers *serverFlags, request *lockRequest, notes io.Writer, na
 func newRelease() *cobra.Command {
 	command := &cobra.Command{
 		Use: "release NAME TOKEN", Short: "Release a lock by its token", SuggestFor: []string{"unlock"},
-		Long: "Release a lock by its token, no matter which session holds it. A stale token is refused, and nothing changes.",
+		Long: `Release a lock by its token, no matter which session holds it. A stale token is refused, and nothing changes.
+
+The lock passes on immediately, and a holder that is still working notices this only later. To take a lock from a job
+that may still run, use lockd revoke.`,
 		Args: takes("NAME", "TOKEN"),
 	}
 	servers := newServerFlags(command)
@@ -95,14 +99,22 @@ func newRelease() *cobra.Command {
 }
 
 func newRenew() *cobra.Command {
-	command := &cobra.Command{Use: "renew SESSION", Short: "Renew a session for its full TTL", Args: takes("SESSION")}
+	command := &cobra.Command{
+		Use: "renew SESSION", Short: "Renew a session for its full TTL", Args: takes("SESSION"),
+		Long: `Renew a session for its full TTL. If its lock was revoked, the session is not renewed: the command prints who has
+revoked the lock and why, and the exit code is 65. Stop the work then, and call lockd release.`,
+	}
 	servers := newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
 		session, err := parseNumber("SESSION", arguments[0])
 		if err != nil {
 			return err
 		}
-		return servers.ask(func(ctx context.Context, reached *client.Client) error { return reached.Renew(ctx, session) })
+		err = servers.ask(func(ctx context.Context, reached *client.Client) error { return reached.Renew(ctx, session) })
+		if revoked, is := errors.AsType[*client.RevokedError](err); is {
+			return fail(exitRefused, "the session was not renewed: the lock %q was %v", revoked.Name, revoked.Revocation)
+		}
+		return err
 	}
 	return command
 }
@@ -146,6 +158,8 @@ func (p *printer) printChecked(c checked) error {
 			row(table, "valid")
 		case c.Current == 0:
 			row(table, "not valid: the lock is free")
+		case c.Current == c.Token:
+			row(table, "not valid: the lock was revoked")
 		default:
 			fmt.Fprintf(table, "not valid: the current token is %d\n", c.Current)
 		}

@@ -128,6 +128,7 @@ func awaitReady(nodes []*daemon.Daemon) error {
 type devCluster struct {
 	Endpoints []string `json:"endpoints"`
 	HTTP      []string `json:"http"`
+	Web       string   `json:"web"`
 	Data      string   `json:"data"`
 }
 
@@ -137,6 +138,7 @@ func describeDev(nodes []*daemon.Daemon, data string) devCluster {
 		about.Endpoints = append(about.Endpoints, node.ClientAddress())
 		about.HTTP = append(about.HTTP, "http://"+node.HTTPAddress())
 	}
+	about.Web = about.HTTP[0] + "/ui/"
 	return about
 }
 
@@ -145,6 +147,7 @@ func (d devCluster) text(out io.Writer) {
 	for i := range d.Endpoints {
 		fmt.Fprintf(out, "  member %d   gRPC %s   %s\n", i+1, d.Endpoints[i], d.HTTP[i])
 	}
+	fmt.Fprintf(out, "\n  web page   %s\n", d.Web)
 	endpoints := ""
 	if strings.Join(d.Endpoints, ",") != strings.Join(defaultEndpoints, ",") {
 		endpoints = "  export LOCKD_ENDPOINTS=" + strings.Join(d.Endpoints, ",") + "\n"

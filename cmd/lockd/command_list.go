@@ -32,17 +32,21 @@ func newList() *cobra.Command {
 
 func (p *printer) printLocks(locks []lockRow) error {
 	return p.print(map[string][]lockRow{"locks": locks}, func(table io.Writer) {
-		row(table, "NAME", "TOKEN", "SESSION", "LEFT", "WAITERS", "HELD", "OWNER", "VALUE")
+		row(table, "NAME", "TOKEN", "SESSION", "LEFT", "WAITERS", "HELD", "GRANTED", "OWNER", "VALUE")
 		for _, l := range locks {
-			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, l.HeldFor, dash(l.Owner), dash(l.Value))
+			row(table, l.Name, l.Token, l.holder(), l.Left, l.Waiters, l.HeldFor, l.GrantedAt, dash(l.Owner), dash(l.Value))
 		}
 	})
 }
 
-// holder is the session that holds the lock. A lock that is kept for its minimum time has none.
+// holder is the session that holds the lock. A lock that is kept for its minimum time has none, and a revoked
+// one is about to lose it.
 func (l lockRow) holder() string {
-	if l.Kept {
+	switch {
+	case l.Kept:
 		return "kept"
+	case l.Revocation != nil:
+		return "revoked"
 	}
 	return fmt.Sprint(l.Session)
 }

@@ -39,6 +39,9 @@ The lock is lost if no server can be reached for most of the TTL. The command an
 and are killed before another client can be granted the lock. The exit code is then 74. A process that runs as another
 user, as with sudo, can't be killed: lockd prints a warning, and waits for it to exit. Run sudo lockd lock instead.
 
+The same happens if the lock is revoked, by lockd revoke or because it has been held for the duration of --at-most.
+lockd then prints who has revoked it and why, and passes the lock on as soon as the processes have exited.
+
 If the host pauses a virtual machine, the processes are killed only shortly after it resumes, because no clock in the
 virtual machine counts the pause. To be safe in that case, let the resource compare tokens.
 
@@ -107,17 +110,16 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 // runSupervised runs the command under the lease of its lock.
 func runSupervised(command *supervise.Command, session *client.Session, mutex *client.Mutex, ttl time.Duration, p supervise.Program) error {
 	held := mutex.Context()
-	status, err := command.Run(supervise.Lease{TTL: ttl, Lost: held.Done(), Left: func() time.Duration {
-		if !mutex.Held() {
-			return 0
-		}
-		return session.Left()
-	}}, p)
+	left := func() time.Duration { return leaseLeft(session, mutex) }
+	status, err := command.Run(supervise.Lease{TTL: ttl, Lost: held.Done(), Left: left}, p)
 	fate := "the command was ended"
 	if command.Survived() {
 		fate = "the command had to be killed, but that was not permitted, and it ran on"
 	}
 	if lost, is := errors.AsType[*supervise.LostError](err); is {
+		if revoked, is := errors.AsType[*client.RevokedError](context.Cause(held)); is {
+			return fail(exitLost, "the lock %q was %v; %s", mutex.Name(), revoked.Revocation, fate)
+		}
 		return fail(exitLost, "the lock %q was lost: %s; %s", mutex.Name(), explainLoss(lost, ttl, context.Cause(held)), fate)
 	}
 	if errors.Is(err, supervise.ErrWatchdogKilled) {
@@ -127,6 +129,18 @@ func runSupervised(command *supervise.Command, session *client.Session, mutex *c
 		return commandError(err)
 	}
 	return statusError(status)
+}
+
+// leaseLeft returns how long no other client can be granted the lock. It reads the session's lease first, because the
+// renewal that reports a revocation extends that lease, but not the lock's.
+func leaseLeft(session *client.Session, mutex *client.Mutex) time.Duration {
+	if left := session.Left(); mutex.Held() {
+		return left
+	}
+	if revoked, is := errors.AsType[*client.RevokedError](context.Cause(mutex.Context())); is {
+		return revoked.Left()
+	}
+	return 0
 }
 
 // explainLoss says why the lease was lost.
@@ -172,7 +186,8 @@ func takeLock(servers *serverFlags, request *lockRequest, reached *client.Client
 	if err != nil {
 		return nil, nil, err
 	}
-	mutex := session.Mutex(name, client.WithValue(*request.value), client.AtLeast(time.Duration(request.atLeast)))
+	mutex := session.Mutex(name, client.WithValue(*request.value),
+		client.AtLeast(time.Duration(request.atLeast)), client.AtMost(time.Duration(request.atMost)))
 	if err = wait(ctx, mutex, servers, request, began); err == nil {
 		err = context.Cause(ctx) // a signal may have arrived together with the grant
 	}
@@ -213,7 +228,7 @@ func wait(ctx context.Context, mutex *client.Mutex, servers *serverFlags, reques
 
 // explainWait tells a session that was lost in the queue from one that was lost while it held the lock.
 func explainWait(err error) error {
-	if errors.Is(err, client.ErrLost) {
+	if errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrRevoked) {
 		return fail(exitUnavailable, "no server answered while waiting for the lock: %w", err)
 	}
 	return err

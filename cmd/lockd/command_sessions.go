@@ -41,8 +41,8 @@ func newSessionsClose() *cobra.Command {
 	command := &cobra.Command{
 		Use: "close SESSION...", Short: "Close sessions, and release their locks",
 		Long: `Close sessions, by the IDs that lockd sessions and lockd show print. Their locks go to the next waiters immediately.
-A client notices this only at its next renewal, within a third of the TTL, and may keep working until then.
-The exit code is 65 if a session no longer exists. The other sessions are still closed.`,
+A client notices this only at its next renewal, within a third of the TTL, and may keep working until then; lockd
+revoke avoids that. The exit code is 65 if a session no longer exists. The other sessions are still closed.`,
 		Args: func(command *cobra.Command, arguments []string) error {
 			return takes("SESSION")(command, arguments[:min(1, len(arguments))])
 		},

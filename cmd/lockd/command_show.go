@@ -25,6 +25,10 @@ type lockRow struct {
 	Left    length `json:"left"`
 	Kept    bool   `json:"kept"` // nobody holds the lock any more, and Left is the rest of its minimum time
 	Waiters int    `json:"waiters"`
+
+	GrantedAt  moment         `json:"grantedAt"`
+	AtMost     length         `json:"atMost"`     // zero unless the grant has a maximum time and is not revoked yet
+	Revocation *revocationRow `json:"revocation"` // if it is set, Left is how long the lock stays unavailable at most
 }
 
 type waiterRow struct {
@@ -43,7 +47,13 @@ type shownLock struct {
 func lockOf(view lockfsm.LockView, now time.Duration) lockRow {
 	l := lockRow{
 		Name: view.Name, Token: number(view.Token), Session: number(view.Session), Owner: view.Owner,
-		Value: string(view.Value), Left: length(view.Left), Kept: view.Kept, Waiters: view.Waiters,
+		Value: string(view.Value), Left: length(view.Left), Kept: view.Kept, Waiters: view.Waiters, AtMost: length(view.AtMost),
+	}
+	if view.GrantedAt != 0 {
+		l.GrantedAt = moment(time.UnixMilli(int64(view.GrantedAt)))
+	}
+	if r := view.Revocation; r != nil {
+		l.Revocation = &revocationRow{By: r.By, Reason: r.Reason, AtMost: length(r.AtMost)}
 	}
 	if view.Session != 0 {
 		l.HeldFor = ageAt(now, view.Since)
@@ -54,8 +64,10 @@ func lockOf(view lockfsm.LockView, now time.Duration) lockRow {
 func newShow() *cobra.Command {
 	command := &cobra.Command{
 		Use: "show NAME", Short: "Show a lock's holder and its queue", Args: takes("NAME"),
-		Long: `Show a lock's holder, its token, how long it has had the lock, and the time left until its session expires. The waiters
+		Long: `Show a lock's holder, its token, since when it has the lock, and the time left until its session expires. The waiters
 follow in order, each with how long it has waited.
+
+If the lock was revoked, the command shows by whom and why, and the time left until the lock passes on at the latest.
 
 A lock that is kept for its minimum time (lockd lock --at-least) has no holder. The command then shows its last holder,
 and how much of the minimum time is left.`,
@@ -111,10 +123,7 @@ func (s shownLock) text(table io.Writer) {
 		row(table, "session", s.Session)
 	}
 	row(table, "token", s.Token)
-	if s.HeldFor.known {
-		row(table, "held", s.HeldFor)
-	}
-	row(table, "left", s.Left)
+	s.timesText(table)
 	if s.Value != "" {
 		row(table, "value", s.Value)
 	}
@@ -126,4 +135,20 @@ func (s shownLock) text(table io.Writer) {
 		}
 		row(table, i+1, waiter.Session, waiter.Waited, dash(waiter.Owner))
 	}
+}
+
+func (l lockRow) timesText(table io.Writer) {
+	if l.GrantedAt.known() {
+		row(table, "granted", l.GrantedAt)
+	}
+	if l.HeldFor.known {
+		row(table, "held", l.HeldFor)
+	}
+	if l.AtMost != 0 {
+		row(table, "at most", l.AtMost)
+	}
+	if l.Revocation != nil {
+		row(table, "state", l.Revocation)
+	}
+	row(table, "left", l.Left)
 }

@@ -37,12 +37,12 @@ var exitCodes = []commandline.ExitCode{
 	{Code: exitUsage, Meaning: "A flag, variable, configuration key or argument is invalid. " +
 		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
 	{Code: exitRefused, Meaning: "The servers refused the request: the token is not the holder's, the session has expired " +
-		"or was closed, or a member's version is too old for --at-least."},
+		"or was closed, the lock was revoked (renew, acquire), nobody holds it (revoke), or a member's version is too old for the request."},
 	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost. In the latter case the " +
 		"request may have taken effect."},
 	{Code: exitSystem, Meaning: "An error on this machine, such as a port or a data directory that is in use, " +
 		"or a file that can't be read or written."},
-	{Code: exitLost, Meaning: "For lock: the lock was lost while the command ran, and the command was stopped."},
+	{Code: exitLost, Meaning: "For lock: the lock was lost or revoked while the command ran, and the command was stopped."},
 	{Code: exitLater, Meaning: "The servers refused the request for now, because a limit is reached " +
 		"or a disk is full. Try again later."},
 	{Code: exitNotRunnable, Meaning: "For lock: the command can't be executed."},
@@ -96,6 +96,8 @@ func exitCode(err error) int {
 		return refusalCode(refused)
 	}
 	switch {
+	case errors.Is(err, client.ErrRevoked), errors.Is(err, client.ErrNotHeld):
+		return exitRefused
 	case errors.Is(err, client.ErrLost):
 		return exitLost
 	case lastRefusal(err) != nil:
@@ -130,7 +132,8 @@ func refusalCode(refused *client.RefusedError) int {
 	switch refused.Status {
 	case lockfsm.Busy, lockfsm.TimedOut:
 		return exitNo
-	case lockfsm.InvalidName, lockfsm.InvalidValue, lockfsm.InvalidOwner, lockfsm.InvalidTTL, lockfsm.InvalidWait, lockfsm.InvalidAtLeast, lockfsm.ZeroToken:
+	case lockfsm.InvalidName, lockfsm.InvalidValue, lockfsm.InvalidOwner, lockfsm.InvalidTTL, lockfsm.InvalidWait, lockfsm.InvalidAtLeast,
+		lockfsm.InvalidAtMost, lockfsm.InvalidReason, lockfsm.ZeroToken:
 		return exitUsage
 	case lockfsm.TooManySessions, lockfsm.TooManyLocks, lockfsm.TooManyWaiters, lockfsm.TooManyRequests:
 		return exitLater

@@ -21,6 +21,7 @@ type lockRequest struct {
 	value    *string
 	quiet    *bool
 	atLeast  durationFlag // of lockd lock only
+	atMost   durationFlag
 }
 
 // quietSetting is the flag that keeps a command from printing what its exit code says, for scripts and cron jobs.
@@ -37,6 +38,7 @@ func newLockRequest(command *cobra.Command, ttl time.Duration, quiet string) *lo
 		quiet:    flags.BoolP(quietSetting, "q", false, quiet),
 	}
 	flags.VarP(&s.wait, "wait", "w", "maximum `duration` to wait for the lock, as in 2.5 (seconds) or 1m")
+	flags.Var(&s.atMost, "at-most", "revoke the lock when it has been held for this duration (default: never)")
 	return s
 }
 
@@ -56,7 +58,9 @@ func (s *lockRequest) ownerOption(program string) client.Option {
 func (s *lockRequest) check(name string) error {
 	status := lockfsm.Validate(lockfsm.Open{TTL: time.Duration(*s.ttl), Owner: *s.owner})
 	if status == lockfsm.OK {
-		status = lockfsm.Validate(lockfsm.Acquire{Name: name, Value: []byte(*s.value), Wait: s.waitTimeout(), AtLeast: time.Duration(s.atLeast)})
+		status = lockfsm.Validate(lockfsm.Acquire{
+			Name: name, Value: []byte(*s.value), Wait: s.waitTimeout(), AtLeast: time.Duration(s.atLeast), AtMost: time.Duration(s.atMost),
+		})
 	}
 	switch status {
 	case lockfsm.OK:
@@ -67,6 +71,8 @@ func (s *lockRequest) check(name string) error {
 		return usageError("--wait %v: %s", &s.wait, status.Limit())
 	case lockfsm.InvalidAtLeast:
 		return usageError("--at-least %v: %s", &s.atLeast, status.Limit())
+	case lockfsm.InvalidAtMost:
+		return usageError("--at-most %v: %s", &s.atMost, status.Limit())
 	case lockfsm.InvalidOwner:
 		return usageError("--owner %q has %d bytes: %s", *s.owner, len(*s.owner), status.Limit())
 	case lockfsm.InvalidValue:

@@ -65,9 +65,9 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 	root.SetFlagErrorFunc(explainFlag)
 	root.PersistentFlags().String(configSetting, "", "read settings from this YAML `file`")
 	commandline.AddGroup(root, "Commands for users", newDev(), newLock(environment),
-		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newSessions())
+		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newHistory(), newWatch(), newSessions())
 	commandline.AddGroup(root, "Commands for operators",
-		newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover())
+		newRevoke(), newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover())
 	commandline.AddGroup(root, "Commands for installation", newSetup(), newCert())
 	root.AddCommand(newExitCodes())
 	commandline.RefuseUnknownHelpTopics(root, usageError)

@@ -110,6 +110,26 @@ func (a age) String() string {
 	return time.Duration(a.length).Truncate(time.Second).String()
 }
 
+// moment is a time of day, or zero if that is not known. JSON carries it in UTC as the HTTP interface does, or as null.
+type moment time.Time
+
+func (m moment) known() bool { return !time.Time(m).IsZero() }
+
+func (m moment) MarshalJSON() ([]byte, error) {
+	if !m.known() {
+		return []byte("null"), nil
+	}
+	return json.Marshal(time.Time(m).UTC().Format("2006-01-02T15:04:05.000Z"))
+}
+
+// String is the local time, as one word for the sake of awk and sort.
+func (m moment) String() string {
+	if !m.known() {
+		return dash("")
+	}
+	return time.Time(m).Local().Format(time.RFC3339)
+}
+
 // dash stands for an empty cell.
 func dash(text string) string {
 	if text == "" {

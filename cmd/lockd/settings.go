@@ -78,8 +78,12 @@ func settingNames(root *cobra.Command) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
+// commandLineOnly are the flags that are no settings. Those of revoke and watch are about one call: a command under
+// lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe.
+var commandLineOnly = []string{"help", commandline.VersionFlag, "token", "now", "reason", "from"}
+
 // isSetting reports whether a flag can also be given by a variable.
-func isSetting(flag string) bool { return flag != "help" && flag != commandline.VersionFlag }
+func isSetting(flag string) bool { return !slices.Contains(commandLineOnly, flag) }
 
 // set gives a flag the value of its variable or, without one, of its key.
 func (s *source) set(flags *pflag.FlagSet, flag *pflag.Flag) error {

@@ -8,7 +8,8 @@
 //     TERM when the last quarter of the lease begins without a renewal, KILL a margin before its end. The margin is a
 //     twentieth of the TTL, from 100 ms up to a second: the time that a busy machine may need to run the guard and to
 //     kill the processes. The lease itself ends before the servers' does (package client). Once TERM was sent, the lock
-//     counts as lost, and a late renewal changes nothing: the command has begun to exit.
+//     counts as lost, and a late renewal changes nothing: the command has begun to exit. A revoked lock gets
+//     TERM at once and KILL after the same grace, or sooner if the lease that was promised for it ends sooner.
 //   - The watchdog (watchdog.go) is a second process, between lockd and the command. It starts the command in a process
 //     group of its own (process_tree.go), and lockd tells it of each renewal over a socket. When the lease nears its
 //     end without news, the watchdog kills the command and all that it has started. When lockd has exited without

@@ -9,7 +9,7 @@ import (
 type Lease struct {
 	TTL  time.Duration
 	Left func() time.Duration // by a clock that counts while the machine sleeps; zero when the lease is over or lost
-	Lost <-chan struct{}      // closed when the lease is known to be lost
+	Lost <-chan struct{}      // closed when the lock is lost or revoked; after a revocation Left may still be positive
 }
 
 // LostError says that the lease was lost. The command was terminated for that reason, unless it Survived.

@@ -6,7 +6,7 @@ import "time"
 type ending uint8
 
 const (
-	terminate ending = iota + 1 // the last quarter of the lease has begun: TERM
+	terminate ending = iota + 1 // the last quarter of the lease has begun, or the lock is lost: TERM
 	kill                        // another holder may be granted the lock soon: KILL
 )
 
@@ -28,7 +28,8 @@ type leaseGuard struct {
 	left    func() time.Duration // of the lease, by a clock that counts while the machine sleeps; zero when it is over
 	margins margins
 	healthy func()          // is called at each look at the clock, while enough of the lease is left
-	lost    <-chan struct{} // closed when the lock is known to be lost
+	lost    <-chan struct{} // closed when the lock is known to be lost; nil once that was noticed
+	isLost  bool
 	endings chan<- ending
 	stop    <-chan struct{}
 }
@@ -39,8 +40,8 @@ func (g *leaseGuard) watch() {
 	defer timer.Stop()
 	for g.wait(timer) {
 		left := g.left()
-		if left <= g.margins.terminate {
-			g.finish(left)
+		if g.isLost || left <= g.margins.terminate {
+			g.finish(min(left, g.margins.terminate))
 			return
 		}
 		g.healthy()
@@ -71,6 +72,7 @@ func (g *leaseGuard) wait(timer *time.Timer) bool {
 	case <-timer.C:
 		return true
 	case <-g.lost:
+		g.lost, g.isLost = nil, true
 		return true
 	case <-g.stop:
 		return false

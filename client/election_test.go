@@ -1,0 +1,75 @@
+package client_test
+
+import (
+	"context"
+	"log"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/client"
+	"lockd/client/clienttest"
+)
+
+// TestAWatcherFollowsTheLeader has the examples of docs/events.md. Two candidates lead in turn, and a lock with a longer
+// name is not taken for the election's.
+func TestAWatcherFollowsTheLeader(t *testing.T) {
+	t.Parallel()
+	server := clienttest.Start(t)
+	ctx, stop := context.WithCancel(within(t))
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	leaders := make(chan string, 100)
+	running.Go(func() {
+		defer close(leaders)
+		_ = followLeader(ctx, server.Client(), func(address string) { leaders <- address }) // ends with ctx
+	})
+	require.Empty(t, <-leaders)
+	operator := server.Client()
+	require.NoError(t, operator.Do(ctx, "shop/leaderboard", func(context.Context) error { return nil }))
+	for _, address := range []string{"a:80", "b:80"} {
+		c := server.Client(client.WithOwner(address))
+		running.Go(func() {
+			campaign(ctx, c.Locks(client.TTL(3*time.Second)), func(ctx context.Context) error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+		})
+	}
+	first := <-leaders
+	_, err := operator.Revoke(ctx, "shop/leader", client.RevokeOptions{Reason: "step down"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"", ""}, []string{<-leaders, <-leaders}, "the grant is revoked, and ends")
+	require.ElementsMatch(t, []string{"a:80", "b:80"}, []string{first, <-leaders})
+}
+
+func campaign(ctx context.Context, c *client.Locks, lead func(context.Context) error) {
+	for ctx.Err() == nil {
+		err := c.Do(ctx, "shop/leader", lead) // the context of lead ends when the leadership is lost
+		log.Print("not leading any more: ", err)
+		select { // some errors come at once, like that of a closed client
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func followLeader(ctx context.Context, c *client.Client, setLeader func(address string)) error {
+	for e, err := range c.Watch(ctx, "shop/leader") {
+		switch {
+		case err != nil:
+			return err
+		case e.Kind == client.EventReset:
+			setLeader("")
+		case e.Name != "shop/leader" || e.Token == 0: // a longer name, a waiter, or a mark
+		case e.Kind == client.EventGranted, e.Kind == client.EventPresent && e.Revocation == nil:
+			setLeader(e.Owner)
+		case e.Kind == client.EventRevoked, e.Kind == client.EventEnded:
+			setLeader("")
+		}
+	}
+	return nil
+}

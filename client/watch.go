@@ -1,0 +1,143 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// watchSilence is how long a watch waits for a message before it goes on at the next server.
+const watchSilence = 10 * time.Second
+
+// WatchOption configures a Watch.
+type WatchOption func(*watch)
+
+// WatchFrom begins after the event that has this Cursor, instead of with the present state. If the server no longer has
+// all events since then, the watch begins with EventReset and the present state anyway. An empty cursor has no effect.
+func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.cursor = cursor } }
+
+// Watch returns the present state of the locks whose names begin with prefix, and then all their events in the order of
+// the servers' log. No event is missed or delivered twice. If the loop over the events is so slow that the server no
+// longer has the next one, it gets EventReset and the present state again.
+//
+// Any member serves a watch. If that member fails, loses contact with the leader or is silent for ten seconds, the watch
+// goes on at the next server, for as long as it takes. Meanwhile no EventProgress arrives. Events may be late, so never
+// conclude from them that you hold a lock.
+//
+// An error is the last element of the sequence. It matches the context's error, ErrClosed, or errors.ErrUnsupported if
+// the servers are too old; or it is a *RefusedError for an invalid prefix or cursor. Each loop over the sequence is a
+// watch of its own.
+func (c *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		w := &watch{call: unaryCall{client: c, operation: "watch", subject: prefix}, yield: yield}
+		for _, option := range options {
+			option(w)
+		}
+		if err := w.run(ctx); err != errLoopEnded {
+			yield(Event{}, err)
+		}
+	}
+}
+
+// watch is one loop over the events of Watch.
+type watch struct {
+	call    unaryCall // chooses the servers, and the pauses between them; its subject is the prefix
+	cursor  string    // of the last event that was delivered
+	unknown int       // how often a server did not know the call, since the last event
+	yield   func(Event, error) bool
+}
+
+// errLoopEnded says that the caller wants no more events.
+var errLoopEnded = errors.New("the loop over the events has ended")
+
+// run returns the error that ends the watch.
+func (w *watch) run(ctx context.Context) error {
+	c := w.call.client
+	if status := lockfsm.Validate(lockfsm.Withdraw{Name: w.call.subject}); w.call.subject != "" && status != lockfsm.OK {
+		return w.call.refusal(status, 0, "")
+	}
+	for {
+		at := c.links[c.guess.Load()]
+		err := w.receive(ctx, at)
+		if err == errLoopEnded {
+			return err
+		}
+		if !hasEnded(ctx) && !c.isClosing() {
+			if err := w.failed(ctx, at, err); err != nil {
+				return err
+			}
+		}
+		if err := w.call.pause(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// receive delivers the events of one stream, and returns why that has ended. Only the time counts as silence that is
+// spent waiting for the server.
+func (w *watch) receive(ctx context.Context, at *link) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(watchSilence, func() { cancel(errNoAnswer) })
+	defer silence.Stop()
+	request := &lockdv1.WatchRequest{Prefix: w.call.subject, Cursor: w.cursor}
+	stream, err := lockdv1.NewOperationsClient(at.connection).Watch(ctx, request)
+	for err == nil {
+		var response *lockdv1.WatchResponse
+		if response, err = stream.Recv(); err == nil {
+			silence.Stop()
+			err = w.deliver(response.GetEvents())
+			silence.Reset(watchSilence)
+		}
+	}
+	if err != errLoopEnded && context.Cause(ctx) == errNoAnswer {
+		return errNoAnswer
+	}
+	return err
+}
+
+func (w *watch) deliver(events []*lockdv1.Event) error {
+	w.call.misses, w.unknown = 0, 0
+	w.call.client.recentErrors.clear()
+	for _, m := range events {
+		w.cursor = m.GetCursor()
+		if !w.yield(eventOf(m), nil) {
+			return errLoopEnded
+		}
+	}
+	return nil
+}
+
+// failed chooses the next server after a stream has ended. It returns an error if no server will do better.
+func (w *watch) failed(ctx context.Context, at *link, err error) error {
+	c := w.call.client
+	answer, _ := wire.AnswerIn(nil, err)
+	refusal, refused := answer.(server.Refusal)
+	switch {
+	case status.Code(err) == codes.InvalidArgument:
+		return w.call.refusal(0, server.Invalid, status.Convert(err).Message())
+	case status.Code(err) == codes.Unimplemented:
+		if w.unknown++; w.unknown >= len(c.endpoints) {
+			return c.explainUnsupported(ctx, w.call.refusal(lockfsm.Unsupported, 0, ""), "a watch", lockfsm.Revoke{})
+		}
+	case refused:
+		err = w.call.refusal(0, refusal.Reason, refusal.Detail)
+		if refusal.Reason == server.NotLeader {
+			at.noteLeaderless()
+		}
+	case err == errNoAnswer && !at.busy(): // otherwise sessions notice the silence themselves
+		at.connections.replace()
+	}
+	c.recentErrors.add(at.address, err)
+	w.call.tryNextEndpoint(at)
+	return nil
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockd/client"
+)
+
+type grantRow struct {
+	Token      number         `json:"token"`
+	Session    number         `json:"session"`
+	Owner      string         `json:"owner"`
+	GrantedAt  moment         `json:"grantedAt"`
+	Duration   length         `json:"duration"`
+	Cause      string         `json:"cause"` // empty: the grant has not ended
+	EndedAt    moment         `json:"endedAt"`
+	Revocation *revocationRow `json:"revocation"`
+}
+
+type history struct {
+	Name                  string     `json:"name"`
+	Grants                []grantRow `json:"grants"`
+	CompleteAfterRevision number     `json:"completeAfterRevision"` // zero: no grant is missing
+	CompleteAfter         moment     `json:"completeAfter"`
+}
+
+func newHistory() *cobra.Command {
+	command := &cobra.Command{
+		Use: "history NAME", Short: "List the last grants of a lock", Args: takes("NAME"),
+		Long: `List the last grants of a lock, the newest first: who held it, from when, for how long, and how each grant has ended.
+
+Members keep histories in bounded memory, so the last line says from when on the list is complete. For a durable record,
+use the members' logs (lockd serve --log-events).`,
+	}
+	printer, servers := newPrinter(command), newServerFlags(command)
+	command.RunE = func(_ *cobra.Command, arguments []string) error {
+		return servers.ask(func(ctx context.Context, reached *client.Client) error {
+			answer, err := reached.History(ctx, arguments[0])
+			if err != nil {
+				return err
+			}
+			h := historyOf(arguments[0], answer)
+			return printer.print(h, h.text)
+		})
+	}
+	return command
+}
+
+func historyOf(name string, answer client.History) history {
+	h := history{
+		Name: name, Grants: []grantRow{},
+		CompleteAfterRevision: number(answer.CompleteAfterRevision), CompleteAfter: moment(answer.CompleteAfter),
+	}
+	for _, g := range answer.Grants {
+		h.Grants = append(h.Grants, grantRow{
+			Token: number(g.Token), Session: number(g.Session), Owner: g.Owner, GrantedAt: moment(g.GrantedAt),
+			Duration: length(g.Duration), Cause: g.Cause, EndedAt: moment(g.EndedAt), Revocation: revocationOf(g.Revocation),
+		})
+	}
+	return h
+}
+
+func (h history) text(table io.Writer) {
+	if len(h.Grants) > 0 {
+		row(table, "TOKEN", "GRANTED", "HELD", "OWNER", "END")
+		for _, g := range h.Grants {
+			row(table, g.Token, g.GrantedAt, g.Duration, dash(g.Owner), g.end())
+		}
+		row(table)
+	}
+	row(table, h.completeness())
+}
+
+func (g grantRow) end() string {
+	end := "still held"
+	if g.Cause != "" {
+		end = causeText(g.Cause)
+	}
+	if g.Revocation != nil {
+		end += ", " + g.Revocation.String()
+	}
+	return end
+}
+
+func causeText(cause string) string { return strings.ReplaceAll(cause, "_", " ") }
+
+func (h history) completeness() string {
+	since := h.CompleteAfter.String()
+	if !h.CompleteAfter.known() {
+		since = fmt.Sprintf("revision %d", h.CompleteAfterRevision)
+	}
+	switch {
+	case h.CompleteAfterRevision == 0 && len(h.Grants) == 0:
+		return "The lock has never been granted."
+	case h.CompleteAfterRevision == 0:
+		return "The history is complete."
+	case len(h.Grants) == 0:
+		return fmt.Sprintf("The lock has not been held since %s. Earlier grants are not remembered.", since)
+	}
+	return fmt.Sprintf("The history is complete from %s on. Grants that ended earlier may be missing.", since)
+}
