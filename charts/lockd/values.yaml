@@ -55,6 +55,22 @@ resources:
 # Further settings of lockd serve, as in {public-metrics: true}. They don't override the flags that the chart sets.
 settings: {}
 
+# The chart does not make Prometheus scrape the members: see docs/monitoring.md.
+monitoring:
+  # The alert rules, as a PrometheusRule of the Prometheus Operator.
+  rules:
+    enabled: false
+    # The members' label "job". Empty: NAMESPACE/RELEASE, as from a PodMonitor that has the name of the release.
+    job: ""
+    # How many locks are used for leader election. So many queues may stand still without an alert.
+    electionLocks: 0
+    # Those that the ruleSelector of your Prometheus asks for, such as {release: kube-prometheus-stack}.
+    labels: {}
+  # The dashboard, as a ConfigMap for Grafana's sidecar. It shows every cluster, so enable it in one release only.
+  dashboard:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+
 # No two members run on nodes with the same value of this label. Empty: they may, as in a test cluster of one node.
 antiAffinityKey: kubernetes.io/hostname
 nodeSelector: {}

@@ -23,7 +23,7 @@ func TestUsesAreTested(t *testing.T) {
 	}
 	for _, page := range []string{
 		"docs/uses.md", "docs/fencing.md", "docs/fencing-sql.md", "docs/fencing-objects.md", "docs/jobs.md",
-		"docs/testing.md", "docs/migration.md",
+		"docs/testing.md", "docs/migration.md", "docs/events.md",
 	} {
 		blocks := goBlocks.FindAllStringSubmatch(tree.text(t, page), -1)
 		require.NotEmpty(t, blocks)
