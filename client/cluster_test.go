@@ -43,7 +43,7 @@ type cluster struct {
 	// lose decides about a command that was carried out whether its answer is lost.
 	lose          func(server.Request) bool
 	full          string           // why the leader takes no Acquire on; empty: it does
-	released      map[int]bool     // members that run the released binary, which knows no minimum times
+	released      map[int]bool     // members that run the released binary, which knows no minimum and maximum times
 	commands      []server.Request // that reached the leader
 	refused       int              // requests, by who does not lead
 	name          uint64           // drawn: members' incarnations begin with it
@@ -161,10 +161,10 @@ func (c *cluster) ask(at int, request server.Request, answer func(server.Answer,
 	case acquires && c.full != "":
 		answer(server.Refusal{Reason: server.Overloaded, Detail: c.full}, wire.Address{})
 		return
-	case acquire.AtLeast > 0 && c.released[at]:
+	case acquire.AtLeast+acquire.AtMost > 0 && c.released[at]:
 		answer(server.Refusal{Reason: server.Invalid, Detail: "This version of the service does not know the request."}, wire.Address{})
 		return
-	case acquire.AtLeast > 0 && len(c.released) > 0:
+	case acquire.AtLeast+acquire.AtMost > 0 && len(c.released) > 0:
 		answer(lockfsm.Result{Status: lockfsm.Unsupported}, wire.Address{})
 		return
 	}
@@ -192,8 +192,12 @@ func (c *cluster) apply(command lockfsm.Command, reply func(server.Answer)) {
 	}
 	switch {
 	case len(applied.Renewals) > 0:
-		view, lives := c.machine.Session(applied.Renewals[0].Session)
-		reply(lockfsm.Result{Status: applied.Renewals[0].Status, Session: applied.Renewals[0].Session, Revision: c.index, HeldTokens: view.Tokens, HeldKnown: lives})
+		renewal := applied.Renewals[0]
+		view, lives := c.machine.Session(renewal.Session)
+		reply(lockfsm.Result{
+			Status: renewal.Status, Session: renewal.Session, Revision: c.index, HeldTokens: view.Tokens, HeldKnown: lives,
+			Notices: c.machine.Notices(renewal.Session),
+		})
 	case applied.Result.Status == lockfsm.Waiting:
 		c.waiting[applied.Result.Place] = reply
 	default:

@@ -33,6 +33,13 @@
 // A session is held, in jeopardy or lost. It is in jeopardy when no renewal has been acknowledged for two thirds of the
 // lease; the holder of a lock should then finish its work. A lost session never recovers, so open a new one.
 //
+// # Revocations and events
+//
+// [Client.Revoke] and the option [AtMost] take a lock from its holder. The holder's context ends with a
+// *[RevokedError], and its session lives on. The servers hold the lock back until the holder unlocks it, or until the
+// lease that it had been promised is over. [Client.Watch] delivers the events of locks, and [Client.History] lists the
+// last grants of one.
+//
 // # Waiting, and giving up
 //
 // [Mutex.Lock] waits in the servers' FIFO queue until the lock is granted or ctx is done. When ctx is done, Lock

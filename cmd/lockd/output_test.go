@@ -37,7 +37,7 @@ var held = lockRow{
 }
 
 func TestALockAndItsQueue(t *testing.T) {
-	shown := shownLock{lockRow: held, Queue: []waiterRow{{Place: 12, Session: 8, Owner: "a"}, {Place: 15, Session: 9}}}
+	shown := shownLock{lockRow: held, Queue: []waiterRow{{Place: 12, Session: 8, Owner: "a", Waited: ageAt(62*time.Second, time.Second/2)}, {Place: 15, Session: 9}}}
 	requirePrinted(t, func(p *printer) error { return p.print(shown, shown.text) }, `lock     video/17
 holder   host:1 worker
 session  7
@@ -46,24 +46,24 @@ left     9.8s
 value    <nightly> [2J
 waiters  2
 
-#  SESSION  OWNER
-1  8        a
-2  9        -
-`, `{"name":"video/17","token":"9223372036854775809","session":"7","owner":"host:1 worker","value":"<nightly>\u001b[2J","left":"9.876s","kept":false,"waiters":2,`+
-		`"queue":[{"place":"12","session":"8","owner":"a"},{"place":"15","session":"9","owner":""}]}`)
+#  SESSION  WAITED  OWNER
+1  8        1m1s    a
+2  9        -       -
+`, `{"name":"video/17","token":"9223372036854775809","session":"7","owner":"host:1 worker","value":"<nightly>\u001b[2J","heldFor":null,"left":"9.876s","kept":false,"waiters":2,"grantedAt":null,"atMost":"0s","revocation":null,`+
+		`"queue":[{"place":"12","session":"8","owner":"a","waited":"61.500s"},{"place":"15","session":"9","owner":"","waited":null}]}`)
 }
 
 func TestAFreeLock(t *testing.T) {
-	shown := shownLock{lockRow: lockOf(lockfsm.LockView{Name: "x"}), Queue: []waiterRow{}}
+	shown := shownLock{lockRow: lockOf(lockfsm.LockView{Name: "x"}, time.Hour), Queue: []waiterRow{}}
 	requirePrinted(t, func(p *printer) error { return p.print(shown, shown.text) }, "lock    x\nholder  nobody\n",
-		`{"name":"x","token":"0","session":"0","owner":"","value":"","left":"0s","kept":false,"waiters":0,"queue":[]}`)
+		`{"name":"x","token":"0","session":"0","owner":"","value":"","heldFor":null,"left":"0s","kept":false,"waiters":0,"grantedAt":null,"atMost":"0s","revocation":null,"queue":[]}`)
 }
 
 func TestLocksAndSessions(t *testing.T) {
 	requirePrinted(t, func(p *printer) error { return p.printLocks([]lockRow{held}) },
-		"NAME      TOKEN                SESSION  LEFT  WAITERS  OWNER          VALUE\n"+
-			"video/17  9223372036854775809  7        9.8s  2        host:1 worker  <nightly> [2J\n",
-		`{"locks":[{"name":"video/17","token":"9223372036854775809","session":"7","owner":"host:1 worker","value":"<nightly>\u001b[2J","left":"9.876s","kept":false,"waiters":2}]}`)
+		"NAME      TOKEN                SESSION  LEFT  WAITERS  HELD  GRANTED  OWNER          VALUE\n"+
+			"video/17  9223372036854775809  7        9.8s  2        -     -        host:1 worker  <nightly> [2J\n",
+		`{"locks":[{"name":"video/17","token":"9223372036854775809","session":"7","owner":"host:1 worker","value":"<nightly>\u001b[2J","heldFor":null,"left":"9.876s","kept":false,"waiters":2,"grantedAt":null,"atMost":"0s","revocation":null}]}`)
 	requirePrinted(t, func(p *printer) error {
 		return p.printSessions([]sessionRow{{Session: 7, Owner: "a", TTL: length(90 * time.Second), Left: length(time.Minute), Held: 1, Waiting: 2}})
 	},

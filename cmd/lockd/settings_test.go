@@ -190,3 +190,16 @@ func TestOnlyPathsMayBeginAtTheConfigurationFile(t *testing.T) {
 	require.Equal(t, filepath.Join(filepath.Dir(file), "data"), config.Directory)
 	require.Equal(t, "$CONFIG_DIR/x:1", config.AdvertiseClient)
 }
+
+func TestLogEventsReachesTheDaemon(t *testing.T) {
+	required := []string{"--id=1", "--data=x", "--peers=1=127.0.0.1:7401"}
+	for value, all := range map[string]bool{"": false, "abnormal": false, "all": true} {
+		s, err := served(t, []string{"LOCKD_LOG_EVENTS=" + value}, required...)
+		require.NoError(t, err)
+		config, err := s.config(nil)
+		require.NoError(t, err)
+		require.Equal(t, all, config.LogAllEvents, value)
+	}
+	_, err := served(t, []string{"LOCKD_LOG_EVENTS=some"}, required...)
+	require.ErrorContains(t, err, "abnormal")
+}

@@ -95,3 +95,19 @@ func TestAfterASleepOfTheMachineTheGuardSoonLooksAgain(t *testing.T) {
 		require.LessOrEqual(t, received[1].at, 10*time.Minute+maxSleep)
 	})
 }
+
+func TestARevokedLockIsTerminatedAtOnceAndKilledWithinItsLease(t *testing.T) {
+	for _, c := range []struct{ end, killed time.Duration }{{15 * time.Second, 5 * time.Second}, {4 * time.Second, 3 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			revoked := make(chan struct{})
+			time.AfterFunc(time.Second, func() { close(revoked) })
+			received := watchLease(20*time.Second, func(at time.Duration) time.Duration {
+				if at < time.Second {
+					return 20 * time.Second
+				}
+				return c.end - at
+			}, revoked)
+			require.Equal(t, []sent{{terminate, time.Second}, {kill, c.killed}}, received)
+		})
+	}
+}
