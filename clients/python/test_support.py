@@ -9,6 +9,7 @@ import subprocess
 import sys
 import textwrap
 import threading
+import urllib.request
 
 import pytest
 
@@ -46,8 +47,8 @@ class Bench:
         addresses = parse_addresses(Settings(members, None))
         self.scheduler = Scheduler(addresses, lambda _, message: self.log.append(message))
 
-    def acquire(self, name="a", ttl=10, wait=None, at_least=0, owner="me", value=""):
-        ticket = Ticket(make_request(name, ttl, wait, at_least, owner, value), Recorder())
+    def acquire(self, name="a", ttl=10, wait=None, at_least=0, owner="me", value="", at_most=None):
+        ticket = Ticket(make_request(name, ttl, wait, at_least, owner, value, at_most), Recorder())
         ticket.caller.ticket = ticket
         self.scheduler.acquire(ticket, self.now)
         return ticket
@@ -199,6 +200,21 @@ class MockMember(http.server.ThreadingHTTPServer):
             if self.events.get(timeout=HANG) == event:
                 return
         pytest.fail(f"the member has not seen {event!r}")
+
+
+def revoke(cluster, lock):
+    """Revokes a grant in the name of ana, because it hangs."""
+    body = {"name": lock.name, "token": str(lock.token), "by": "ana", "reason": "it hangs"}
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), FollowPost)
+    url = "http://" + cluster.urls[0].removeprefix("http://") + "/v2/revoke"
+    with opener.open(url, json.dumps(body).encode(), HANG) as response:
+        assert not json.load(response).get("over")
+
+
+class FollowPost(urllib.request.HTTPRedirectHandler):
+    def http_error_307(self, request, response, code, message, headers):
+        response.close()
+        return self.parent.open(headers["Location"], request.data, HANG)
 
 
 def run_program(source, **variables):

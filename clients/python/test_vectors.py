@@ -56,7 +56,7 @@ class Script:
         assert self.ticket.caller.woken and (error and type(error)) is ERRORS.get(self.vector["outcome"])
         assert str(self.ticket.token) == self.vector["token"]
         assert len(self.ticket.caller.losses) == (self.vector["outcome"] == "lost")
-        assert all(word in str(error) for word in self.vector["says"])
+        assert all(word in str(error or self.ticket.caller.losses) for word in self.vector["says"])
 
 
 class V1Script(Script):

@@ -5,10 +5,26 @@ with lockd.lock("video/17") as lock:  # or: async with
 """
 
 from ._client import Client
-from ._errors import Busy, Error, Lost, Unavailable
+from ._errors import Busy, Error, Lost, Revoked, Unavailable
+from ._events import Event, Revocation
 from ._lock import Lock, current_lock
 from ._queries import Holder
+from ._watch import Watch
 
-__all__ = ["Busy", "Client", "Error", "Holder", "Lock", "Lost", "Unavailable", "current_lock", "lock"]
+__all__ = [
+    "Busy",
+    "Client",
+    "Error",
+    "Event",
+    "Holder",
+    "Lock",
+    "Lost",
+    "Revocation",
+    "Revoked",
+    "Unavailable",
+    "Watch",
+    "current_lock",
+    "lock",
+]
 
 lock = Lock

@@ -10,9 +10,10 @@ from ._errors import Lost
 from ._lock import Lock
 from ._queries import Holder, Query
 from ._reactor import Cluster, current_reactor
-from ._request import check_name, check_owner, make_request
+from ._request import check_name, check_owner, check_watch, make_request
 from ._settings import read_settings
 from ._waiters import Waiter, blocking_waiter, task_waiter
+from ._watch import Watch
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -43,11 +44,14 @@ class Client:
         owner: str = "",
         value: str = "",
         at_least: float = 0,
+        at_most: float | None = None,
         on_lost: Callable[[Lost], object] | None = None,
     ) -> Lock:
         """Returns a lock that is not acquired yet. `Lock` describes the arguments."""
         owner = check_owner(owner) or self._owner
-        return Lock._create(lambda: (make_request(name, ttl, wait, at_least, owner, value), self._cluster), on_lost)
+        return Lock._create(
+            lambda: (make_request(name, ttl, wait, at_least, owner, value, at_most), self._cluster), on_lost
+        )
 
     def holder(self, name: str) -> Holder | None:
         """Returns who holds the lock, or None if it is free.
@@ -67,8 +71,18 @@ class Client:
         await waiter.wait()
         return query.result()
 
+    def watch(self, prefix: str = "", cursor: str = "") -> Watch:
+        """Returns an iterator, for `for` or `async for`, of the events of the locks whose names have the prefix.
+
+        It begins with the present state, or after the event that has the cursor. If a member fails, it goes on at
+        the next.
+        """
+        if self._cluster.closed:
+            raise RuntimeError("the client is closed")
+        return Watch(self._cluster, *check_watch(prefix, cursor))
+
     def close(self) -> None:
-        """Ends the client's waits, releases its locks, and closes its connections. It takes 2 seconds at most.
+        """Ends the client's waits and watches, releases its locks, and closes its connections, within 2 seconds.
 
         Whoever still uses one of these locks has lost it.
         """
@@ -110,5 +124,6 @@ class Client:
         """Returns whether the waiter will be woken."""
         self._cluster.closed = True
         reactor = current_reactor()
+        reactor.use_network(lambda network: network.hang_up_all(self._cluster))
         reactor.post(self._cluster, lambda scheduler, time: scheduler.close(waiter.wake, time))
         return reactor.can_answer()

@@ -1,5 +1,7 @@
 """The exceptions. Their module is given as `lockd`, which is how tracebacks and pickles should name them."""
 
+from __future__ import annotations
+
 
 class Error(Exception):
     """The request was refused. Also the base of the other errors."""
@@ -17,6 +19,24 @@ class Lost(Error):
     """The lock was lost before it was released."""
 
     __module__ = "lockd"
+
+
+class Revoked(Lost):
+    """The lock was lost because somebody has revoked it, or because its maximum time was over.
+
+    Attributes:
+        by: who has revoked it.
+        reason: why.
+        at_most: the maximum time in seconds, if its end has revoked the lock. `by` and `reason` are empty then.
+    """
+
+    __module__ = "lockd"
+
+    def __init__(self, *args: object, by: str = "", reason: str = "", at_most: float | None = None) -> None:
+        super().__init__(*args)
+        self.by = by
+        self.reason = reason
+        self.at_most = at_most
 
 
 class Unavailable(Error):

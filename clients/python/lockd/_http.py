@@ -35,6 +35,7 @@ class Connection:
         self.received = 0  # bytes of the current response
         self._buffer = bytearray()
         self._tls: ssl.SSLObject | None = None
+        self._chunk_left: int | None = None  # bytes of a stream's current chunk; None if it has no chunks
 
     def connect(self, address: Any) -> Steps[None]:
         self.socket.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
@@ -51,6 +52,33 @@ class Connection:
         yield from self._run_tls(self._tls.do_handshake)
 
     def exchange(self, call: Call) -> Steps[Response]:
+        return (yield from self._read_body(*(yield from self._request(call))))
+
+    def open_stream(self, call: Call) -> Steps[Response]:
+        """If the status is 200, it leaves the body to `read_stream`."""
+        status, persistent, headers = yield from self._request(call)
+        if status != 200:
+            return (yield from self._read_body(status, persistent, headers))
+        self._chunk_left = 0 if b"chunked" in headers.get(b"transfer-encoding", b"") else None
+        return Response(status)
+
+    def read_stream(self) -> Steps[Response]:
+        """Returns the next piece of the body. Its end is an error."""
+        self.received = 0
+        if self._chunk_left == 0:
+            line = (yield from self._read_until(b"\r\n")) or (yield from self._read_until(b"\r\n"))  # one ends a chunk
+            self._chunk_left = _chunk_size(line)
+            if self._chunk_left <= 0:
+                raise ConnectionError("the server has ended the stream")
+        while not self._buffer:
+            yield from self._fill()
+        piece = self._take(self._chunk_left or len(self._buffer))
+        if self._chunk_left:
+            self._chunk_left -= len(piece)
+        return Response(200, piece)
+
+    def _request(self, call: Call) -> Steps[tuple[int, bool, dict[bytes, bytes]]]:
+        """Returns the status, whether the version keeps connections, and the headers that frame the body."""
         self.reusable, self.received = False, 0
         yield from self._send(_encode(call))
         status = 100
@@ -59,7 +87,9 @@ class Connection:
             if not (line := _STATUS.match(head)):
                 raise ValueError(f"the response is not HTTP: {head[:40]!r}")
             persistent, status = line[1] == b"1", int(line[2])
-        headers = dict(_FRAMING.findall(head.lower()))
+        return status, persistent, dict(_FRAMING.findall(head.lower()))
+
+    def _read_body(self, status: int, persistent: bool, headers: dict[bytes, bytes]) -> Steps[Response]:
         if status in (204, 304):
             body = b""
         elif b"chunked" in headers.get(b"transfer-encoding", b""):
@@ -73,7 +103,7 @@ class Connection:
 
     def _read_chunks(self) -> Steps[bytes]:
         body = bytearray()
-        while size := int((yield from self._read_until(b"\r\n")).partition(b";")[0], 16):
+        while size := _chunk_size((yield from self._read_until(b"\r\n"))):
             body += yield from self._read(size)
             yield from self._read(2)
         while (yield from self._read_until(b"\r\n")):
@@ -155,6 +185,10 @@ class Connection:
                 data = data[self.socket.send(data, _NO_SIGPIPE) :]
             except BlockingIOError:
                 yield WRITE
+
+
+def _chunk_size(line: bytes) -> int:
+    return int(line.partition(b";")[0], 16)
 
 
 def _encode(call: Call) -> bytes:

@@ -43,6 +43,7 @@ class Lock:
         owner: free text that says who holds the lock; by default the host and the process ID.
         value: free text that is shown with the lock.
         at_least: seconds after the grant for which the lock stays taken, even if it is released.
+        at_most: seconds after the grant at which the lock is revoked. None has no limit.
         on_lost: is called once if the lock is lost, on a thread of its own or on the caller's event loop.
 
     Attributes:
@@ -61,11 +62,15 @@ class Lock:
         owner: str = "",
         value: str = "",
         at_least: float = 0,
+        at_most: float | None = None,
         on_lost: Callable[[Lost], object] | None = None,
     ) -> None:
         urls = join_urls(urls)
         self._prepare(
-            lambda: (make_request(name, ttl, wait, at_least, owner, value), _shared_cluster(read_settings(urls, tls))),
+            lambda: (
+                make_request(name, ttl, wait, at_least, owner, value, at_most),
+                _shared_cluster(read_settings(urls, tls)),
+            ),
             on_lost,
         )
 
@@ -139,7 +144,7 @@ class Lock:
         It does nothing before `acquire`, for a second time, or in a forked child.
 
         Raises:
-            Lost: the lock was lost before this call.
+            Lost: the lock was lost before this call. If it was revoked, the error is a Revoked.
         """
         self._exit(failed=False)
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from ._http import READ, WRITE, Connection, Steps
 from ._members import Member
-from ._protocol import Call, Response
+from ._protocol import Call, Response, Stream
 from ._settings import TLS, Address
 from ._system import now, original, start_thread
 
@@ -85,6 +85,7 @@ class Exchange:
         self.connection: Connection | None = None
         self.steps: Steps[Response]
         self.event = LOOKUP
+        self.paused = False  # until `call.sent`
 
     def disconnect(self) -> None:
         if self.connection:
@@ -106,6 +107,7 @@ class Network:
         self._finished: list[tuple[Exchange, Response]] = []
         self._kept: list[Kept] = []  # oldest first
         self._lookups: dict[Member, Lookup] = {}
+        self._streams: dict[Stream, Exchange] = {}  # those that are between two reads need no thread
 
     def is_idle(self) -> bool:
         return not (self._exchanges or self._finished or self._kept)
@@ -117,11 +119,31 @@ class Network:
         self._exchanges[exchange] = None
         self._advance(exchange)
 
+    def read(self, stream: Stream, tls: TLS | None, finish: Callable[[Call, Response], None]) -> None:
+        """Is `start` for the head of a stream, and then for each piece. The stream is kept until `hang_up`."""
+        exchange = self._streams.setdefault(stream, Exchange(stream, finish))
+        exchange.finish, exchange.steps = finish, self._read(exchange, stream, tls)
+        self._exchanges[exchange] = None
+        self._advance(exchange)
+
+    def hang_up(self, stream: Stream | None) -> None:
+        """Closes a stream. A read that is in flight fails at once."""
+        if stream and (exchange := self._streams.pop(stream, None)):
+            exchange.disconnect()
+            self._exchanges.pop(exchange, None)
+            exchange.steps.close()
+            exchange.finish(stream, Response(0, problem="the stream was closed"))
+
+    def hang_up_all(self, owner: object = None) -> None:
+        """Closes the streams of one owner, or of all."""
+        for stream in [stream for stream in self._streams if owner in (None, stream.owner)]:
+            self.hang_up(stream)
+
     def sleep(self, bell: Bell, until: float) -> Collection[int]:
         """Sleeps until there is work for `run`, the bell rings, or the time is reached. Returns the ready sockets."""
         events = {bell.fileno(): READ}
         for exchange in self._exchanges:
-            until = min(until, exchange.call.deadline)
+            until = min(until, exchange.call.sent if exchange.paused else exchange.call.deadline)
             if exchange.connection:
                 events[exchange.connection.socket.fileno()] = exchange.event
         if self._kept:
@@ -153,7 +175,7 @@ class Network:
 
     def close(self) -> None:
         """Closes all sockets. It sends nothing, so in a forked child it leaves the parent's connections intact."""
-        for exchange in self._exchanges:
+        for exchange in (*self._exchanges, *self._streams.values()):
             exchange.disconnect()
         for kept in self._kept:
             kept.connection.socket.close()
@@ -167,7 +189,10 @@ class Network:
             self._end(exchange, Response(0, problem=str(error) or repr(error)))
 
     def _end(self, exchange: Exchange, response: Response) -> None:
-        if response.status and exchange.connection and exchange.connection.reusable:
+        if isinstance(exchange.call, Stream):
+            if response.status != 200:
+                exchange.disconnect()
+        elif response.status and exchange.connection and exchange.connection.reusable:
             self._kept.append(Kept(exchange.connection, exchange.call.member, exchange.failures, now() + MAX_IDLE))
         else:
             exchange.disconnect()
@@ -186,6 +211,18 @@ class Network:
             exchange.disconnect()  # the server may have closed it while it was idle, which is no fault
         connection = yield from self._connect(exchange, tls)
         return (yield from connection.exchange(exchange.call))
+
+    def _read(self, exchange: Exchange, stream: Stream, tls: TLS | None) -> Steps[Response]:
+        if exchange.connection:
+            return (yield from exchange.connection.read_stream())
+        if stream.begun:
+            raise ConnectionError("the connection was lost to a fork, or to a failure of the background thread")
+        stream.begun = exchange.paused = True
+        while now() < stream.sent:
+            yield LOOKUP
+        exchange.paused = False
+        connection = yield from self._connect(exchange, tls)
+        return (yield from connection.open_stream(stream))
 
     def _take_kept(self, member: Member) -> Connection | None:
         for index in reversed(range(len(self._kept))):

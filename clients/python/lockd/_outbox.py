@@ -109,8 +109,7 @@ class Outbox:
 
     def _single(self, lane: Lane, now: float) -> HoldCall:
         ticket, _ = self._ready[lane].popitem(last=False)
-        # `/v1/hold` would ignore a minimum time.
-        return self._start(lane, [ticket], now, batch=ticket.request.at_least > 0)
+        return self._start(lane, [ticket], now, batch=bool(ticket.request.batch_option))
 
     def _batch(self, lane: Lane, now: float) -> HoldCall:
         ready, space = self._ready[lane], MAX_ITEM_BYTES

@@ -7,6 +7,7 @@ import math
 from typing import Any, NamedTuple
 
 from ._errors import Error
+from ._events import Revocation, decode_revocation
 from ._members import Member
 from ._ticket import NO_ID, Phase, Ticket
 
@@ -31,6 +32,14 @@ class Call:
         self.body = body
         self.sent = sent
         self.deadline = sent + timeout
+
+
+class Stream(Call):
+    """A GET whose response is read piece by piece. `sent` may be in the future. The deadline is for one read."""
+
+    owner: object = None
+    begun = False  # the request has been made, and must not be made again: its cursor is out of date
+    failed = False
 
 
 class Response(NamedTuple):
@@ -68,6 +77,7 @@ class Answer(NamedTuple):
     lease: float
     next: float
     message: str
+    revocation: Revocation | None
 
 
 class Sent(NamedTuple):
@@ -104,6 +114,8 @@ def _hold_item(ticket: Ticket) -> str:
         item += f',"value":{json.dumps(request.value)}'
     if request.at_least:
         item += f',"atLeastMs":{math.ceil(request.at_least * 1000)}'
+    if request.at_most:
+        item += f',"atMostMs":{math.ceil(request.at_most * 1000)}'
     return item + "}"
 
 
@@ -164,7 +176,9 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
     if not fits:
         raise Failure(f"unexpected answer {item!r:.200}")
     ttl = sent.ticket.request.ttl
-    return Answer(state, id, token, min(lease, ttl), min(next, ttl / 2), _message(item) if state in _REFUSALS else "")
+    message = _message(item) if state in _REFUSALS else ""
+    revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
+    return Answer(state, id, token, min(lease, ttl), min(next, ttl / 2), message, revocation)
 
 
 def _message(body: dict[str, Any]) -> str:

@@ -52,6 +52,10 @@ class Reactor:
         """Has the background thread call the command with the cluster's scheduler and the time."""
         self._post(functools.partial(self._obey, cluster, command))
 
+    def use_network(self, command: Callable[[Network], None]) -> None:
+        """Has the background thread call the command with its network."""
+        self._post(lambda: command(self._network))
+
     def can_answer(self) -> bool:
         """Returns False where a finalizer would wait for ever: on the background thread, and after its death."""
         return not sys.is_finalizing() and thread_id() != self._thread
@@ -160,6 +164,7 @@ class Reactor:
 
     def _abort(self, error: BaseException) -> None:
         busy, self._busy = self._busy, {}
+        self._network.hang_up_all()
         self._network.close()
         self._network = Network(self._wake)
         for cluster, scheduler in busy.items():

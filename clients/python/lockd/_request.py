@@ -14,6 +14,7 @@ from typing import NamedTuple
 from ._errors import InvalidText
 
 DAY = 86400
+MAX_AT_MOST = 30 * DAY
 MAX_PATIENCE = 45
 
 _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
@@ -28,6 +29,12 @@ class Request(NamedTuple):
     at_least: float
     owner: str
     value: str
+    at_most: float | None = None
+
+    @property
+    def batch_option(self) -> str:
+        """The name of an option that `/v1/hold` would ignore, or "" if the request has none."""
+        return "at_most" if self.at_most else "at_least" if self.at_least else ""
 
     @property
     def patience(self) -> float:
@@ -35,7 +42,9 @@ class Request(NamedTuple):
         return min(self.ttl, MAX_PATIENCE)
 
 
-def make_request(name: str, ttl: float, wait: float | None, at_least: float, owner: str, value: str) -> Request:
+def make_request(
+    name: str, ttl: float, wait: float | None, at_least: float, owner: str, value: str, at_most: float | None = None
+) -> Request:
     if wait is not None:
         wait = _seconds("wait", int(wait) if isinstance(wait, bool) else wait, 0, math.inf)
     return Request(
@@ -45,6 +54,7 @@ def make_request(name: str, ttl: float, wait: float | None, at_least: float, own
         _seconds("at_least", at_least, 0, DAY),
         check_owner(owner) or _default_owner(os.getpid()),
         "" if value is None else _text("value", value, 4096),
+        None if at_most is None else _seconds("at_most", at_most, max(at_least, 0.001), MAX_AT_MOST),
     )
 
 
@@ -56,6 +66,10 @@ def check_name(name: str) -> str:
 
 def check_owner(owner: str | None) -> str:
     return "" if owner is None else _printable("owner", owner)
+
+
+def check_watch(prefix: str, cursor: str) -> tuple[str, str]:
+    return _printable("prefix", prefix), _printable("cursor", cursor)
 
 
 @functools.lru_cache(maxsize=1)

@@ -200,7 +200,7 @@ class Scheduler:
         for ticket in call.tickets():
             ticket.call = None
             if ticket.phase is Phase.WAITING and failure.is_final:
-                self._fail(ticket, failure.as_error(call.member, "at_least" if call.batch else "/v1/hold"), now)
+                self._fail(ticket, failure.as_error(call.member, ticket.request.batch_option or "/v1/hold"), now)
             else:
                 ticket.limit = str(failure) if failure.status == 429 else ticket.limit
                 self._retry(ticket, self.members.all_failed(ticket.since), now + RETRY_PAUSE, now)
@@ -210,7 +210,7 @@ class Scheduler:
         for ticket in call.tickets():
             if ticket.phase is Phase.SPARE:
                 self._forget(ticket)
-            elif not ticket.request.at_least:
+            elif not ticket.request.batch_option:
                 ticket.call = None
                 self._outbox.add(ticket)
 
@@ -265,6 +265,8 @@ class Scheduler:
             self._fail(ticket, self._why_not(ticket), now)
             _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
         elif answer.state == "LOST":
+            if answer.revocation:  # of a grant that the caller has never had, and that others wait for
+                self._discard(ticket, now)
             ticket.identify(NO_ID)
             ticket.queued = False
             self._send_at(ticket, call.sent + answer.next, now)
@@ -285,6 +287,7 @@ class Scheduler:
 
     def _answer_holder(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         if answer.state != "HELD" or answer.token != ticket.token:
+            ticket.revocation = answer.revocation
             self._lose(ticket, answer.message or "the servers say that it has expired, or was released by force", now)
         elif not ticket.is_valid(now):
             self._lose(ticket, "its lease ran out before the answer to its renewal arrived", now)
@@ -365,6 +368,12 @@ class Scheduler:
             self._delays.set(ticket, now + MAX_GIVE_UP_DELAY)
         if ticket.wants_spare and self._outbox.batches(now) and self._has_use_for_spares():
             self._outbox.add(self._new_spare(ticket.request))
+
+    def _discard(self, ticket: Ticket, now: float) -> None:
+        """Ends the ticket's ID at the servers, while its caller goes on waiting."""
+        discarded = self._new_spare(ticket.request)
+        discarded.identify(ticket.id)
+        self._end(discarded, now)
 
     def _forget(self, ticket: Ticket) -> None:
         self._unschedule(ticket)

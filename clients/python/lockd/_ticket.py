@@ -6,7 +6,8 @@ import enum
 import math
 from collections.abc import Callable
 
-from ._errors import Error, Lost
+from ._errors import Error, Lost, Revoked
+from ._events import Revocation
 from ._request import Request
 
 NO_ID = "0"
@@ -17,7 +18,7 @@ class Phase(enum.IntEnum):
     SPARE = enum.auto()  # has no caller: it is fetched in advance, and gives its ID to a later ticket
     WAITING = enum.auto()
     HELD = enum.auto()
-    LOST = enum.auto()  # no call is made until the caller leaves
+    LOST = enum.auto()  # no call is made until the caller leaves: the end of a revoked ticket passes its lock on
     ENDING = enum.auto()
     ENDED = enum.auto()
 
@@ -53,6 +54,7 @@ class Ticket:
         self.deadline = math.inf
         self.error: Error | None = None
         self.loss = "its lease ran out"
+        self.revocation: Revocation | None = None
 
         self.phase = Phase.NEW
         self.id = NO_ID
@@ -80,4 +82,14 @@ class Ticket:
             self.id, self.token, self.item = id, token, ""
 
     def loss_error(self) -> Lost:
-        return Lost(f"the lock {self.request.name!r} with token {self.token} was lost: {self.loss}")
+        lost = f"the lock {self.request.name!r} with token {self.token} was lost"
+        if cause := self.revocation:
+            return Revoked(f"{lost}: {_explain(cause)}", by=cause.by, reason=cause.reason, at_most=cause.at_most)
+        return Lost(f"{lost}: {self.loss}")
+
+
+def _explain(revocation: Revocation) -> str:
+    if revocation.at_most:
+        return f"it was revoked after its maximum time of {revocation.at_most:.10g} s"
+    by = f" by {revocation.by}" if revocation.by else ""
+    return f"it was revoked{by}: {revocation.reason}" if revocation.reason else f"it was revoked{by}"

@@ -2,11 +2,11 @@ import { AsyncResource } from "node:async_hooks";
 import { runIsolated } from "./callbacks.js";
 import type { Channel, Operation } from "./channel.js";
 import { Now } from "./clock.js";
-import { LockError, messageOf } from "./errors.js";
+import { LockError, messageOf, Revoked } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { News, Request } from "./messages.js";
 import { onAbort } from "./signals.js";
-import type { Lock, LockOptions } from "./types.js";
+import type { Lock, LockOptions, Revocation } from "./types.js";
 
 /** "expired" means that the lease is over, and the worker has yet to say why. */
 type State = "waiting" | "abandoned" | "held" | "expired" | "lost" | "released";
@@ -46,7 +46,7 @@ export class Acquisition implements Operation {
     if (news.type === "granted") {
       this.#accept(BigInt(news.token));
     } else if (news.type === "lost") {
-      if (this.#lose(news.reason)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
+      if (this.#lose(news.reason, news.revocation)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
     } else {
       if (news.problem) this.#abandon(new LockError(news.problem.code, `${this.#name}: ${news.problem.detail}`));
       this.#end.resolve();
@@ -55,7 +55,7 @@ export class Acquisition implements Operation {
 
   interrupt(reason: string): void {
     if (this.#state === "waiting") this.#abandon(new LockError("unavailable", `${this.#name}: ${reason}`));
-    else if (this.#lose(reason)) this.channel.send({ type: "release", id: this.#id });
+    else if (this.#lose(reason)) this.channel.send({ type: "surrender", id: this.#id });
   }
 
   #abandon(error: unknown): void {
@@ -105,9 +105,10 @@ export class Acquisition implements Operation {
   }
 
   /** Tells the holder of the loss, and returns false if there is no holder. */
-  #lose(reason: string): boolean {
+  #lose(reason: string, revocation?: Revocation): boolean {
     if (this.#state !== "held" && this.#state !== "expired") return false;
-    const loss = new LockError("lost", `${this.#name}: ${reason}`);
+    const detail = `${this.#name}: ${reason}`;
+    const loss = revocation ? new Revoked(detail, revocation) : new LockError("lost", detail);
     this.#state = "lost";
     this.#loss = loss;
     this.#controller?.abort(loss);
@@ -124,8 +125,8 @@ export class Acquisition implements Operation {
     if (this.#isHeld()) {
       this.#state = "released";
       this.#controller?.abort(); // before the command, so that listeners stop their work while the lock is still taken
-      this.channel.send({ type: "release", id: this.#id });
     }
+    this.channel.send({ type: "release", id: this.#id });
     this.channel.keepAlive(this.#id);
     await this.#end.promise;
     if (isFirst && this.#loss) throw this.#loss;

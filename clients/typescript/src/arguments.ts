@@ -2,7 +2,7 @@
 
 import { LockError } from "./errors.js";
 import type { Request } from "./messages.js";
-import type { LockOptions } from "./types.js";
+import type { LockOptions, WatchOptions } from "./types.js";
 
 const DAY_MS = 86_400_000;
 const CONTROL_CHARACTER = /\p{Cc}/u;
@@ -47,19 +47,37 @@ function checkDuration(what: string, ms: unknown, min: number, max: number, rang
   return Math.ceil(ms);
 }
 
+/** A signal may come from another realm or from a polyfill, so its class says nothing. */
+function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal != null && !(typeof signal.addEventListener === "function" && "aborted" in signal)) {
+    throw wrongType("signal", "an AbortSignal", signal);
+  }
+}
+
+function checkMaximumTime({ atLeastMs, atMostMs }: LockOptions): number | undefined {
+  if (atMostMs == null) return undefined;
+  const min = Math.max(atLeastMs ?? 0, 1);
+  return checkDuration("atMostMs", atMostMs, min, 30 * DAY_MS, `${min} ms to 30 days`);
+}
+
+export function checkWatch(prefix: unknown, options: WatchOptions): void {
+  checkLabel("the prefix", prefix);
+  checkObject("the options", options);
+  checkLabel("the cursor", options.cursor ?? "");
+  checkSignal(options.signal);
+}
+
 export function checkRequest(name: unknown, options: LockOptions, defaultOwner: string): Request {
   checkObject("the options", options);
   const { signal, onLost } = options;
   if (onLost != null) checkFunction("onLost", onLost);
-  // A signal may come from another realm or from a polyfill, so its class says nothing.
-  if (signal != null && !(typeof signal.addEventListener === "function" && "aborted" in signal)) {
-    throw wrongType("signal", "an AbortSignal", signal);
-  }
+  checkSignal(signal);
   return {
     name: checkName(name),
     ttlMs: checkDuration("ttlMs", options.ttlMs ?? 10_000, 1000, DAY_MS, "1 s to 24 h"),
     waitMs: checkDuration("waitMs", options.waitMs ?? Infinity, 0, Infinity, "0 or more"),
     atLeastMs: checkDuration("atLeastMs", options.atLeastMs ?? 0, 0, DAY_MS, "0 to 24 h"),
+    atMostMs: checkMaximumTime(options),
     owner: options.owner == null ? defaultOwner : checkLabel("the owner", options.owner),
     value: checkText("the value", options.value ?? "", 4096),
   };

@@ -1,24 +1,28 @@
 import { hostname } from "node:os";
 import { Acquisition } from "./acquisition.js";
-import { checkFunction, checkLabel, checkName, checkObject, checkRequest } from "./arguments.js";
+import { checkFunction, checkLabel, checkName, checkObject, checkRequest, checkWatch } from "./arguments.js";
 import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
 import { LockError } from "./errors.js";
 import { findSettings } from "./settings.js";
-import type { ClientOptions, Holder, Lock, LockOptions, Work } from "./types.js";
+import type { ClientOptions, Holder, Lock, LockOptions, Watch, WatchOptions, Work } from "./types.js";
+import { type Host, Watcher } from "./watcher.js";
 
 /** A client of one cluster. Its locks share connections and renewals. It connects when it is first used. */
 export class Client implements AsyncDisposable {
   readonly #channel: Channel;
   readonly #owner: string;
-  #isClosed = false;
+  readonly #closed = new AbortController();
+  readonly #host: Host;
   #closing: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}) {
     checkObject("the options", options);
     const warn = warnerFor(options.logger);
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
-    this.#channel = new Channel(findSettings(options, warn), warn);
+    const settings = findSettings(options, warn);
+    this.#channel = new Channel(settings, warn);
+    this.#host = { settings, warn, closed: this.#closed.signal };
   }
 
   /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
@@ -58,9 +62,21 @@ export class Client implements AsyncDisposable {
     });
   }
 
-  /** Ends all waits and frees all locks, which their holders see as a loss. The client can't be used afterwards. */
+  /**
+   * Returns the present state of the locks whose names have the prefix, and then all their events. If a member fails,
+   * it goes on at the next. The iteration rejects with the code "refused" if the servers need an upgrade.
+   */
+  watch(prefix = "", options: WatchOptions = {}): Watch {
+    checkWatch(prefix, options);
+    if ("urls" in options && options.urls != null)
+      throw new TypeError("lockd: give urls to new Client, not to its watch");
+    this.#checkOpen();
+    return new Watcher(this.#host, prefix, options);
+  }
+
+  /** Ends all waits and watches, and frees all locks, which their holders see as a loss. The client is unusable then. */
   close(): Promise<void> {
-    this.#isClosed = true; // first, because closing runs the holders' callbacks
+    this.#closed.abort(); // first, because closing runs the holders' callbacks
     this.#closing ??= this.#channel.close();
     return this.#closing;
   }
@@ -70,7 +86,7 @@ export class Client implements AsyncDisposable {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new Error("lockd: the client is closed");
+    if (this.#closed.signal.aborted) throw new Error("lockd: the client is closed");
   }
 }
 

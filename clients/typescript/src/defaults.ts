@@ -3,7 +3,7 @@
 import { checkObject } from "./arguments.js";
 import { Client, runLocked, type UsingArguments } from "./client.js";
 import { DEV_ADDRESSES, readEnvironment, splitAddresses } from "./settings.js";
-import type { Holder, Lock, Options, Work } from "./types.js";
+import type { Holder, Lock, Options, Watch, WatchOptions, Work } from "./types.js";
 
 const MAX_CLIENTS = 64;
 
@@ -12,8 +12,8 @@ const clients = new Map<string, Client>();
 /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
 export async function lock(name: string, options: Options = {}): Promise<Readonly<Lock>> {
   const client = clientFor(options);
-  const { ttlMs, waitMs, atLeastMs, owner, value, signal, onLost } = options;
-  return client.lock(name, { ttlMs, waitMs, atLeastMs, owner, value, signal, onLost });
+  const { ttlMs, waitMs, atLeastMs, atMostMs, owner, value, signal, onLost } = options;
+  return client.lock(name, { ttlMs, waitMs, atLeastMs, atMostMs, owner, value, signal, onLost });
 }
 
 /**
@@ -29,6 +29,11 @@ export function using<Result>(name: string, ...rest: UsingArguments<Options, Res
 /** Returns who holds the lock, or undefined if it is free. The answer may be out of date when it arrives. */
 export async function holder(name: string, options: Pick<Options, "urls"> = {}): Promise<Holder | undefined> {
   return clientFor(options).holder(name);
+}
+
+/** Returns the present state of the locks whose names have the prefix, and then all their events. */
+export function watch(prefix = "", options: WatchOptions & Pick<Options, "urls"> = {}): Watch {
+  return clientFor(options).watch(prefix, { cursor: options.cursor, signal: options.signal });
 }
 
 function clientFor(options: Pick<Options, "urls">): Client {

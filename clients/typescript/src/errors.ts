@@ -1,3 +1,5 @@
+import type { Revocation } from "./types.js";
+
 export type Code = "busy" | "lost" | "refused" | "unavailable";
 
 /** A lock was not granted or was lost, or a query failed. Decide by `code`; the message is for people. */
@@ -7,6 +9,21 @@ export class LockError extends Error {
     detail: string,
   ) {
     super(`lockd: ${code}: ${detail}`);
+  }
+}
+
+/** The lock was lost because somebody revoked it, or because its maximum time was over. Its code is "lost". */
+export class Revoked extends LockError implements Revocation {
+  readonly by: string;
+  readonly reason: string;
+  /** The maximum time, if its end revoked the lock. `by` and `reason` are empty then. */
+  readonly atMostMs?: number;
+
+  constructor(detail: string, { by, reason, atMostMs }: Revocation) {
+    super("lost", detail);
+    this.by = by;
+    this.reason = reason;
+    this.atMostMs = atMostMs;
   }
 }
 

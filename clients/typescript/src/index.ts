@@ -1,9 +1,19 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { Client } from "./client.js";
-import { holder, lock, using } from "./defaults.js";
-import { LockError } from "./errors.js";
+import { holder, lock, using, watch } from "./defaults.js";
+import { LockError, Revoked } from "./errors.js";
 
-export type { ClientOptions, Holder, Lock, LockOptions, Options } from "./types.js";
-export { Client, holder, LockError, lock, using };
-export default { Client, holder, LockError, lock, using };
+export type {
+  ClientOptions,
+  Holder,
+  Lock,
+  LockOptions,
+  Options,
+  Revocation,
+  Watch,
+  WatchEvent,
+  WatchOptions,
+} from "./types.js";
+export { Client, holder, LockError, lock, Revoked, using, watch };
+export default { Client, holder, LockError, lock, Revoked, using, watch };

@@ -1,7 +1,7 @@
 // What the caller's thread and the worker send to each other. All of it is plain data that has been validated.
 
 import type { Code } from "./errors.js";
-import type { Holder } from "./types.js";
+import type { Holder, Revocation } from "./types.js";
 
 export type Pem = { text: string } | { path: string };
 
@@ -16,6 +16,7 @@ export interface Request {
   ttlMs: number;
   waitMs: number;
   atLeastMs: number;
+  atMostMs?: number;
   owner: string;
   value: string;
 }
@@ -28,7 +29,10 @@ export interface Problem {
 /** A command for one client's scheduler. `id` names an operation: a lock, a query, or the closing of the client. */
 export type Command =
   | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer }
+  /** The caller's work has returned. */
   | { type: "release"; id: number }
+  /** The client is closed, and the caller's work may still be running. */
+  | { type: "surrender"; id: number }
   /** The caller has stopped waiting, and will not be told of a grant. */
   | { type: "cancel"; id: number }
   /** The caller has found that the lease is over. */
@@ -39,7 +43,7 @@ export type Command =
 /** News of an operation. Each operation's last news is "ended". */
 export type News =
   | { type: "granted"; id: number; token: string }
-  | { type: "lost"; id: number; reason: string }
+  | { type: "lost"; id: number; reason: string; revocation?: Revocation }
   | { type: "ended"; id: number; problem?: Problem; holder?: Holder };
 
 export type Report =

@@ -21,6 +21,8 @@ export interface LockOptions {
   waitMs?: number;
   /** The lock stays taken for this long after its grant, even if it is released or its holder dies. */
   atLeastMs?: number;
+  /** The lock is revoked this long after its grant: `atLeastMs` to 30 days. By default it has no such limit. */
+  atMostMs?: number;
   /** Tells others who holds the lock: up to 255 bytes. */
   owner?: string;
   /** Text that others can read while the lock is held: up to 4,096 bytes. */
@@ -45,7 +47,10 @@ export type Lock = AsyncDisposable & {
   held: boolean;
   /** Aborts when the lock is lost or released. */
   signal: AbortSignal;
-  /** Frees the lock. The first call rejects with the code "lost" if the lock was lost before. */
+  /**
+   * Frees the lock. Call it when the work has stopped, also after a loss: a revoked lock passes on then. The first call
+   * rejects with the code "lost" if the lock was lost before.
+   */
   release(): Promise<void>;
 };
 
@@ -61,4 +66,57 @@ export interface Holder {
   waiters: number;
   /** The holder is gone, and the lock stays taken for the rest of its minimum time. */
   kept: boolean;
+}
+
+/** Who took a grant from its holder, and why. */
+export interface Revocation {
+  by: string;
+  reason: string;
+  /** The maximum time, if its end revoked the grant. `by` and `reason` are empty then. */
+  atMostMs?: number;
+}
+
+export interface WatchOptions {
+  /** The `cursor` of the event after which to go on. By default the watch begins with the present state. */
+  cursor?: string;
+  /** Ends the watch: the iteration rejects with its reason. */
+  signal?: AbortSignal;
+}
+
+/** The events of the locks with a prefix. Leaving a `for await` loop closes it. */
+export interface Watch extends AsyncIterableIterator<WatchEvent>, AsyncDisposable {
+  /** Ends the iteration at once, and closes the connection. */
+  close(): Promise<void>;
+}
+
+/**
+ * A change of the grant or wait that `name` and `place` identify, or a mark in the stream. Fields that do not apply to
+ * its kind are empty, 0 or undefined.
+ */
+export interface WatchEvent {
+  /** Ignore kinds that you don't know: later servers may add some. */
+  kind:
+    | ("reset" | "present" | "synced" | "progress")
+    | ("queued" | "left" | "granted" | "revoked" | "ended" | "freed")
+    | (string & {});
+  /** Where a watch goes on after this event. It is empty from "reset" until before "synced". */
+  cursor: string;
+  cause: string;
+  name: string;
+  place: bigint;
+  /** 0 for a waiter. */
+  token: bigint;
+  session: bigint;
+  owner: string;
+  value: string;
+  /** Nobody holds the lock, and it stays taken for its minimum time. */
+  kept: boolean;
+  revision: bigint;
+  at?: Date;
+  grantedAt?: Date;
+  /** For a waiter and for "granted", how long it has waited; otherwise the age of the grant. */
+  durationMs?: number;
+  /** The maximum time for which a lock that is kept or revoked stays unavailable. */
+  leftMs?: number;
+  revocation?: Revocation;
 }

@@ -55,3 +55,19 @@ export function runProgram(t, source, variables) {
   const status = once(child, "close").then(([code]) => code);
   return { stdin: child.stdin, status, line: async () => (await lines.next()).value };
 }
+
+/** Revokes a grant in the name of ana, because it hangs. */
+export async function revoke([url], name, { token }) {
+  const body = JSON.stringify({ name, token: String(token), by: "ana", reason: "it hangs" });
+  const response = await fetch(`http://${url.replace("http://", "")}/v2/revoke`, { method: "POST", body });
+  const text = await response.text();
+  if (!response.ok) throw new Error(text);
+}
+
+/** Resolves with the error with which the lock is lost. */
+export async function lossOf({ signal }) {
+  const keepAlive = setInterval(() => {}, 1e6); // a held lock alone lets the process exit
+  if (!signal.aborted) await once(signal, "abort");
+  clearInterval(keepAlive);
+  return signal.reason;
+}

@@ -49,6 +49,10 @@ function run(vector, protocol, sleepless) {
   }
   simulation.step();
   assert.equal(simulation.isHeld(id), vector.outcome === "held");
+  if (vector.outcome === "lost") {
+    simulation.pass(1000);
+    assert.deepEqual(simulation.calls, [], "the work may still be running");
+  }
   simulation.command("release", id);
   for (const { member, ticket, status } of vector.unholds) {
     const [call, item] = protocol.next(simulation);
@@ -62,7 +66,8 @@ function run(vector, protocol, sleepless) {
   const { problem } = simulation.news(id, "ended");
   assert.equal(problem?.code ?? (simulation.news(id, "lost") ? "lost" : "held"), vector.outcome);
   assert.equal(simulation.news(id, "granted")?.token ?? "0", vector.token);
-  for (const word of vector.says) assert.ok(problem.detail.includes(word), problem.detail);
+  const said = problem?.detail ?? simulation.news(id, "lost")?.reason;
+  for (const word of vector.says) assert.ok(said.includes(word), said);
 }
 
 /** After a refusal of /v2/hold the client turns to /v1/hold, so those scripts apply only there. */

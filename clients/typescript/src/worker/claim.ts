@@ -1,11 +1,12 @@
 import type { Instant } from "../clock.js";
 import type { Lease } from "../lease.js";
 import type { Problem, Request } from "../messages.js";
+import type { Revocation } from "../types.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
 import type { Dispatcher, Job, Lane, Trip } from "./dispatcher.js";
 import type { Line } from "./line.js";
-import { type Answer, type Failure, type Item, NONE, patienceMs, RETRY_MS } from "./protocol.js";
+import { type Answer, batchOption, type Failure, type Item, NONE, patienceMs, RETRY_MS } from "./protocol.js";
 import type { Ending, Releases } from "./releases.js";
 import type { Spares } from "./spares.js";
 
@@ -25,7 +26,8 @@ export interface Services {
 
 /** One caller's request for a lock: it waits, holds and ends, by the rules of docs/clients.md. */
 export class Claim implements Job {
-  #state: "waiting" | "holding" | "ending" | "ended" = "waiting";
+  /** In the state "lost" no call is made: the end of a revoked ticket passes its lock on, and the work may still run. */
+  #state: "waiting" | "holding" | "lost" | "ending" | "ended" = "waiting";
   #ticket = NONE;
   #token = NONE;
   #lane: Lane = "prompt";
@@ -34,7 +36,7 @@ export class Claim implements Job {
   #problem: Problem | undefined;
   readonly #began: number;
   readonly #nextCall = new Timer(() => this.#call());
-  /** The end of the wait, of the lease, or of the wait for the release, according to the state. */
+  /** The end of the wait, of the lease, of a lost ticket, or of the wait for the release, according to the state. */
   readonly #deadline = new Timer(() => this.#timeOut());
   readonly #context: Context;
 
@@ -57,7 +59,7 @@ export class Claim implements Job {
   }
 
   get needsBatch(): boolean {
-    return this.request.atLeastMs > 0;
+    return batchOption(this.request) !== undefined;
   }
 
   get mayQueue(): boolean {
@@ -70,7 +72,7 @@ export class Claim implements Job {
   }
 
   item(): Item {
-    const { name, ttlMs, atLeastMs, waitMs, owner, value } = this.request;
+    const { name, ttlMs, atLeastMs, atMostMs, waitMs, owner, value } = this.request;
     return {
       name,
       ticket: this.#ticket,
@@ -78,6 +80,7 @@ export class Claim implements Job {
       ttlMs,
       owner,
       atLeastMs: atLeastMs || undefined,
+      atMostMs,
       noWait: waitMs === 0 || undefined,
       value: value || undefined,
     };
@@ -90,6 +93,12 @@ export class Claim implements Job {
   }
 
   release(): void {
+    if (this.#state === "lost") this.#end({});
+    else this.surrender();
+  }
+
+  /** Frees a lock that is held. A lost one is left to `release`. */
+  surrender(): void {
     if (this.#state !== "holding") return;
     this.#end({ matters: true });
     this.services.spares.replenish(this.request);
@@ -97,7 +106,7 @@ export class Claim implements Job {
 
   /** Ends the claim for a caller that has stopped waiting. A grant may have been on its way to that caller. */
   cancel(): void {
-    if (this.#state === "waiting" || this.#state === "holding") this.#giveUp(undefined);
+    if (this.#state === "waiting" || this.#state === "holding" || this.#state === "lost") this.#giveUp(undefined);
   }
 
   /** Ends a claim whose lease has run out. */
@@ -136,7 +145,8 @@ export class Claim implements Job {
   }
 
   #explainRefusal({ message }: Failure): string {
-    return this.needsBatch ? `a lock with atLeastMs needs /v2/hold: ${message}` : message;
+    const option = batchOption(this.request);
+    return option ? `a lock with ${option} needs /v2/hold: ${message}` : message;
   }
 
   #answeredWaiter(answer: Answer, { sent, waited }: Trip): void {
@@ -156,6 +166,10 @@ export class Claim implements Job {
       this.line.isContended = true;
       this.#callAt(waited ? nextAt : sent.steady, "waiting");
     } else {
+      if (answer.state === "LOST" && answer.revocation) {
+        // The caller has never had the revoked grant, and others wait for it.
+        this.services.releases.start({ ticket: this.#ticket, request: this.request });
+      }
       this.#ticket = answer.state === "LOST" ? NONE : answer.ticket;
       this.#token = NONE;
       this.#callAt(nextAt, "prompt");
@@ -178,7 +192,7 @@ export class Claim implements Job {
   }
 
   #answeredHolder(answer: Answer, sent: Instant): void {
-    const { state, token, message, nextMs } = answer;
+    const { state, token, message, nextMs, revocation } = answer;
     this.#deferral = state === "DEFERRED" ? message : undefined;
     if (state === "HELD" && token === this.#token) {
       this.#extend(answer, sent);
@@ -187,6 +201,8 @@ export class Claim implements Job {
       this.#callAt(Math.max(sent.steady + nextMs, this.#context.now.steady + RETRY_MS), "renewal");
     } else if (state === "INVALID") {
       this.#lose(`the servers refused its renewal: ${message}`);
+    } else if (revocation) {
+      this.#lose(explain(revocation), revocation);
     } else {
       this.#lose("the servers ended it: its ticket expired there, or someone released it by its token");
     }
@@ -256,18 +272,24 @@ export class Claim implements Job {
     if (this.#state === "ending") this.#context.agenda.set(this.#deadline, this.#context.now.steady + MAX_LEAVE_MS);
   }
 
-  #lose(reason: string): void {
-    this.#context.report({ type: "lost", id: this.id, reason });
-    this.#end({});
+  /** A caller that never releases is forgotten after the TTL, when the servers have ended its ticket themselves. */
+  #lose(reason: string, revocation?: Revocation): void {
+    this.#stopCalling("lost");
+    this.#context.report({ type: "lost", id: this.id, reason, revocation });
+    this.#context.agenda.set(this.#deadline, this.#context.now.steady + this.request.ttlMs);
   }
 
-  #end({ unreported, matters }: Pick<Ending, "unreported" | "matters">): void {
-    const { dispatcher, releases } = this.services;
-    this.#state = "ending";
+  #stopCalling(next: "lost" | "ending"): void {
+    this.#state = next;
     this.lease.revoke(); // before the release is sent (rule 7)
     this.#context.agenda.clear(this.#nextCall);
     this.#context.agenda.clear(this.#deadline);
-    dispatcher.withdraw(this);
+    this.services.dispatcher.withdraw(this);
+  }
+
+  #end({ unreported, matters }: Pick<Ending, "unreported" | "matters">): void {
+    const { releases } = this.services;
+    this.#stopCalling("ending");
     const onSettled = () => this.#reportEnd();
     if (this.#ticket === NONE) onSettled();
     else releases.start({ ticket: this.#ticket, request: this.request, unreported, matters, onSettled });
@@ -281,4 +303,9 @@ export class Claim implements Job {
     this.#context.report({ type: "ended", id: this.id, problem: this.#problem });
     this.services.forget(this.id);
   }
+}
+
+function explain({ by, reason, atMostMs }: Revocation): string {
+  if (atMostMs) return `it was revoked after its maximum time of ${atMostMs} ms`;
+  return `it was revoked${by && ` by ${by}`}${reason && `: ${reason}`}`;
 }

@@ -1,11 +1,8 @@
 // HTTP/1.1 on kept sockets. node:http would take about as much processor time for a call as all the rest of the client.
 
-import net from "node:net";
-import tls from "node:tls";
+import type net from "node:net";
 import { steady } from "../clock.js";
-import { messageOf } from "../errors.js";
-import type { Settings } from "../messages.js";
-import { loadTls } from "../tls.js";
+import { describe, type Endpoint, toReply } from "../http.js";
 import type { HttpRequest, Reply } from "./protocol.js";
 import { parseResponse, type Response } from "./response.js";
 
@@ -19,20 +16,12 @@ export class Connections {
   readonly #open = new Set<Connection>();
   /** The one that was used last is at the end. */
   readonly #idle: { connection: Connection; since: number }[] = [];
-  readonly #url: URL;
-  readonly #prefix: string;
 
-  constructor(
-    url: string,
-    private readonly files: Settings["tls"],
-  ) {
-    this.#url = new URL(url);
-    this.#prefix = url.slice(this.#url.origin.length);
-  }
+  constructor(private readonly endpoint: Endpoint) {}
 
   /** Makes the request, and calls `done` exactly once. The timeout runs from the lookup to the last byte. */
   send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
-    const text = this.#encode(request);
+    const text = this.endpoint.encode(request);
     let connection: Connection | undefined;
     const timer = setTimeout(() => {
       connection?.close();
@@ -69,12 +58,6 @@ export class Connections {
     for (const connection of this.#open) connection.close();
   }
 
-  #encode({ path, body }: HttpRequest): string {
-    const target = `${this.#prefix}${path} HTTP/1.1\r\nHost: ${this.#url.host}\r\n`;
-    if (!body) return `GET ${target}\r\n`;
-    return `POST ${target}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
-  }
-
   #takeIdle(): Connection | undefined {
     for (let idle = this.#idle.pop(); idle; idle = this.#idle.pop()) {
       if (this.#open.has(idle.connection) && steady() - idle.since < MAX_IDLE_MS) return idle.connection;
@@ -89,15 +72,8 @@ export class Connections {
     if (this.#idle.length > MAX_IDLE_CONNECTIONS) this.#idle.shift()?.connection.close();
   }
 
-  /** Reads the TLS files each time, so that it picks up renewed certificates. */
   #connect(): Connection {
-    const isSecure = this.#url.protocol === "https:";
-    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
-    const port = Number(this.#url.port) || (isSecure ? 443 : 80);
-    const socket = isSecure
-      ? tls.connect({ host, port, servername: net.isIP(host) ? undefined : host, ...loadTls(this.files) })
-      : net.connect({ host, port });
-    const connection = new Connection(socket, () => this.#open.delete(connection));
+    const connection = new Connection(this.endpoint.connect(), () => this.#open.delete(connection));
     this.#open.add(connection);
     return connection;
   }
@@ -166,23 +142,4 @@ class Connection {
     this.close();
     onOutcome?.({ error, wasSilent: !this.#received });
   }
-}
-
-function toReply({ status, body }: Response): Reply {
-  try {
-    return { status, json: JSON.parse(body.toString()) };
-  } catch {
-    // A proxy's page may name the cause, such as a missing client certificate.
-    const text = body
-      .toString("utf8", 0, 1024)
-      .replace(/(<[^<>]*>|\s)+/g, " ")
-      .trim()
-      .slice(0, 120);
-    return { status, json: status !== 200 && text ? { message: `HTTP ${status}: ${text}` } : undefined };
-  }
-}
-
-/** A name with several addresses fails with an error for each. */
-function describe(error: unknown): string {
-  return (error instanceof AggregateError ? error.errors : [error]).map(messageOf).join(", ").trim();
 }

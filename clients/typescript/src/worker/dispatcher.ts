@@ -51,7 +51,7 @@ export interface Trip {
 export interface Job {
   /** The longest that its call may take. */
   readonly timeoutMs: number;
-  /** It has a minimum time, which `/v1/hold` would ignore. */
+  /** It has a minimum or a maximum time, which `/v1/hold` would ignore. */
   readonly needsBatch: boolean;
   /** It asks for a lock, and joins the queue if the lock is taken. */
   readonly mayQueue?: boolean;

@@ -1,6 +1,7 @@
 // The calls of docs/clients.md and docs/batches.md. A proxy may answer with anything, so all responses are checked.
 
-import type { Holder } from "../types.js";
+import type { Request } from "../messages.js";
+import type { Holder, Revocation } from "../types.js";
 
 export const NONE = "0";
 export const MAX_ITEMS = 256;
@@ -14,6 +15,12 @@ export function patienceMs(ttlMs: number): number {
   return Math.min(ttlMs, 45_000);
 }
 
+/** Returns the name of an option that `/v1/hold` would ignore, if the request has one. */
+export function batchOption({ atLeastMs, atMostMs }: Request): string | undefined {
+  if (atMostMs) return "atMostMs";
+  return atLeastMs > 0 ? "atLeastMs" : undefined;
+}
+
 export interface Item {
   action?: "RELEASE" | "CANCEL";
   name?: string;
@@ -21,6 +28,7 @@ export interface Item {
   token?: string;
   ttlMs?: number;
   atLeastMs?: number;
+  atMostMs?: number;
   noWait?: boolean;
   owner?: string;
   value?: string;
@@ -33,6 +41,7 @@ export interface Answer {
   leaseMs: number;
   nextMs: number;
   message: string;
+  revocation?: Revocation;
 }
 
 /** A GET, or with a body a POST. */
@@ -79,10 +88,23 @@ export function parseBatch(json: unknown, items: Item[]): { answers: Answer[]; l
 
 /** Returns undefined if the response is not a possible answer to the item. */
 export function parseAnswer(json: unknown, item: Item): Answer | undefined {
-  const { state, ticket = NONE, token = NONE, leaseMs = 0, nextMs = 0, message, code } = fieldsOf(json);
+  const { state, ticket = NONE, token = NONE, leaseMs = 0, nextMs = 0, message, code, revocation } = fieldsOf(json);
   if (!isNumeral(ticket) || !isNumeral(token) || !isDuration(leaseMs) || !isDuration(nextMs)) return undefined;
   const answer = { state: textOf(state), ticket, token, leaseMs, nextMs, message: textOf(message ?? code) };
-  return fits(answer, item) ? answer : undefined;
+  return fits(answer, item) ? { ...answer, revocation: parseRevocation(revocation) } : undefined;
+}
+
+/** Never fails: a LOST must end the lease, whatever else its answer says. */
+export function parseRevocation(json: unknown): Revocation | undefined {
+  if (typeof json !== "object" || json === null) return undefined;
+  const { by, reason, atMost } = fieldsOf(json);
+  return { by: textOf(by), reason: textOf(reason), atMostMs: parseMs(atMost) || undefined };
+}
+
+/** Returns the milliseconds of a duration such as "1.5s". */
+export function parseMs(json: unknown): number | undefined {
+  const seconds = /^(\d{1,12}(?:\.\d{1,9})?)s$/.exec(textOf(json))?.[1];
+  return seconds === undefined ? undefined : Number(`${seconds}e3`); // 1.001 * 1000 is not 1001
 }
 
 function fits({ state, ticket, token }: Answer, item: Item): boolean {
@@ -119,15 +141,15 @@ export function parseFailure({ status, json, error }: Reply): Failure {
   return { kind: status >= 400 && status < 500 && status !== 408 ? "refusal" : "fault", message: text };
 }
 
-function fieldsOf(json: unknown): Record<string, unknown> {
+export function fieldsOf(json: unknown): Record<string, unknown> {
   return typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
 }
 
-function textOf(json: unknown): string {
+export function textOf(json: unknown): string {
   return typeof json === "string" ? json.slice(0, 4096) : "";
 }
 
-function isNumeral(json: unknown): json is string {
+export function isNumeral(json: unknown): json is string {
   return typeof json === "string" && /^(0|[1-9]\d{0,19})$/.test(json);
 }
 

@@ -1,4 +1,5 @@
 import type { Instant } from "../clock.js";
+import { Endpoint } from "../http.js";
 import type { Command, Report, Settings } from "../messages.js";
 import { Connections } from "./connections.js";
 import { Scheduler } from "./scheduler.js";
@@ -20,7 +21,7 @@ export class Runner {
     private readonly report: (reports: Report[]) => void,
   ) {
     this.#scheduler = new Scheduler(settings.urls, member, now());
-    this.#connections = settings.urls.map((url) => new Connections(url, settings.tls));
+    this.#connections = settings.urls.map((url) => new Connections(new Endpoint(url, settings.tls)));
   }
 
   command(command: Command): void {

@@ -137,7 +137,7 @@ export class Scheduler {
     return line;
   }
 
-  /** The caller's side has ended each claim before it sends this command. */
+  /** The caller's side has ended each claim before it sends this command, except for those that were lost. */
   #close(id: number): void {
     this.#closeId = id;
     this.#isClosed = true;

@@ -1,0 +1,92 @@
+"""Revocations and maximum times: the scheduler on a fake clock, and the public API with real servers."""
+
+import asyncio
+import math
+import pickle
+import queue
+
+import pytest
+
+import lockd
+from test_support import HANG, items, revoke
+
+REVOCATION = {"by": "ana", "reason": "it hangs"}
+
+
+def test_the_holder_is_told_and_the_lock_passes_on_when_its_block_ends(client, cluster, name):
+    losses = queue.Queue()
+    lock = client.lock(name, ttl=15, on_lost=losses.put)
+    with pytest.raises(lockd.Revoked, match="was lost: it was revoked by ana: it hangs") as raised, lock:
+        revoke(cluster, lock)
+        loss = losses.get(timeout=HANG)
+        assert not lock.held
+        with pytest.raises(lockd.Busy):
+            client.lock(name, wait=0.3).acquire()
+    client.lock(name, wait=0).acquire().release()
+    for error in loss, raised.value, pickle.loads(pickle.dumps(loss)):
+        assert isinstance(error, lockd.Lost) and (error.by, error.reason, error.at_most) == ("ana", "it hangs", None)
+
+
+def test_a_maximum_time_revokes_an_async_holder(client, name):
+    async def hang():
+        lost = asyncio.Event()
+        async with lockd.lock(name, ttl=6, at_most=1.5, on_lost=lambda _: lost.set()):
+            await asyncio.wait_for(lost.wait(), HANG)
+
+    with pytest.raises(lockd.Revoked, match="maximum time of 1.5 s") as raised:
+        asyncio.run(hang())
+    assert (raised.value.by, raised.value.at_most, client.holder(name)) == ("", 1.5, None)
+
+
+@pytest.mark.parametrize("at_most", [0, -1, math.nan, math.inf, 31 * 86400, 4, "5", True])
+def test_a_wrong_maximum_time_is_refused_at_once(at_most):
+    for new_lock in lockd.lock, lockd.Client().lock:
+        with pytest.raises((TypeError, ValueError), match="at_most must be"):
+            new_lock("a", at_least=5, at_most=at_most)
+
+
+def test_a_maximum_time_is_sent_only_if_there_is_one(bench):
+    bench.acquire("a")
+    bench.acquire("b", at_most=0.0015)
+    assert [item.get("atMostMs", "absent") for item in items(bench.call())] == ["absent", 2]
+
+
+@pytest.mark.parametrize("status", [400, 404, 501])
+def test_a_maximum_time_never_falls_back(bench, status):
+    for _ in "before the fallback", "during it":
+        ticket = bench.acquire(at_most=5)
+        call = bench.call()
+        bench.respond(call, status, {"message": 'unknown field "atMostMs"'})
+        assert call.path == "/v2/hold" and type(ticket.error) is lockd.Error
+        assert ("atMostMs" if status == 400 else "at_most: upgrade every lockd server") in str(ticket.error)
+
+
+def test_a_cluster_that_does_not_support_maximum_times_yet_is_an_error(bench):
+    ticket = bench.acquire(at_most=5)
+    bench.answer(bench.call(), "INVALID", code="UNSUPPORTED", message="needs a newer lockd")
+    assert type(ticket.error) is lockd.Error and "needs a newer lockd" in str(ticket.error)
+
+
+def test_closing_the_client_leaves_a_revoked_ticket_to_its_holder(bench):
+    ticket = bench.hold()
+    bench.answer(bench.next_call(), "LOST", revocation=REVOCATION)
+    bench.scheduler.close(lambda: None, bench.now)
+    assert bench.next_calls() == []
+    bench.release(ticket)
+    assert items(bench.call()) == [{"ticket": ticket.id, "action": "RELEASE"}]
+
+
+@pytest.mark.parametrize("revocation", [7, {"by": 7, "atMost": []}])
+def test_a_malformed_revocation_still_ends_the_lease(bench, revocation):
+    ticket = bench.hold()
+    bench.answer(bench.next_call(), "LOST", revocation=revocation)
+    assert ticket.lost
+
+
+def test_a_waiter_ends_a_revoked_ticket_and_asks_again(bench):
+    ticket, call = bench.enqueue()
+    revoked = ticket.id
+    bench.answer(call, "LOST", revocation=REVOCATION)
+    sent = [item for call in bench.settle() for item in items(call)]
+    assert [item for item in sent if item.get("ticket") == revoked] == [{"ticket": revoked, "action": "RELEASE"}]
+    assert ticket.accepted and not ticket.caller.losses

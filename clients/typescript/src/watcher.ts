@@ -1,0 +1,137 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { LockError } from "./errors.js";
+import { parseEvent, watchRequest } from "./events.js";
+import { describe, Endpoint } from "./http.js";
+import type { Settings } from "./messages.js";
+import { onAbort } from "./signals.js";
+import { Stream } from "./stream.js";
+import type { Watch, WatchEvent, WatchOptions } from "./types.js";
+import { Members } from "./worker/members.js";
+import { type Failure, parseFailure, RETRY_MS } from "./worker/protocol.js";
+
+const MAX_PAUSE_MS = 1000;
+
+/** What a watch needs of its client. */
+export interface Host {
+  settings: Settings;
+  warn(message: string): void;
+  /** Aborts when the client is closed. */
+  closed: AbortSignal;
+}
+
+/**
+ * Turns the streams of `/v2/watch` into one series of events. It runs on the caller's thread, so that a flood of events
+ * delays no renewal.
+ */
+export class Watcher implements Watch {
+  readonly #stop = new AbortController();
+  readonly #events: AsyncGenerator<WatchEvent, undefined>;
+  readonly #members: Members;
+  #cursor: string;
+  #stream: Stream | undefined;
+  /** The number of failures since the last event, and the last refusal among them. */
+  #failures = 0;
+  #refusal: string | undefined;
+
+  constructor(
+    private readonly host: Host,
+    private readonly prefix: string,
+    { cursor, signal }: WatchOptions,
+  ) {
+    this.#members = new Members(host.settings.urls, 0);
+    this.#cursor = cursor ?? "";
+    this.#events = this.#run(signal);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<IteratorResult<WatchEvent, undefined>> {
+    return this.#events.next();
+  }
+
+  /** A generator's own `return` would wait for a pending `next`, and so for the next event. */
+  return(): Promise<IteratorResult<WatchEvent, undefined>> {
+    this.#interrupt();
+    return this.#events.return(undefined);
+  }
+
+  async close(): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #interrupt(): void {
+    this.#stop.abort();
+    this.#stream?.close();
+  }
+
+  get #isStopped(): boolean {
+    return this.#stop.signal.aborted;
+  }
+
+  async *#run(signal: AbortSignal | undefined): AsyncGenerator<WatchEvent, undefined> {
+    const signals = signal ? [this.host.closed, signal] : [this.host.closed];
+    if (signals.some(({ aborted }) => aborted)) this.#interrupt();
+    const subscriptions = signals.map((each) => onAbort(each, () => this.#interrupt()));
+    try {
+      while (!this.#isStopped) {
+        const failure = yield* this.#followMember();
+        if (!this.#isStopped) await this.#recover(failure);
+      }
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    }
+    if (signal?.aborted) throw signal.reason;
+  }
+
+  /** Yields the events of the current member, and returns why they have ended. */
+  async *#followMember(): AsyncGenerator<WatchEvent, Failure> {
+    let comment = ""; // a member ends its stream with one that says why
+    try {
+      const endpoint = new Endpoint(this.#members.current.url, this.host.settings.tls);
+      this.#stream = new Stream(endpoint, watchRequest(this.prefix, this.#cursor));
+      const reply = await this.#stream.open();
+      if (reply) return parseFailure(reply);
+      for await (const line of this.#stream.lines()) {
+        if (this.#isStopped) break;
+        if (line.startsWith("data:")) yield this.#accept(parseEvent(line.slice("data:".length)));
+        else if (line.startsWith(":")) comment = ` (${line.slice(1, 1000).trim()})`;
+      }
+      return { kind: "fault", message: "the watch was closed" };
+    } catch (error) {
+      return { kind: "fault", message: describe(error) + comment };
+    } finally {
+      this.#stream?.close();
+    }
+  }
+
+  #accept(event: WatchEvent): WatchEvent {
+    this.#stream?.heard();
+    this.#cursor = event.cursor;
+    this.#failures = 0;
+    this.#refusal = undefined;
+    return event;
+  }
+
+  /** Moves on to the next member after a pause, or throws if the watch can't go on. */
+  async #recover({ kind, message }: Failure): Promise<void> {
+    const members = this.#members;
+    const what = `the watch of ${JSON.stringify(this.prefix)}`;
+    if (kind === "refusal") this.#refusal = `${members.current.url}: ${message}`;
+    members.fail(members.current, message, 0);
+    this.#failures++;
+    // During an upgrade, some members refuse what others serve.
+    if (this.#refusal && this.#failures >= members.all.length)
+      throw new LockError("refused", `${what}: ${this.#refusal}`);
+    if (this.#failures === members.all.length + 1) {
+      this.host.warn(`${what} is cut off, and keeps trying: ${members.describe()}`);
+    }
+    const pauseMs = Math.min(RETRY_MS * this.#failures, MAX_PAUSE_MS);
+    await sleep(pauseMs, undefined, { signal: this.#stop.signal }).catch(() => {}); // it rejects if the watch is closed
+  }
+}
