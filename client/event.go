@@ -30,7 +30,8 @@ const (
 	EventLeft EventKind = "left"
 	// EventGranted says that the lock was granted.
 	EventGranted EventKind = "granted"
-	// EventRevoked says that the grant was revoked; an EventEnded will follow. Its Cause is "revoked" or "maximum_over".
+	// EventRevoked says that the grant was revoked; an EventEnded will follow. Its Cause is "revoked" or
+	// "maximum_over".
 	EventRevoked EventKind = "revoked"
 	// EventEnded says that the holder no longer has the lock. Its Cause is "released", "closed", "expired",
 	// "session_ended", "canceled", "forced" or "lease_over".
@@ -60,8 +61,8 @@ type Event struct {
 	Kept    bool // nobody holds the lock, and it stays taken for its minimum time
 
 	Revision uint64 // the position of the event in the servers' log
-	// At and GrantedAt are the times of day of the event and of the grant. They are for people, and zero if they are not
-	// known.
+	// At and GrantedAt are the times of day of the event and of the grant. They are for people, and zero if they are
+	// not known.
 	At, GrantedAt time.Time
 	// Duration is how long a waiter has waited, also at EventGranted. Otherwise it is the time since the grant.
 	Duration   time.Duration

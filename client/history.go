@@ -12,8 +12,8 @@ import (
 // History is the last grants of a lock.
 type History struct {
 	Grants []PastGrant // the newest first, beginning with the present one if the lock has a holder
-	// CompleteAfterRevision is a position in the servers' log. Every grant is listed that has ended after it. Zero means
-	// that all grants are listed that the lock ever had.
+	// CompleteAfterRevision is a position in the servers' log. Every grant is listed that has ended after it. Zero
+	// means that all grants are listed that the lock ever had.
 	CompleteAfterRevision uint64
 	CompleteAfter         time.Time // the time of day of that position; zero if it is not known
 }

@@ -29,9 +29,9 @@ func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.cursor = c
 // the servers' log. No event is missed or delivered twice. If the loop over the events is so slow that the server no
 // longer has the next one, it gets EventReset and the present state again.
 //
-// Any member serves a watch. If that member fails, loses contact with the leader or is silent for ten seconds, the watch
-// goes on at the next server, for as long as it takes. Meanwhile no EventProgress arrives. Events may be late, so never
-// conclude from them that you hold a lock.
+// Any member serves a watch. If that member fails, loses contact with the leader or is silent for ten seconds, the
+// watch goes on at the next server, for as long as it takes. Meanwhile no EventProgress arrives. Events may be late, so
+// never conclude from them that you hold a lock.
 //
 // An error is the last element of the sequence. It matches the context's error, ErrClosed, or errors.ErrUnsupported if
 // the servers are too old; or it is a *RefusedError for an invalid prefix or cursor. Each loop over the sequence is a

@@ -49,7 +49,8 @@ func (s *lockRequest) waitTimeout() time.Duration {
 	return time.Duration(s.wait)
 }
 
-// ownerOption names the client that runs a program. The program's arguments are left out, because they may hold secrets.
+// ownerOption names the client that runs a program. The program's arguments are left out, because they may hold
+// secrets.
 func (s *lockRequest) ownerOption(program string) client.Option {
 	return client.WithOwner(cmp.Or(*s.owner, owner.Running(program)))
 }
