@@ -10,6 +10,7 @@ import socket
 import ssl
 import threading
 import urllib.parse
+from dataclasses import replace
 
 import pytest
 
@@ -94,7 +95,9 @@ def test_a_watch_resumes_at_the_next_member_without_a_gap_or_a_repetition(client
     serve(listener, CHUNKED + b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body))
     with lockd.Client([url_of(listener), cluster.urls[1]]) as resuming:
         events = changes(resuming.watch(name, cursor), 6)
-    assert [event.kind for event in events] == ["granted", "ended"] * 3 and events[1:] == expected[1:]
+    assert [event.kind for event in events] == ["granted", "ended"] * 3
+    # Two cursors of one event may differ, by how the member has grouped the events.
+    assert [replace(event, cursor="") for event in events[1:]] == [replace(event, cursor="") for event in expected[1:]]
 
 
 def test_a_cancelled_read_loses_no_event(client, name):

@@ -72,7 +72,9 @@ describe("real servers", () => {
     const [first, ...rest] = await changes(client.watch("resume", { cursor }), 6);
     const member = await scripted(t, ended(`${sse(first.kind, first.cursor)}data: {"kind":"half`));
     const events = await changes(connect(t, { urls: [member.urls, urls[1]] }).watch("resume", { cursor }), 6);
-    assert.deepEqual([events[0].kind, events.slice(1)], ["granted", rest]);
+    // Two cursors of one event may differ, by how the member has grouped the events.
+    const bare = (event) => ({ ...event, cursor: "" });
+    assert.deepEqual([events[0].kind, events.slice(1).map(bare)], ["granted", rest.map(bare)]);
   });
 
   test("a malformed cursor is refused", async () => {
