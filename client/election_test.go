@@ -13,8 +13,8 @@ import (
 	"lockd/client/clienttest"
 )
 
-// TestAWatcherFollowsTheLeader has the examples of docs/events.md. Two candidates lead in turn, and a lock with a longer
-// name is not taken for the election's.
+// TestAWatcherFollowsTheLeader has the examples of docs/events.md. Two candidates lead in turn, and a lock with a
+// longer name is not taken for the election's.
 func TestAWatcherFollowsTheLeader(t *testing.T) {
 	t.Parallel()
 	server := clienttest.Start(t)
