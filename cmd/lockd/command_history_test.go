@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"testing"
 	"time"
 
@@ -14,12 +15,13 @@ var threeAtNight = time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 
 func TestTheHistoryTellsHowEachGrantHasEnded(t *testing.T) {
 	t.Parallel()
-	require.Zero(t, start(t, "lock", "history/report", "--owner", "first", "--", "true").wait().code)
-	_, session := holdForAMinute(t, "history/report", "--owner", "second")
+	name := "history/" + rand.Text() // the shared cluster remembers earlier runs of this test
+	require.Zero(t, start(t, "lock", name, "--owner", "first", "--", "true").wait().code)
+	_, session := holdForAMinute(t, name, "--owner", "second")
 	require.Zero(t, ask(t, "sessions", "close", session).code)
-	holdForAMinute(t, "history/report", "--owner", "third")
+	holdForAMinute(t, name, "--owner", "third")
 	require.Regexp(t, `^TOKEN +GRANTED +HELD +OWNER +END\n.* third +still held\n.* second +forced\n.* first +closed\n\nThe history is complete`,
-		ask(t, "history", "history/report").out)
+		ask(t, "history", name).out)
 }
 
 func TestAHistorySaysFromWhenOnItIsComplete(t *testing.T) {

@@ -11,12 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// holdForAMinute acquires a lock, and returns its token and its session.
+// holdForAMinute acquires a lock, and returns its token and its session. The maximum time makes a new cluster wait
+// for the version that dates grants.
 func holdForAMinute(t *testing.T, name string, flags ...string) (token, session string) {
 	t.Helper()
-	got := ask(t, append([]string{"acquire", name, "--ttl", "1m", "--output", "json"}, flags...)...)
+	got := ask(t, append([]string{"acquire", name, "--ttl", "1m", "--at-most", "1h", "--output", "json"}, flags...)...)
 	var grant struct{ Token, Session string }
 	require.NoError(t, json.Unmarshal([]byte(got.out), &grant), got.errors)
+	t.Cleanup(func() { ask(t, "sessions", "close", grant.Session) })
 	return grant.Token, grant.Session
 }
 
@@ -63,7 +65,7 @@ func TestACommandIsEndedAfterItsMaximumTime(t *testing.T) {
 
 func TestARevokedLockIsShownAndNotRenewed(t *testing.T) {
 	t.Parallel()
-	token, session := holdForAMinute(t, "revoked/shown", "--at-most", "1h", "--owner", "backup")
+	token, session := holdForAMinute(t, "revoked/shown", "--owner", "backup")
 	require.Regexp(t, `(?m)^granted  \d{4}-\S+\nheld     \d+s\nat most  1h0m0s\nleft `, ask(t, "show", "revoked/shown").out)
 	require.Regexp(t, `^{"name":"revoked/shown","token":"`+token+`","owner":"backup","over":false,"alsoLost":0,"left":"[\d.]+s","availableAt":"\d{4}-\S+Z"}\n$`,
 		ask(t, "revoke", "revoked/shown", "--reason", "it hangs", "--output", "json").out)
@@ -104,6 +106,7 @@ func TestRevokeWarnsOfTheOtherLocksOfAnOldClient(t *testing.T) {
 		require.NoError(t, session.Mutex(name).Lock(within(t)))
 	}
 	require.NoError(t, session.Orphan(within(t))) // renews as an old client does
+	defer ask(t, "sessions", "close", fmt.Sprint(session.ID()))
 	got := ask(t, "revoke", "revoked/old/1", "--reason", "it hangs")
 	require.Zero(t, got.code)
 	require.Contains(t, got.errors, "it also loses the other locks of its session: 2\n")
