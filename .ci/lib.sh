@@ -27,6 +27,26 @@ chaos() {
   "$scratch/chaos" "$@"
 }
 
+# build_releases puts the sources and the lockd of each release into $scratch/VERSION, and the versions into $releases.
+# If the clone lacks a release's commit, it ends the lane.
+build_releases() {
+  local listed release commit sources
+  releases=
+  # shellcheck disable=SC2016 # the backquotes are Markdown
+  listed=$(sed -n 's/^| \([0-9.]*\) | `\([0-9a-f]*\)` |$/\1:\2/p' CHANGELOG.md)
+  for release in $listed; do
+    commit=${release#*:} sources=$scratch/${release%:*}
+    if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+      skip "everything: the clone lacks the commit $commit of release ${release%:*} (git fetch --unshallow)"
+      exit
+    fi
+    mkdir "$sources"
+    git archive "$commit" | tar -xC "$sources"
+    go build -C "$sources" -trimpath -buildvcs=false -o lockd ./cmd/lockd # with -trimpath, the cache serves any directory
+    releases+=" ${release%:*}"
+  done
+}
+
 staticcheck() { go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 "$@"; }
 
 # test_module DIRECTORY FLAG... runs staticcheck on a nested module, and its tests with these flags.

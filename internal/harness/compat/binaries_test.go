@@ -17,17 +17,24 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"lockd/client"
 	"lockd/internal/harness/testbed/layout"
 	"lockd/internal/harness/testbed/processtest"
 	"lockd/trials"
 )
 
-// forEachBinary runs a subtest with the lockd of each release. The lane "released" builds them.
-func forEachBinary(t *testing.T, test func(t *testing.T, released build)) {
+// releasedBinaries returns the directory that the lanes "released" and "revocations" fill, or skips the test.
+func releasedBinaries(t *testing.T) string {
 	directory := os.Getenv("RELEASED_BINARIES")
 	if directory == "" {
-		t.Skip("needs RELEASED_BINARIES, a directory with VERSION/lockd for each release")
+		t.Skip("needs RELEASED_BINARIES, a directory with the sources of each release in VERSION, and VERSION/lockd")
 	}
+	return directory
+}
+
+// forEachBinary runs a subtest with the lockd of each release.
+func forEachBinary(t *testing.T, test func(t *testing.T, released build)) {
+	directory := releasedBinaries(t)
 	forEachRelease(t, func(t *testing.T, r release, _ facts) {
 		test(t, build{directory: filepath.Join(directory, string(r))})
 	})
@@ -47,9 +54,8 @@ func startMixed(t *testing.T, builds ...build) mixedCluster {
 	for i, b := range builds {
 		c.install(i+1, b)
 	}
-	script, err := filepath.Abs("_scripts/member.sh")
-	require.NoError(t, err)
-	require.NoError(t, os.Symlink(script, filepath.Join(c.folder, "lockd")))
+	require.NoError(t, os.Symlink(scriptPath(t, "member.sh"), filepath.Join(c.folder, "lockd")))
+	var err error
 	c.Cluster, err = trials.Start(t.Context(), filepath.Join(c.folder, "lockd"), c.folder, len(builds))
 	require.NoError(t, err)
 	t.Cleanup(c.Stop)
@@ -73,6 +79,20 @@ func (c mixedCluster) start(nodes ...*trials.Node) {
 	}
 }
 
+// upgrade restarts a member with another binary.
+func (c mixedCluster) upgrade(n *trials.Node, b build) {
+	n.Terminate()
+	<-n.Ended()
+	c.install(n.ID, b)
+	c.start(n)
+}
+
+func (c mixedCluster) makeLeader(commands *cluster, n *trials.Node) {
+	if leaderOf(c.t, commands) != n.ID {
+		succeed(c.t, commands.client("transfer-leader", strconv.Itoa(n.ID)))
+	}
+}
+
 // reinstall bootstraps a new cluster at the same addresses.
 func (c mixedCluster) reinstall() {
 	c.Stop()
@@ -84,6 +104,14 @@ func (c mixedCluster) reinstall() {
 
 // through returns the cluster for the client commands of a build.
 func (c mixedCluster) through(b build) *cluster { return &cluster{build: b, endpoints: c.Endpoints()} }
+
+// connect returns a Go client of this tree, which is closed at the end of the test.
+func (c mixedCluster) connect() *client.Client {
+	connected, err := client.New(c.Endpoints())
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = connected.Close() }) // its locks end with the cluster
+	return connected
+}
 
 // ask runs a client command, and decodes its JSON.
 func ask[T any](t *testing.T, c *cluster, name string, arguments ...string) (answer T) {
@@ -204,18 +232,13 @@ func bootstrapAndUpgrade(t *testing.T, released build, old int) {
 	succeed(t, c.client("check", "job", token))
 	members.start(leader)
 	for _, n := range members.Nodes[:old] {
-		n.Terminate()
-		<-n.Ended()
-		members.install(n.ID, current)
-		members.start(n)
+		members.upgrade(n, current)
 	}
 	_, err := c.awaitNewestVersion()
 	require.NoError(t, err)
 	awaitAgreement(t, c)
 	for _, n := range members.Nodes {
-		if leaderOf(t, c) != n.ID {
-			succeed(t, c.client("transfer-leader", strconv.Itoa(n.ID)))
-		}
+		members.makeLeader(c, n)
 		succeed(t, c.client("check", "job", token))
 		require.Empty(t, n.Deaths())
 	}

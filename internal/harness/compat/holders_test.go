@@ -1,0 +1,129 @@
+//go:build unix
+
+package compat
+
+import (
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"lockd/internal/harness/testbed/processtest"
+)
+
+// holderTTL is the shortest TTL with which no session may be lost while a leader is replaced.
+const holderTTL = 10 * time.Second
+
+// holderKind is one way to work under a lock, with the client of one release or of this tree.
+type holderKind struct {
+	name string
+	http bool
+	// warns says that the work is told some time before the end of a lease that can't be renewed. A library tells it at
+	// the end, when no time is left to stop.
+	warns   bool
+	command func(lock string, addresses []string, stopping time.Duration) *exec.Cmd
+}
+
+// holderKinds returns all kinds that the sources of a build have.
+func holderKinds(t *testing.T, version string, b build) []holderKind {
+	hasDo := exists(filepath.Join(b.root, "client", "locks.go"))
+	program := buildHolder(t, b.root, hasDo)
+	kinds := []holderKind{commandHolder(version, b, program), goHolder(version, program, "Mutex")}
+	if hasDo {
+		kinds = append(kinds, goHolder(version, program, "Do"))
+	}
+	if library := filepath.Join(b.root, "clients", "python"); exists(library) {
+		kinds = append(kinds, pythonHolder(t, version, library))
+	}
+	return kinds
+}
+
+func buildHolder(t *testing.T, root string, hasDo bool) string {
+	program := filepath.Join(t.TempDir(), "holder")
+	arguments := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", program, scriptPath(t, "holder.go")}
+	if hasDo {
+		arguments = append(arguments, scriptPath(t, "holder_do.go"))
+	}
+	succeed(t, command(root, "go", arguments...))
+	return program
+}
+
+func scriptPath(t *testing.T, name string) string {
+	path, err := filepath.Abs(filepath.Join("_scripts", name))
+	require.NoError(t, err)
+	return path
+}
+
+func commandHolder(version string, b build, program string) holderKind {
+	start := func(lock string, endpoints []string, stopping time.Duration) *exec.Cmd {
+		c := cluster{build: b, endpoints: endpoints}
+		return c.client("lock", "--ttl", holderTTL.String(), lock, "--", program, "command", stopping.String())
+	}
+	return holderKind{name: "lockd lock " + version, warns: true, command: start}
+}
+
+func goHolder(version, program, style string) holderKind {
+	start := func(lock string, endpoints []string, stopping time.Duration) *exec.Cmd {
+		return command("", program, style, stopping.String(), strings.Join(endpoints, ","), lock, holderTTL.String())
+	}
+	return holderKind{name: "Go " + style + " " + version, command: start}
+}
+
+func pythonHolder(t *testing.T, version, library string) holderKind {
+	script := scriptPath(t, "holder.py")
+	start := func(lock string, urls []string, stopping time.Duration) *exec.Cmd {
+		c := command("", "python3", "-B", script, fmt.Sprint(stopping.Seconds()), strings.Join(urls, ","), lock,
+			fmt.Sprint(holderTTL.Seconds()))
+		c.Env = append(c.Env, "PYTHONPATH="+library)
+		return c
+	}
+	return holderKind{name: "Python " + version, http: true, command: start}
+}
+
+// work is a running holder, and the times of the steps that it has reported.
+type work struct {
+	*processtest.Child
+	first int64
+	last  atomic.Int64
+	over  atomic.Bool // the holder and all its children have exited, and last is final
+}
+
+func startWork(t *testing.T, holder *exec.Cmd) *work {
+	w := &work{Child: processtest.Start(t, holder, 5*time.Minute)}
+	first, err := strconv.ParseInt(w.Line(), 10, 64)
+	require.NoError(t, err)
+	w.first = first
+	w.last.Store(first)
+	go w.follow()
+	return w
+}
+
+func (w *work) follow() {
+	for {
+		var step int64
+		if _, err := fmt.Fscanln(w.Lines, &step); err != nil {
+			w.over.Store(err == io.EOF)
+			return
+		}
+		w.last.Store(step)
+	}
+}
+
+func (w *work) lasted() time.Duration { return time.Duration(w.last.Load() - w.first) }
+
+// monotonic is the clock of the steps, which is the same in all processes of the machine.
+func monotonic() int64 {
+	var now unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
+		panic(err) // every system has it
+	}
+	return now.Nano()
+}
