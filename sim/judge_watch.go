@@ -103,7 +103,8 @@ func (j *judge) wrongWithoutEvents(m *member, asked server.Watch, answer server.
 	case server.ResetStart:
 		return unless(asked.From == server.Cursor{}, "the watcher has a cursor")
 	case server.ResetUnknownCursor:
-		return unless(asked.From.Cluster != cursorCluster || asked.From.Revision > m.serving.revision+1, "the member has come to that cursor")
+		ahead := isBefore(server.Cursor{Revision: m.serving.revision + 1}, asked.From)
+		return unless(asked.From.Cluster != cursorCluster || ahead, "the member has come to that cursor")
 	case server.ResetBehind:
 		j.world.hit(watcherFellBehind)
 		return unless(j.mayHaveDropped(m, asked.From), "the member has room for all events since that cursor")
