@@ -1,0 +1,126 @@
+//go:build unix
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	closedloop "lockd/internal/harness/testbed/load"
+	"lockd/trials"
+)
+
+func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
+	forEachBinary(t, func(t *testing.T, released build) {
+		current := currentBuild(t)
+		members := startMixed(t, released, released, released)
+		c := members.through(current)
+		holders := map[string]*holder{"old": startHolder(t, members.through(released), "old"), "new": startHolder(t, c, "new")}
+		tokens := map[string]string{"old": holders["old"].token(), "new": holders["new"].token()}
+		traffic := startTraffic(t, members)
+
+		for _, next := range members.Nodes {
+			for _, leader := range members.Nodes {
+				members.makeLeader(c, leader)
+				traffic.awaitGrants(t)
+				requireRefusals(t, members, released, next.ID-1, tokens["old"])
+			}
+			members.upgrade(next, current)
+		}
+		_, err := c.awaitNewestVersion()
+		require.NoError(t, err)
+		traffic.finish(t)
+
+		for name, h := range holders {
+			succeed(t, c.client("check", name, tokens[name]))
+			succeed(t, c.client("revoke", name, "--reason", "upgraded"))
+			require.Equal(t, exitLost, h.ExitCode())
+		}
+		overdue := c.client("lock", "--ttl", "5s", "--at-most", "1s", "limited", "--", "sleep", "60")
+		said, _ := overdue.CombinedOutput()
+		require.Equal(t, exitLost, overdue.ProcessState.ExitCode(), "%s", said)
+		for _, n := range members.Nodes {
+			require.Empty(t, n.Deaths())
+		}
+	})
+}
+
+// requireRefusals checks that nobody revokes a lock or grants one with a maximum time, and that commands and upgraded
+// members say why.
+func requireRefusals(t *testing.T, members mixedCluster, released build, upgraded int, token string) {
+	c := members.through(currentBuild(t))
+	for _, words := range [][]string{
+		{"revoke", "old", "--reason", "too early"},
+		{"lock", "--at-most", "1s", "limited", "--", "true"},
+	} {
+		_, err := output(c.client(words[0], words[1:]...))
+		assert.ErrorContains(t, err, "needs a newer binary on member")
+	}
+	oldestLeads := filepath.Base(released.directory) == "0.1.0" && leaderOf(t, c) > upgraded
+	for _, n := range members.Nodes[:upgraded] {
+		for path, body := range map[string]string{
+			"/v2/revoke": fmt.Sprintf(`{"name": "old", "token": %q}`, token),
+			"/v2/hold":   `{"tickets": [{"name": "limited", "atMostMs": 1000}]}`,
+		} {
+			_, text, err := request(http.MethodPost, "http://"+n.HTTP+path, body)
+			require.NoError(t, err)
+			if path == "/v2/revoke" && oldestLeads {
+				assert.Contains(t, text, "404 page not found") // the leader's own answer, which a follower passes on
+				continue
+			}
+			assert.Contains(t, text, "upgrade it", path)
+		}
+	}
+	succeed(t, c.client("check", "old", token))
+}
+
+// traffic is clients that contend for a few locks without a pause.
+type traffic struct {
+	*closedloop.Load
+	history *trials.History
+}
+
+func startTraffic(t *testing.T, members mixedCluster) traffic {
+	const clients, locks = 8, 3
+	running := traffic{closedloop.New(t.Context()), trials.NewHistory()}
+	for number := range clients {
+		session, err := members.connect().NewSession(t.Context(), holderTTL)
+		require.NoError(t, err)
+		mutex := session.Mutex("shared/" + strconv.Itoa(number%locks))
+		running.Go(func(ctx context.Context) error {
+			if err := mutex.Lock(ctx); err != nil {
+				return err
+			}
+			hold := trials.Hold{Lock: mutex.Name(), Client: number, Token: mutex.Token(), Place: mutex.Place()}
+			hold.Granted = running.history.Now()
+			hold.Released = running.history.Now()
+			hold.Trouble = mutex.Unlock(context.WithoutCancel(ctx))
+			running.history.Add(hold)
+			return nil
+		})
+	}
+	return running
+}
+
+func (r traffic) awaitGrants(t *testing.T) {
+	enough := r.history.Grants() + 100
+	require.Eventually(t, func() bool { return r.history.Grants() >= enough || r.Err() != nil }, time.Minute, pollInterval)
+	require.NoError(t, r.Err())
+}
+
+func (r traffic) finish(t *testing.T) {
+	r.awaitGrants(t)
+	r.Stop()
+	require.NoError(t, r.Wait())
+	verdict := r.history.Judge()
+	require.Empty(t, verdict.Violations)
+	t.Logf("%d grants", verdict.Grants)
+}
