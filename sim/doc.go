@@ -42,7 +42,8 @@
 //	world…     the run itself: events in order, the verdict, the trace
 //	member…    the lock service on a member: versions, messages and calls
 //	client…    a client: its session, its workers, the history of its calls; clients without a library or with bugs
-//	operator   queries and impossible requests
+//	operator…  queries, impossible requests and revocations
+//	watcher…   follows the events of locks, and asks for their histories
 //	knobs…     what a seed draws once for a run: tuning, load, enabled faults; one function for each profile
 //	nemesis…   plans the attacks, and ends them
 //	fault_…    what each kind of attack does, and whom it hits
@@ -77,6 +78,8 @@
 // the cluster by the product's own handshakes (member_formation.go), while their disks are emptied (orchestrator.go).
 // In "quiet" and "long" one fault comes at a time, and in "crowded" the members' limits are tiny (knobs_varied.go).
 // In "repair" members restart with damaged files while they hear no leader (knobs_repair.go).
+// A share of the runs of "default" and "versions" has revocations, maximum times, watchers and wrong wall clocks, and
+// clients that don't understand revocations beside those that do (knobs_revocation.go).
 //
 // # Oracles
 //
@@ -87,6 +90,8 @@
 //     executes each committed entry, and its result is compared with that of the lock machine (judge_model.go).
 //   - Clients are checked by what they believe at instants of true time, the resource by the order of its tokens, and
 //     sessions by the true time that they were given.
+//   - What watchers get, and the histories of locks, are compared with the model's events (judge_watch.go,
+//     judge_lock_history.go).
 //   - Each step of a member and of a session is checked for its time and its reason (internal/conduct,
 //     internal/contract, judge_serving.go). The default profile does so in a share of its runs (knobs_scrutiny.go).
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows

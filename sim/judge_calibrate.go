@@ -25,7 +25,7 @@ type calibrationCase struct {
 
 // Calibrate tests the oracles, and returns the first mistake of one of them.
 func Calibrate() error {
-	for _, e := range calibrationCases() {
+	for _, e := range append(calibrationCases(), eventCalibrationCases()...) {
 		if fired := judgeThatFires(e.do); fired != e.oracle {
 			return fmt.Errorf("calibration: %s: %q should fire, and %q does", e.what, e.oracle, fired)
 		}
@@ -52,13 +52,17 @@ func judgeThatFires(do func()) (fired Oracle) {
 // it.
 func modelWithWaiters() *lockJudge {
 	b := newWorld(Config{Seed: 1, Profile: Calm, Judge: Guarantees, Members: 3, Clients: 3, Duration: second}, nil).judge.model
-	for i, command := range []lockfsm.Command{
-		lockfsm.Open{Nonce: 1, TTL: 5 * second}, lockfsm.Open{Nonce: 2, TTL: 5 * second}, lockfsm.Open{Nonce: 3, TTL: 5 * second},
-		acquire(2, 1), acquire(3, 1), acquire(4, 1),
-	} {
+	for i, command := range commandsWithWaiters() {
 		b.apply(entry(i+2, 0, command), proposalTime{})
 	}
 	return b
+}
+
+func commandsWithWaiters() []lockfsm.Command {
+	return []lockfsm.Command{
+		lockfsm.Open{Nonce: 1, TTL: 5 * second}, lockfsm.Open{Nonce: 2, TTL: 5 * second}, lockfsm.Open{Nonce: 3, TTL: 5 * second},
+		acquire(2, 1), acquire(3, 1), acquire(4, 1),
+	}
 }
 
 func acquire(session lockfsm.SessionID, sequence lockfsm.Sequence) lockfsm.Acquire {
