@@ -2,6 +2,7 @@ package lockfsm
 
 import (
 	"encoding/hex"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,7 +11,10 @@ import (
 )
 
 // everyCommand has one command of each kind.
-var everyCommand = []Command{
+var everyCommand = slices.Concat(oldestCommands, []Command{Revoke{Name: "a", Token: 9}, Stamp{At: 5}})
+
+// oldestCommands has one command of each kind that version 1 has.
+var oldestCommands = []Command{
 	Open{Nonce: 300, TTL: 2 * time.Second, Owner: "host"},
 	Renew{Sessions: []SessionID{1, 1 << 40}},
 	Close{Session: 5},
@@ -37,7 +41,7 @@ func TestCommandBytesNeverChange(t *testing.T) {
 		"0109",
 		"010a02",
 	}
-	for i, command := range everyCommand {
+	for i, command := range oldestCommands {
 		require.Equal(t, expected[i], hex.EncodeToString(version1.Encode(nil, command)), "%#v", command)
 	}
 }
@@ -55,7 +59,7 @@ func TestCompactCommandBytesNeverChange(t *testing.T) {
 		"0209",
 		"020a02",
 	}
-	for i, command := range everyCommand {
+	for i, command := range oldestCommands {
 		require.Equal(t, expected[i], hex.EncodeToString(version2.Encode(nil, command)), "%#v", command)
 	}
 }
@@ -68,6 +72,23 @@ func TestTheBytesOfAMinimumTimeNeverChange(t *testing.T) {
 	require.Panics(t, func() { version3.Encode(nil, acquire) }, "an older binary would not keep the lock")
 }
 
+func TestTheBytesOfVersion7NeverChange(t *testing.T) {
+	request := Request{Session: 1, Sequence: 2, Acknowledged: 1}
+	for expected, command := range map[string]Command{
+		"0702020104020003":                   Renew{Sessions: []SessionID{1, 3}, NextRevocation: []uint64{0, 3}},
+		"07030501":                           Close{Session: 5, Forced: true},
+		"070501020101610176010280b09dc2df01": Acquire{Request: request, Name: "a", Value: []byte("v"), Wait: Forever, AtLeast: 1, AtMost: 30 * time.Second},
+		"070b016109026d650377687901":         Revoke{Name: "a", Token: 9, By: "me", Reason: "why", Now: true},
+		"070c80c0e285e368":                   Stamp{At: 1_800_000_000_000},
+	} {
+		require.Equal(t, expected, hex.EncodeToString(version7.Encode(nil, command)), "%#v", command)
+		require.Panics(t, func() { version6.Encode(nil, command) }, "an older binary would not carry out %#v", command)
+	}
+	require.Equal(t, "0702010100", hex.EncodeToString(version7.Encode(nil, Renew{Sessions: []SessionID{1}})))
+	require.Equal(t, "07030500", hex.EncodeToString(version7.Encode(nil, Close{Session: 5})))
+	require.Panics(t, func() { version7.Encode(nil, Renew{Sessions: []SessionID{1, 3}, NextRevocation: []uint64{1}}) })
+}
+
 func drawCommand(t *rapid.T, v Version) Command {
 	number := func(label string) uint64 { return rapid.Uint64().Draw(t, label) }
 	duration := func(label string) time.Duration { return time.Duration(rapid.Int64().Draw(t, label)) }
@@ -76,13 +97,14 @@ func drawCommand(t *rapid.T, v Version) Command {
 		Session: SessionID(number("session")), Sequence: Sequence(number("sequence")),
 		Acknowledged: Sequence(number("acknowledged")),
 	}
-	switch rapid.IntRange(0, 9).Draw(t, "kind") {
+	flag := func(label string) bool { return v >= version7 && rapid.Bool().Draw(t, label) }
+	switch rapid.IntRange(0, 11).Draw(t, "kind") {
 	case 0:
 		return Open{Nonce: number("nonce"), TTL: duration("TTL"), Owner: text("owner")}
 	case 1:
-		return Renew{Sessions: append([]SessionID(nil), rapid.SliceOf(rapid.Map(rapid.Uint64(), func(id uint64) SessionID { return SessionID(id) })).Draw(t, "sessions")...)}
+		return drawRenew(t, flag("numbers"))
 	case 2:
-		return Close{Session: request.Session}
+		return Close{Session: request.Session, Forced: flag("forced")}
 	case 3:
 		var expiries []Expiry
 		for range rapid.IntRange(0, 5).Draw(t, "expiries") {
@@ -94,6 +116,9 @@ func drawCommand(t *rapid.T, v Version) Command {
 		if v >= version4 {
 			acquire.AtLeast = duration("minimum")
 		}
+		if flag("limited") {
+			acquire.AtMost = duration("maximum")
+		}
 		return acquire
 	case 5:
 		return Release{Request: request, Name: text("name"), Token: Token(number("token"))}
@@ -103,8 +128,26 @@ func drawCommand(t *rapid.T, v Version) Command {
 		return Withdraw{Name: text("name"), Place: Place(number("place"))}
 	case 8:
 		return Upgrade{To: drawVersion(t)}
+	case 9:
+		if v >= version7 {
+			return Revoke{Name: text("name"), Token: Token(number("token")), By: text("by"), Reason: text("reason"), Now: flag("now")}
+		}
+	case 10:
+		if v >= version7 {
+			return Stamp{At: UnixTime(number("time of day"))}
+		}
 	}
 	return Clock{}
+}
+
+func drawRenew(t *rapid.T, withNumbers bool) (renew Renew) {
+	for _, id := range rapid.SliceOf(rapid.Uint64()).Draw(t, "sessions") {
+		renew.Sessions = append(renew.Sessions, SessionID(id))
+		if withNumbers {
+			renew.NextRevocation = append(renew.NextRevocation, rapid.Uint64().Draw(t, "next revocation"))
+		}
+	}
+	return renew
 }
 
 func drawVersion(t *rapid.T) Version {
@@ -130,11 +173,15 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		cause error
 	}{
 		{"nothing", "", ErrTruncated},
-		{"a version from the future", "0709", ErrVersion},
-		{"an upgrade to a version from the future", "010a07", ErrVersion},
+		{"a version from the future", "0809", ErrVersion},
+		{"an upgrade to a version from the future", "010a08", ErrVersion},
 		{"no version", "0009", ErrVersion},
 		{"a version without anything after it", "01", ErrTruncated},
-		{"a kind from the future", "010b", ErrKind},
+		{"a kind from the future", "070d", ErrKind},
+		{"a Revoke before its version", "060b016109000000", ErrKind},
+		{"a Stamp before its version", "060c02", ErrKind},
+		{"a flag that is neither set nor clear", "07030502", ErrNumber},
+		{"a renewal with numbers for only some sessions", "07020201040101", ErrInvariant},
 		{"no kind", "0100", ErrKind},
 		{"a byte too much", "010900", ErrTrailing},
 		{"a number that ends in the middle", "010380", ErrTruncated},
@@ -160,7 +207,7 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 // No prefix of an encoded command decodes.
 func TestDecodeRefusesEveryTruncation(t *testing.T) {
 	for _, command := range everyCommand {
-		for version := Oldest; version <= Newest; version++ {
+		for version := firstVersionOf(command); version <= Newest; version++ {
 			data := version.Encode(nil, command)
 			for size := range len(data) {
 				_, err := Decode(data[:size])
@@ -184,7 +231,7 @@ func TestDecodedCommandSharesNoMemory(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	for _, command := range everyCommand {
-		f.Add(Oldest.Encode(nil, command))
+		f.Add(firstVersionOf(command).Encode(nil, command))
 		f.Add(Newest.Encode(nil, command))
 	}
 	f.Add([]byte{1, 2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})

@@ -20,15 +20,17 @@ func TestEveryCommandIsListed(t *testing.T) {
 	}
 }
 
-// filledCommands returns every command with all fields set, and an Acquire that every version supports.
+// filledCommands returns every command with all fields set, and the forms of those that older versions support.
 func filledCommands() (commands []Command) {
 	f := fieldtest.NewFiller(Newest)
 	for _, command := range everyCommand {
 		commands = append(commands, fieldtest.Fill(f, command))
 	}
-	plain := fieldtest.Fill(f, Acquire{})
+	unlimited := fieldtest.Fill(f, Acquire{})
+	unlimited.AtMost = 0
+	plain := unlimited
 	plain.AtLeast = 0
-	return append(commands, plain)
+	return append(commands, unlimited, plain, Renew{Sessions: fieldtest.Fill(f, []SessionID{})}, Close{Session: fieldtest.Fill(f, SessionID(0))})
 }
 
 // A version that can't carry a field must say so in Supports, because the command would be executed without the field.
@@ -88,8 +90,9 @@ func TestTheStoredAnswerCarriesEveryField(t *testing.T) {
 		"lockfsm.Result.TTL":        "it answers an Open, which has no sequence number",
 		"lockfsm.Result.HeldTokens": "it answers a Renew, which has no sequence number",
 		"lockfsm.Result.HeldKnown":  "it answers a Renew, which has no sequence number",
+		"lockfsm.Result.Notices":    "it answers a Renew, which has no sequence number",
 	})
-	first := fieldtest.Fill(fieldtest.NewFiller(), Result{})
+	first := fieldtest.Fill(fieldtest.NewFiller(&Notices{{Number: 1}}), Result{})
 	numbered, draft := Request{Session: first.Session, Sequence: 1}, request{kind: kindRelease}
 	m := New()
 	m.revision = first.Revision

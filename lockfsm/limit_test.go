@@ -42,6 +42,29 @@ func TestValuesAndTimes(t *testing.T) {
 	}
 }
 
+func TestMaximumTimesAndReasons(t *testing.T) {
+	for _, maximum := range []time.Duration{0, time.Second, MaxAtMost} {
+		require.Equal(t, OK, Validate(Acquire{Name: "a", AtLeast: time.Second, AtMost: maximum}))
+	}
+	for _, maximum := range []time.Duration{-1, time.Second - 1, MaxAtMost + 1} {
+		require.Equal(t, InvalidAtMost, Validate(Acquire{Name: "a", AtLeast: time.Second, AtMost: maximum}))
+	}
+	longest := Revoke{Name: "a", Token: 1, By: strings.Repeat("o", MaxOwner), Reason: strings.Repeat("r", MaxReason)}
+	require.Equal(t, OK, Validate(longest))
+	for refused, status := range map[Revoke]Status{
+		{Name: "a", Token: 1, By: longest.By + "o"}:         InvalidOwner,
+		{Name: "a", Token: 1, By: "esc\x1b[2J"}:             InvalidOwner,
+		{Name: "a", Token: 1, Reason: longest.Reason + "r"}: InvalidReason,
+		{Name: "a", Token: 1, Reason: "line\n"}:             InvalidReason,
+		{Token: 1}:                                          InvalidName,
+		{Name: "a"}:                                         ZeroToken,
+	} {
+		require.Equal(t, status, Validate(refused), "%+v", refused)
+	}
+	require.Equal(t, "a maximum time is from the minimum time to 720h", InvalidAtMost.Limit())
+	require.Equal(t, "a reason is at most 255 bytes of text without control characters", InvalidReason.Limit())
+}
+
 // Apply refuses what Validate refuses, and changes nothing: the request is not stored, and the session's acknowledged
 // mark does not move.
 func TestInvalidCommandsChangeNothing(t *testing.T) {

@@ -27,4 +27,5 @@ func TestMachineMatchesModel(t *testing.T) {
 		require.NotZero(t, reached.Statuses[status], "no log ever came to status %d", status)
 	}
 	require.NotZero(t, reached.KeptLocks)
+	require.NotZero(t, reached.RevokedLocks)
 }

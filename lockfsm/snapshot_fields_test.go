@@ -3,6 +3,7 @@ package lockfsm
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,6 +27,9 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 	compareAndEmpty(audit, &sent.queue, &restored.queue)
 	compareAndEmpty(audit, &sent.requests, &restored.requests)
 	compareAndEmpty(audit, &sent.minimums, &restored.minimums)
+	compareAndEmpty(audit, &sent.maximums, &restored.maximums)
+	compareAndEmpty(audit, &sent.revoked, &restored.revoked)
+	compareAndEmpty(audit, &sent.notices, &restored.notices)
 	audit.Compare(sent.primary, restored.primary)
 }
 
@@ -33,6 +37,7 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 	audit := fieldtest.NewAudit(t, "the snapshot", fieldtest.Exemptions{
 		"lockfsm.state.indexes":         "Restore rebuilds them, and Check compares them with the primary state",
 		"lockfsm.Machine.settledLocks":  "it is scratch space for one entry",
+		"lockfsm.Machine.events":        "it is scratch space for one entry",
 		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",
 		"lockfsm.Machine.cachedLock":    "it is scratch space for one entry",
@@ -50,7 +55,11 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 // and the same lock, because they can't be read otherwise. Other invariants don't hold.
 func filledMachine() *Machine {
 	m := New()
-	f := fieldtest.NewFiller(Newest, SessionID(7), sessionKey(7), m.sessions, m.ending, m.locks, m.queue, m.requests, m.minimums)
+	revocation := new(Revocation)
+	f := fieldtest.NewFiller(
+		Newest, SessionID(7), sessionKey(7), revocation,
+		m.sessions, m.ending, m.locks, m.queue, m.requests, m.minimums, m.maximums, m.revoked, m.notices,
+	)
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
 	m.sessions.set(fieldtest.Fill(f, sessionKey(0)), fieldtest.Fill(f, session{}))
@@ -59,6 +68,11 @@ func filledMachine() *Machine {
 	m.queue.set(inQueue, fieldtest.Fill(f, waiter{}))
 	m.requests.set(fieldtest.Fill(f, requestKey{}), fieldtest.Fill(f, request{}))
 	m.minimums.set(inQueue, fieldtest.Fill(f, minimum{}))
+	*revocation = fieldtest.Fill(f, Revocation{})
+	revocation.Name = inQueue.name
+	m.maximums.set(inQueue, fieldtest.Fill(f, time.Duration(0)))
+	m.revoked.set(inQueue, fieldtest.Fill(f, revokedGrant{}))
+	m.notices.set(noticeKey{7, revocation.Number}, revocation)
 	return m
 }
 
@@ -75,6 +89,9 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	readTree(r, m.readWaiter)
 	readTree(r, m.readRequest)
 	readTree(r, m.readMinimum)
+	readTree(r, m.readMaximum)
+	readTree(r, m.readRevoked)
+	readTree(r, m.readNotice)
 	require.NoError(t, r.end())
 	return m
 }

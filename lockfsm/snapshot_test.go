@@ -46,6 +46,7 @@ func TestSnapshotBytesNeverChange(t *testing.T) {
 		requireRestores(t, s.machine)
 	}
 	require.Equal(t, "f233e31c58ffdd65fb74ea6cb16c7294feeb660d9575b08136cb19932cacb84f", sum(keeping(t)), "with minimum times")
+	require.Equal(t, "0354fcef4c7f4d3b9f3551fe9726bf1fd8d8d272fa039f69b1a877e7c28f79df", sum(revoking(t)), "with revocations")
 }
 
 // requireRestores checks that nothing of a machine is missing in its snapshot.
@@ -156,7 +157,7 @@ func requireSound(t require.TestingT, data []byte) {
 
 func TestRestoreOfDamagedBytes(t *testing.T) {
 	var data []byte
-	for _, s := range []*story{keeping(t), busy(t)} {
+	for _, s := range []*story{revoking(t), keeping(t), busy(t)} {
 		data = s.machine.Snapshot().Encode()
 		for size := range data {
 			_, err := Restore(data[:size])
@@ -245,5 +246,6 @@ func FuzzRestore(f *testing.F) {
 	f.Add(New().Snapshot().Encode())
 	f.Add(busy(f).machine.Snapshot().Encode())
 	f.Add(keeping(f).machine.Snapshot().Encode())
+	f.Add(revoking(f).machine.Snapshot().Encode())
 	f.Fuzz(func(t *testing.T, data []byte) { requireSound(t, data) })
 }

@@ -23,13 +23,17 @@ func tell(t testing.TB) *story { return &story{TB: t, machine: New()} }
 func (s *story) do(command Command) Result {
 	s.Helper()
 	s.index++
+	require.NoError(s, s.machine.Apply(s.index, s.at, firstVersionOf(command).Encode(nil, command), &s.applied))
+	require.NoError(s, s.machine.Check())
+	return s.applied.Result
+}
+
+func firstVersionOf(command Command) Version {
 	version := Oldest
 	for !version.Supports(command) {
 		version++
 	}
-	require.NoError(s, s.machine.Apply(s.index, s.at, version.Encode(nil, command), &s.applied))
-	require.NoError(s, s.machine.Check())
-	return s.applied.Result
+	return version
 }
 
 func (s *story) later(by time.Duration) { s.at += by }

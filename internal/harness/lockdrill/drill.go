@@ -24,8 +24,10 @@ type Source interface {
 
 // Reached counts what drills have come to.
 type Reached struct {
-	Statuses  [256]int // of the answers
-	KeptLocks int      // that were compared
+	Statuses     [256]int // of the answers and the renewals
+	Causes       [256]int // of the events
+	RevokedLocks int      // that were compared
+	KeptLocks    int      // that were compared
 }
 
 // drill applies one log to the machine, to a replica that is restored from a snapshot now and then, and to the model.
@@ -136,10 +138,23 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 	if d.machine.Digest() != d.replica.Digest() {
 		d.fail("the replica has another digest")
 	}
+	for _, renewal := range expected.Renewals {
+		d.same("Notices after a renewal", d.machine.Notices(renewal.Session), d.Notices(renewal.Session))
+	}
 	d.checkGrowth(growth)
+	d.noteReached(&expected)
+}
+
+func (d *drill) noteReached(expected *lockfsm.Applied) {
 	d.reached.Statuses[expected.Result.Status]++
 	for _, settled := range expected.Settled {
 		d.reached.Statuses[settled.Result.Status]++
+	}
+	for _, renewal := range expected.Renewals {
+		d.reached.Statuses[renewal.Status]++
+	}
+	for _, event := range expected.Events {
+		d.reached.Causes[event.Cause]++
 	}
 }
 

@@ -9,16 +9,20 @@ import (
 	"lockd/sim/draw"
 )
 
-// The two limits that are left out need hundreds of megabytes. The tests of lockfsm reach them.
+// The two limits that are left out need hundreds of megabytes. The tests of lockfsm reach them. Only a server answers
+// Unsupported. The drills also reach every cause of an event.
 func TestDrillsReachEveryStatusButThoseOfTheLargestLimits(t *testing.T) {
 	reached := &Reached{}
 	for seed := range uint64(100) {
 		require.NoError(t, Run(draw.New(seed, "test"), reached, nil), "seed %d", seed)
 	}
-	for status := lockfsm.Busy; status <= lockfsm.InvalidAtLeast; status++ {
-		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks {
+	for status := lockfsm.Busy; status <= lockfsm.NotRenewed; status++ {
+		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks && status != lockfsm.Unsupported {
 			require.NotZero(t, reached.Statuses[status], "status %d", status)
 		}
+	}
+	for cause := lockfsm.CauseReleased; cause.String() != "unknown"; cause++ {
+		require.NotZero(t, reached.Causes[cause], "cause %v", cause)
 	}
 }
 

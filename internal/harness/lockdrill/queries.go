@@ -1,8 +1,10 @@
 package lockdrill
 
 import (
+	"slices"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 )
 
@@ -20,6 +22,8 @@ func (d *drill) compareQueries() {
 	d.same("Locks", both(m.Locks(prefix, after, limit)), both(d.LockViews(prefix, after, limit)))
 	d.same("Queues", m.Queues(after, limit), d.Queues(after, limit))
 	d.same("OldestGrant", m.OldestGrant(), d.OldestGrant())
+	d.same("TimeOfDay", m.TimeOfDay(), d.TimeOfDay())
+	d.comparePresent(prefix, after, limit)
 	d.compareSessions(limit)
 	d.compareDeadlines(limit)
 	d.compareAnswers()
@@ -31,8 +35,28 @@ func (d *drill) compareLock(name string, limit int) {
 	if m.Lock(name).Kept {
 		d.reached.KeptLocks++
 	}
+	if m.Lock(name).Revocation != nil {
+		d.reached.RevokedLocks++
+	}
+	d.same("AlsoLost", m.AlsoLost(name), d.AlsoLost(name))
 	d.same("Current", m.Current(name), d.Current(name))
 	d.same("Waiters", m.Waiters(name, after, limit), d.WaiterViews(name, after, limit))
+}
+
+// comparePresent reads a description of the state as a server does: a page, and then the rest from the page's end on.
+func (d *drill) comparePresent(prefix, name string, limit int) {
+	place := pick(d, 0, lockfsm.Place(d.recentIndex()))
+	expected := d.Present(prefix, name, place)
+	var got []lockfsm.Event
+	for event := range d.machine.Present(prefix, name, place) {
+		if len(got) == limit {
+			break
+		}
+		got, name, place = append(got, event), event.Name, event.Place
+	}
+	if got = slices.AppendSeq(got, d.machine.Present(prefix, name, place)); !lockmodel.SameEvents(got, expected) {
+		d.fail("Present yields %+v, and should yield %+v", got, expected)
+	}
 }
 
 func (d *drill) compareSessions(limit int) {
@@ -42,6 +66,7 @@ func (d *drill) compareSessions(limit int) {
 	for _, view := range views {
 		d.same("Session", both(m.Session(view.Session)), both(view, true))
 	}
+	d.same("Notices", m.Notices(id), d.Notices(id))
 	_, found := m.Session(id)
 	d.same("whether a session lives and whether it is ending", both(found, m.Ending(id)), both(d.Sessions[id] != nil, d.Clears(id)))
 }

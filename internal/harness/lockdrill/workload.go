@@ -17,6 +17,7 @@ type workload struct {
 	names   int
 	sweep   int  // many locks are released by rising names (1), by falling ones (-1), or in any order
 	hoards  bool // the clients seldom acknowledge an answer
+	revokes bool // many locks are revoked instead of released
 	clients []client
 	sent    []lockfsm.Command // for repetitions
 }
@@ -29,6 +30,9 @@ type client struct {
 func (d *drill) drawWorkload() workload {
 	w := workload{left: 1 + d.Below(600), names: 4, clients: make([]client, 2+d.Below(4))}
 	switch d.Below(12) {
+	case 8: // a session with more notices than a renewal tells of, or than an entry deletes
+		w.growing, w.names, w.revokes, w.clients = pick(d, 100, 150, 200, 1400), 4000, true, w.clients[:1]
+		w.left += 2 * w.growing
 	case 9: // sessions that store many answers
 		w.growing, w.hoards, w.clients = 120, true, w.clients[:2]
 	case 10: // a session that stores all that it can
@@ -61,13 +65,19 @@ func (d *drill) drawCommand() lockfsm.Command {
 		return d.drawOpen()
 	case w.growing > 0:
 		return d.remember(d.drawAcquire(c))
+	case w.revokes && d.mayRevoke() && len(d.Holders) > 0 && !d.oneIn(8):
+		return d.pileUpNotices(c)
 	case w.names > 4 && len(d.Holders) > 0 && !d.oneIn(4):
 		h := d.nextToRelease()
 		return lockfsm.Release{Name: h.Name, Token: h.Token}
 	case len(w.sent) > 0 && d.oneIn(8):
 		return w.sent[len(w.sent)-1-min(d.Below(len(w.sent)), d.Below(12))]
 	}
-	switch d.Below(12) {
+	return d.drawAny(c)
+}
+
+func (d *drill) drawAny(c *client) lockfsm.Command {
+	switch d.Below(14) {
 	case 0, 1, 2, 3, 4:
 		return d.remember(d.drawAcquire(c))
 	case 5, 6:
@@ -76,6 +86,14 @@ func (d *drill) drawCommand() lockfsm.Command {
 		return d.remember(lockfsm.Cancel{Request: d.drawRequest(c), Target: d.nearSequence(c)})
 	case 9:
 		return d.drawWithdraw()
+	case 10:
+		if d.mayRevoke() {
+			return d.remember(d.drawRevoke())
+		}
+	case 11:
+		if d.mayRevoke() {
+			return pick(d, d.drawRenew(c), d.drawRenew(c), d.drawStamp())
+		}
 	}
 	return d.drawUnnumbered(c)
 }
@@ -102,12 +120,11 @@ func (d *drill) drawUnnumbered(c *client) lockfsm.Command {
 	case kind == 2:
 		return d.drawOpen()
 	case kind == 3:
-		sessions := []lockfsm.SessionID{c.session, d.drawSession(), d.drawSession()}
-		return lockfsm.Renew{Sessions: sessions[:1+d.Below(len(sessions))]}
+		return d.drawRenew(c)
 	case kind == 4 || (d.workload.hoards || d.workload.names > 4) && !d.oneIn(10): // a large session should last
 		return lockfsm.Clock{}
 	case kind == 5:
-		return lockfsm.Close{Session: d.drawSession()}
+		return lockfsm.Close{Session: d.drawSession(), Forced: d.mayRevoke() && d.oneIn(3)}
 	}
 	return d.drawExpire()
 }
@@ -133,6 +150,9 @@ func (d *drill) drawAcquire(c *client) lockfsm.Command {
 	if d.Version.Supports(lockfsm.Acquire{AtLeast: 1}) {
 		acquire.AtLeast = orEdge(d, pick(d, 0, 0, 0, 1, time.Second, 3*time.Second), -1, lockfsm.MaxTTL, lockfsm.MaxTTL+1)
 	}
+	if d.mayRevoke() {
+		acquire.AtMost = d.drawMaximum(acquire.AtLeast)
+	}
 	return acquire
 }
 
@@ -140,9 +160,14 @@ var longValue = make([]byte, lockfsm.MaxValue+1)
 
 func (d *drill) drawRelease(c *client) lockfsm.Command {
 	release := lockfsm.Release{Request: d.drawRequest(c), Name: d.drawName()}
-	held := d.LockView(release.Name).Token
-	release.Token = pick(d, held, held, held, d.Last, d.Last+1, d.Last-min(d.Last, lockfsm.Token(d.Below(8))))
+	release.Token = d.drawToken(release.Name)
 	return release
+}
+
+// drawToken draws the token under which a lock is held, or one near the highest.
+func (d *drill) drawToken(name string) lockfsm.Token {
+	held := d.LockView(name).Token
+	return pick(d, held, held, held, d.Last, d.Last+1, d.Last-min(d.Last, lockfsm.Token(d.Below(8))))
 }
 
 func (d *drill) drawExpire() lockfsm.Command {

@@ -29,7 +29,8 @@ type drill struct {
 	replies  []session.Input // on their way back
 	waiting  map[lockfsm.Place][]session.Correlation
 	handles  session.Handle
-	trouble  int // chance that a request is refused or lost
+	revoked  []session.Return // what the application may give back
+	trouble  int              // chance that a request is refused or lost
 }
 
 // Observer, unless it is nil, is told each input of a drill's session, with its time and what it has led to.
@@ -66,6 +67,11 @@ func (d *drill) check(input session.Input) {
 		d.observe(d.now, input, &d.output)
 	}
 	d.requests = append(d.requests, d.output.Sends...)
+	for _, event := range d.output.Events {
+		if lost, is := event.(session.Lost); is && lost.Revocation != nil {
+			d.revoked = append(d.revoked, session.Return{Handle: lost.Handle, Name: lost.Revocation.Name, Token: lost.Revocation.Token})
+		}
+	}
 	if err := d.checker.Check(d.now, input, &d.output); err != nil {
 		d.err = fmt.Errorf("after %T%+v the session %w", input, input, err)
 	}
@@ -93,6 +99,10 @@ func (d *drill) use() {
 		for range 70 {
 			d.acquire(fmt.Sprint("lock ", d.handles))
 		}
+	case kind < 24 && len(d.revoked) > 0:
+		for _, lost := range take(d.Draws, &d.revoked) {
+			d.step(lost)
+		}
 	case kind < 36:
 		d.acquire(draw.Pick(d.Draws, "a", "b", "c", "d"))
 	case kind < 52:
@@ -105,16 +115,24 @@ func (d *drill) use() {
 func (d *drill) acquire(name string) {
 	d.handles++
 	wait := draw.Pick(d.Draws, lockfsm.NoWait, lockfsm.Forever, time.Second)
-	d.step(session.Acquire{Handle: d.handles, Name: name, Wait: wait, AtLeast: draw.Pick(d.Draws, 0, 0, time.Second)})
+	minimum, maximum := draw.Pick(d.Draws, 0, 0, time.Second), draw.Pick(d.Draws, 0, 0, 0, time.Second)
+	d.step(session.Acquire{Handle: d.handles, Name: name, Wait: wait, AtLeast: minimum, AtMost: maximum})
 }
 
-// interfere lets another client release a lock or close the session, or lets a connection break.
+// interfere lets another client release a lock, revoke locks or close the session, or lets a connection break.
 func (d *drill) interfere() {
 	locks, _ := d.machine.Locks("", "", 100)
 	switch kind := d.Below(64); {
 	case kind == 0, kind < 24 && d.checker.state == session.Opening:
 		d.apply(lockfsm.Close{Session: d.checker.id})
-	case kind < 24 && len(locks) > 0:
+	case kind < 4: // perhaps more than one renewal tells of
+		for _, held := range locks {
+			d.apply(lockfsm.Revoke{Name: held.Name, Token: held.Token})
+		}
+	case kind < 16 && len(locks) > 0:
+		held := draw.Pick(d.Draws, locks...)
+		d.apply(lockfsm.Revoke{Name: held.Name, Token: held.Token, Reason: "for a drawn reason", Now: d.Below(2) == 0})
+	case kind < 32 && len(locks) > 0:
 		held := draw.Pick(d.Draws, locks...)
 		d.apply(lockfsm.Release{Name: held.Name, Token: held.Token})
 	case d.Chance(d.trouble):
@@ -166,6 +184,7 @@ func (d *drill) execute(request session.Send) {
 		view, _ := d.machine.Session(renew.Sessions[0])
 		result.Status, result.Session = d.applied.Renewals[0].Status, renew.Sessions[0]
 		result.HeldTokens, result.HeldKnown = view.Tokens, d.Below(8) != 0
+		result.Notices = d.machine.Notices(result.Session)
 	}
 	if result.Status == lockfsm.Waiting {
 		d.waiting[result.Place] = append(d.waiting[result.Place], request.Correlation)
