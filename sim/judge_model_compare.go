@@ -111,9 +111,9 @@ func (l *lockJudge) compareRenewals(c lockfsm.Renew, expected []lockfsm.Renewal)
 // checkLimits checks the machine after an entry: the entry has done a bounded amount of work, and the state fits into
 // the memory of the members.
 func (l *lockJudge) checkLimits(step int) {
-	// An entry takes a step of waits, two each of minimum times and revocations, and one each of an ended session's locks
-	// and answers. Beside that it drops the dead waiters of the locks that it hands over, and its command may end two
-	// grants.
+	// An entry takes a step of waits, two each of minimum times and revocations, and one each of an ended session's
+	// locks and answers. Beside that it drops the dead waiters of the locks that it hands over, and its command may end
+	// two grants.
 	steps := 4*int64(step) + int64(max(step, lockfsm.MaxRequests))
 	if l.world.knobs.isOverseen() {
 		steps += 2 * int64(step)
