@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,4 +68,11 @@ func TestNoFileTurnsTextIntoMarkup(t *testing.T) {
 	for _, path := range paths(t) {
 		require.NotRegexp(t, `(inner|outer|Adjacent)HTML|document\.write|DOMParser`, get(path, "").Body.String(), path)
 	}
+}
+
+func TestThePageHasTheColoursOfTheReports(t *testing.T) {
+	reports, err := os.ReadFile("../../harness/report/page/page.css")
+	require.NoError(t, err)
+	colour := regexp.MustCompile(`--\w+: #\w+;`)
+	require.Subset(t, colour.FindAllString(get("/ui/page.css", "").Body.String(), -1), colour.FindAllString(string(reports), -1))
 }

@@ -13,7 +13,7 @@ const [reason, by] = [find("#reason", HTMLInputElement), find("#by", HTMLInputEl
  * @param {{ alsoLost: number, exact: boolean }} others
  */
 function consequenceOf(lock, { alsoLost, exact }) {
-  const next = lock.waiters > 0 ? `passes to the next in its queue of ${words.number(lock.waiters)}` : "becomes free";
+  const next = lock.waiters > 0 ? "passes to the first waiter" : "becomes free";
   if (lock.kept)
     return [element("p", "", `The minimum time of token ${lock.token} ends at once, and the lock ${next}.`)];
   const left = words.atMost(words.milliseconds(lock.left));
@@ -23,7 +23,11 @@ function consequenceOf(lock, { alsoLost, exact }) {
     : `The holder also loses ${others} if its client does not understand revocations.`;
   return [
     element("p", "", words.owner(lock), ` loses the lock (token ${lock.token}), and is told to stop its work.`),
-    element("p", "", `The lock ${next} when the holder has given it back, or its lease has run out (now ${left}).`),
+    element(
+      "p",
+      "",
+      `The lock ${next} when the holder has given it back, or when its lease runs out, in about ${left}.`,
+    ),
     ...(alsoLost > 0 ? [element("p", "notice", warning)] : []),
   ];
 }

@@ -44,7 +44,7 @@ function viewOf(status, id) {
     progress?.full && "its disk is full",
     progress?.slow && "too slow to catch up",
   ].filter((problem) => typeof problem === "string");
-  const ownLag = isSelf ? Number(status.commit) - Number(status.applied) : undefined;
+  const ownLag = isSelf ? Number(BigInt(status.commit) - BigInt(status.applied)) : undefined;
   return {
     id,
     role: roleOf(status, id),

@@ -1,0 +1,253 @@
+// Uses the page as an operator does, against a real cluster.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { launch, openPage, see } from "./chromium.mjs";
+import { Cluster, startProxy } from "./cluster.mjs";
+
+let browser;
+let cluster;
+
+before(async () => {
+  browser = await launch();
+  cluster = await Cluster.start();
+});
+
+after(() => Promise.all([browser?.close(), cluster?.stop()]));
+
+/** Opens the page, by default at a follower, and waits until it is live. */
+async function open(t, fragment, { root, ...options } = {}) {
+  const page = await openPage(t, browser, root ?? (await cluster.roles()).follower, { fragment, ...options });
+  await see(page, "#connection", "Live");
+  return page;
+}
+
+const names = (page) => page.locator(".row .name").allTextContents();
+
+async function revoke(page, reason) {
+  await page.locator("#reason").fill(reason);
+  await page.keyboard.press("Enter");
+}
+
+test("a lock is taken, queued for and handed over without a reload", async (t) => {
+  const page = await open(t, { prefix: "handover/" });
+  await see(page, "#empty", "No lock that begins with handover/ is held.");
+  const first = await cluster.hold("handover/a", "alice", { value: "run 17" });
+  await see(page, ".row", "alice");
+  await page.locator(".row").click();
+  await see(page, "#holder", "run 17");
+  const second = await cluster.hold("handover/a", "bob");
+  const third = await cluster.hold("handover/a", "carol");
+  await see(page, ".row .queue", "2 waiting");
+  await see(page, "#queue", /1bob.*2carol/);
+  await cluster.release(first);
+  await see(page, ".row", /bob.*1 waiting/);
+  await see(page, "#history", /bobheld.*alice(closed|released)/);
+  await cluster.release(third);
+  await see(page, "#queue", "Nobody waits.");
+  await cluster.release(second);
+  await see(page, "#holder", "Free");
+  await see(page, "#count", /^0 locks$/);
+  await page.locator("#close").click();
+  await see(page, "#events", /bob.*leftcarol.*grantedbob.*alice.*queuedcarol/);
+});
+
+test("revoking needs a reason, and the lock passes on when its holder has given it back", async (t) => {
+  const stuck = await cluster.hold("revoke/a", "stuck");
+  await cluster.hold("revoke/a", "next");
+  const page = await open(t, { prefix: "revoke/", lock: "revoke/a" });
+  await page.locator("#revoke").click();
+  await see(page, "#revoke-consequence", `stuck loses the lock (token ${stuck.token})`);
+  await revoke(page, "  ");
+  assert.equal(await page.locator("#reason:invalid").count(), 1);
+  await revoke(page, "ü".repeat(200));
+  await see(page, "dialog[open] .outcome", "Failed: ");
+  await page.locator("#by").fill("dana");
+  await revoke(page, "it hangs");
+  await see(page, "dialog[open] .outcome", `Token ${stuck.token} is revoked. The lock passes on in `);
+  await page.keyboard.press("Escape");
+  await see(page, "#holder", "Revoked by dana (web page): it hangs");
+  await see(page, ".row", "revokedstuck");
+  await cluster.release(stuck);
+  await see(page, ".row", "next");
+  await see(page, "#history", /nextheld.*stuck.*it hangs/);
+});
+
+test("a late confirmation does not hit the next holder", async (t) => {
+  const first = await cluster.hold("late/a", "first");
+  await cluster.hold("late/a", "second");
+  const page = await open(t, { prefix: "late/", lock: "late/a" });
+  await page.locator("#revoke").click();
+  await see(page, "#revoke-consequence", "first loses");
+  await cluster.release(first);
+  await see(page, "#holder", "second");
+  await revoke(page, "too late");
+  await see(page, "dialog[open] .outcome", "had already ended. Nothing was revoked.");
+  assert.ok(!(await cluster.grants("late/a"))[0].revocation);
+});
+
+test("a lock that is kept for its minimum time is shown, and can be freed", async (t) => {
+  const page = await open(t, { prefix: "kept/", lock: "kept/a" });
+  await cluster.release(await cluster.hold("kept/a", "cron", { atLeastMs: 600_000 }));
+  await see(page, "#holder", "Kept for its minimum time");
+  await page.locator("#revoke").click();
+  await see(page, "#revoke-consequence", "ends at once, and the lock becomes free");
+  await revoke(page, "run it again");
+  await see(page, "#holder", "Free");
+});
+
+test("the dialog tells what else the holder loses, whatever the lock's name", async (t) => {
+  const odd = ["..", ".", "odd/../b", "odd//c/", "odd ?#%41+&", "odd/acquire"];
+  for (const name of odd) await cluster.holdInOldSession("old", name, `other 1 ${name}`, `other 2 ${name}`);
+  const page = await open(t);
+  for (const name of odd) {
+    await page.evaluate((hash) => location.assign(hash), `#${new URLSearchParams({ lock: name })}`);
+    await page.waitForFunction((name) => document.querySelector("#detail-name").textContent === name, name);
+    await page.locator("#revoke").click();
+    await see(page, "#revoke-consequence", "also loses 2 other locks");
+    await revoke(page, name);
+    await see(page, "dialog[open] .outcome", "is revoked");
+    assert.equal((await cluster.grants(name))[0].revocation.reason, name);
+    await page.keyboard.press("Escape");
+  }
+});
+
+test("hostile names, owners, values and reasons are text", async (t) => {
+  const markup = `"><img src=x onerror=alert(1)><script>alert(2)</script>`;
+  const [name, shown] = [`text/${markup}\u2069\u202egpj.exe`, `text/${markup}\\u2069\\u202egpj.exe`];
+  const page = await open(t, { prefix: "text/" });
+  await cluster.hold(name, markup, { value: markup });
+  await cluster.hold(name, markup);
+  await see(page, "#events bdi", shown);
+  assert.deepEqual(await names(page), [shown]);
+  await page.locator(".row").click();
+  await page.locator("#revoke").click();
+  await see(page, "#revoke-consequence bdi", markup);
+  await revoke(page, markup);
+  for (const where of [".row", "#detail-name", "#holder dd", "#holder .notice", "#queue", "#history .why"]) {
+    await see(page, `${where} bdi`, markup);
+  }
+  assert.equal(await page.locator("body :is(img, script)").count(), 1, "only the logo");
+});
+
+test("the keyboard searches, selects and revokes", async (t) => {
+  await cluster.holdAll(Array.from({ length: 100 }, (_, i) => ({ name: `keys/${100 + i}` })));
+  const page = await open(t);
+  await page.keyboard.type("/keys/");
+  await see(page, "#count", /^100 locks$/);
+  for (const key of ["Tab", "b", "Tab", "End", "ArrowUp"]) await page.keyboard.press(key);
+  await see(page, "#detail-name", "keys/198");
+  await see(page, `#${await page.locator("#list").getAttribute("aria-activedescendant")}`, "keys/198");
+  assert.ok(page.url().endsWith("/ui/#prefix=keys%2F&lock=keys%2F198"), page.url());
+  for (const key of ["Tab", "Tab", "Enter"]) await page.keyboard.press(key);
+  await page.locator("#reason:focus").waitFor();
+  await page.keyboard.type("a/b\n");
+  await see(page, "#holder", "Revoked by web page: a/b");
+  for (const key of ["Escape", "Escape"]) await page.keyboard.press(key);
+  await page.locator("#detail").waitFor({ state: "hidden" });
+});
+
+test("the list keeps its order while locks change", async (t) => {
+  for (const name of ["order/c", "order/a", "order/b"]) await cluster.hold(name, "holder");
+  const page = await open(t, { prefix: "order/" });
+  await page.locator("#order").selectOption("name");
+  assert.deepEqual(await names(page), ["order/a", "order/b", "order/c"]);
+  await page.locator("#order").selectOption("queue");
+  await cluster.hold("order/b", "waiter");
+  await see(page, "#rows", /order\/b.*order\/c.*order\/a/);
+  await page.locator("#order").selectOption("age");
+  assert.deepEqual(await names(page), ["order/c", "order/a", "order/b"]);
+});
+
+test("ages are right in a browser whose clock is wrong", async (t) => {
+  await cluster.hold("clock/a", "holder");
+  const prepare = (page) => page.clock.setSystemTime(Date.now() + 5 * 3_600_000);
+  await see(await open(t, { prefix: "clock/" }, { prepare }), ".row .age", /^\d+s$/);
+});
+
+test("each member shows what it knows of the cluster, and leadership is transferred", async (t) => {
+  const { leader, follower } = await cluster.roles();
+  const id = cluster.members.indexOf(follower) + 1;
+  await see(await open(t, "", { root: leader }), "#members", /(Lag\d+.*Version\d+.*){3}/);
+  const page = await open(t);
+  await see(page, "#members", /Lag–.*Version–/);
+  await see(page, "#cluster-note", "Only the leader knows");
+  await page.locator("#transfer").click();
+  await see(page, "#transfer-consequence", "stops leading");
+  await page.locator("#successor").selectOption(`Member ${id}`);
+  await page.locator("dialog[open] [type=submit]").click();
+  await see(page, "dialog[open] .outcome", `Member ${id} leads now.`);
+  await see(page, "#members li", `Member ${id}this oneleader`);
+});
+
+test("a cluster in trouble does not look healthy", async (t) => {
+  const status = { ...(await cluster.call("/v1/status")), unreached: [{ member: "3", cause: "connection refused" }] };
+  const page = await open(t, "", {
+    prepare: (page) => page.route("**/v1/status", (route) => route.fulfill({ json: status })),
+  });
+  await see(page, "#health", "Degraded");
+  await see(page, "#members li", /Member 3.*unreachable: connection refused/);
+  status.leader = "0";
+  await see(page, "#health", "No leader");
+  assert.ok(await page.locator("#transfer").isDisabled());
+});
+
+test("under a path prefix, the page says when it is cut off, and then misses nothing", async (t) => {
+  const proxy = await startProxy(t, (await cluster.roles()).follower);
+  const page = await open(t, { prefix: "cut/" }, { root: proxy.url });
+  for (const fault of ["break", "silence"]) {
+    proxy.isDown = true;
+    proxy.watches.at(-1)[fault]();
+    await see(page, "#connection", "Cut off");
+    await see(page, "#health", "No answer");
+    await cluster.release(await cluster.hold(`cut/${fault}`, "meanwhile"));
+    proxy.isDown = false;
+    await see(page, "#connection", "Live");
+    await see(page, "#events", `cut/${fault}granted`);
+  }
+  await cluster.hold("cut/a", "holder");
+  await page.locator(".row").click();
+  await page.locator("#revoke").click();
+  await revoke(page, "through the proxy");
+  await see(page, "#history", "through the proxy");
+});
+
+test("a hidden tab closes its connection, and goes on where it was", { timeout: 60_000 }, async (t) => {
+  const proxy = await startProxy(t, (await cluster.roles()).follower);
+  const page = await open(t, { prefix: "hidden/" }, { root: proxy.url });
+  const hide = (value) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+  };
+  await page.evaluate(hide, true);
+  await proxy.watches[0].closed;
+  await cluster.release(await cluster.hold("hidden/a", "meanwhile"));
+  await page.evaluate(hide, false);
+  await see(page, "#events", "hidden/agranted");
+  assert.equal(proxy.watches.length, 2);
+});
+
+test("with more locks than it has room for, the page asks for a prefix", async (t) => {
+  await cluster.hold("room/a", "holder");
+  const event = (i) => `data: {"kind":"present","name":"${i}","place":"${i}","token":"${i}"}\n\n`;
+  const body = Array.from({ length: 200_001 }, (_, i) => event(i + 1)).join("");
+  const prepare = (page) => page.route(/watch\?prefix=&/, (route) => route.fulfill({ body }));
+  const page = await openPage(t, browser, cluster.members[0], { prepare });
+  await see(page, "#empty", "Type a prefix.");
+  await page.locator("#prefix").fill("room/");
+  await see(page, "#count", /^1 lock$/);
+});
+
+test("the page fits a phone, and follows the colour scheme", async (t) => {
+  const name = `phone/${"w".repeat(249)}`;
+  await cluster.hold(name, "w".repeat(255));
+  const page = await open(t, { prefix: "phone/" }, { viewport: { width: 360, height: 740 }, hasTouch: true });
+  await page.locator(".row").tap();
+  await page.locator("#revoke").tap();
+  await page.locator("#reason").waitFor();
+  const overflows = (all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.outerHTML);
+  assert.deepEqual(await page.locator("html, .card, .scroller, dialog").evaluateAll(overflows), []);
+  const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const light = await background();
+  await page.emulateMedia({ colorScheme: "dark" });
+  assert.notEqual(await background(), light);
+});
