@@ -201,7 +201,8 @@ func TestWhatACommitFoundNoRoomForIsDoneWhenThereIsSome(t *testing.T) {
 	leader := c.leader()
 	session := c.session(c.clients[leader])
 	before := c.acquire("before", session, 1)
-	// If the disks were full before the call, an entry of the leader's own could come first, and the call would be refused.
+	// If the disks were full before the call, an entry of the leader's own could come first, and the call would be
+	// refused.
 	waiting := make(chan *lockdv1.Result, 1)
 	go func() {
 		result, _ := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: fillsTheDisk, Session: session, Sequence: 2})

@@ -78,8 +78,8 @@ type Acquire struct {
 	// AtLeast is the lock's minimum time: it stays taken for this duration after its grant, even if its holder has
 	// given it back or is gone. Zero: there is none. It needs a version in force that Supports it.
 	AtLeast time.Duration
-	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero: there is none.
-	// It needs RevocationVersion.
+	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero: there is
+	// none. It needs RevocationVersion.
 	AtMost time.Duration
 }
 

@@ -132,7 +132,8 @@
 //
 // Applied.Events tells what an entry has done to locks and queues, and why (event.go). An Acquire is queued, and then
 // leaves the queue or is granted; or it is granted at once. A grant ends once, and may be revoked before. If its lock
-// is kept, it is freed later. Refused and repeated commands have no events of their own. Present describes the state in the same form.
+// is kept, it is freed later. Refused and repeated commands have no events of their own. Present describes the state in
+// the same form.
 //
 // Events have times of day, which count from the last Stamp in the log. So every replica, and every replay of the log,
 // gives an event the same time. Nothing is decided by it.

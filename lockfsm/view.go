@@ -21,8 +21,8 @@ type LockView struct {
 	GrantedAt UnixTime
 	// AtMost is the maximum time of a grant that has one, until the grant is revoked or its holder is gone.
 	AtMost time.Duration
-	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the time for which the
-	// lock stays unavailable at most. The caller must not change it.
+	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the time for which
+	// the lock stays unavailable at most. The caller must not change it.
 	Revocation *Revocation
 }
 

@@ -49,8 +49,8 @@ type Holding struct {
 	Token  lockfsm.Token // HoldHeld, HoldNotRenewed
 	Lease  time.Duration // HoldHeld: for so long no other client is granted the lock
 	Next   time.Duration // when to call again
-	// Revocation is set with HoldLost if the grant was revoked. The lock passes on when the ticket is ended, or when the
-	// lease of the last HoldHeld has run out.
+	// Revocation is set with HoldLost if the grant was revoked. The lock passes on when the ticket is ended, or when
+	// the lease of the last HoldHeld has run out.
 	Revocation *lockfsm.Revocation
 }
 

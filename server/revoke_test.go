@@ -75,7 +75,8 @@ func TestARevokedTicketIsLostAndItsEndPassesTheLockOn(t *testing.T) {
 	require.Zero(t, c.leader().server.machine.Current("a"))
 }
 
-// The session of a ticket may hold further locks. If their revocations keep it from being renewed, it must get no lease.
+// The session of a ticket may hold further locks. If their revocations keep it from being renewed, it must get no
+// lease.
 func TestATicketThatIsNotRenewedIsNotHeld(t *testing.T) {
 	c := newCluster(t, 3)
 	h := c.holder("a")

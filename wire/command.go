@@ -56,7 +56,8 @@ func closeFromProto(m *lockdv1.CloseSessionRequest) lockfsm.Close {
 	return lockfsm.Close{Session: lockfsm.SessionID(m.GetSession()), Forced: m.GetForced()}
 }
 
-// acquireToProto takes the newer message only for what the older one can't say, so that older servers understand the rest.
+// acquireToProto takes the newer message only for what the older one can't say, so that older servers understand the
+// rest.
 func acquireToProto(a lockfsm.Acquire) proto.Message {
 	if a.AtMost != 0 {
 		return &lockdv1.AcquireStrictRequest{

@@ -78,8 +78,9 @@ type Rejected struct {
 // the grant or released it by its token while the session lives. The handle is no longer used.
 type Lost struct {
 	Handle Handle
-	// Revocation is set if the grant was revoked. No other client is granted the lock before Until, unless the revocation
-	// was forced, the application steps a Return, or it closes the session. Until is zero if no Granted came before.
+	// Revocation is set if the grant was revoked. No other client is granted the lock before Until, unless the
+	// revocation was forced, the application steps a Return, or it closes the session. Until is zero if no Granted came
+	// before.
 	Revocation *lockfsm.Revocation
 	Until      time.Duration
 }

@@ -96,8 +96,8 @@ func confirmedHistory(f *fieldtest.Filler) Exchange {
 	return Exchange{server.History{Name: "a"}, fieldtest.Fill(f, server.HistoryListed{})}
 }
 
-// plainAcquire has no minimum or maximum time, and its result no notices. So they take the hand-written encoder, and the
-// usual route in HTTP.
+// plainAcquire has no minimum or maximum time, and its result no notices. So they take the hand-written encoder, and
+// the usual route in HTTP.
 func plainAcquire(f *fieldtest.Filler) Exchange {
 	acquire := fieldtest.Fill(f, lockfsm.Acquire{})
 	result := fieldtest.Fill(f, lockfsm.Result{})

@@ -12,8 +12,8 @@ type Observer interface {
 
 	Granted(*Holder)
 	Revoked(*Holder) // called when Revocation and RevokedUntil are set
-	// ReleasedByOther is called before GrantEnds, for a Release from another session or from none, and for a Revoke that
-	// frees the lock at once.
+	// ReleasedByOther is called before GrantEnds, for a Release from another session or from none, and for a Revoke
+	// that frees the lock at once.
 	ReleasedByOther(*Holder)
 	MinimumEnds(*Holder) // a kept lock is about to pass on; called before GrantEnds
 	GrantEnds(*Holder)
