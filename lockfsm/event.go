@@ -24,7 +24,8 @@ type Event struct {
 	Duration time.Duration
 	// Left is how long a lock that is kept or revoked stays unavailable at most; else zero.
 	Left time.Duration
-	// Revocation is set if the grant was revoked, also in the EventEnded that follows.
+	// Revocation is set if the grant was revoked, also in the EventEnded that follows. If a Revoke passes the lock
+	// on at once, the EventEnded or EventFreed names that one.
 	Revocation *Revocation
 }
 

@@ -104,6 +104,18 @@ func TestARevokedGrantEndsLater(t *testing.T) {
 	s.tells(Revoke{Name: "lock", Token: 2, Now: true}, "b revoked revoked", "b ended forced")
 }
 
+func TestARevokeThatPassesALockOnIsNamedInTheEvent(t *testing.T) {
+	s, a, b := tellAt7(t)
+	s.acquireFor(a, 1, 3*time.Second)
+	s.do(waitFor(b, 1))
+	s.do(Close{Session: a})
+	s.tells(Revoke{Name: "lock", Token: 1, By: "ann", Reason: "run again"}, "a freed revoked", "b granted")
+	require.Equal(t, &Revocation{Name: "lock", Token: 1, By: "ann", Reason: "run again"}, s.applied.Events[0].Revocation)
+	s.do(Revoke{Name: "lock", Token: 2, By: "ann", Reason: "hangs"})
+	s.tells(Revoke{Name: "lock", Token: 2, By: "bob", Reason: "is off", Now: true}, "b ended forced")
+	require.Equal(t, &Revocation{Number: 1, Name: "lock", Token: 2, By: "bob", Reason: "is off"}, s.applied.Events[0].Revocation)
+}
+
 func TestKindsAndCausesOfLaterReleasesAreUnknown(t *testing.T) {
 	require.Equal(t, "present", EventPresent.String())
 	require.Equal(t, "unknown", (EventPresent + 1).String())

@@ -4,7 +4,7 @@ import "time"
 
 // Revocation says that a grant was taken from its holder, by whom and why. It never changes.
 type Revocation struct {
-	Number uint64 // counts the revocations of the whole machine, from 1
+	Number uint64 // counts the revocations of the whole machine, from 1; zero in the event of a kept lock
 	Name   string
 	Token  Token
 	By     string // as in the Revoke
@@ -32,16 +32,29 @@ func (m *Machine) revoke(c Revoke, applied *Applied) Result {
 	}
 	held := m.lock(c.Name)
 	if held.session == 0 { // kept: nobody works under it
-		m.free(c.Name, CauseRevoked, applied)
+		m.endByRevoke(c, CauseRevoked, applied)
 		return Result{Status: OK}
 	}
 	if !m.isRevoked(c.Name, held.place) {
 		m.beginRevocation(&Revocation{Name: c.Name, By: c.By, Reason: c.Reason}, CauseRevoked)
 	}
 	if c.Now {
-		m.endRevocation(c.Name, CauseForced, applied)
+		m.endByRevoke(c, CauseForced, applied)
 	}
 	return Result{Status: OK}
+}
+
+// endByRevoke passes a lock on at once. Its event names this Revoke, also if an earlier one has revoked the grant. The
+// holder's notice stays.
+func (m *Machine) endByRevoke(c Revoke, cause Cause, applied *Applied) {
+	m.recordEnd(c.Name, m.Lock(c.Name).Owner, cause, false)
+	e := &m.events[len(m.events)-1]
+	named := &Revocation{Name: c.Name, Token: e.Token, By: c.By, Reason: c.Reason}
+	if e.Revocation != nil {
+		named.Number = e.Revocation.Number
+	}
+	e.Revocation = named
+	m.handOver(c.Name, applied)
 }
 
 // beginRevocation takes a grant off its live session, and completes r. Every lease that the holder has been promised
@@ -62,9 +75,9 @@ func (m *Machine) beginRevocation(r *Revocation, cause Cause) {
 	m.record(e)
 }
 
-// endRevocation passes a revoked lock on although its holder has not given it back. The holder's notice stays.
-func (m *Machine) endRevocation(name string, cause Cause, applied *Applied) {
-	m.recordEnd(name, m.ownerOf(m.lock(name).session), cause, false)
+// endRevocation passes a revoked lock on because its holder's lease is over. The holder's notice stays.
+func (m *Machine) endRevocation(name string, applied *Applied) {
+	m.recordEnd(name, m.ownerOf(m.lock(name).session), CauseLeaseOver, false)
 	m.handOver(name, applied)
 }
 
@@ -83,7 +96,7 @@ func (m *Machine) advanceRevocations(applied *Applied) {
 			m.beginRevocation(&Revocation{Name: name, AtMost: length}, CauseMaximumOver)
 			applied.Work++
 		default:
-			m.endRevocation(name, CauseLeaseOver, applied)
+			m.endRevocation(name, applied)
 		}
 	}
 }

@@ -65,6 +65,7 @@ type watcher struct {
 	call  CallID        // zero: it is answered, or has hung up
 	due   time.Duration // of its progress mark
 	reset ResetCause
+	room  int // for events in its answer
 
 	found   []uint64 // the numbers in the buffer of the events for its answer
 	bytes   int      // of those
@@ -76,7 +77,7 @@ type watcher struct {
 // maxWatchBytes is about the maximum size of the events in one answer.
 const maxWatchBytes = 128 << 10
 
-func (w *watcher) isFull() bool { return len(w.found) >= page(w.Limit) || w.bytes >= maxWatchBytes }
+func (w *watcher) isFull() bool { return len(w.found) >= w.room || w.bytes >= maxWatchBytes }
 
 func (w *watcher) from() logPosition { return logPosition{w.From.Revision, w.From.Index} }
 
@@ -99,7 +100,7 @@ func (s *Server) handleWatch(call Call, request Watch) {
 	case len(s.watchers.calls) >= min(maxWatchers, s.config.MaxCalls):
 		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
 	default:
-		w := &watcher{Watch: request, call: call.ID, due: s.now + ProgressInterval}
+		w := &watcher{Watch: request, call: call.ID, due: s.now + ProgressInterval, room: page(request.Limit)}
 		s.watchers.add(w)
 		s.locate(w)
 	}
@@ -158,7 +159,7 @@ func (s *Server) serveWatcher(w *watcher) int {
 	}
 	switch answer.Next.From = s.cursorOf(w); {
 	case w.Listing && w.indexed: // it has all events, so the part that is described agrees with the machine
-		s.listPresent(&answer, w.bytes)
+		s.listPresent(&answer, w.room, w.bytes)
 	case len(w.found) == 0:
 		w.From = answer.Next.From
 		s.watchers.makeReady(w)
@@ -174,21 +175,36 @@ func (s *Server) resetWatcher(w *watcher) int {
 	}
 	from := Cursor{Cluster: s.config.Cluster, Revision: s.machine.Revision() + 1}
 	answer := Watched{Reset: w.reset, Next: Watch{Prefix: w.Prefix, From: from, Limit: w.Limit, Listing: true}}
-	s.listPresent(&answer, 0)
+	s.listPresent(&answer, w.room, 0)
 	return s.answerWatcher(w, answer)
 }
 
-// listPresent fills an answer that has events of the given size with the next part of the state.
-func (s *Server) listPresent(answer *Watched, bytes int) {
+// listPresent fills an answer that has events of the given size with the next part of the state, up to room events.
+func (s *Server) listPresent(answer *Watched, room, bytes int) {
 	next := &answer.Next
 	for e := range s.machine.Present(next.Prefix, next.AfterName, next.AfterPlace) {
-		if len(answer.Events) >= page(next.Limit) || bytes >= maxWatchBytes {
+		if len(answer.Events) >= room || bytes >= maxWatchBytes {
 			return
 		}
 		answer.Events, bytes = append(answer.Events, e), bytes+eventBytes(&e)
 		next.AfterName, next.AfterPlace = e.Name, e.Place
 	}
 	answer.Synced, next.Listing, next.AfterName, next.AfterPlace = true, false, "", 0
+}
+
+// answerOverdue answers a watcher that has waited for ProgressInterval, also one whose turn has not come: its client
+// would take a longer silence for a failure of the member. That answer is not paced, so it is short.
+func (s *Server) answerOverdue(w *watcher) {
+	if w.room = min(w.room, overdueEvents); len(w.found) > w.room {
+		s.watchers.unindex(w)
+		w.next, w.found = w.found[w.room], w.found[:w.room]
+	}
+	if w.ready {
+		s.serveWatcher(w)
+	}
+	if w.call != 0 {
+		s.markProgress(w)
+	}
 }
 
 // markProgress answers a watcher that has waited in vain.
@@ -198,7 +214,7 @@ func (s *Server) markProgress(w *watcher) {
 		s.refuseWatcher(w, NotLeader, notCurrent)
 	case w.From.Revision > s.machine.Revision()+1: // a member that keeps up would have come to the cursor by now
 		w.reset = ResetUnknownCursor
-		s.watchers.makeReady(w)
+		s.resetWatcher(w)
 	default:
 		w.From = s.cursorOf(w)
 		s.answerWatcher(w, Watched{Next: w.Watch})

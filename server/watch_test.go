@@ -152,6 +152,26 @@ func TestWatchersAreBoundedPacedAndLeaveRoomForOtherCalls(t *testing.T) {
 	require.Empty(t, m.server.watchers.lengths)
 }
 
+func TestAWatcherWhoseTurnIsFarOffGetsAFewEventsInTime(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.MaxCalls = 2 * maxWatchers })
+	m := c.leader()
+	next := c.watch(m, Watch{Prefix: "a"}).Next
+	var last CallID
+	for range maxWatchers {
+		last = c.send(m, next)
+	}
+	var expected []string
+	for range overdueEvents {
+		token := c.cycle("a")
+		expected = append(expected, fmt.Sprint("granted a ", token), fmt.Sprint("ended a ", token))
+	}
+	c.pass(ProgressInterval)
+	require.Empty(t, m.server.watchers.calls)
+	first := c.answers[last].(Watched)
+	require.Equal(t, expected[:overdueEvents], described(first))
+	require.Equal(t, expected[overdueEvents:], described(c.watch(m, first.Next)))
+}
+
 func TestAQuietLockIsFoundFarBackInTheBuffer(t *testing.T) {
 	c := newCluster(t, 1)
 	next := c.watch(c.leader(), Watch{Prefix: "quiet"}).Next

@@ -29,6 +29,9 @@ const (
 	watchBurst   = 2 * time.Second
 )
 
+// overdueEvents is the maximum number of events in an answer out of turn.
+const overdueEvents = 8
+
 // watchers holds the Watch calls in flight, and the events for them.
 type watchers struct {
 	buffer eventBuffer
@@ -152,8 +155,8 @@ func (all *watchers) deadline(now time.Duration) (due time.Duration, found bool)
 	return due, found
 }
 
-// answerWatchers sends the progress marks that are due, and serves watchers as far as their pace and the work of one
-// Drain allow.
+// answerWatchers serves watchers as far as their pace and the work of one Drain allow, and then those that are
+// overdue.
 func (s *Server) answerWatchers() {
 	all := &s.watchers
 	for left := drainItems; len(all.ready) > 0 && left > 0 && all.chargedUntil-watchBurst <= s.now; {
@@ -168,12 +171,8 @@ func (s *Server) answerWatchers() {
 	for len(all.byDue) > 0 && (all.byDue[0].call == 0 || all.byDue[0].due <= s.now) {
 		w := all.byDue[0]
 		all.byDue[0], all.byDue = nil, all.byDue[1:]
-		switch {
-		case w.call == 0:
-		case w.ready: // its turn may find nothing to send
-			w.due, all.byDue = s.now+ProgressInterval, append(all.byDue, w)
-		default:
-			s.markProgress(w)
+		if w.call != 0 {
+			s.answerOverdue(w)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 type pastGrant struct {
 	server.Grant
 	grantedBy, revokedBy uint64
+	revocation           *lockfsm.Revocation // until the grant has ended; a later Revoke may end it
 }
 
 // notePastGrants adds the model's events of one entry to the histories of their locks.
@@ -26,10 +27,10 @@ func (j *judge) notePastGrants(events []lockfsm.Event) {
 			j.pastGrants[e.Name] = append(past, pastGrant{Grant: granted, grantedBy: e.Revision})
 		case lockfsm.EventRevoked:
 			g := &past[len(past)-1]
-			g.Revocation, g.revokedBy = e.Revocation, e.Revision
+			g.revocation, g.revokedBy = e.Revocation, e.Revision
 		case lockfsm.EventEnded:
 			g := &past[len(past)-1]
-			g.Cause, g.EndedAt, g.EndedRevision, g.Duration = e.Cause, e.At, e.Revision, e.Duration
+			g.Cause, g.EndedAt, g.EndedRevision, g.Duration, g.Revocation = e.Cause, e.At, e.Revision, e.Duration, e.Revocation
 		}
 	}
 }
@@ -77,10 +78,10 @@ func (j *judge) wrongGrants(past []pastGrant, answer server.HistoryListed) strin
 // grantAt returns a grant as it was after an entry.
 func (j *judge) grantAt(g pastGrant, revision uint64) server.Grant {
 	if g.revokedBy > revision {
-		g.Revocation = nil
+		g.revocation = nil
 	}
 	if g.EndedRevision == 0 || g.EndedRevision > revision {
-		g.Cause, g.EndedAt, g.EndedRevision = 0, 0, 0
+		g.Cause, g.EndedAt, g.EndedRevision, g.Revocation = 0, 0, 0, g.revocation
 		g.Duration = j.stateAt(raft.Index(revision)).time - j.stateAt(raft.Index(g.grantedBy)).time
 	}
 	return g.Grant

@@ -32,7 +32,7 @@ func (r *revocations) revokedBy(token lockfsm.Token, revision uint64) bool {
 func (j *judge) checkRevocations(events []lockfsm.Event) {
 	for i := range events {
 		switch e := &events[i]; {
-		case e.Revocation == nil:
+		case e.Revocation == nil || e.Kind == lockfsm.EventFreed:
 		case e.Kind == lockfsm.EventRevoked:
 			j.noteRevoked(e)
 		case e.Cause != lockfsm.CauseForced && !j.dismissed[e.Session]:

@@ -344,8 +344,13 @@ func frames(replies []wire.Reply) iter.Seq[[]wire.Reply] {
 
 // weightOf returns for how many replies an answer counts.
 func weightOf(answer server.Answer) int {
-	if batch, is := answer.(server.BatchAnswered); is {
-		return max(len(batch.Items), 1)
+	switch a := answer.(type) {
+	case server.BatchAnswered:
+		return max(len(a.Items), 1)
+	case server.HistoryListed:
+		return 1 + len(a.Grants)
+	case lockfsm.Result:
+		return 1 + len(a.Notices.All())
 	}
 	return 1
 }

@@ -21,6 +21,10 @@ import (
 // watchPath serves Watch as server-sent events, which the gateway can't do.
 const watchPath = "/v2/watch"
 
+// startID is the id of the events that have no cursor. After an empty id, a browser would reconnect without
+// Last-Event-ID, and the stream would go on from the cursor in the URL although the client has forgotten its state.
+const startID = "start"
+
 // serveWatch answers an error before the first event with its HTTP status. A later one ends the stream with a comment.
 func (b bodyLimiter) serveWatch(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet {
@@ -54,7 +58,11 @@ func watchRequest(r *http.Request) (*lockdv1.WatchRequest, error) {
 			return nil, status.Errorf(codes.InvalidArgument, "the parameters are prefix and cursor, once each and in UTF-8: %.64q is wrong", name)
 		}
 	}
-	return &lockdv1.WatchRequest{Prefix: values.Get("prefix"), Cursor: cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("cursor"))}, nil
+	cursor := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("cursor"))
+	if cursor == startID {
+		cursor = ""
+	}
+	return &lockdv1.WatchRequest{Prefix: values.Get("prefix"), Cursor: cursor}, nil
 }
 
 // eventStream writes server-sent events.
@@ -73,7 +81,7 @@ func (s *eventStream) send(m *lockdv1.WatchResponse) error {
 	}
 	text := make([]byte, 0, 384*len(m.GetEvents()))
 	for _, e := range m.GetEvents() {
-		text = append(append(text, "id: "...), e.GetCursor()...)
+		text = append(append(text, "id: "...), cmp.Or(e.GetCursor(), startID)...)
 		text = append(appendEventJSON(append(text, "\ndata: "...), e), "\n\n"...)
 	}
 	if _, err := s.response.Write(text); err != nil {

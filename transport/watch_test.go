@@ -70,6 +70,24 @@ data: {"kind":"progress","cursor":"1-9-0","revision":"8"}
 	require.Equal(t, next, <-requests)
 }
 
+func TestAnEventSourceThatReconnectsDuringAListingIgnoresTheCursorInItsURL(t *testing.T) {
+	n, clients, _ := serve(t)
+	requests := make(chan server.Request, 3)
+	n.always = func(request server.Request) server.Answer {
+		if requests <- request; len(requests) > 1 {
+			return server.Refusal{Reason: server.Stopping}
+		}
+		return server.Watched{Reset: server.ResetBehind, Next: server.Watch{From: server.Cursor{Cluster: 1, Revision: 9}, Listing: true}}
+	}
+	url := "http://" + front(t, clients) + "/v2/watch?cursor=1-2-0"
+	_, body := watchOverHTTP(t, http.MethodGet, url, "")
+	id, _, _ := strings.Cut(strings.TrimPrefix(body, "id: "), "\n")
+	watchOverHTTP(t, http.MethodGet, url, id)
+	<-requests
+	<-requests
+	require.Equal(t, server.Watch{}, <-requests)
+}
+
 func TestAWrongWatchIsRefusedWithItsCause(t *testing.T) {
 	n, clients, _ := serve(t)
 	n.always = func(server.Request) server.Answer {

@@ -15,19 +15,25 @@ func (m *Model) revoke(c lockfsm.Revoke) lockfsm.Status {
 	case h == nil:
 		return status
 	case h.Session == 0:
-		m.observer.ReleasedByOther(h)
-		m.free(h, lockfsm.CauseRevoked)
+		m.endByRevoke(h, c, 0, lockfsm.CauseRevoked)
 		return lockfsm.OK
 	case h.Revocation == nil:
 		m.beginRevocation(h, lockfsm.Revocation{By: c.By, Reason: c.Reason}, lockfsm.CauseRevoked)
 	}
 	if c.Now {
 		m.observer.Reached(RevokedByForce)
-		m.observer.ReleasedByOther(h)
-		m.noteEnd(h, lockfsm.CauseForced, false)
-		m.handOver(h)
+		m.endByRevoke(h, c, h.Revocation.Number, lockfsm.CauseForced)
 	}
 	return lockfsm.OK
+}
+
+// endByRevoke passes a lock on at once, with an event that names the Revoke.
+func (m *Model) endByRevoke(h *Holder, c lockfsm.Revoke, number uint64, cause lockfsm.Cause) {
+	m.observer.ReleasedByOther(h)
+	m.noteEnd(h, cause, false)
+	named := lockfsm.Revocation{Number: number, Name: h.Name, Token: h.Token, By: c.By, Reason: c.Reason}
+	m.applied.Events[len(m.applied.Events)-1].Revocation = &named
+	m.handOver(h)
 }
 
 // beginRevocation leaves the lock taken until the deadline that the holder's session has now.
