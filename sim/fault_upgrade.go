@@ -36,12 +36,16 @@ func (w *world) newProgram(place int) program {
 	return p
 }
 
+// releasedVersion is what the last release supports, and so the version from which most clusters are upgraded.
+const releasedVersion lockfsm.Version = 5
+
 // drawOldVersion draws the version of an old binary. With several of them the version in force rises in steps.
 func (w *world) drawOldVersion(d draw.Draws) lockfsm.Version {
 	if !w.knobs.varied {
 		return lockfsm.Oldest
 	}
-	return draw.Pick(d, lockfsm.Oldest, lockfsm.Newest-1, lockfsm.Oldest+lockfsm.Version(d.Below(int(lockfsm.Newest-lockfsm.Oldest))))
+	anyOld := lockfsm.Oldest + lockfsm.Version(d.Below(int(lockfsm.Newest-lockfsm.Oldest)))
+	return draw.Pick(d, lockfsm.Oldest, releasedVersion, lockfsm.Newest-1, anyOld)
 }
 
 // drawUpgrades draws whether the cluster is upgraded during the run, from a stream of its own.

@@ -44,7 +44,7 @@ func (j *judge) checkLockHistory(m *member, query server.History, committed uint
 
 func (j *judge) wrongHistory(m *member, query server.History, committed uint64, answer server.HistoryListed) string {
 	switch horizon := answer.Horizon.Revision; {
-	case answer.Revision > j.model.Revision || horizon > answer.Revision:
+	case answer.Revision > max(j.model.Revision, uint64(j.base+1)) || horizon > answer.Revision: // the first snapshot is at base+1
 		return "it names an entry that it can't know"
 	case !query.Local && answer.Revision < committed:
 		return "a later entry was committed before the query"
