@@ -126,12 +126,16 @@ func revoke(ctx context.Context, reached *client.Client, name string, options cl
 		r.Owner, r.AlsoLost = holder.Owner, holder.AlsoLost
 	}
 	if r.AlsoLost > 0 {
-		warn(fmt.Sprintf("the holder's client has not said that it understands revocations; if it is older than 0.3.0, "+
-			"it also loses the other locks of its session: %d", r.AlsoLost))
+		warn(alsoLostWarning(r.AlsoLost))
 	}
 	answer, err := reached.Revoke(ctx, name, options)
 	r.Over, r.Left, r.AvailableAt = answer.Over, length(answer.Left), moment(time.Now().Add(answer.Left))
 	return r, err
+}
+
+func alsoLostWarning(locks int) string {
+	return fmt.Sprintf("the holder's client has not said that it understands revocations; if it is older than 0.3.0 and "+
+		"this lock is revoked, it also loses the other locks of its session: %d", locks)
 }
 
 func (r revoked) text(out io.Writer) {

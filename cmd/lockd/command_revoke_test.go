@@ -98,7 +98,7 @@ func TestNoVariableChangesARevocation(t *testing.T) {
 	require.Regexp(t, `(?s)with token `+token+`,.*at the latest`, lockd(environment, "revoke", "revoked/variables", "--reason", "x").out)
 }
 
-func TestRevokeWarnsOfTheOtherLocksOfAnOldClient(t *testing.T) {
+func TestShowAndRevokeWarnOfTheOtherLocksOfAnOldClient(t *testing.T) {
 	t.Parallel()
 	session, err := connect(t).NewSession(within(t), time.Minute)
 	require.NoError(t, err)
@@ -107,6 +107,7 @@ func TestRevokeWarnsOfTheOtherLocksOfAnOldClient(t *testing.T) {
 	}
 	require.NoError(t, session.Orphan(within(t))) // renews as an old client does
 	defer ask(t, "sessions", "close", fmt.Sprint(session.ID()))
+	require.Regexp(t, `(?m)^note     .*it also loses the other locks of its session: 2$`, ask(t, "show", "revoked/old/1").out)
 	got := ask(t, "revoke", "revoked/old/1", "--reason", "it hangs")
 	require.Zero(t, got.code)
 	require.Contains(t, got.errors, "it also loses the other locks of its session: 2\n")

@@ -41,6 +41,8 @@ type waiterRow struct {
 type shownLock struct {
 	lockRow
 	Queue []waiterRow `json:"queue"`
+
+	alsoLost int // as in client.Holder
 }
 
 // lockOf describes a lock at the cluster time now.
@@ -95,7 +97,7 @@ func readLock(ctx context.Context, reached *client.Client, name string) (shownLo
 			return shown, err
 		}
 		if first {
-			shown.lockRow = lockOf(page.Lock, page.Time)
+			shown.lockRow, shown.alsoLost = lockOf(page.Lock, page.Time), page.AlsoLost
 		}
 		for _, waiter := range page.Waiters {
 			shown.Queue = append(shown.Queue, waiterRow{
@@ -126,6 +128,9 @@ func (s shownLock) text(table io.Writer) {
 	s.timesText(table)
 	if s.Value != "" {
 		row(table, "value", s.Value)
+	}
+	if s.alsoLost > 0 {
+		row(table, "note", alsoLostWarning(s.alsoLost))
 	}
 	row(table, "waiters", len(s.Queue))
 	for i, waiter := range s.Queue {

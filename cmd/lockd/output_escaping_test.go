@@ -29,7 +29,7 @@ func requireSafe(t *testing.T, output string) {
 
 func TestOtherPeoplesTextIsPrintedAsText(t *testing.T) {
 	lock := lockRow{Name: unsafeText, Token: 1, Owner: unsafeText, Value: unsafeText}
-	shown := shownLock{lock, []waiterRow{{Owner: unsafeText}}}
+	shown := shownLock{lockRow: lock, Queue: []waiterRow{{Owner: unsafeText}}}
 	leader := inspected(1, raft.Leader, 1)
 	leader.answer.LeaderClient = unsafeText
 	leader.answer.Node.Membership.Members = []raft.Member{{ID: 1}, {ID: 2, Address: unsafeText}}
