@@ -33,13 +33,20 @@ func TestAWatcherFollowsTheLeader(t *testing.T) {
 	for _, address := range []string{"a:80", "b:80"} {
 		c := server.Client(client.WithOwner(address))
 		running.Go(func() {
-			campaign(ctx, c.Locks(client.TTL(3*time.Second)), func(ctx context.Context) error {
+			campaign(ctx, c.Locks(), func(ctx context.Context) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})
 		})
 	}
 	first := <-leaders
+	// If the other candidate were not in the queue yet, the first one could lead again.
+	for e, err := range operator.Watch(ctx, "shop/leader") {
+		require.NoError(t, err)
+		if e.Name == "shop/leader" && e.Token == 0 {
+			break
+		}
+	}
 	_, err := operator.Revoke(ctx, "shop/leader", client.RevokeOptions{Reason: "step down"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"", ""}, []string{<-leaders, <-leaders}, "the grant is revoked, and ends")

@@ -203,13 +203,15 @@ func TestAMaximumTimeIsRefusedClearly(t *testing.T) {
 // The servers would renew the session: it has acknowledged the revocation.
 func TestASessionWithARevokedLockIsNotOrphaned(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	s, err := c.client().NewSession(within(t), 3*time.Second)
+	c, clock := newCluster(t, 1), &testClock{}
+	s, err := c.client(clock.option(time.Millisecond)).NewSession(within(t), time.Hour)
 	require.NoError(t, err)
 	mutex := s.Mutex("report")
 	require.NoError(t, mutex.Lock(within(t)))
 	c.revoke("report")
+	clock.advance(25 * time.Minute) // a renewal is due
 	revocationIn(t, mutex.Context())
+	clock.advance(25 * time.Minute)
 	c.until("the revocation is acknowledged", func(m *lockfsm.Machine) bool { return m.Notices(lockfsm.SessionID(s.ID())) == nil })
 	require.ErrorIs(t, s.Orphan(within(t)), ErrLost)
 	require.ErrorIs(t, mutex.Unlock(within(t)), ErrRevoked)

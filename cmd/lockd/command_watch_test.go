@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +17,12 @@ import (
 func TestWatchPrintsTheStateAndThenEachEvent(t *testing.T) {
 	t.Parallel()
 	token, _ := holdForAMinute(t, "watched/text", "--owner", "backup")
+	for e, err := range connect(t).Watch(within(t), "watched/text") { // the member may be a follower that lags
+		require.NoError(t, err)
+		if fmt.Sprint(e.Token) == token {
+			break
+		}
+	}
 	p := start(t, "watch", "watched/text")
 	require.Regexp(t, `^\d{4}-\S+  held     watched/text  backup, token `+token, p.Line())
 	require.Equal(t, "Waiting for events.", p.Line())
