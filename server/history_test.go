@@ -87,6 +87,15 @@ func TestBusyLocksDoNotCrowdOutAQuietOne(t *testing.T) {
 	require.Greater(t, c.history("video/0").Horizon.Revision, busy.Revision, "it says that it has forgotten the first grant")
 }
 
+func TestAHistoryIsNotCompleteAfterARecovery(t *testing.T) {
+	var past pastGrants
+	for machine, complete := range map[*lockfsm.Machine]bool{lockfsm.New(): true, lockfsm.NewIn(1 << 53): false} {
+		past.skipTo(machine)
+		_, horizon := past.of("a", nil)
+		require.Equal(t, complete, horizon == Horizon{})
+	}
+}
+
 func TestALocalHistoryNeedsNoLeader(t *testing.T) {
 	c := newCluster(t, 3)
 	c.cycle("a")

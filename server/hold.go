@@ -233,7 +233,17 @@ func (s *Server) standing(id CallID, h *holdCall, renewed bool) Answer {
 	case acquired.Current != acquired.Token:
 		return lost
 	}
-	return Holding{State: HoldHeld, Ticket: h.Ticket, Token: acquired.Token, Lease: s.lease(session.TTL), Next: session.TTL / 3}
+	return Holding{State: HoldHeld, Ticket: h.Ticket, Token: acquired.Token, Lease: s.lease(session.TTL), Next: s.nextRenewal(h, session.TTL)}
+}
+
+// nextRenewal tells a holder when to call again: after a third of its TTL, or just after its maximum time is over, so
+// that it learns of the revocation at once.
+func (s *Server) nextRenewal(h *holdCall, ttl time.Duration) time.Duration {
+	if h.atMost == 0 {
+		return ttl / 3
+	}
+	left := s.machine.Lock(h.Name).Since + h.atMost - s.machine.Time()
+	return min(ttl/3, max(0, left)+holdRetry)
 }
 
 // lease is the part of a TTL that a client may count on, although its clock is slow by the drift and the leader's fast.

@@ -56,7 +56,7 @@ func grantTextBytes(g *Grant) int {
 // skipTo is called for a machine that was restored from a snapshot. What has ended until then is not known here.
 func (p *pastGrants) skipTo(m *lockfsm.Machine) {
 	*p = pastGrants{byName: map[string]*lockHistory{}, maxBytes: p.maxBytes}
-	if m.Counts().Grants == 0 {
+	if m.Last() == 0 { // not Counts: a recovered cluster counts from zero, and its locks have a past
 		return
 	}
 	for i := range p.families {

@@ -96,7 +96,9 @@ func TestAMaximumTimeRevokesATicketThatKeepsRenewing(t *testing.T) {
 	}
 	item.Token = ask().Token
 	c.pass(4 * time.Second)
-	require.Equal(t, HoldHeld, ask().State)
+	held := ask()
+	require.Equal(t, HoldHeld, held.State)
+	require.Equal(t, time.Second+holdRetry, held.Next, "the next call comes right after the maximum time")
 	c.pass(time.Second)
 	require.Equal(t, 5*time.Second, ask().Revocation.AtMost)
 	require.Equal(t, 9*time.Second, c.leader().server.machine.Lock("a").Left)

@@ -78,8 +78,8 @@
 // the cluster by the product's own handshakes (member_formation.go), while their disks are emptied (orchestrator.go).
 // In "quiet" and "long" one fault comes at a time, and in "crowded" the members' limits are tiny (knobs_varied.go).
 // In "repair" members restart with damaged files while they hear no leader (knobs_repair.go).
-// A share of the runs of "default" and "versions" has revocations, maximum times, watchers and wrong wall clocks, and
-// clients that don't understand revocations beside those that do (knobs_revocation.go).
+// "Revocations", and a share of the runs of "default" and "versions", have revocations, maximum times, watchers and
+// wrong wall clocks, and clients that don't understand revocations beside those that do (knobs_revocation.go).
 //
 // # Oracles
 //

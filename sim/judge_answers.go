@@ -197,7 +197,7 @@ func (j *judge) wrongHolding(m *member, c *call, answer server.Holding) string {
 		return "the ticket has another TTL or owner than was asked for"
 	case answer.State == server.HoldHeld:
 		short := contract.SafeLease(hold.TTL, j.world.knobs.drift) - answer.Lease
-		return unless(short >= 0 && short < 2*millisecond && answer.Next == hold.TTL/3, "the lease or the time of the next call is wrong")
+		return unless(short >= 0 && short < 2*millisecond && j.renewsInTime(hold.TTL, answer), "the lease or the time of the next call is wrong")
 	}
 	return unless(answer.Next <= max(hold.TTL/3, second), "the next call would come too late")
 }

@@ -16,6 +16,10 @@ func eventCalibrationCases() []calibrationCase {
 		{"it is passed on before by force", "", passesRevoked(lockfsm.CauseForced, millisecond)},
 		{"a maximum time ends when it is over on the fastest clock", "", endsMaximum(2 * second)},
 		{"it ends before", Revocation, endsMaximum(2*second - millisecond)},
+		{"a holder is told of the log's revocation", "", tellsOfRevocation("")},
+		{"it is told another reason", Revocation, tellsOfRevocation("made up")},
+		{"a revoked token is called invalid", "", callsRevokedValid(false)},
+		{"it is called valid", Revocation, callsRevokedValid(true)},
 		{"a watcher gets the events of the log", "", watches(func(*watcher, *server.Watched) {})},
 		{"it misses one", Watching, watches(func(_ *watcher, a *server.Watched) { a.Events = slices.Delete(a.Events, 2, 3) })},
 		{"it gets one twice", Watching, watches(func(_ *watcher, a *server.Watched) { a.Events = append(a.Events, a.Events[4]) })},
@@ -41,6 +45,24 @@ func passesRevoked(cause lockfsm.Cause, left time.Duration) func() {
 			{Kind: lockfsm.EventEnded, Cause: cause, Token: 1, Revocation: revocation},
 		})
 	}
+}
+
+// judgeOfRevocation returns a judge that has seen entry 8 revoke token 1 of the lock a.
+func judgeOfRevocation() *judge {
+	j := modelWithWaiters().world.judge
+	revocation := &lockfsm.Revocation{Number: 1, Name: "a", Token: 1}
+	j.checkRevocations([]lockfsm.Event{{Kind: lockfsm.EventRevoked, Cause: lockfsm.CauseRevoked, Revision: 8, Token: 1, Revocation: revocation}})
+	return j
+}
+
+func tellsOfRevocation(reason string) func() {
+	return func() {
+		judgeOfRevocation().checkToldRevocation(&client{}, "a", &lockfsm.Revocation{Number: 1, Name: "a", Token: 1, Reason: reason})
+	}
+}
+
+func callsRevokedValid(valid bool) func() {
+	return func() { judgeOfRevocation().checkValidity(server.Checked{Valid: valid, Current: 1, Revision: 8}) }
 }
 
 // endsMaximum returns a case in which a lock was granted at true time zero for at most 2.5 seconds, and is revoked, on

@@ -41,6 +41,7 @@ type grant struct {
 	maximum     time.Duration
 	proposed    proposalTime
 	committedAt time.Duration
+	since       time.Duration // cluster time
 }
 
 func newLockJudge(w *world) *lockJudge {
@@ -156,7 +157,7 @@ func (l *lockJudge) Granted(h *lockmodel.Holder) {
 	l.world.judge.checkOldLeasesOver(h.Token)
 	l.grants[h.Token] = grant{
 		name: h.Name, session: h.Session, minimum: h.Minimum, maximum: h.Maximum,
-		proposed: l.proposed, committedAt: l.world.Now(),
+		proposed: l.proposed, committedAt: l.world.Now(), since: l.Time,
 	}
 	l.world.judge.checkTicketGrant(h)
 	l.world.strayAtGrant(h.Name, h.Session, h.Token)

@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
@@ -113,4 +114,15 @@ func (w *world) ticketClients(yield func(*client, *ticketClient) bool) {
 // for good, the cluster may refuse all tickets.
 func (c *client) awaitsTicketProbe() bool {
 	return slices.ContainsFunc(c.tickets, func(t *ticketClient) bool { return !t.probed }) && c.world.judge.model.Version >= lockfsm.HoldVersion
+}
+
+// renewsInTime reports whether a holder is to call again after a third of its TTL, or a tenth of a second after its
+// maximum time. The member may have answered by an earlier entry than the model's last one.
+func (j *judge) renewsInTime(ttl time.Duration, answer server.Holding) bool {
+	g := j.model.grants[answer.Token]
+	if g.maximum == 0 {
+		return answer.Next == ttl/3
+	}
+	next := func(left time.Duration) time.Duration { return min(ttl/3, max(0, left)+100*millisecond) }
+	return next(g.since+g.maximum-j.model.Time) <= answer.Next && answer.Next <= next(g.maximum)
 }

@@ -135,7 +135,7 @@ func (k *knobs) drawProfile(c Config, d draw.Draws) {
 	case BeyondDisks:
 		k.useProduction()
 		k.destroyDisks(d)
-	case Versions, Quiet, Crowded, Long:
+	case Versions, Quiet, Crowded, Long, Revocations:
 	case CatchUp:
 		k.fallBehind(draw.New(c.Seed, CatchUp))
 	case Slow:

@@ -53,7 +53,7 @@ func (k *knobs) drawVariety(c Config) {
 	if k.hoards {
 		k.erratic = draw.Pick(d, 0, 100*millisecond, 300*millisecond)
 	}
-	if slices.Contains([]string{Swarm, Quiet, Versions, MembersChange, Slow}, c.Profile) && !k.recovered {
+	if slices.Contains([]string{Swarm, Quiet, Versions, MembersChange, Slow, Revocations}, c.Profile) && !k.recovered {
 		k.tickets = d.Chance(draw.Million / 3)
 	}
 	if k.Enabled != [schedule.Faults]bool{} && c.Profile != Far {

@@ -37,6 +37,7 @@ const (
 	Crowded      = "crowded"
 	Long         = "long"
 	Repair       = "repair"
+	Revocations  = "revocations"
 	Raft         = "raft"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"
@@ -72,6 +73,7 @@ func Profiles() []Profile {
 		{Crowded, "everything is drawn; the members' limits are so small that calls, queues and windows are full", 3, 8, 20 * time.Second},
 		{Long, "faults last for minutes, one at a time, in a cluster that is mostly idle", 3, 3, 10 * time.Minute},
 		{Repair, "everything is drawn; members restart with damaged logs and snapshots while they hear no leader, and repair each other", 5, 3, 15 * time.Second},
+		{Revocations, "everything is drawn; an operator watches locks and revokes them, with current and released clients side by side", 3, 6, 30 * time.Second},
 		{Raft, "no locks and no files: bare Raft nodes with tiny limits and dense faults, each step compared with a specification", 5, 1, 10 * time.Minute},
 	}
 }

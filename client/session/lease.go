@@ -25,8 +25,10 @@ const renewalSlots = 60
 // leader in one message, one log entry and one fsync.
 func (l *lease) renewal() time.Duration {
 	due := l.end - l.length + l.length/3
-	return due - due%max(1, l.length/renewalSlots)
+	return due - due%l.slot()
 }
+
+func (l *lease) slot() time.Duration { return max(1, l.length/renewalSlots) }
 
 // jeopardy is when a third of the lease is left, rounded so that it lies before the end.
 func (l *lease) jeopardy() time.Duration { return l.end - (l.length+2)/3 }
@@ -92,11 +94,12 @@ func (s *Session) renewalDue() time.Duration {
 			return Never
 		}
 	}
-	return s.lease.renewal()
+	return min(s.lease.renewal(), s.earlyRenewal)
 }
 
 func (s *Session) renewWhenDue() {
 	if s.renewalDue() <= s.now {
 		s.add(&request{command: lockfsm.Renew{Sessions: []lockfsm.SessionID{s.id}}})
+		s.planEarlyRenewal()
 	}
 }

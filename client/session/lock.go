@@ -23,6 +23,8 @@ type lock struct {
 	name        string
 	stage       stage
 	minimum     bool          // the Acquire has a minimum time
+	maximum     time.Duration // of the Acquire; zero: none
+	maximumOver time.Duration // when to ask for its revocation; zero before the grant
 	reported    bool          // the application has the outcome; requests may be left
 	token       lockfsm.Token // of the grant; zero before
 	request     *request      // the unanswered Acquire, Release or Cancel; nil while granted
@@ -50,7 +52,7 @@ func (s *Session) acquire(input Acquire) {
 	case s.Room() <= 0:
 		s.emit(Rejected{Handle: input.Handle, Err: ErrTooManyRequests})
 	default:
-		l := &lock{handle: input.Handle, name: input.Name, stage: requested, minimum: input.AtLeast > 0}
+		l := &lock{handle: input.Handle, name: input.Name, stage: requested, minimum: input.AtLeast > 0, maximum: input.AtMost}
 		l.request = s.addNumbered(&request{
 			command: lockfsm.Acquire{Name: input.Name, Value: input.Value, Wait: input.Wait, AtLeast: input.AtLeast, AtMost: input.AtMost},
 			lock:    l,
@@ -76,6 +78,7 @@ func (s *Session) acquireAnswered(r *request, result lockfsm.Result) {
 		l.request = nil
 		l.stage = granted
 		l.token = result.Token
+		s.startMaximum(l)
 		s.emit(Granted{Handle: l.handle, Result: result})
 	case result.Status == lockfsm.SequenceForgotten || result.Status == lockfsm.SequenceReused:
 		s.finish(l, Unknown{Handle: l.handle})

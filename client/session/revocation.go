@@ -50,3 +50,26 @@ func (s *Session) giveBackRevoked(input Return) {
 		s.locks[l.handle] = l
 	}
 }
+
+// startMaximum brings a renewal forward to the first slot after a new grant's maximum time. Its answer tells of the
+// revocation, of which the holder would otherwise learn up to a third of the lease later.
+func (s *Session) startMaximum(l *lock) {
+	if l.maximum > 0 {
+		over := s.now + l.maximum
+		l.maximumOver = over - over%s.lease.slot() + s.lease.slot()
+		s.earlyRenewal = min(s.earlyRenewal, l.maximumOver)
+	}
+}
+
+// planEarlyRenewal is called when a renewal begins. That one serves all maximum times that are over.
+func (s *Session) planEarlyRenewal() {
+	if s.earlyRenewal > s.now {
+		return
+	}
+	s.earlyRenewal = Never
+	for _, l := range s.byHandle() {
+		if l.maximumOver > s.now {
+			s.earlyRenewal = min(s.earlyRenewal, l.maximumOver)
+		}
+	}
+}

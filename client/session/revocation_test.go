@@ -2,6 +2,7 @@ package session
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,6 +34,24 @@ func TestARevokedLockEndsWithItsOldLeaseAndTheOthersGoOn(t *testing.T) {
 	require.Equal(t, []Event{Released{1, result(lockfsm.OK)}}, s.told())
 	s.pass(4 * second)
 	require.Equal(t, []uint64{10}, s.only().Command.(lockfsm.Renew).NextRevocation)
+}
+
+func TestARenewalIsBroughtForwardToTheEndOfEachMaximumTime(t *testing.T) {
+	s := opened(t, 1)
+	for handle, maximum := range []time.Duration{second / 4, second} {
+		s.step(Acquire{Handle: Handle(handle + 1), Name: string(rune('a' + handle)), AtMost: maximum})
+		s.answer(s.only(), grant(lockfsm.Token(handle+1)))
+	}
+	for _, maximum := range []time.Duration{second / 4, second} {
+		due := s.session.Deadline()
+		require.Greater(t, due, maximum)
+		require.LessOrEqual(t, due, maximum+storyLease/renewalSlots)
+		s.pass(due)
+		renewal := s.only()
+		require.IsType(t, lockfsm.Renew{}, renewal.Command)
+		s.answer(renewal, result(lockfsm.OK))
+	}
+	require.Greater(t, s.session.Deadline(), second+storyLease/4, "the next renewal is a regular one")
 }
 
 // The answer that grants the lock is older than the revocation, and arrives after the renewal that has told of it.

@@ -30,6 +30,8 @@ type Session struct {
 	toVerify []*lock          // those whose holders the session still has to ask for
 
 	lastRevocation uint64 // the number of the last one that the session has acted on
+	// earlyRenewal is no later than the next maximumOver of a granted lock, or Never.
+	earlyRenewal time.Duration
 
 	closeDeadline time.Duration // until when an unanswered Close is repeated
 	dismissed     bool          // the servers ended the session before the end of its lease
@@ -48,6 +50,7 @@ func New(config Config, now time.Duration) *Session {
 		lease:         lease{length: config.safeLease(config.TTL)},
 		locks:         make(map[Handle]*lock),
 		closeDeadline: Never,
+		earlyRenewal:  Never,
 	}
 	s.route = route{leader: Endpoint(s.draw(uint64(config.Endpoints))), referrer: Nowhere, disconnected: Nowhere}
 	s.open()

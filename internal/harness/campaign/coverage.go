@@ -45,6 +45,13 @@ var (
 	}
 )
 
+// revocationProbes show that each kind of holder is revoked, and that watchers are checked.
+var revocationProbes = []string{
+	"a session is told of a revocation", "a ticket is told of a revocation", "a renewal is refused because of a revocation",
+	"a maximum time revokes a grant", "a revoked lock passes on when its lease is over", "a watcher falls behind, and starts again",
+	"a watcher's state is compared with the model", "a lock's history is compared with the model",
+}
+
 // repairProbes show that members repair each other without a leader.
 var repairProbes = []string{"a member without a leader is given a part of another member's snapshot", "a damaged log is whole again"}
 
@@ -118,6 +125,8 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = crowdedProbes
 	case p.Name == sim.Repair:
 		needed = repairProbes
+	case p.Name == sim.Revocations:
+		needed = revocationProbes
 	case p.Name == sim.Raft:
 		needed = slices.Concat(repairProbes, bareProbes)
 	case p.Name == objectstore.Profile.Name:

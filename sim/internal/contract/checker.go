@@ -41,15 +41,17 @@ type Checker struct {
 	locks    map[session.Handle]*lock
 	toVerify []*lock
 
-	lastRevocation uint64 // the highest number that a renewal has reported
+	lastRevocation uint64        // the highest number that a renewal has reported
+	earlyRenewal   time.Duration // for the end of a maximum time
 }
 
 // New returns the checker of a session that was just made. Its first Check is that of a Timeout at the same time.
 func New(s *session.Session, config session.Config, now time.Duration) *Checker {
 	c := &Checker{
 		config: config, session: s, now: now, state: session.Opening, lease: SafeLease(config.TTL, config.Drift), closeUntil: session.Never,
-		route:    route{leader: session.Nowhere, referrer: session.Nowhere, disconnected: session.Nowhere, timeout: config.Resend},
-		attempts: map[session.Correlation]attempt{}, locks: map[session.Handle]*lock{},
+		earlyRenewal: session.Never,
+		route:        route{leader: session.Nowhere, referrer: session.Nowhere, disconnected: session.Nowhere, timeout: config.Resend},
+		attempts:     map[session.Correlation]attempt{}, locks: map[session.Handle]*lock{},
 	}
 	c.add(&request{command: lockfsm.Open{Nonce: config.Nonce, TTL: config.TTL, Owner: config.Owner}})
 	return c
@@ -64,6 +66,7 @@ func (c *Checker) Check(now time.Duration, input session.Input, out *session.Out
 	c.watchLease()
 	if c.renewalDue() <= now {
 		c.add(&request{command: lockfsm.Renew{Sessions: []lockfsm.SessionID{c.id}}})
+		c.passMaximums()
 	}
 	c.verify()
 	c.bypassWindow()

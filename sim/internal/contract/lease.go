@@ -53,12 +53,12 @@ func (c *Checker) nextChange() time.Duration {
 }
 
 // renewalDue returns when a third of the lease has passed. That is rounded down to a sixtieth of the lease, so that
-// sessions on one clock renew together.
+// sessions on one clock renew together. The end of a maximum time brings it forward.
 func (c *Checker) renewalDue() time.Duration {
 	if c.id == 0 || c.over() || slices.ContainsFunc(c.requests, is[lockfsm.Renew]) {
 		return session.Never
 	}
-	return (c.leaseEnd - c.lease + c.lease/3).Truncate(c.lease / 60)
+	return min((c.leaseEnd - c.lease + c.lease/3).Truncate(c.lease/60), c.earlyRenewal)
 }
 
 // renewed counts the lease from the first attempt of a request.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"lockd/client/session"
 	"lockd/lockfsm"
@@ -25,6 +26,7 @@ type lock struct {
 	name          string
 	stage         stage
 	minimum, told bool
+	maximumOver   time.Duration  // zero: it has no maximum time, or is not granted yet
 	token         lockfsm.Token  // that the application was told
 	acquire       *request       // that has asked for it
 	request       *request       // its unanswered Acquire, Release or Cancel; nil while it is granted
@@ -118,6 +120,7 @@ func (c *Checker) acquireAnswered(l *lock, result lockfsm.Result) {
 	case status == lockfsm.OK:
 		c.remove(l.request)
 		l.stage, l.token, l.request = granted, result.Token, nil
+		c.startMaximum(l)
 		c.tell(session.Granted{Handle: l.handle, Result: result})
 	case status == lockfsm.SequenceForgotten, status == lockfsm.SequenceReused:
 		c.finish(l, session.Unknown{Handle: l.handle})

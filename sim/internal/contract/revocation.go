@@ -60,3 +60,24 @@ func (c *Checker) returnRevoked(in session.Return) {
 		l.request, c.locks[in.Handle] = c.addNumbered(lockfsm.Release{Name: in.Name, Token: in.Token}, l), l
 	}
 }
+
+// startMaximum is the rule that a renewal follows the end of a maximum time within a sixtieth of the lease.
+func (c *Checker) startMaximum(l *lock) {
+	if maximum := l.acquire.command.(lockfsm.Acquire).AtMost; maximum > 0 {
+		l.maximumOver = (c.now + maximum + c.lease/60).Truncate(c.lease / 60)
+		c.earlyRenewal = min(c.earlyRenewal, l.maximumOver)
+	}
+}
+
+// passMaximums plans the next early renewal once the planned one has begun.
+func (c *Checker) passMaximums() {
+	if c.earlyRenewal > c.now {
+		return
+	}
+	c.earlyRenewal = session.Never
+	for _, l := range c.allLocks() {
+		if l.maximumOver > c.now {
+			c.earlyRenewal = min(c.earlyRenewal, l.maximumOver)
+		}
+	}
+}
