@@ -53,7 +53,9 @@ func (c *browserCheck) check(r *http.Request) error {
 			"the host %q is not served here: use an address or localhost, or add the name to the setting http-hosts", r.Host)
 	}
 	if c.origins.Check(r) != nil {
-		return status.Error(codes.PermissionDenied, "a web page of another origin may not change anything")
+		return status.Error(codes.PermissionDenied, "a web page of another origin may not change anything. "+
+			"If it is lockd's own page, let the proxy pass on the Host header with its port "+
+			"(in nginx: proxy_set_header Host $http_host)")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"testing"
@@ -45,6 +46,21 @@ func TestPagesOfOtherSitesCanNotWrite(t *testing.T) {
 		require.Equal(t, c.code, statusOf(t, http.MethodDelete, base+"/v1/sessions/5", "", c.header), c.header)
 		require.Equal(t, http.StatusOK, statusOf(t, http.MethodGet, base+"/healthz", "", c.header), c.header)
 	}
+}
+
+func TestTheRefusalOfAnotherOriginTellsWhatAProxyMustDo(t *testing.T) {
+	_, clients, _ := serve(t)
+	request, err := http.NewRequestWithContext(within(t), http.MethodPost, "http://"+front(t, clients)+"/v2/revoke", nil)
+	require.NoError(t, err)
+	request.Host = "proxy" // nginx's $host lacks the port
+	request.Header.Set("Origin", "http://proxy:8080")
+	response, err := http.DefaultTransport.RoundTrip(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusForbidden, response.StatusCode)
+	require.Contains(t, string(body), "proxy_set_header Host $http_host")
 }
 
 // publicListener claims to listen on an address that other machines can reach.

@@ -2,10 +2,16 @@
 import assert from "node:assert/strict";
 import { chromium } from "playwright-core";
 
+/** A name of 127.0.0.1 that the browser does not take for local, so that it sends no Sec-Fetch-Site without TLS. */
+export const REMOTE_HOST = "ops";
+
 export function launch() {
   const args = ["--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update"];
+  args.push("--no-proxy-server", `--host-resolver-rules=MAP ${REMOTE_HOST} 127.0.0.1`);
   return chromium.launch({ executablePath: process.env.CHROMIUM, args });
 }
+
+const withoutLogin = (url) => Object.assign(new URL(url), { username: "", password: "" }).href;
 
 /**
  * Opens the page at the root of a member. The test fails if the page throws, breaks its policy, shows an alert, is
@@ -19,7 +25,8 @@ export async function openPage(t, browser, root, { fragment = "", prepare, ...op
   page.on("pageerror", (error) => trouble.push(error.message));
   page.on("console", (message) => message.type() === "error" && !isOfNetwork(message) && trouble.push(message.text()));
   page.on("dialog", (dialog) => trouble.push(`a dialog: ${dialog.message()}`) && dialog.dismiss());
-  page.on("request", (request) => request.url().startsWith(`${root}/`) || trouble.push(request.url()));
+  const isInside = (url) => withoutLogin(url).startsWith(withoutLogin(`${root}/`));
+  page.on("request", (request) => isInside(request.url()) || trouble.push(request.url()));
   t.after(async () => {
     await page.close();
     assert.deepEqual(trouble, []);

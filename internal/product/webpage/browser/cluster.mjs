@@ -18,7 +18,7 @@ async function isFree(port) {
 }
 
 /** Returns a base port for lockd dev, below the ports that the system gives to connections. */
-async function freeBasePort() {
+export async function freeBasePort() {
   for (;;) {
     const base = randomInt(12_000, 32_000);
     const free = await Promise.all([0, 1, 2, 10, 11, 12, 20, 21, 22].map((offset) => isFree(base + offset)));
@@ -92,12 +92,17 @@ export class Cluster {
   }
 }
 
-/** Serves a member under /tools/lockd/. Its watches can be made silent, or be broken. */
-export async function startProxy(t, member) {
+/**
+ * Serves a member under /tools/lockd/. Its watches can be made silent, or be broken. With a login, "user:password", it
+ * asks for that.
+ */
+export async function startProxy(t, member, login) {
   const prefix = "/tools/lockd";
   const proxy = { watches: [], isDown: false };
   const server = http.createServer((request, response) => {
     if (!request.url.startsWith(`${prefix}/`)) return response.writeHead(404).end();
+    if (login && request.headers.authorization !== `Basic ${btoa(login)}`)
+      return response.writeHead(401, { "WWW-Authenticate": 'Basic realm="tools"' }).end();
     if (proxy.isDown) return response.writeHead(502).end("Bad Gateway");
     const path = request.url.slice(prefix.length);
     const upstream = http.request(member, { path, method: request.method, headers: request.headers, agent: false });

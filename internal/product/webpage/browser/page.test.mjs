@@ -1,8 +1,9 @@
 // Uses the page as an operator does, against a real cluster.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launch, openPage, see } from "./chromium.mjs";
+import { launch, openPage, REMOTE_HOST, see } from "./chromium.mjs";
 import { Cluster, startProxy } from "./cluster.mjs";
+import { startNginx } from "./nginx.mjs";
 
 let browser;
 let cluster;
@@ -209,6 +210,51 @@ test("under a path prefix, the page says when it is cut off, and then misses not
   await page.locator("#revoke").click();
   await revoke(page, "through the proxy");
   await see(page, "#history", "through the proxy");
+});
+
+test("the page works at an address with a user and a password", async (t) => {
+  const proxy = await startProxy(t, (await cluster.roles()).follower, "dana:secret");
+  await cluster.hold("login/a", "holder");
+  const root = proxy.url.replace("//", "//dana:secret@");
+  const page = await open(t, { prefix: "login/", lock: "login/a" }, { root });
+  await page.locator("#revoke").click();
+  await revoke(page, "logged in");
+  await see(page, "#history", "logged in");
+});
+
+test("the page revokes behind the manual's nginx, without TLS", { skip: !process.env.NGINX }, async (t) => {
+  const port = await startNginx(t, (await cluster.roles()).follower);
+  await cluster.hold("nginx/a", "holder");
+  const page = await open(t, { prefix: "nginx/", lock: "nginx/a" }, { root: `http://${REMOTE_HOST}:${port}/lockd` });
+  await page.locator("#revoke").click();
+  await revoke(page, "through nginx");
+  await see(page, "dialog[open] .outcome", "is revoked");
+});
+
+test("a failure says whether the request may have been executed", async (t) => {
+  await cluster.hold("doubt/a", "holder");
+  const page = await open(t, { prefix: "doubt/", lock: "doubt/a" });
+  const refusal = (message, reason) => ({
+    message,
+    details: [{ "@type": "type.googleapis.com/lockd.v1.Refusal", reason }],
+  });
+  const doubt = " The request may have been executed.";
+  await page.locator("#revoke").click();
+  for (const [answer, outcome] of [
+    [{ status: 504, body: "timeout" }, `HTTP status 504.${doubt}`],
+    [{ status: 502, json: { message: "no upstream", details: "reset" } }, `no upstream.${doubt}`],
+    [{ status: 503, json: { message: "relay broken", details: [] } }, `relay broken.${doubt}`],
+    [{ status: 500, json: refusal("deposed", "UNKNOWN") }, `deposed.${doubt}`],
+    [{ status: 499, json: { message: "canceled", details: [] } }, `canceled.${doubt}`],
+    [{ status: 200, body: "<html>" }, `the member does not answer.${doubt}`],
+    [{ status: 503, json: refusal("no leader", "NOT_LEADER") }, "no leader."],
+    [{ status: 403, body: "forbidden" }, "HTTP status 403."],
+  ]) {
+    await page.route("**/v2/revoke", (route) => route.fulfill(answer), { times: 1 });
+    await revoke(page, "it hangs");
+    await see(page, "dialog[open] .outcome", outcome);
+    assert.equal(await page.locator("dialog[open] .outcome").textContent(), `Failed: ${outcome}`);
+  }
 });
 
 test("a hidden tab closes its connection, and goes on where it was", { timeout: 60_000 }, async (t) => {

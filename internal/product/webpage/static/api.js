@@ -23,13 +23,34 @@
 /** After so many milliseconds without a word from the member, the page is cut off. */
 export const PATIENCE = 10_000;
 
-/** The member has answered with an error. */
+/** The member, or a proxy before it, has answered with an error. */
 export class Refusal extends Error {
+  /**
+   * @param {string} message
+   * @param {boolean} isCertain whether the request is known not to have been executed
+   */
+  constructor(message, isCertain) {
+    super(message);
+    this.isCertain = isCertain;
+  }
+
   /** @param {Response} response */
   static async of(response) {
     const failure = await response.json().catch(() => null); // a proxy's answer need not be JSON
-    return new Refusal(failure?.message ?? `HTTP status ${response.status}`);
+    // From 499 (canceled) on, only a member's own refusal rules out that the request has arrived: docs/api.md#codes.
+    const detail = failure?.details?.[0];
+    const isRefused = detail?.["@type"] === "type.googleapis.com/lockd.v1.Refusal" && detail.reason !== "UNKNOWN";
+    return new Refusal(failure?.message ?? `HTTP status ${response.status}`, response.status < 499 || isRefused);
   }
+}
+
+/**
+ * Returns the URL of a path of the API. A relative URL would inherit a user and a password from the page's address, and
+ * fetch refuses those. The browser still logs in with them.
+ * @param {string} path
+ */
+export function urlOf(path) {
+  return new URL(`../${path}`, location.origin + location.pathname);
 }
 
 /**
@@ -65,7 +86,7 @@ function noteClock(response, sent) {
  */
 async function call(path, options) {
   const sent = Date.now();
-  const response = await fetch(`../${path}`, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE), ...options });
+  const response = await fetch(urlOf(path), { cache: "no-store", signal: AbortSignal.timeout(PATIENCE), ...options });
   if (!response.ok) throw await Refusal.of(response);
   noteClock(response, sent);
   return response.json();

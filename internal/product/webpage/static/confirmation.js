@@ -65,7 +65,7 @@ export class Confirmation {
       if (round === this.#round) this.tell(outcome);
     } catch (error) {
       if (round !== this.#round) return;
-      const doubt = error instanceof Refusal ? "" : " The request may have been executed.";
+      const doubt = error instanceof Refusal && error.isCertain ? "" : " The request may have been executed.";
       this.#report("notice", `Failed: ${explain(error)}.${doubt}`);
       this.submit.disabled = false;
     }
