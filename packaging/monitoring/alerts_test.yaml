@@ -87,6 +87,54 @@ tests:
               summary: "lockd: no member can be scraped"
               runbook: docs/runbook.md#lockdclusterdown
 
+  - name: the targets of one of two clusters vanish, which alerts for an hour
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd-a", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="lockd-b", instance="old"}', values: 1x5 stale}
+      - {series: 'up{job="lockd-b", instance="new"}', values: _x6 1x70}
+    alert_rule_test:
+      - {alertname: LockdClusterDown, eval_time: 6m}
+      - alertname: LockdClusterDown
+        eval_time: 7m
+        exp_alerts: &vanished
+          - exp_labels: {job: lockd-a, severity: critical}
+            exp_annotations:
+              summary: "lockd-a: no member can be scraped"
+              runbook: docs/runbook.md#lockdclusterdown
+      - {alertname: LockdClusterDown, eval_time: 64m, exp_alerts: *vanished}
+      - {alertname: LockdClusterDown, eval_time: 66m}
+
+  - name: the targets of the only cluster vanish, which alerts once and for good
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd-a", instance="a"}', values: 1x5 stale}
+    alert_rule_test:
+      - {alertname: LockdClusterDown, eval_time: 7m, exp_alerts: *vanished}
+      - alertname: LockdClusterDown
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "lockd: no member can be scraped"
+              runbook: docs/runbook.md#lockdclusterdown
+
+  - name: a member that is up for one scrape in four alerts, and three restarts do not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd", instance="a"}', values: 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1x30}
+      - {series: 'up{job="lockd", instance="b"}', values: 1 0 1 0 1 0 1x40}
+    alert_rule_test:
+      - {alertname: LockdMemberFlapping, eval_time: 12m}
+      - alertname: LockdMemberFlapping
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a keeps going down and coming back"
+              runbook: docs/runbook.md#lockdmemberflapping
+      - {alertname: LockdMemberFlapping, eval_time: 40m}
+
   - name: one member loses the leader, and then all
     interval: 1m
     input_series:

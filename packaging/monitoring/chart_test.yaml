@@ -19,3 +19,20 @@ tests:
             exp_annotations:
               summary: "locks/lockd: queues that have not moved for an hour: 3"
               runbook: docs/runbook.md#lockdqueuestalled
+
+  - name: without pods, the alert has the namespace by which Alertmanager routes it
+    interval: 1m
+    input_series:
+      - {series: 'up{job="locks/lockd", namespace="locks", instance="a"}', values: _x5 1x5 stale}
+    alert_rule_test:
+      - alertname: LockdClusterDown
+        eval_time: 2m
+        exp_alerts: &down
+          - exp_labels: {job: locks/lockd, namespace: locks, severity: critical}
+            exp_annotations:
+              summary: "locks/lockd: no member can be scraped"
+              runbook: docs/runbook.md#lockdclusterdown
+      - {alertname: LockdClusterDown, eval_time: 8m}
+      - {alertname: LockdClusterDown, eval_time: 20m, exp_alerts: *down}
+      - {alertname: LockdClusterDown, eval_time: 71m, exp_alerts: *down}
+      - {alertname: LockdClusterDown, eval_time: 90m, exp_alerts: *down}

@@ -18,7 +18,11 @@ groups:
           runbook: docs/runbook.md#lockdqueuestalled
 
       - alert: LockdClusterDown
-        expr: max by (namespace, job) (up{job=~"lockd.*"}) == 0 or absent(up{job=~"lockd.*"})
+        # A job whose targets have vanished is remembered for an hour. The last line is for when no job is left.
+        expr: |
+          max by (namespace, job) (max_over_time(up{job=~"lockd.*"}[1h]))
+          unless max by (namespace, job) (up{job=~"lockd.*"}) == 1
+          or absent_over_time(up{job=~"lockd.*"}[1h])
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -43,6 +47,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't be scraped"
           runbook: docs/runbook.md#lockdmemberdown
+
+      - alert: LockdMemberFlapping
+        # Each return resets the time of LockdMemberDown. Three restarts make six changes.
+        expr: changes(up{job=~"lockd.*"}[30m]) > 6
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps going down and coming back"
+          runbook: docs/runbook.md#lockdmemberflapping
 
       - alert: LockdMemberUnreachable
         expr: count by (namespace, job, peer) (lockd_peer_connected{job=~"lockd.*"} == 0)

@@ -1,8 +1,12 @@
 {{- with .Values.monitoring.rules }}
 {{- if .enabled }}
 {{- $job := .job | default (printf "%s/%s" $.Release.Namespace $.Release.Name) }}
+{{- /* Without pods no series has the label namespace, by which an AlertmanagerConfig routes. */}}
+{{- $absent := `absent_over_time(up{job=~"lockd.*"}[1h])` }}
+{{- $labelled := printf `label_replace(%s, "namespace", %q, "", "")` $absent $.Release.Namespace }}
+{{- $text := $.Files.Get "monitoring/alerts.yaml" | replace $absent $labelled }}
 {{- /* With the file's own selector, the rules of two releases would both alert for each cluster. */}}
-{{- $file := $.Files.Get "monitoring/alerts.yaml" | replace `job=~"lockd.*"` (printf "job=%q" $job) | fromYaml }}
+{{- $file := $text | replace `job=~"lockd.*"` (printf "job=%q" $job) | fromYaml }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
