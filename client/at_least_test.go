@@ -145,7 +145,7 @@ func TestTheErrorNamesTheMembersThatKnowNoMinimumTimes(t *testing.T) {
 	} {
 		c := newCluster(t, 3)
 		c.released = released
-		err := c.client().TryDo(within(t), "report", neverCalled, AtLeast(time.Minute))
+		err := c.client(awaitingStatus).TryDo(within(t), "report", neverCalled, AtLeast(time.Minute))
 		require.ErrorIs(t, err, errors.ErrUnsupported)
 		require.EqualError(t, err, `lock "report": refused: unsupported: `+detail)
 		require.NoError(t, c.client().TryDo(within(t), "report", nothing), "without a minimum time")

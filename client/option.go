@@ -41,6 +41,7 @@ type settings struct {
 
 	clock         func() time.Duration
 	timerInterval time.Duration
+	statusTimeout time.Duration
 }
 
 func newSettings(options []Option) settings {
@@ -50,6 +51,7 @@ func newSettings(options []Option) settings {
 		logger:        slog.New(slog.DiscardHandler),
 		clock:         boottime.Now,
 		timerInterval: maxTimerInterval,
+		statusTimeout: defaultStatusTimeout,
 	}
 	for _, option := range options {
 		option(&s)

@@ -68,13 +68,13 @@ func (c *Client) explainUnsupported(ctx context.Context, err error, feature stri
 	return &RefusedError{Operation: refusal.Operation, Subject: refusal.Subject, Status: lockfsm.Unsupported, Detail: detail}
 }
 
-// statusTimeout limits the search for members that are too old.
-const statusTimeout = time.Second
+// defaultStatusTimeout limits the search for members that are too old.
+const defaultStatusTimeout = time.Second
 
 // outdatedMembers returns the members that do not support a command, as far as the servers know. That includes
 // those that are down and have not told the leader their version.
 func (c *Client) outdatedMembers(ctx context.Context, command lockfsm.Command) (outdated []string) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.settings.statusTimeout)
 	defer cancel()
 	versions := map[uint64]lockfsm.Version{}
 	var mutex sync.Mutex

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/client/session"
@@ -81,20 +82,38 @@ func (s *Session) endRevoked() {
 		if a := s.attempts[lost.Handle]; a != nil && a.grant != nil {
 			why := newRevokedError(lost.Revocation)
 			why.grant, why.until = a.grant, lost.Until
-			a.revoked, s.lastRevoked = why, why
+			a.revoked = why
 			a.grant.end(why)
+			s.rememberRevoked(why)
 		}
 	}
 }
 
-// checkNotRevoked returns the error of the grant that was revoked last, unless its holder has dealt with that.
+// maxRevoked limits what a session remembers for an application that never unlocks its revoked locks.
+const maxRevoked = 1024
+
+// rememberRevoked keeps an error for checkNotRevoked. At the limit it forgets the grants that are unlocked, and if that
+// does not suffice, the oldest one.
+func (s *Session) rememberRevoked(why *RevokedError) {
+	if len(s.revoked) == maxRevoked {
+		s.revoked = slices.DeleteFunc(s.revoked, func(e *RevokedError) bool { return e.grant.disowned.Load() })
+	}
+	if len(s.revoked) == maxRevoked {
+		s.revoked = slices.Delete(s.revoked, 0, 1)
+	}
+	s.revoked = append(s.revoked, why)
+}
+
+// checkNotRevoked returns the error of a revoked grant that its holder has not dealt with, if there is one.
 func (s *Session) checkNotRevoked() error {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if s.lastRevoked == nil || s.lastRevoked.grant.disowned.Load() {
-		return nil
+	for _, revoked := range s.revoked {
+		if !revoked.grant.disowned.Load() {
+			return revoked
+		}
 	}
-	return s.lastRevoked
+	return nil
 }
 
 // giveBack lets a revoked lock pass on, when no work runs under it any more. It returns the attempt that gets the

@@ -187,6 +187,9 @@ func TestEachGrantIsRevokedAfterItsMaximumTime(t *testing.T) {
 	})
 }
 
+// awaitingStatus lets a client find the members that are too old on a busy machine, too.
+func awaitingStatus(s *settings) { s.statusTimeout = testTimeout }
+
 func TestAMaximumTimeIsRefusedClearly(t *testing.T) {
 	c := newCluster(t, 3)
 	err := c.client().TryDo(within(t), "report", neverCalled, AtLeast(time.Hour), AtMost(time.Minute))
@@ -194,7 +197,7 @@ func TestAMaximumTimeIsRefusedClearly(t *testing.T) {
 	for _, old := range []int{0, 2} { // the leader, and a follower
 		c := newCluster(t, 3)
 		c.released = map[int]bool{old: true}
-		err := c.client().TryDo(within(t), "report", neverCalled, AtMost(time.Hour))
+		err := c.client(awaitingStatus).TryDo(within(t), "report", neverCalled, AtMost(time.Hour))
 		require.ErrorIs(t, err, errors.ErrUnsupported)
 		require.ErrorContains(t, err, "a maximum time needs a newer binary on member "+string(rune('1'+old)))
 	}
@@ -206,23 +209,42 @@ func TestASessionWithARevokedLockIsNotOrphaned(t *testing.T) {
 	c, clock := newCluster(t, 1), &testClock{}
 	s, err := c.client(clock.option(time.Millisecond)).NewSession(within(t), time.Hour)
 	require.NoError(t, err)
-	mutex := s.Mutex("report")
-	require.NoError(t, mutex.Lock(within(t)))
-	c.revoke("report")
+	mutex, later := s.Mutex("report"), s.Mutex("later")
+	for _, m := range []*Mutex{mutex, later} {
+		require.NoError(t, m.Lock(within(t)))
+		c.revoke(m.Name())
+	}
 	clock.advance(25 * time.Minute) // a renewal is due
-	revocationIn(t, mutex.Context())
+	revocationIn(t, later.Context())
 	clock.advance(25 * time.Minute)
 	c.until("the revocation is acknowledged", func(m *lockfsm.Machine) bool { return m.Notices(lockfsm.SessionID(s.ID())) == nil })
 	require.ErrorIs(t, s.Orphan(within(t)), ErrLost)
+	require.ErrorIs(t, later.Unlock(within(t)), ErrRevoked)
+	require.Equal(t, context.Cause(mutex.Context()), s.Orphan(within(t)))
 	require.ErrorIs(t, mutex.Unlock(within(t)), ErrRevoked)
 	require.NoError(t, s.Orphan(within(t)))
+}
+
+func TestASessionForgetsUnlockedRevocationsFirstAndRemembersALimitedNumber(t *testing.T) {
+	s, first := &Session{}, &RevokedError{Name: "first", grant: &grant{}}
+	s.rememberRevoked(first)
+	for range 2 * maxRevoked {
+		unlocked := &RevokedError{grant: &grant{}}
+		s.rememberRevoked(unlocked)
+		unlocked.grant.disowned.Store(true)
+	}
+	require.Same(t, first, s.checkNotRevoked())
+	for range 2 * maxRevoked {
+		s.rememberRevoked(&RevokedError{grant: &grant{}})
+	}
+	require.Len(t, s.revoked, maxRevoked)
 }
 
 // The members of this cluster don't have the service Operations.
 func TestOldServersAreNamedAtOnce(t *testing.T) {
 	old := newCluster(t, 3)
 	old.released = map[int]bool{0: true, 1: true, 2: true}
-	c := old.client()
+	c := old.client(awaitingStatus)
 	_, revokeErr := c.Revoke(within(t), "report", RevokeOptions{Token: 1})
 	_, historyErr := c.History(within(t), "report")
 	var watchErr error

@@ -43,8 +43,8 @@ type Session struct {
 	// closedLocally means that the session is closed for the application, and perhaps not at the servers. No attempt
 	// begins, and the state does not change any more.
 	closedLocally bool
-	settled       chan struct{} // closed when nothing that was given back waits for an answer; nil: nobody asks
-	lastRevoked   *RevokedError // of the grant that was revoked last, or nil
+	settled       chan struct{}   // closed when nothing that was given back waits for an answer; nil: nobody asks
+	revoked       []*RevokedError // of the grants that may not be unlocked yet, the oldest first
 	timer         *time.Timer
 	timerAt       time.Duration // when the timer fires, by the client's clock, or session.Never
 }

@@ -93,7 +93,7 @@ type Config struct {
 	// and drops them if the handler fails or lags too far. SIGPIPE is caught during these writes.
 	Logger *slog.Logger
 	// LogAllEvents logs every grant, every end of a grant and every change of a queue. Otherwise the node logs only the
-	// grants that have expired or were released without a session, and limits the number of those lines.
+	// grants that were revoked, have expired or were released without a session, and limits the number of those lines.
 	LogAllEvents bool
 	// Metrics, if not nil, collects metrics that are served together with the node's own.
 	Metrics prometheus.Collector

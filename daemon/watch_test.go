@@ -55,7 +55,7 @@ func TestARevocationIsWatchedLoggedMeasuredAndRemembered(t *testing.T) {
 	receiveUntil(t, stream, "ended")
 	c.awaitLog(follower, `cause=revoked by="" reason=stuck`)
 	for _, line := range []string{"lockd_revocations_total 1", `lockd_grants_ended_total{cause="forced"} 1`, "lockd_wait_seconds_count 1", "lockd_hold_seconds_count 1"} {
-		require.Contains(t, c.metrics(follower), line)
+		await(t, func() bool { return strings.Contains(c.metrics(follower), line) })
 	}
 
 	c.StopMember(follower)

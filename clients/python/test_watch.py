@@ -260,3 +260,15 @@ def test_old_servers_are_an_error_only_if_no_member_serves_the_watch():
     with pytest.raises(lockd.Error, match="does not support watch: upgrade every lockd server"):
         for _ in range(3):
             bench.read(404)
+
+
+def test_a_watch_ends_at_as_many_refusals_as_there_are_members():
+    bench = FeedBench()
+    for _ in range(2):  # an event begins the count anew
+        for status in 404, 503, 0, 404, 503, 0:
+            bench.read(status)
+        assert bench.read(200, sse("progress", "1")) == ["progress"]
+    for status in 404, 503, 0, 404, 503, 0:
+        bench.read(status)
+    with pytest.raises(lockd.Error, match="upgrade every lockd server"):
+        bench.read(404)

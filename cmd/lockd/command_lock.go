@@ -97,7 +97,7 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 	environment = append(slices.DeleteFunc(slices.Clone(environment), func(entry string) bool {
 		return strings.HasPrefix(entry, "LOCKD_TOKEN=") || strings.HasPrefix(entry, "LOCKD_NAME=")
 	}), fmt.Sprintf("LOCKD_TOKEN=%d", mutex.Token()), "LOCKD_NAME="+name)
-	err = runSupervised(command, session, mutex, time.Duration(*request.ttl), supervise.Program{Path: path, Arguments: arguments, Environment: environment})
+	err = runSupervised(command, reached, session, mutex, time.Duration(*request.ttl), supervise.Program{Path: path, Arguments: arguments, Environment: environment})
 	if !command.Begun() {
 		releaseUnused(request, reached, mutex)
 	}
@@ -108,9 +108,16 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 }
 
 // runSupervised runs the command under the lease of its lock.
-func runSupervised(command *supervise.Command, session *client.Session, mutex *client.Mutex, ttl time.Duration, p supervise.Program) error {
+func runSupervised(command *supervise.Command, reached *client.Client, session *client.Session, mutex *client.Mutex, ttl time.Duration, p supervise.Program) error {
 	held := mutex.Context()
-	left := func() time.Duration { return leaseLeft(session, mutex) }
+	passed, stop := untilPassedOn(reached, mutex)
+	defer stop()
+	left := func() time.Duration {
+		if passed.Err() != nil {
+			return 0
+		}
+		return leaseLeft(session, mutex)
+	}
 	status, err := command.Run(supervise.Lease{TTL: ttl, Lost: held.Done(), Left: left}, p)
 	fate := "the command was ended"
 	if command.Survived() {
@@ -129,6 +136,22 @@ func runSupervised(command *supervise.Command, session *client.Session, mutex *c
 		return commandError(err)
 	}
 	return statusError(status)
+}
+
+// untilPassedOn returns a context that ends if the lock turns out to have passed on when its revocation is reported, as
+// after lockd revoke --now. The report does not say that, so the servers are asked. Nothing waits for their answer.
+func untilPassedOn(reached *client.Client, mutex *client.Mutex) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	held, token := mutex.Context(), mutex.Token()
+	context.AfterFunc(held, func() {
+		if !errors.Is(context.Cause(held), client.ErrRevoked) {
+			return
+		}
+		if holder, err := reached.Holder(ctx, mutex.Name()); err == nil && holder.Token != token {
+			cancel()
+		}
+	})
+	return ctx, cancel
 }
 
 // leaseLeft returns how long no other client can be granted the lock. It reads the session's lease first, because the

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/user"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -89,7 +90,7 @@ All members of the cluster must run 0.3.0 or later.`,
 
 func checkReason(reason string) error {
 	switch {
-	case reason == "":
+	case strings.TrimSpace(reason) == "":
 		return usageError("lockd revoke: --reason is missing; the holder and the lock's history will show it")
 	case lockfsm.Validate(lockfsm.Revoke{Name: "any", Token: 1, Reason: reason}) != lockfsm.OK:
 		return usageError("--reason has %d bytes: %s", len(reason), lockfsm.InvalidReason.Limit())

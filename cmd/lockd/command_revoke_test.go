@@ -3,12 +3,16 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testbed/processtest"
 )
 
 // holdForAMinute acquires a lock, and returns its token and its session. The maximum time makes a new cluster wait
@@ -22,11 +26,24 @@ func holdForAMinute(t *testing.T, name string, flags ...string) (token, session 
 	return grant.Token, grant.Session
 }
 
+// roomyTTL leaves a busy machine four seconds between SIGTERM and SIGKILL, and then the longest margin that there is, one
+// second, until the lease ends.
+const roomyTTL = 20 * time.Second
+
+// startRoomy starts lockd lock with roomyTTL, and waits for it that much longer.
+func startRoomy(t *testing.T, arguments ...string) *child {
+	t.Helper()
+	p := prepare(t, append([]string{"lock", "--ttl", roomyTTL.String()}, arguments...)...)
+	p.command.Env = append(p.command.Env, "LOCKD_ENDPOINTS="+strings.Join(sharedCluster(t), ","))
+	p.Child = processtest.Start(t, p.command, roomyTTL+deadline)
+	return p
+}
+
 func TestARevokedCommandIsGoneBeforeTheNextOneStarts(t *testing.T) {
 	t.Parallel()
 	const stubborn = `trap 'echo terminated' TERM; sh -c 'trap "" TERM; echo $$; exec tail -f /dev/null' & while :; do wait; done`
-	holder := start(t, "lock", "--ttl", "6s", "revoked/stuck", "--", "sh", "-c", stubborn)
-	next := start(t, "lock", "revoked/stuck", "--", "sh", "-c", fmt.Sprintf("! kill -0 %d 2>/dev/null", holder.number()))
+	holder := startRoomy(t, "revoked/stuck", "--", "sh", "-c", stubborn)
+	next := startRoomy(t, "revoked/stuck", "--", "sh", "-c", fmt.Sprintf("! kill -0 %d 2>/dev/null", holder.number()))
 	await(t, func() bool { return strings.Contains(ask(t, "show", "revoked/stuck").out, "waiters  1") })
 
 	got := ask(t, "revoke", "revoked/stuck", "--reason", "it hangs")
@@ -43,14 +60,34 @@ func TestARevokedCommandIsGoneBeforeTheNextOneStarts(t *testing.T) {
 // The renewal that reports the revocation must not put off the watchdog's deadline.
 func TestTheWatchdogEndsARevokedCommandInTime(t *testing.T) {
 	t.Parallel()
-	holder := start(t, "lock", "--ttl", "6s", "revoked/stopped", "--", "sh", "-c", `trap 'echo terminated' TERM; echo $$; while :; do tail -f /dev/null & wait; done`)
-	next := start(t, "lock", "revoked/stopped", "--", "sh", "-c", fmt.Sprintf("! kill -0 %d 2>/dev/null", holder.number()))
+	// The command itself stops lockd, which can't have exited while the command runs.
+	const stopping = `trap 'read lockd <"$0"; kill -STOP $lockd && echo stopped' TERM; echo $$; while :; do tail -f /dev/null & wait; done`
+	pidFile := filepath.Join(t.TempDir(), "pid")
+	holder := startRoomy(t, "revoked/stopped", "--", "sh", "-c", stopping, pidFile)
+	require.NoError(t, os.WriteFile(pidFile, fmt.Appendln(nil, holder.command.Process.Pid), 0o600))
+	next := startRoomy(t, "revoked/stopped", "--", "sh", "-c", fmt.Sprintf("! kill -0 %d 2>/dev/null", holder.number()))
 	require.Zero(t, ask(t, "revoke", "revoked/stopped", "--reason", "it hangs").code)
-	require.Equal(t, "terminated", holder.Line())
-	holder.Send(syscall.SIGSTOP)
+	require.Equal(t, "stopped", holder.Line())
 	require.Equal(t, outcome{}, next.wait())
 	holder.Send(syscall.SIGCONT)
 	require.Contains(t, holder.wait().errors, "was revoked by")
+}
+
+func TestARevokedCommandMayCleanUpOnlyIfItsLockHasNotPassedOn(t *testing.T) {
+	t.Parallel()
+	const cleaning = `trap 'trap "" TERM; sleep $0; echo clean; exit' TERM; echo held; tail -f /dev/null & wait`
+	for now, c := range map[string]struct{ seconds, out string }{"false": {"1", "clean\n"}, "true": {"3", ""}} {
+		t.Run("now="+now, func(t *testing.T) {
+			t.Parallel()
+			name := "revoked/now/" + now
+			holder := startRoomy(t, name, "--", "sh", "-c", cleaning, c.seconds)
+			require.Equal(t, "held", holder.Line())
+			require.Zero(t, ask(t, "revoke", name, "--reason", "it hangs", "--now="+now).code)
+			got := holder.wait()
+			require.Equal(t, []any{exitLost, c.out}, []any{got.code, got.out})
+			require.Contains(t, got.errors, "was revoked by")
+		})
+	}
 }
 
 func TestACommandIsEndedAfterItsMaximumTime(t *testing.T) {
@@ -126,6 +163,9 @@ func TestRevokeRefusesWhatIsWrong(t *testing.T) {
 		require.Equal(t, want.code, got.code, flags)
 		require.Contains(t, got.errors, want.errors)
 	}
+	blank := ask(t, "revoke", "revoked/free", "--reason", " ")
+	require.Equal(t, exitUsage, blank.code)
+	require.Contains(t, blank.errors, "--reason is missing")
 }
 
 func TestTheOwnerNamesTheProgramAndNotItsArguments(t *testing.T) {

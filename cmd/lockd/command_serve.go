@@ -81,7 +81,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags := command.Flags()
 	s := &serveFlags{logging: newLogging(command, "info")}
 	s.logEvents = commandline.AddChoice(flags, "log-events", "abnormal",
-		"which events of locks to log, at the level info; abnormal are expired grants and forced releases", "abnormal", "all")
+		"which events of locks to log, at the level info; abnormal are revocations, expired grants and forced releases", "abnormal", "all")
 	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
 	flags.StringVar(&s.data, "data", "", "data `directory`, created if it does not exist; required")
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,7 +72,8 @@ an earlier command has stopped, pass the cursor of its last line as --from.`,
 	return command
 }
 
-// printEvents returns when it is interrupted, or if no server sends a first event within the timeout.
+// printEvents returns when it is interrupted, when nobody reads its output any more, or if no server sends a first event
+// within the timeout.
 func (p *printer) printEvents(reached *client.Client, prefix, from string, timeout time.Duration) error {
 	ctx, stop := untilInterrupted(signals.Ending)
 	defer stop()
@@ -90,6 +92,9 @@ func (p *printer) printEvents(reached *client.Client, prefix, from string, timeo
 		}
 		if err != nil {
 			return err
+		}
+		if event.Kind == client.EventProgress && readerIsGone(p.command.OutOrStdout()) {
+			return quietExit(exitSignal + int(syscall.SIGPIPE)) // as a write would, but the mark has no text
 		}
 		e := eventOf(event)
 		if err := p.print(e, e.text); err != nil {

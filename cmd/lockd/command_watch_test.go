@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,6 +31,24 @@ func TestWatchPrintsTheStateAndThenEachEvent(t *testing.T) {
 	require.Regexp(t, `  revoked  watched/text  backup, token \d+, held \S+, available within \S+, revoked by \S+: it hangs$`, p.Line())
 	p.Send(syscall.SIGTERM)
 	require.Equal(t, outcome{code: exitSignal + 15}, p.wait())
+}
+
+func TestWatchEndsWithoutAnEventWhenItsReaderIsGone(t *testing.T) {
+	t.Parallel()
+	holdForAMinute(t, "watched/other") // waits for the version that has watches
+	p := start(t, "watch", "watched/unread")
+	require.Equal(t, "Waiting for events.", p.Line())
+	require.NoError(t, p.Output.Close())
+	require.Equal(t, exitSignal+int(syscall.SIGPIPE), p.ExitCode())
+	require.Empty(t, p.Errors.String())
+}
+
+func TestAPipeWithAReaderIsNotTakenForClosed(t *testing.T) {
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	defer reader.Close()
+	defer writer.Close()
+	require.False(t, readerIsGone(writer))
 }
 
 // nextEvent returns the next line of lockd watch --output json that is no progress mark.

@@ -39,6 +39,7 @@ func newLockRequest(command *cobra.Command, ttl time.Duration, quiet string) *lo
 	}
 	flags.VarP(&s.wait, "wait", "w", "maximum `duration` to wait for the lock, as in 2.5 (seconds) or 1m")
 	flags.Var(&s.atMost, "at-most", "revoke the lock when it has been held for this duration (default: never)")
+	flags.Lookup("at-most").DefValue = "" // or the help would add "(default 0s)"
 	return s
 }
 

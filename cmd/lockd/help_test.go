@@ -57,3 +57,13 @@ func TestAnUnknownHelpTopicIsAUsageError(t *testing.T) {
 	}
 	require.Contains(t, lockd(nil, "member", "nope").errors, "lockd help member lists them")
 }
+
+func TestTheHelpNamesOneDefaultOfTheMaximumTime(t *testing.T) {
+	for _, command := range []string{"lock", "acquire"} {
+		require.Regexp(t, `\(default:\s+never\)\n +-`, lockd(nil, command, "--help").out)
+	}
+}
+
+func TestTheHelpCountsRevocationsAsAbnormalEvents(t *testing.T) {
+	require.Regexp(t, `abnormal\s+are\s+revocations`, lockd(nil, "serve", "--help").out)
+}

@@ -7,7 +7,6 @@ import urllib.parse
 from collections import deque
 from collections.abc import Callable, Sequence
 
-from ._errors import Error
 from ._events import Event, decode_event
 from ._members import RETRY_PAUSE, Members
 from ._protocol import Failure, Response, Stream, decode_object
@@ -27,7 +26,7 @@ class Feed:
         self._log = log
         self._members = Members(addresses, log)  # its own, so that a failure here moves no lock to another member
         self._since = 0  # Members.failures at the last event
-        self._refusal: Error | None = None  # the last one since then
+        self._refusals = 0  # since then
         self._heard = False  # an event has come since the last read began
         self._lines: deque[bytes] = deque()
         self._rest = b""  # the beginning of a line
@@ -73,7 +72,7 @@ class Feed:
         except ValueError as error:  # to skip it would lose an event
             self._fail(Failure(str(error)), now)
             return None
-        self.cursor, self._since, self._refusal = event.cursor, self._members.failures, None
+        self.cursor, self._since, self._refusals = event.cursor, self._members.failures, 0
         self._heard, self._comment = True, ""
         return event
 
@@ -85,10 +84,10 @@ class Feed:
         self._lines.clear()
         self._rest, self._comment = b"", ""
         if failure.is_final:
-            self._refusal = failure.as_error(member, "watch")
-        # During an upgrade, some members refuse what others serve.
-        if self._refusal and members.all_failed(self._since):
-            raise self._refusal
+            self._refusals += 1
+            # During an upgrade, some members refuse what others serve, and those others may fail for a moment.
+            if self._refusals >= len(members.all):
+                raise failure.as_error(member, "watch")
         if members.failures - self._since == len(members.all) + 1:
             problems = members.problems(self._since)
             self._log(logging.WARNING, f"the watch of {self._prefix!r} is cut off, and keeps trying: {problems}")

@@ -29,9 +29,9 @@ export class Watcher implements Watch {
   readonly #members: Members;
   #cursor: string;
   #stream: Stream | undefined;
-  /** The number of failures since the last event, and the last refusal among them. */
+  /** The number of failures since the last event, and of the refusals among them. */
   #failures = 0;
-  #refusal: string | undefined;
+  #refusals = 0;
 
   constructor(
     private readonly host: Host,
@@ -114,7 +114,7 @@ export class Watcher implements Watch {
     this.#stream?.heard();
     this.#cursor = event.cursor;
     this.#failures = 0;
-    this.#refusal = undefined;
+    this.#refusals = 0;
     return event;
   }
 
@@ -122,12 +122,12 @@ export class Watcher implements Watch {
   async #recover({ kind, message }: Failure): Promise<void> {
     const members = this.#members;
     const what = `the watch of ${JSON.stringify(this.prefix)}`;
-    if (kind === "refusal") this.#refusal = `${members.current.url}: ${message}`;
+    // During an upgrade, some members refuse what others serve, and those others may fail for a moment.
+    if (kind === "refusal" && ++this.#refusals >= members.all.length) {
+      throw new LockError("refused", `${what}: ${members.current.url}: ${message}`);
+    }
     members.fail(members.current, message, 0);
     this.#failures++;
-    // During an upgrade, some members refuse what others serve.
-    if (this.#refusal && this.#failures >= members.all.length)
-      throw new LockError("refused", `${what}: ${this.#refusal}`);
     if (this.#failures === members.all.length + 1) {
       this.host.warn(`${what} is cut off, and keeps trying: ${members.describe()}`);
     }
