@@ -26,8 +26,8 @@ func holdForAMinute(t *testing.T, name string, flags ...string) (token, session 
 	return grant.Token, grant.Session
 }
 
-// roomyTTL leaves a busy machine four seconds between SIGTERM and SIGKILL, and then the longest margin that there is, one
-// second, until the lease ends.
+// roomyTTL leaves a busy machine four seconds between SIGTERM and SIGKILL, and then the longest margin that there is,
+// one second, until the lease ends.
 const roomyTTL = 20 * time.Second
 
 // startRoomy starts lockd lock with roomyTTL, and waits for it that much longer.

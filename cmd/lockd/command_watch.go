@@ -72,8 +72,8 @@ an earlier command has stopped, pass the cursor of its last line as --from.`,
 	return command
 }
 
-// printEvents returns when it is interrupted, when nobody reads its output any more, or if no server sends a first event
-// within the timeout.
+// printEvents returns when it is interrupted, when nobody reads its output any more, or if no server sends a first
+// event within the timeout.
 func (p *printer) printEvents(reached *client.Client, prefix, from string, timeout time.Duration) error {
 	ctx, stop := untilInterrupted(signals.Ending)
 	defer stop()
