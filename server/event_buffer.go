@@ -61,10 +61,13 @@ func (b *eventBuffer) at(number uint64) *lockfsm.Event {
 	return &b.ring[i]
 }
 
-// add appends an event, and drops the oldest ones to make room for it.
+// add appends an event, and drops the oldest ones to make room for it. It drops a run of them, because they are
+// no longer in the processor's cache, and reading them one at a time would wait for the memory each time.
 func (b *eventBuffer) add(e *lockfsm.Event) {
-	for b.bytes += eventBytes(e); b.bytes > b.maxBytes && b.first < b.end; {
-		b.dropOldest()
+	if b.bytes += eventBytes(e); b.bytes > b.maxBytes {
+		for b.bytes > b.maxBytes-b.maxBytes/512 && b.first < b.end {
+			b.dropOldest()
+		}
 	}
 	if int(b.end-b.first) == len(b.ring) {
 		grown := make([]lockfsm.Event, max(len(b.ring)+1, min(2*len(b.ring), b.maxBytes/eventOverhead)))

@@ -77,14 +77,24 @@ func TestBusyLocksDoNotCrowdOutAQuietOne(t *testing.T) {
 	for i := range 1000 {
 		c.cycle(fmt.Sprint("video/", i))
 	}
-	require.LessOrEqual(t, c.leader().server.pastGrants.bytes, 16<<10)
 	nightly := c.history("nightly")
+	require.LessOrEqual(t, c.leader().server.pastGrants.bytes, 16<<10)
 	require.Len(t, nightly.Grants, 1)
 	require.Zero(t, nightly.Horizon)
 	require.Len(t, c.history("video/999").Grants, 1)
 	require.Empty(t, c.history("video/0").Grants)
 	c.cycle("video/0")
 	require.Greater(t, c.history("video/0").Horizon.Revision, busy.Revision, "it says that it has forgotten the first grant")
+}
+
+func TestGrantsAreFiledWithoutAQuery(t *testing.T) {
+	past := pastGrants{maxBytes: 1 << 20}
+	past.skipTo(lockfsm.New())
+	for range filingBatch + 1 {
+		past.add(&lockfsm.Event{Kind: lockfsm.EventEnded, Name: "a"})
+	}
+	require.Len(t, past.unfiled, 1)
+	require.Len(t, past.byName["a"].grants, MaxHistory)
 }
 
 func TestAHistoryIsNotCompleteAfterARecovery(t *testing.T) {

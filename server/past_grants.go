@@ -11,6 +11,10 @@ const (
 // families is the number of groups into which the histories are divided.
 const families = 64
 
+// filingBatch is how many ended grants are filed together. A lock's history is seldom in the processor's cache when its
+// grant ends, and in a batch the waits for memory overlap.
+const filingBatch = 2048
+
 // pastGrants remembers ended grants in bounded memory. A busy lock only replaces its own oldest grants. When memory is
 // full, the family that takes the most loses the lock that was idle for longest. So a million locks that are each used
 // once, such as video/1 to video/1000000, don't push out the lock of a nightly job either.
@@ -19,6 +23,12 @@ type pastGrants struct {
 	families [families]family
 	bytes    int
 	maxBytes int
+	unfiled  []endedGrant
+}
+
+type endedGrant struct {
+	name string
+	Grant
 }
 
 // family is the histories of the locks whose names have the same familyOf, in a list by their last use.
@@ -66,14 +76,27 @@ func (p *pastGrants) skipTo(m *lockfsm.Machine) {
 
 // add remembers the grant of an EventEnded.
 func (p *pastGrants) add(e *lockfsm.Event) {
-	f, h := &p.families[familyOf(e.Name)], p.byName[e.Name]
+	if p.unfiled = append(p.unfiled, endedGrant{e.Name, grantOf(e)}); len(p.unfiled) == filingBatch {
+		p.fileAll()
+	}
+}
+
+func (p *pastGrants) fileAll() {
+	for i := range p.unfiled {
+		p.file(&p.unfiled[i])
+	}
+	p.unfiled = p.unfiled[:0]
+}
+
+func (p *pastGrants) file(e *endedGrant) {
+	f, h := &p.families[familyOf(e.name)], p.byName[e.name]
 	if h == nil {
-		h = &lockHistory{name: e.Name, horizon: f.horizon}
-		p.byName[e.Name] = h
+		h = &lockHistory{name: e.name, horizon: f.horizon}
+		p.byName[e.name] = h
 	} else {
 		p.unlink(f, h)
 	}
-	h.add(grantOf(e))
+	h.add(e.Grant)
 	p.link(f, h)
 	for p.bytes > p.maxBytes {
 		p.evict()
@@ -142,6 +165,7 @@ func (p *pastGrants) unlink(f *family, h *lockHistory) {
 
 // of appends the ended grants of a lock, the newest first, and returns which ones may be missing.
 func (p *pastGrants) of(name string, grants []Grant) ([]Grant, Horizon) {
+	p.fileAll()
 	h := p.byName[name]
 	if h == nil {
 		return grants, p.families[familyOf(name)].horizon

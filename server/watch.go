@@ -100,7 +100,7 @@ func (s *Server) handleWatch(call Call, request Watch) {
 	case len(s.watchers.calls) >= min(maxWatchers, s.config.MaxCalls):
 		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
 	default:
-		w := &watcher{Watch: request, call: call.ID, due: s.now + ProgressInterval, room: page(request.Limit)}
+		w := &watcher{Watch: request, call: call.ID, due: nextTick(s.now + ProgressInterval), room: page(request.Limit)}
 		s.watchers.add(w)
 		s.locate(w)
 	}

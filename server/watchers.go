@@ -21,13 +21,19 @@ const (
 
 // Answers to watchers are paced, so that any number of them take a bounded share of the member. Each answer is charged
 // with a time, and the charges may run ahead of the clock by watchBurst. While watchers wait for their turn, their
-// answers collect more events, which is cheaper than more answers. This allows for 500 small answers a second, or
-// 70,000 events.
+// answers collect more events, which is cheaper than more answers. This allows for 250 small answers a second, or
+// 90,000 events.
 const (
-	answerCharge = 2 * time.Millisecond
+	answerCharge = 4 * time.Millisecond
 	eventCharge  = 10 * time.Microsecond
 	watchBurst   = 2 * time.Second
 )
+
+// watchTick is the grid on which paced and overdue watchers are answered. Several answers in a row cost less than
+// single ones, and so does a timer that is seldom set.
+const watchTick = 25 * time.Millisecond
+
+func nextTick(t time.Duration) time.Duration { return (t + watchTick - 1).Truncate(watchTick) }
 
 // overdueEvents is the maximum number of events in an answer out of turn.
 const overdueEvents = 8
@@ -144,12 +150,15 @@ func (all *watchers) publish(e *lockfsm.Event) {
 	}
 }
 
+// nextTurn returns from when on the pace allows for another answer.
+func (all *watchers) nextTurn() time.Duration { return nextTick(all.chargedUntil - watchBurst) }
+
 // deadline returns when answerWatchers has something to do.
 func (all *watchers) deadline(now time.Duration) (due time.Duration, found bool) {
 	if len(all.byDue) > 0 {
 		due, found = all.byDue[0].due, true
 	}
-	if turn := max(now, all.chargedUntil-watchBurst); len(all.ready) > 0 && (!found || turn < due) {
+	if turn := max(now, all.nextTurn()); len(all.ready) > 0 && (!found || turn < due) {
 		return turn, true
 	}
 	return due, found
@@ -159,7 +168,7 @@ func (all *watchers) deadline(now time.Duration) (due time.Duration, found bool)
 // overdue.
 func (s *Server) answerWatchers() {
 	all := &s.watchers
-	for left := drainItems; len(all.ready) > 0 && left > 0 && all.chargedUntil-watchBurst <= s.now; {
+	for left := drainItems; len(all.ready) > 0 && left > 0 && all.nextTurn() <= s.now; {
 		w := all.ready[0]
 		all.ready[0], all.ready, w.ready = nil, all.ready[1:], false
 		if w.call != 0 {

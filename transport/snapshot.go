@@ -41,7 +41,7 @@ func (c *Clients) SaveSnapshot(_ *lockdv1.SaveSnapshotRequest, stream grpc.Serve
 	}
 	backup.Snapshot.Data = backup.Machine.Encode()
 	for chunk := range wire.SnapshotChunks(backup) {
-		if err := sendInTime(stream, chunk, errSnapshotNotRead); err != nil {
+		if err := sendInTime(func() error { return stream.Send(chunk) }, errSnapshotNotRead); err != nil {
 			return err
 		}
 	}
@@ -49,9 +49,9 @@ func (c *Clients) SaveSnapshot(_ *lockdv1.SaveSnapshotRequest, stream grpc.Serve
 }
 
 // sendInTime gives up after sendTimeout. Send has no timeout of its own, but returns when the handler has.
-func sendInTime[M any](stream grpc.ServerStreamingServer[M], message *M, tooLate error) error {
+func sendInTime(send func() error, tooLate error) error {
 	sent := make(chan error, 1)
-	go func() { sent <- stream.Send(message) }()
+	go func() { sent <- send() }()
 	select {
 	case err := <-sent:
 		return err

@@ -27,14 +27,14 @@ var errEventsNotRead = status.Errorf(codes.DeadlineExceeded, "the client has not
 
 // Watch streams events.
 func (s operationsService) Watch(m *lockdv1.WatchRequest, stream grpc.ServerStreamingServer[lockdv1.WatchResponse]) error {
-	return s.clients.watch(stream.Context(), m, func(events *lockdv1.WatchResponse) error {
-		return sendInTime(stream, events, errEventsNotRead)
+	return s.clients.watch(stream.Context(), m, func(answer server.Watched) error {
+		return sendInTime(func() error { return stream.SendMsg(wire.EncodeWatched(answer)) }, errEventsNotRead)
 	})
 }
 
 // watch passes events to send until either fails. It asks the node for more only when send has returned, so a client
 // that stops reading costs the node nothing, and is told later that it has fallen behind.
-func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(*lockdv1.WatchResponse) error) error {
+func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(server.Watched) error) error {
 	request, err := wire.RequestFromProto(m)
 	if err != nil {
 		return refuse(server.Invalid, err.Error())
@@ -50,7 +50,7 @@ func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(
 		}
 		bytes := watchedBytes(&answer)
 		if err = errEvicted; slot.Hold(bytes) {
-			err = send(wire.WatchEvents(answer))
+			err = send(answer)
 		}
 		if slot.Hold(-bytes); err != nil {
 			return err

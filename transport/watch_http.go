@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"lockd/server"
+	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
 
@@ -71,7 +73,7 @@ type eventStream struct {
 	begun    bool
 }
 
-func (s *eventStream) send(m *lockdv1.WatchResponse) error {
+func (s *eventStream) send(answer server.Watched) error {
 	if !s.begun {
 		s.begun = true
 		header := s.response.Header()
@@ -79,8 +81,9 @@ func (s *eventStream) send(m *lockdv1.WatchResponse) error {
 		header.Set("Cache-Control", "no-store")
 		header.Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
 	}
-	text := make([]byte, 0, 384*len(m.GetEvents()))
-	for _, e := range m.GetEvents() {
+	events := wire.WatchEvents(answer).GetEvents()
+	text := make([]byte, 0, 384*len(events))
+	for _, e := range events {
 		text = append(append(text, "id: "...), cmp.Or(e.GetCursor(), startID)...)
 		text = append(appendEventJSON(append(text, "\ndata: "...), e), "\n\n"...)
 	}

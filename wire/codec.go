@@ -6,9 +6,9 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// Frame is the bytes of a ClientFrame or ServerFrame. A gRPC stream whose codec is Codec sends and receives them as
-// they are, so that they are encoded and decoded here and not by generated code. What was sent must not be changed any
-// more.
+// Frame is the bytes of a ClientFrame, a ServerFrame or a WatchResponse. A gRPC stream whose codec is Codec sends and
+// receives them as they are, so that they are encoded and decoded here and not by generated code. What was sent must
+// not be changed any more.
 type Frame []byte
 
 // Codec is gRPC's for lockd.v1: protobuf, with Frames.

@@ -60,13 +60,15 @@ func causeNamed(name string) lockfsm.Cause {
 // timestamp leaves out a time that is not known, or that a leader with a broken clock has put beyond the year 9999,
 // which JSON could not carry.
 func timestamp(t lockfsm.UnixTime) *timestamppb.Timestamp {
-	if t == 0 {
+	if !hasTimestamp(t) {
 		return nil
 	}
-	if m := timestamppb.New(time.UnixMilli(int64(t))); m.IsValid() {
-		return m
-	}
-	return nil
+	return timestamppb.New(time.UnixMilli(int64(t)))
+}
+
+// hasTimestamp reports whether a time is known, and within the years 1 to 9999 that protobuf allows.
+func hasTimestamp(t lockfsm.UnixTime) bool {
+	return t != 0 && -62_135_596_800_000 <= t && t < 253_402_300_800_000
 }
 
 func unixTime(m *timestamppb.Timestamp) lockfsm.UnixTime {

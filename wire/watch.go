@@ -27,10 +27,16 @@ func watchFromProto(m *lockdv1.WatchRequest) (server.Watch, error) {
 }
 
 // cursorText returns the cluster in hexadecimal, the entry and the index, with hyphens between them.
-func cursorText(c server.Cursor) string {
-	text := strconv.AppendUint(make([]byte, 0, 48), c.Cluster, 16)
+func cursorText(c server.Cursor) string { return string(appendCursor(make([]byte, 0, 48), c)) }
+
+func appendCursor(text []byte, c server.Cursor) []byte {
+	text = strconv.AppendUint(text, c.Cluster, 16)
 	text = strconv.AppendUint(append(text, '-'), c.Revision, 10)
-	return string(strconv.AppendUint(append(text, '-'), uint64(c.Index), 10))
+	return strconv.AppendUint(append(text, '-'), uint64(c.Index), 10)
+}
+
+func cursorAfter(cluster uint64, e *lockfsm.Event) server.Cursor {
+	return server.Cursor{Cluster: cluster, Revision: e.Revision, Index: e.Index + 1}
 }
 
 func resumeCursor(w *server.Watch) string {
@@ -55,7 +61,7 @@ func WatchEvents(a server.Watched) *lockdv1.WatchResponse {
 		e := &a.Events[i]
 		m := eventToProto(e)
 		if !a.Next.Listing && !a.Synced {
-			m.Cursor = cursorText(server.Cursor{Cluster: a.Next.From.Cluster, Revision: e.Revision, Index: e.Index + 1})
+			m.Cursor = cursorText(cursorAfter(a.Next.From.Cluster, e))
 		}
 		events = append(events, m)
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,7 +46,24 @@ func TestAnEventFillsEveryFieldOfItsMessage(t *testing.T) {
 	}
 }
 
+func TestEventsAreEncodedAsByTheGeneratedCode(t *testing.T) {
+	full := fieldtest.Fill(fieldtest.NewFiller(lockfsm.EventRevoked, lockfsm.CauseRevoked, &lockfsm.Revocation{}), lockfsm.Event{})
+	odd := lockfsm.Event{Kind: 99, Value: []byte("\xff"), At: -1, GrantedAt: 1 << 60, Duration: -1500 * time.Millisecond}
+	next := server.Watch{From: server.Cursor{Cluster: 0xab, Revision: 9}}
+	for _, events := range [][]lockfsm.Event{nil, {full}, {{}, odd, full, {Kind: lockfsm.EventLeft}}} {
+		for _, a := range []server.Watched{
+			{Next: next}, {Next: next, Synced: true}, {Next: next, Reset: server.ResetStart}, {Next: server.Watch{From: next.From, Listing: true}},
+		} {
+			a.Events = events
+			require.Equal(t, Frame(marshal(nil, WatchEvents(a))), EncodeWatched(a))
+		}
+	}
+}
+
 func TestATimeThatJSONCannotCarryIsLeftOut(t *testing.T) {
-	require.Nil(t, timestamp(1<<60))
+	for _, last := range []lockfsm.UnixTime{-62_135_596_800_000, 253_402_300_799_999} {
+		require.True(t, timestamp(last).IsValid())
+		require.Nil(t, timestamp(last+last/max(last, -last)))
+	}
 	require.Equal(t, lockfsm.UnixTime(-1), unixTime(timestamp(-1)))
 }
