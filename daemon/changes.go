@@ -164,7 +164,7 @@ func (l *loop) noteRemoval() {
 func (l *loop) noteLockEvents(now time.Duration) {
 	l.lockLog.advance(now)
 	for i := range l.output.Events {
-		l.meters.locks.add(&l.output.Events[i])
+		l.lockMeters.add(&l.output.Events[i])
 		l.lockLog.add(&l.output.Events[i])
 	}
 }

@@ -10,53 +10,73 @@ import (
 	"lockd/lockfsm"
 )
 
-// lockMeters measure the waits and grants that a member applies. No metric names a lock: their number has no useful
-// bound, and /metrics may be public.
+// lockMeters measure the waits and grants that a member applies. They belong to the loop, and a view has a copy: the
+// atomic operations of Prometheus's own histograms would slow every grant down. No metric names a lock: their number
+// has no useful bound, and /metrics may be public.
 type lockMeters struct {
-	wait, hold  prometheus.Histogram
-	revocations prometheus.Counter
-	ends        [causes]prometheus.Counter // nil for the causes with which no grant ends
-}
-
-// lockSeconds are the buckets for waits and grants, which last from a millisecond to days.
-var lockSeconds = []float64{0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 4 * 3600, 24 * 3600}
-
-func newLockMeters(registry *prometheus.Registry) *lockMeters {
-	m := &lockMeters{
-		wait: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "lockd_wait_seconds", Buckets: lockSeconds,
-			Help: "How long each grant was waited for in the lock's queue; 0 if the lock was free. Every member counts all grants.",
-		}),
-		hold: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "lockd_hold_seconds", Buckets: lockSeconds,
-			Help: "How long each holder had its lock, counted when the grant ends. Every member counts all grants.",
-		}),
-	}
-	ends := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "lockd_grants_ended_total", Help: "Grants that have ended while this process ran, by cause.",
-	}, []string{"cause"})
-	for _, cause := range [...]lockfsm.Cause{
-		lockfsm.CauseReleased, lockfsm.CauseForced, lockfsm.CauseCanceled, lockfsm.CauseClosed, lockfsm.CauseExpired,
-		lockfsm.CauseSessionEnded, lockfsm.CauseLeaseOver,
-	} {
-		m.ends[cause] = ends.WithLabelValues(cause.String())
-	}
-	m.revocations = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "lockd_revocations_total", Help: "Grants that were revoked while this process ran, also by their maximum time.",
-	})
-	registry.MustRegister(m.wait, m.hold, ends, m.revocations)
-	return m
+	wait, hold  lockHistogram
+	revocations uint64
+	ends        [causes]uint64
 }
 
 func (m *lockMeters) add(e *lockfsm.Event) {
 	switch e.Kind {
 	case lockfsm.EventGranted:
-		m.wait.Observe(e.Duration.Seconds())
+		m.wait.observe(e.Duration.Seconds())
 	case lockfsm.EventRevoked:
-		m.revocations.Inc()
+		m.revocations++
 	case lockfsm.EventEnded:
-		m.hold.Observe(e.Duration.Seconds())
-		m.ends[e.Cause].Inc()
+		m.hold.observe(e.Duration.Seconds())
+		m.ends[e.Cause]++
+	}
+}
+
+// lockSeconds are the buckets for waits and grants, which last from a millisecond to days.
+var lockSeconds = [...]float64{0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 4 * 3600, 24 * 3600}
+
+type lockHistogram struct {
+	counts [len(lockSeconds) + 1]uint64 // the last one is beyond all buckets
+	sum    float64
+}
+
+func (h *lockHistogram) observe(seconds float64) {
+	bucket := 0
+	for bucket < len(lockSeconds) && seconds > lockSeconds[bucket] {
+		bucket++
+	}
+	h.counts[bucket]++
+	h.sum += seconds
+}
+
+func (h *lockHistogram) metric(desc *prometheus.Desc) prometheus.Metric {
+	buckets, count := map[float64]uint64{}, uint64(0)
+	for i, bound := range lockSeconds {
+		count += h.counts[i]
+		buckets[bound] = count
+	}
+	return prometheus.MustNewConstHistogram(desc, count+h.counts[len(lockSeconds)], h.sum, buckets)
+}
+
+var (
+	waitDesc = prometheus.NewDesc("lockd_wait_seconds",
+		"How long each grant was waited for in the lock's queue; 0 if the lock was free. Every member counts all grants.", nil, nil)
+	holdDesc = prometheus.NewDesc("lockd_hold_seconds",
+		"How long each holder had its lock, counted when the grant ends. Every member counts all grants.", nil, nil)
+	endsDesc = prometheus.NewDesc("lockd_grants_ended_total",
+		"Grants that have ended while this process ran, by cause.", []string{"cause"}, nil)
+	revocationsDesc = prometheus.NewDesc("lockd_revocations_total",
+		"Grants that were revoked while this process ran, also by their maximum time.", nil, nil)
+)
+
+func (m *lockMeters) collect(out chan<- prometheus.Metric) {
+	out <- m.wait.metric(waitDesc)
+	out <- m.hold.metric(holdDesc)
+	out <- prometheus.MustNewConstMetric(revocationsDesc, prometheus.CounterValue, float64(m.revocations))
+	for _, cause := range [...]lockfsm.Cause{
+		lockfsm.CauseReleased, lockfsm.CauseForced, lockfsm.CauseCanceled, lockfsm.CauseClosed, lockfsm.CauseExpired,
+		lockfsm.CauseSessionEnded, lockfsm.CauseLeaseOver,
+	} {
+		out <- prometheus.MustNewConstMetric(endsDesc, prometheus.CounterValue, float64(m.ends[cause]), cause.String())
 	}
 }
 

@@ -30,6 +30,7 @@ type loop struct {
 	setElectionTime func(time.Duration) // is told how long an election may take
 	logger          *slog.Logger
 	lockLog         lockLog
+	lockMeters      lockMeters
 
 	began       time.Duration // the zero of the server's clock
 	heartbeat   time.Duration

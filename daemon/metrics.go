@@ -22,7 +22,6 @@ type meters struct {
 	snapshot prometheus.Histogram
 	records  prometheus.Counter
 	bytes    prometheus.Counter
-	locks    *lockMeters
 }
 
 func newMeters() *meters {
@@ -45,7 +44,6 @@ func newMeters() *meters {
 	}
 	m.registry.MustRegister(m.turn, m.sync, m.snapshot, m.records, m.bytes,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.locks = newLockMeters(m.registry)
 	return m
 }
 
@@ -221,6 +219,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		emit(g.description, g.kind, g.read(&v))
 	}
 	collectDelays(out, &v.status)
+	v.locks.collect(out)
 	c.collectAges(ctx, out, &v)
 	for reason := server.NotLeader; reason <= server.Unknown; reason++ {
 		emit(refusedDesc, prometheus.CounterValue, v.statistics.Refused[reason], reasonNames[reason])

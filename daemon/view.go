@@ -20,6 +20,7 @@ type view struct {
 	behind                 uint64 // committed entries that this node has heard of and not applied
 	stateBytes, stateLimit int64
 	oldestGrant            time.Duration
+	locks                  lockMeters
 	callers                int
 	renewals               uint64
 }
@@ -32,7 +33,7 @@ func (l *loop) view() view {
 	return view{
 		stateBytes: l.server.Machine().Bytes(), stateLimit: limit,
 		statistics: l.server.Statistics(), depths: l.server.Depths(), status: l.server.Node().Status(),
-		behind: l.server.Behind(), oldestGrant: l.server.Machine().OldestGrant(),
+		behind: l.server.Behind(), oldestGrant: l.server.Machine().OldestGrant(), locks: l.lockMeters,
 		counts: l.server.Machine().Counts(), version: l.server.Machine().Version(), callers: len(l.callers), renewals: l.renewals,
 	}
 }

@@ -89,7 +89,7 @@ func nameIn(names []string, number int) string {
 }
 
 // recordWait records an event of a waiter, or of an Acquire that is granted at once.
-func (m *Machine) recordWait(e Event, w waiter) {
+func (m *Machine) recordWait(e *Event, w waiter) {
 	e.Session, e.Value, e.Duration = w.session, w.value, m.time-w.since
 	if s := m.session(w.session); s != nil {
 		e.Owner = s.owner
@@ -110,12 +110,12 @@ func (m *Machine) recordEnd(name, owner string, cause Cause, kept bool) {
 	if !kept {
 		e.Left = 0
 	}
-	m.record(e)
+	m.record(&e)
 }
 
-func (m *Machine) record(e Event) {
+func (m *Machine) record(e *Event) {
 	e.Index, e.Revision, e.At = uint32(len(m.events)), m.revision, m.TimeOfDay()
-	m.events = append(m.events, e)
+	m.events = append(m.events, *e)
 }
 
 // describeGrant returns the fields that all events of a grant have after the EventGranted.

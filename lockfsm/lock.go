@@ -72,7 +72,7 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.textBytes += textBytes(name, w.value)
 	m.startMaximum(name, place)
 	m.totals.grants++
-	m.recordWait(Event{Kind: EventGranted, Name: name, Place: place, Token: token, GrantedAt: granted.sinceAt}, w)
+	m.recordWait(&Event{Kind: EventGranted, Name: name, Place: place, Token: token, GrantedAt: granted.sinceAt}, w)
 	return token
 }
 
@@ -134,7 +134,7 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
-	m.recordWait(Event{Kind: EventQueued, Name: name, Place: place}, w)
+	m.recordWait(&Event{Kind: EventQueued, Name: name, Place: place}, w)
 }
 
 // endWaits ends a step of the bounded waits whose deadline has passed.
@@ -162,7 +162,7 @@ func (m *Machine) endWait(name string, place Place, why Status, applied *Applied
 	m.maximums.delete(queueKey{name, place})
 	m.lock(name).waiters--
 	applied.Work++
-	m.recordWait(Event{Kind: EventLeft, Cause: causeOfLeaving(why), Name: name, Place: place}, w)
+	m.recordWait(&Event{Kind: EventLeft, Cause: causeOfLeaving(why), Name: name, Place: place}, w)
 	m.settle(name, place, w, Result{Status: why, Session: w.session, Place: place}, applied)
 }
 

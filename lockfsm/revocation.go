@@ -72,7 +72,7 @@ func (m *Machine) beginRevocation(r *Revocation, cause Cause) {
 	m.addNotice(held.session, r)
 	e := m.describeGrant(r.Name, holder.owner, held, false)
 	e.Kind, e.Cause = EventRevoked, cause
-	m.record(e)
+	m.record(&e)
 }
 
 // endRevocation passes a revoked lock on because its holder's lease is over. The holder's notice stays.

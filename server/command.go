@@ -32,7 +32,7 @@ func (s *Server) dispatch(c Call) {
 		s.reply(c.ID, h.undecided())
 		return
 	}
-	if reason := s.refusalReason(needsLog(c.Request)); reason != 0 {
+	if reason := s.refusalReason(c.Request); reason != 0 {
 		s.refuse(c.ID, reason, "")
 		return
 	}
@@ -50,11 +50,11 @@ func (c Call) weight() int { return operation.Of(c.Request).Weight() }
 func needsLog(request Request) bool { return operation.Of(request).Path == operation.Log }
 
 // refusalReason says why the node can't accept a call at the moment. Zero: it can.
-func (s *Server) refusalReason(commands bool) Reason {
+func (s *Server) refusalReason(request Request) Reason {
 	switch {
 	case s.handover.stopping:
 		return Stopping
-	case commands && !s.leads():
+	case !s.leads() && needsLog(request):
 		return NotLeader
 	case s.inFlight() >= s.config.MaxCalls:
 		return Overloaded

@@ -19,7 +19,7 @@ func init() {
 	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent} })
 	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe} })
 	command(func(a lockfsm.Acquire) traits {
-		return traits{Retry: byNumber(a.Request), Since: versionOf(a), MayWait: a.Wait != lockfsm.NoWait, Bytes: len(a.Value)}
+		return traits{Retry: byNumber(a.Request), Since: versionOf(a), MayWait: mayWait(a), Bytes: len(a.Value)}
 	})
 	command(func(r lockfsm.Release) traits { return traits{Retry: byNumber(r.Request)} })
 	command(func(c lockfsm.Cancel) traits { return traits{Retry: byNumber(c.Request)} })
@@ -75,6 +75,8 @@ func localIf(local bool) operation.Path {
 func byNumber(r lockfsm.Request) operation.Retry {
 	return deduplicatedIf(r.Session != 0 && r.Sequence != 0)
 }
+
+func mayWait(a lockfsm.Acquire) bool { return a.Wait != lockfsm.NoWait }
 
 // versionOf returns the first version in which an Acquire can be written.
 func versionOf(a lockfsm.Acquire) lockfsm.Version {
@@ -138,5 +140,5 @@ func (s *Server) readMachine(request Request) Answer {
 
 // supports reports whether the version in force allows a request.
 func (s *Server) supports(request Request) bool {
-	return s.machine.Version() >= operation.Of(request).Since
+	return s.machine.Version() == lockfsm.Newest || s.machine.Version() >= operation.Of(request).Since
 }

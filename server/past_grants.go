@@ -13,7 +13,7 @@ const families = 64
 
 // filingBatch is how many ended grants are filed together. A lock's history is seldom in the processor's cache when its
 // grant ends, and in a batch the waits for memory overlap.
-const filingBatch = 2048
+const filingBatch = 4096
 
 // pastGrants remembers ended grants in bounded memory. A busy lock only replaces its own oldest grants. When memory is
 // full, the family that takes the most loses the lock that was idle for longest. So a million locks that are each used

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -91,7 +90,7 @@ func (t *table) addProposal(p proposal) {
 
 // blockingCount is one for a command that may wait for a lock, and zero for all others.
 func blockingCount(command lockfsm.Command) int {
-	if operation.Of(command).MayWait {
+	if acquire, is := command.(lockfsm.Acquire); is && mayWait(acquire) {
 		return 1
 	}
 	return 0
