@@ -6,7 +6,7 @@ import (
 	"lockd/lockfsm"
 )
 
-// ProgressInterval is how long a Watch waits for an event before it is answered without one.
+// ProgressInterval is how long a Watch waits for an event at most before it is answered without one.
 const ProgressInterval = 3 * time.Second
 
 // Watch asks for the next events of the locks whose names begin with Prefix. Every member answers from what it has
@@ -100,7 +100,7 @@ func (s *Server) handleWatch(call Call, request Watch) {
 	case len(s.watchers.calls) >= min(maxWatchers, s.config.MaxCalls):
 		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
 	default:
-		w := &watcher{Watch: request, call: call.ID, due: nextTick(s.now + ProgressInterval), room: page(request.Limit)}
+		w := &watcher{Watch: request, call: call.ID, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
 		s.watchers.add(w)
 		s.locate(w)
 	}

@@ -58,7 +58,7 @@ func TestAWatchGoesOnAtAnotherMemberWithoutGapOrRepetition(t *testing.T) {
 	began := c.now
 	mark := c.watch(c.followers()[0], next)
 	require.Equal(t, Watched{Next: mark.Next}, mark)
-	require.Equal(t, nextTick(began+ProgressInterval), c.now)
+	require.Equal(t, (began + ProgressInterval).Truncate(watchTick), c.now)
 	require.Greater(t, mark.Next.From.Revision, next.From.Revision)
 }
 
@@ -165,7 +165,7 @@ func TestAWatcherWhoseTurnIsFarOffGetsAFewEventsInTime(t *testing.T) {
 		token := c.cycle("a")
 		expected = append(expected, fmt.Sprint("granted a ", token), fmt.Sprint("ended a ", token))
 	}
-	c.pass(ProgressInterval + watchTick)
+	c.pass(ProgressInterval)
 	require.Empty(t, m.server.watchers.calls)
 	first := c.answers[last].(Watched)
 	require.Equal(t, expected[:overdueEvents], described(first))

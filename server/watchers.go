@@ -33,8 +33,6 @@ const (
 // single ones, and so does a timer that is seldom set.
 const watchTick = 25 * time.Millisecond
 
-func nextTick(t time.Duration) time.Duration { return (t + watchTick - 1).Truncate(watchTick) }
-
 // overdueEvents is the maximum number of events in an answer out of turn.
 const overdueEvents = 8
 
@@ -151,7 +149,9 @@ func (all *watchers) publish(e *lockfsm.Event) {
 }
 
 // nextTurn returns from when on the pace allows for another answer.
-func (all *watchers) nextTurn() time.Duration { return nextTick(all.chargedUntil - watchBurst) }
+func (all *watchers) nextTurn() time.Duration {
+	return (all.chargedUntil - watchBurst + watchTick - 1).Truncate(watchTick)
+}
 
 // deadline returns when answerWatchers has something to do.
 func (all *watchers) deadline(now time.Duration) (due time.Duration, found bool) {
