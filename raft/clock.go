@@ -10,16 +10,19 @@ func (n *Node) advance(now time.Duration) {
 		fail("the clock falls from %v to %v", n.now, now)
 	}
 	if n.role == Leader {
-		n.lead.clock += min(now-n.now, n.config.Heartbeat)
+		n.lead.clock = n.ClockAt(now)
 	}
 	n.now = now
 }
 
-// Clock returns the cluster time. On a leader this is the time that a new entry would get now; on any other member it
-// is the time of the last entry in its log.
-func (n *Node) Clock() time.Duration {
+// Clock returns the cluster time as of the node's last step.
+func (n *Node) Clock() time.Duration { return n.ClockAt(n.now) }
+
+// ClockAt returns the cluster time at a moment that is not before the node's last step. On a leader this is the time
+// that an entry gets which is proposed then; on any other member it is the time of the last entry in its log.
+func (n *Node) ClockAt(now time.Duration) time.Duration {
 	if n.role == Leader {
-		return n.lead.clock
+		return n.lead.clock + min(now-n.now, n.config.Heartbeat)
 	}
 	return n.log.time(n.log.last())
 }

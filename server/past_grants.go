@@ -86,6 +86,18 @@ func (p *pastGrants) fileAll() {
 		p.file(&p.unfiled[i])
 	}
 	p.unfiled = p.unfiled[:0]
+	p.check()
+}
+
+// check panics if the account of the memory is wrong, by which the histories are bounded.
+func (p *pastGrants) check() {
+	bytes := 0
+	for i := range p.families {
+		bytes += p.families[i].bytes
+	}
+	if bytes != p.bytes || bytes > p.maxBytes || bytes < len(p.byName)*historyOverhead {
+		panic("server: the size of the histories is wrong")
+	}
 }
 
 func (p *pastGrants) file(e *endedGrant) {

@@ -221,6 +221,7 @@ func (s *Server) Drain(out *Output) {
 	s.noteHandover()
 	s.noteChange()
 	s.calls.check()
+	s.watchers.check(s.handover.stopping)
 	s.followsUp = s.renewals.entryPending || len(s.withdrawals) > refused
 	out.Record = s.output.Record
 	out.Send = s.output.Send

@@ -28,11 +28,11 @@ func (s *Server) proposeStamp() {
 		return
 	}
 	now := s.stamps.clockOrigin + unixTime(s.now)
-	origin := now - unixTime(s.node.Clock())
+	origin := now - unixTime(s.node.ClockAt(s.now))
 	if off := origin - s.stamps.logOrigin; max(off, -off) <= unixTime(stampTolerance) {
 		return
 	}
 	if s.appendCommand(lockfsm.Stamp{At: now}, proposal{}) == nil { // else the proposal that follows fails, too
-		s.stamps.logOrigin = now - unixTime(s.node.Clock())
+		s.stamps.logOrigin = origin
 	}
 }

@@ -52,6 +52,15 @@ type watchers struct {
 	chargedUntil time.Duration
 }
 
+// check panics if the index or the buffer keeps what it should have dropped. Such a leak would change no answer.
+func (all *watchers) check(stopping bool) {
+	b := &all.buffer
+	indexed := len(all.lengths) <= len(all.byPrefix) && len(all.byPrefix) <= len(all.calls)
+	if !indexed || b.bytes > b.maxBytes && b.end-b.first > 1 || stopping && len(all.calls) > 0 {
+		panic("server: a watcher or an event is kept for too long")
+	}
+}
+
 func (all *watchers) add(w *watcher) {
 	all.calls[w.call] = w
 	all.byDue = append(all.byDue, w)

@@ -80,6 +80,10 @@ func unless(holds bool, complaint string) string {
 
 func (j *judge) wrongResult(m *member, c *call, result lockfsm.Result) string {
 	switch r := c.request.(type) {
+	case lockfsm.Revoke:
+		if result.Status == lockfsm.OK || result.Status == lockfsm.StaleToken {
+			return "a Revoke that was executed is answered with Revoked"
+		}
 	case server.Resume:
 		j.checkResumed(m, c, r, result)
 		return unless(result.Status != lockfsm.OK || j.wasDecided(m, result) || j.isCurrent(r.Acquire.Name, result), "the lock machine says otherwise")

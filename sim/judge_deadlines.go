@@ -38,8 +38,8 @@ func (j *judge) waitsUntil(m *member, c *call) time.Duration {
 	if _, transfers := c.request.(server.Transfer); transfers {
 		return foreverIf(status.Transfer != 0 || status.Leader == 0 && m.Now() < c.at.client+time.Minute)
 	}
-	if _, watches := c.request.(server.Watch); watches {
-		return c.at.client + server.ProgressInterval
+	if watch, is := c.request.(server.Watch); is {
+		return j.watchWaitsUntil(m, c, watch)
 	}
 	switch path := c.traits.Path; {
 	case status.Role == raft.Leader && path == operation.Log:

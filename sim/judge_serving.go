@@ -45,6 +45,7 @@ type serving struct {
 	restoredAt raft.Index // of the last snapshot that it has started from or received
 	counted    counters
 	handovers  handovers
+	stamping   stamping
 	led        bool // since its calls were last checked
 	timedOut   bool // its last input was a Timeout
 }
@@ -66,6 +67,7 @@ type arrival struct {
 	rivalled            bool // a waiting batch has had a ticket in common with another one
 	peakLoad, peakBytes int  // while it was in flight; only in runs with batches
 	firstResume         bool // of its wait at this leader
+	watched             watchedCall
 }
 
 func (m *member) noteArrival(c *call) {

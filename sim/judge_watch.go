@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -27,6 +28,48 @@ func (j *judge) checkWatched(r *watcher, answer server.Watched) {
 	}
 }
 
+// shortAnswer is how many events a watcher may get at most if it is answered out of turn.
+const shortAnswer = 8
+
+// watchTurn is how long one of a few watchers waits for its turn at most.
+const watchTurn = 100 * millisecond
+
+// watchedCall is what the judge knows of a Watch in flight.
+type watchedCall struct {
+	lookedTo uint64        // the judge has looked for its events before this entry
+	newsAt   time.Duration // on the member's clock: when it first had something to tell; zero: not yet
+}
+
+// watchWaitsUntil returns the time on the member's clock until which a Watch may stay unanswered.
+func (j *judge) watchWaitsUntil(m *member, c *call, watch server.Watch) time.Duration {
+	w, overdue := &c.watched, c.at.client+server.ProgressInterval
+	if w.newsAt == 0 && j.hasNews(m, w, watch) {
+		w.newsAt = m.Now()
+	}
+	if w.newsAt == 0 {
+		return overdue
+	}
+	return min(overdue, max(m.Now(), w.newsAt+watchTurn))
+}
+
+// hasNews reports whether a member has a state to describe to a watcher, or has applied an event for it.
+func (j *judge) hasNews(m *member, w *watchedCall, watch server.Watch) bool {
+	if watch.Listing || watch.From.Cluster != cursorCluster {
+		return true
+	}
+	from, to := watch.From, server.Cursor{Revision: m.server.Machine().Revision() + 1}
+	if w.lookedTo > from.Revision {
+		from = server.Cursor{Revision: w.lookedTo}
+	}
+	w.lookedTo = min(to.Revision, j.model.Revision+1)
+	for e := range j.eventsBetween(from, to) {
+		if strings.HasPrefix(e.Name, watch.Prefix) {
+			return true
+		}
+	}
+	return false
+}
+
 // wrongChanges compares the changes in an answer with the model's events between the two cursors. Empty: they agree.
 func (j *judge) wrongChanges(asked server.Watch, answer server.Watched) string {
 	from, to := asked.From, answer.Next.From
@@ -40,6 +83,8 @@ func (j *judge) wrongChanges(asked server.Watch, answer server.Watched) string {
 		return "the end of a listing, and nothing else, is marked as synced"
 	case len(answer.Events) > pageSize(asked.Limit):
 		return "it has too many events"
+	case answer.Next.Listing && len(answer.Events) < min(pageSize(asked.Limit), shortAnswer):
+		return "it has room for more of the listing"
 	}
 	changes := slices.DeleteFunc(slices.Clone(answer.Events), func(e lockfsm.Event) bool { return e.Kind == lockfsm.EventPresent })
 	for e := range j.eventsBetween(from, to) {

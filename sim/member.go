@@ -115,6 +115,7 @@ func (m *member) Input(input any) {
 	_, m.serving.timedOut = input.(raft.Timeout)
 	m.noteStep()
 	m.world.judge.checkFullDiskNoted(m, input)
+	m.world.judge.noteTimeOfDay(m, input)
 	m.world.judge.countClusterTime(m)
 }
 
@@ -133,6 +134,7 @@ func (m *member) Output(out *cluster.Output) bool {
 		return false
 	}
 	m.world.judge.checkUpgradeProposed(m)
+	m.world.judge.checkStamps(m)
 	m.world.judge.afterDrain(m)
 	if received := m.output.Record.Snapshot; received != nil {
 		m.serving.restoredAt = max(m.serving.restoredAt, received.Index)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"time"
 
 	"lockd/server"
@@ -20,6 +21,13 @@ type watcher struct {
 	turn   uint64 // counts its calls: only the latest counts
 	next   server.Watch
 	copied lockCopy
+	saved  *bookmark // nil: none
+}
+
+// bookmark is an earlier position of a watcher, to which it may go back like a program that restarts from a file.
+type bookmark struct {
+	next   server.Watch
+	copied lockCopy
 }
 
 func (w *world) startWatchers() {
@@ -31,12 +39,13 @@ func (w *world) startWatchers() {
 	}
 }
 
-// begin starts another watch, sometimes with the cursor of another cluster.
+// begin starts another watch, sometimes with the cursor of another cluster, or with one that is far ahead.
 func (r *watcher) begin() {
 	d := r.draws
 	r.next = server.Watch{Prefix: draw.Pick(d, "", "", "", "a", "own-", "own-1", "free"), Limit: draw.Pick(d, 0, 0, 1, 3, 20)}
 	if d.Chance(draw.Million / 4) {
-		r.next.From = server.Cursor{Cluster: cursorCluster + 1, Revision: r.world.judge.model.Revision}
+		now := r.world.judge.model.Revision
+		r.next.From = draw.Pick(d, server.Cursor{Cluster: cursorCluster + 1, Revision: now}, server.Cursor{Cluster: cursorCluster, Revision: now + 1<<30})
 	}
 }
 
@@ -60,6 +69,9 @@ func (r *watcher) call() {
 	if d.Chance(draw.Million / 50) {
 		r.begin()
 	}
+	if d.Chance(draw.Million / 20) {
+		r.useBookmark()
+	}
 	if d.Chance(draw.Million / 8) {
 		r.move()
 	}
@@ -74,6 +86,15 @@ func (r *watcher) call() {
 	}
 	r.move()
 	r.rest()
+}
+
+// useBookmark goes back to the bookmark if there is one, and else sets it.
+func (r *watcher) useBookmark() {
+	if r.saved == nil {
+		r.saved = &bookmark{r.next, lockCopy{maps.Clone(r.copied.grants), maps.Clone(r.copied.waits)}}
+	} else {
+		r.next, r.copied, r.saved = r.saved.next, r.saved.copied, nil
+	}
 }
 
 // giveUpAfter plans to hang up the call that is made next, unless it is answered.
