@@ -181,3 +181,33 @@ func TestAQuietLockIsFoundFarBackInTheBuffer(t *testing.T) {
 	token := c.cycle("quiet")
 	require.Equal(t, []string{fmt.Sprint("granted quiet ", token), fmt.Sprint("ended quiet ", token)}, described(c.watch(c.leader(), next)))
 }
+
+func TestAWatcherIsResetIfItsEventsAreDroppedBeforeItsTurn(t *testing.T) {
+	c := newCluster(t, 1, func(config *Config) { config.EventBytes = 10 * eventOverhead })
+	m := c.leader()
+	waiting := c.send(m, c.watch(m, Watch{Prefix: "quiet"}).Next)
+	c.settle()
+	m.server.watchers.chargedUntil = m.server.now + watchBurst + time.Second
+	c.cycle("quiet")
+	for range 10 {
+		c.cycle("busy")
+	}
+	c.until(func() bool { return c.answers[waiting] != nil })
+	require.Equal(t, ResetBehind, c.answers[waiting].(Watched).Reset)
+}
+
+func TestAnIdleClusterSendsProgressMarksAndNoReset(t *testing.T) {
+	c := newCluster(t, 1)
+	c.pass(2 * ProgressInterval)
+	next := c.watch(c.leader(), Watch{}).Next
+	require.Equal(t, Watched{Next: next}, c.watch(c.leader(), next))
+}
+
+func TestNoEventOfASnapshotsLastEntryIsKnown(t *testing.T) {
+	var b eventBuffer
+	b.restart(9)
+	for at, known := range map[logPosition]bool{{9, 1}: false, {10, 0}: true} {
+		_, found := b.find(at)
+		require.Equal(t, known, found, at)
+	}
+}
