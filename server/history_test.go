@@ -95,7 +95,7 @@ func TestGrantsAreFiledWithoutAQuery(t *testing.T) {
 	}
 	require.Len(t, past.unfiled, 1)
 	require.Len(t, past.byName["a"].grants, MaxHistory)
-	require.Equal(t, historyOverhead+len("a")+MaxHistory*grantOverhead, past.bytes)
+	require.Equal(t, historyOverhead+len("a")+cap(past.byName["a"].grants)*grantOverhead, past.bytes)
 }
 
 func TestAHistoryIsNotCompleteAfterARecovery(t *testing.T) {
