@@ -43,11 +43,11 @@ func Reserve(count int) (addresses []string, release func(), err error) {
 			release()
 			return nil, nil, fmt.Errorf("no %d free ports are to be found between %d and %d: %w", count, lowest, lowest+ports, err)
 		}
-		address := fmt.Sprintf("127.0.0.1:%d", lowest+(first+tried.Add(1))%ports)
-		if c, failure := claim(address); failure != nil {
+		port := int(lowest + (first+tried.Add(1))%ports)
+		if c, failure := claim(port); failure != nil {
 			err = failure
 		} else {
-			addresses, claims = append(addresses, address), append(claims, c)
+			addresses, claims = append(addresses, loopback(port)), append(claims, c)
 		}
 	}
 	return addresses, release, nil
@@ -55,15 +55,15 @@ func Reserve(count int) (addresses []string, release func(), err error) {
 
 // claim reserves a free TCP port by binding the UDP port with the same number. That excludes other claims, leaves the
 // TCP port to its server, and ends with the process at the latest.
-func claim(address string) (io.Closer, error) {
-	claimed, err := net.ListenPacket("udp", address)
+func claim(port int) (io.Closer, error) {
+	claimed, err := net.ListenPacket("udp", loopback(port))
 	if err != nil {
 		return nil, err
 	}
-	probe, err := net.Listen("tcp", address)
-	if err != nil {
+	if err := probe(port); err != nil {
 		return nil, errors.Join(err, claimed.Close())
 	}
-	_ = probe.Close() // it was never used
 	return claimed, nil
 }
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
