@@ -207,11 +207,21 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 		}
 	}()
 	s.nemesis.run(under, s.trial.Schedule.Faults)
+	makeUp(ctx, s.trial.Schedule, s.stillUnseen, s.nemesis.strike)
 	_, failures := s.nemesis.tally()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return failures
+}
+
+// stillUnseen returns the kinds of fault that have yet to make a difference. A trial that has failed waits for none.
+func (s *runningTrial) stillUnseen() []schedule.Fault {
+	counts, failures := s.nemesis.tally()
+	if failures != nil || len(s.deaths()) > 0 {
+		return nil
+	}
+	return unseen(s.trial.Schedule, counts)
 }
 
 func (s *runningTrial) progress() Progress {
