@@ -30,7 +30,7 @@
 //
 // Every member keeps the latest events of the entries that it has applied (event_buffer.go), and the last grants of
 // each lock (past_grants.go), both in bounded memory. It answers a Watch and a History from them. Answers to watchers
-// are paced, and wait for no reader (watchers.go). The leader dates the log for them (stamp.go).
+// are paced, and wait for no reader (watch_pace.go). The leader dates the log for them (stamp.go).
 //
 // # What a caller may rely on
 //

@@ -252,9 +252,7 @@ func (s *Server) Deadline() time.Duration {
 	if len(s.holdTimeouts) > 0 {
 		due = min(due, s.holdTimeouts[0].due)
 	}
-	if next, watched := s.watchers.deadline(s.now); watched {
-		due = min(due, next)
-	}
+	due = s.watchersDeadline(due)
 	if len(s.leaderless.held) > 0 {
 		due = min(due, s.leaderless.until)
 	}

@@ -67,11 +67,12 @@ type watcher struct {
 	reset ResetCause
 	room  int // for events in its answer
 
-	found   []uint64 // the numbers in the buffer of the events for its answer
-	bytes   int      // of those
-	next    uint64   // the first number that was not looked at; while it is indexed, that is the buffer's end instead
-	indexed bool     // each new event is offered to it
-	ready   bool     // it waits for its turn to be served
+	found     []uint64 // the numbers in the buffer of the events for its answer
+	bytes     int      // of those
+	next      uint64   // the first number that was not looked at; while it is indexed, that is the buffer's end instead
+	indexed   bool     // each new event is offered to it
+	searching bool     // it has yet to look at the rest of the buffer
+	ready     bool     // it waits for its turn to be served
 }
 
 // maxWatchBytes is about the maximum size of the events in one answer.
@@ -122,8 +123,10 @@ func (s *Server) locate(w *watcher) {
 		w.next = next
 		s.watchers.scan(w, promptScan)
 	}
-	if !w.indexed || len(w.found) > 0 || w.Listing {
+	if w.reset != 0 {
 		s.watchers.makeReady(w)
+	} else if w.searching {
+		s.watchers.searching = append(s.watchers.searching, w)
 	}
 }
 
@@ -139,31 +142,22 @@ func (s *Server) cursorOf(w *watcher) Cursor {
 	return Cursor{s.config.Cluster, at.revision, at.index}
 }
 
-// serveWatcher answers a watcher whose turn it is, or lets it wait on if its part of the buffer has nothing for it. It
-// returns the number of events in the answer.
+// serveWatcher answers a watcher that has an answer, and returns the number of events in it.
 func (s *Server) serveWatcher(w *watcher) int {
 	b := &s.watchers.buffer
-	if w.reset == 0 && (len(w.found) > 0 && w.found[0] < b.first || !w.indexed && w.next < b.first) {
+	if w.reset == 0 && s.watchers.hasLost(w) {
 		w.reset = ResetBehind
 	}
 	if w.reset != 0 {
 		return s.resetWatcher(w)
 	}
-	s.watchers.scan(w, longScan)
-	if w.indexed && len(w.found) == 0 && !w.Listing {
-		return 0
-	}
 	answer := Watched{Events: make([]lockfsm.Event, len(w.found)), Next: w.Watch}
 	for i, number := range w.found {
 		answer.Events[i] = *b.at(number)
 	}
-	switch answer.Next.From = s.cursorOf(w); {
-	case w.Listing && w.indexed: // it has all events, so the part that is described agrees with the machine
+	answer.Next.From = s.cursorOf(w)
+	if w.Listing && w.indexed { // it has all events, so the part that is described agrees with the machine
 		s.listPresent(&answer, w.room, w.bytes)
-	case len(w.found) == 0:
-		w.From = answer.Next.From
-		s.watchers.makeReady(w)
-		return 0
 	}
 	return s.answerWatcher(w, answer)
 }
@@ -192,6 +186,9 @@ func (s *Server) listPresent(answer *Watched, room, bytes int) {
 	answer.Synced, next.Listing, next.AfterName, next.AfterPlace = true, false, "", 0
 }
 
+// overdueEvents is the maximum number of events in an answer out of turn.
+const overdueEvents = 8
+
 // answerOverdue answers a watcher that has waited for ProgressInterval, also one whose turn has not come: its client
 // would take a longer silence for a failure of the member. That answer is not paced, so it is short.
 func (s *Server) answerOverdue(w *watcher) {
@@ -199,10 +196,9 @@ func (s *Server) answerOverdue(w *watcher) {
 		s.watchers.unindex(w)
 		w.next, w.found = w.found[w.room], w.found[:w.room]
 	}
-	if w.ready {
+	if s.watchers.hasAnswer(w) {
 		s.serveWatcher(w)
-	}
-	if w.call != 0 {
+	} else {
 		s.markProgress(w)
 	}
 }
@@ -243,10 +239,12 @@ func (s *Server) refuseWatcher(w *watcher, reason Reason, detail string) {
 
 // relocateWatchers is called when a snapshot has replaced the machine. The events before it are not known here.
 func (s *Server) relocateWatchers() {
+	s.watchers.offerNew()
 	s.watchers.buffer.restart(s.machine.Revision())
+	s.watchers.searching = nil
 	for _, w := range s.watchers.all() {
 		s.watchers.unindex(w)
-		w.found, w.bytes = nil, 0
+		w.found, w.bytes, w.searching = nil, 0, false
 		s.locate(w)
 	}
 }

@@ -156,10 +156,8 @@ func TestAWatcherWhoseTurnIsFarOffGetsAFewEventsInTime(t *testing.T) {
 	c := newCluster(t, 1, func(config *Config) { config.MaxCalls = 2 * maxWatchers })
 	m := c.leader()
 	next := c.watch(m, Watch{Prefix: "a"}).Next
-	var last CallID
-	for range maxWatchers {
-		last = c.send(m, next)
-	}
+	last := c.send(m, next)
+	m.server.watchers.answers.chargedUntil = c.now + time.Minute
 	var expected []string
 	for range overdueEvents {
 		token := c.cycle("a")
@@ -187,7 +185,7 @@ func TestAWatcherIsResetIfItsEventsAreDroppedBeforeItsTurn(t *testing.T) {
 	m := c.leader()
 	waiting := c.send(m, c.watch(m, Watch{Prefix: "quiet"}).Next)
 	c.settle()
-	m.server.watchers.chargedUntil = m.server.now + watchBurst + time.Second
+	m.server.watchers.answers.chargedUntil = m.server.now + watchBurst + time.Second
 	c.cycle("quiet")
 	for range 10 {
 		c.cycle("busy")

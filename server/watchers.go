@@ -4,37 +4,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"lockd/lockfsm"
 )
 
 // maxWatchers bounds the Watch calls in flight. They don't count towards the other calls.
 const maxWatchers = 4096
-
-// A watcher that calls again at once looks at the few events that it has missed meanwhile without waiting for its
-// turn. One that is further behind looks at longScan events in each turn.
-const (
-	promptScan = 1024
-	longScan   = 8 * promptScan
-)
-
-// Answers to watchers are paced, so that any number of them take a bounded share of the member. Each answer is charged
-// with a time, and the charges may run ahead of the clock by watchBurst. While watchers wait for their turn, their
-// answers collect more events, which is cheaper than more answers. This allows for 250 small answers a second, or
-// 90,000 events.
-const (
-	answerCharge = 4 * time.Millisecond
-	eventCharge  = 10 * time.Microsecond
-	watchBurst   = 2 * time.Second
-)
-
-// watchTick is the grid on which paced and overdue watchers are answered. Several answers in a row cost less than
-// single ones, and so does a timer that is seldom set.
-const watchTick = 25 * time.Millisecond
-
-// overdueEvents is the maximum number of events in an answer out of turn.
-const overdueEvents = 8
 
 // watchers holds the Watch calls in flight, and the events for them.
 type watchers struct {
@@ -46,10 +21,14 @@ type watchers struct {
 	lengths  []int                    // sorted
 	prefixes [lockfsm.MaxName + 1]int // how many keys of byPrefix have each length
 
-	// Both queues may contain watchers that are answered already.
-	ready        []*watcher // in the order of their turns
-	byDue        []*watcher
-	chargedUntil time.Duration
+	offered        uint64 // the indexed watchers have seen the events before this number
+	unofferedBytes int    // of the later ones
+
+	// The queues may contain watchers that are answered already. watch_pace.go serves them.
+	searching         []*watcher
+	ready             []*watcher // in the order of their turns
+	byDue             []*watcher
+	searches, answers pace
 }
 
 // check panics if the index or the buffer keeps what it should have dropped. Such a leak would change no answer.
@@ -89,19 +68,32 @@ func (all *watchers) makeReady(w *watcher) {
 	}
 }
 
-// scan lets a watcher look at up to limit events of the buffer. If it comes to the end, it is indexed.
+// scan lets a watcher look at up to limit events of the buffer. If it comes to the end, it is indexed. When it has
+// looked far enough and has something to tell, it waits for its turn.
 func (all *watchers) scan(w *watcher, limit uint64) {
-	if w.indexed {
-		return
-	}
-	for end := min(all.buffer.end, w.next+limit); w.next < end && !w.isFull(); w.next++ {
-		if e := all.buffer.at(w.next); strings.HasPrefix(e.Name, w.Prefix) {
+	all.offerNew()
+	b := &all.buffer
+	for end := min(b.end, w.next+limit); w.next >= b.first && w.next < end && !w.isFull(); w.next++ {
+		if e := b.at(w.next); strings.HasPrefix(e.Name, w.Prefix) {
 			w.offer(w.next, e)
 		}
 	}
-	if w.next == all.buffer.end && !w.isFull() {
+	if w.next == b.end && !w.isFull() {
 		all.index(w)
 	}
+	if w.searching = !w.indexed && !w.isFull() && !all.hasLost(w); !w.searching && all.hasAnswer(w) {
+		all.makeReady(w)
+	}
+}
+
+// hasLost reports whether the buffer has dropped an event that a watcher has found, or has yet to look at.
+func (all *watchers) hasLost(w *watcher) bool {
+	return len(w.found) > 0 && w.found[0] < all.buffer.first || !w.indexed && w.next < all.buffer.first
+}
+
+// hasAnswer reports whether there is more to tell a watcher than a progress mark.
+func (all *watchers) hasAnswer(w *watcher) bool {
+	return w.reset != 0 || len(w.found) > 0 || w.Listing && w.indexed || all.hasLost(w)
 }
 
 func (all *watchers) index(w *watcher) {
@@ -135,16 +127,33 @@ func (all *watchers) countPrefix(length, change int) {
 	}
 }
 
-// publish adds an event to the buffer, and to the answers of its indexed watchers.
+// publish adds an event to the buffer. It is offered to the indexed watchers later, but before the buffer drops it.
 func (all *watchers) publish(e *lockfsm.Event) {
+	bytes := eventBytes(e)
+	if all.unofferedBytes+bytes > all.buffer.maxBytes/2 {
+		all.offerNew()
+	}
 	all.buffer.add(e)
+	all.unofferedBytes += bytes
+}
+
+// offerNew adds the new events to the answers of their indexed watchers. While no watcher may be answered, it is put
+// off: the index is seldom in the processor's cache, and a batch of events has to fetch it only once.
+func (all *watchers) offerNew() {
+	for ; all.offered < all.buffer.end && len(all.lengths) > 0; all.offered++ {
+		all.offer(all.offered, all.buffer.at(all.offered))
+	}
+	all.offered, all.unofferedBytes = all.buffer.end, 0
+}
+
+func (all *watchers) offer(number uint64, e *lockfsm.Event) {
 	var full []*watcher
 	for _, length := range all.lengths {
 		if length > len(e.Name) {
 			break
 		}
 		for _, w := range all.byPrefix[e.Name[:length]] {
-			if w.offer(all.buffer.end-1, e); len(w.found) > 0 {
+			if w.offer(number, e); len(w.found) > 0 {
 				all.makeReady(w)
 			}
 			if w.isFull() {
@@ -154,44 +163,7 @@ func (all *watchers) publish(e *lockfsm.Event) {
 	}
 	for _, w := range full {
 		all.unindex(w)
-	}
-}
-
-// nextTurn returns from when on the pace allows for another answer.
-func (all *watchers) nextTurn() time.Duration {
-	return (all.chargedUntil - watchBurst + watchTick - 1).Truncate(watchTick)
-}
-
-// deadline returns when answerWatchers has something to do.
-func (all *watchers) deadline(now time.Duration) (due time.Duration, found bool) {
-	if len(all.byDue) > 0 {
-		due, found = all.byDue[0].due, true
-	}
-	if turn := max(now, all.nextTurn()); len(all.ready) > 0 && (!found || turn < due) {
-		return turn, true
-	}
-	return due, found
-}
-
-// answerWatchers serves watchers as far as their pace and the work of one Drain allow, and then those that are
-// overdue.
-func (s *Server) answerWatchers() {
-	all := &s.watchers
-	for left := drainItems; len(all.ready) > 0 && left > 0 && all.nextTurn() <= s.now; {
-		w := all.ready[0]
-		all.ready[0], all.ready, w.ready = nil, all.ready[1:], false
-		if w.call != 0 {
-			events := s.serveWatcher(w)
-			left -= events + drainItems/64
-			all.chargedUntil = max(all.chargedUntil, s.now) + answerCharge + time.Duration(events)*eventCharge
-		}
-	}
-	for len(all.byDue) > 0 && (all.byDue[0].call == 0 || all.byDue[0].due <= s.now) {
-		w := all.byDue[0]
-		all.byDue[0], all.byDue = nil, all.byDue[1:]
-		if w.call != 0 {
-			s.answerOverdue(w)
-		}
+		w.next = number + 1
 	}
 }
 

@@ -101,6 +101,10 @@ func beginField(dst []byte, field protowire.Number) (began []byte, at int) {
 // endField ends the message that beginField has begun there.
 func endField(dst []byte, at int) []byte {
 	length := uint64(len(dst) - at - 1)
+	if length < 0x80 { // it fits into the byte that beginField has left
+		dst[at] = byte(length)
+		return dst
+	}
 	for range protowire.SizeVarint(length) - 1 {
 		dst = append(dst, 0)
 	}
