@@ -6,6 +6,7 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/server"
+	"lockd/sim/internal/watching"
 )
 
 // eventCalibrationCases are the cases for the oracles of revocations, watchers and the histories of locks.
@@ -24,7 +25,7 @@ func eventCalibrationCases() []calibrationCase {
 		{"it misses one", Watching, watches(func(_ *watcher, a *server.Watched) { a.Events = slices.Delete(a.Events, 2, 3) })},
 		{"it gets one twice", Watching, watches(func(_ *watcher, a *server.Watched) { a.Events = append(a.Events, a.Events[4]) })},
 		{"it gets two in the wrong order", Watching, watches(func(_ *watcher, a *server.Watched) { slices.Reverse(a.Events[1:3]) })},
-		{"its state has a waiter too many", Watching, watches(func(r *watcher, _ *server.Watched) { r.copied.waits[1] = copiedWait{} })},
+		{"its state has a waiter too many", Watching, watches(addWaiter)},
 		{"a history has all grants", "", listsHistory(func(*server.HistoryListed) {})},
 		{"it lacks a grant that has ended at its horizon", "", listsHistory(forgetsFirstGrant(8))},
 		{"it lacks one that has ended after its horizon", LockHistory, listsHistory(forgetsFirstGrant(7))},
@@ -95,8 +96,8 @@ func judgeAfterHandover() *judge {
 func watches(alter func(*watcher, *server.Watched)) func() {
 	return func() {
 		j := judgeAfterHandover()
-		from, to := server.Cursor{Cluster: cursorCluster, Revision: 2}, server.Cursor{Cluster: cursorCluster, Revision: 9}
-		r := &watcher{member: &member{}, next: server.Watch{From: from}, copied: newLockCopy()}
+		from, to := server.Cursor{Cluster: watching.Cluster, Revision: 2}, server.Cursor{Cluster: watching.Cluster, Revision: 9}
+		r := &watcher{member: &member{}, next: server.Watch{From: from}, copied: watching.NewCopy()}
 		answer := server.Watched{Next: server.Watch{From: to}}
 		for e := range j.eventsBetween(from, to) {
 			answer.Events = append(answer.Events, *e)
@@ -104,6 +105,10 @@ func watches(alter func(*watcher, *server.Watched)) func() {
 		alter(r, &answer)
 		j.checkWatched(r, answer)
 	}
+}
+
+func addWaiter(r *watcher, _ *server.Watched) {
+	r.copied.Follow(server.Watched{Events: []lockfsm.Event{{Kind: lockfsm.EventQueued, Place: 1}}})
 }
 
 // listsHistory returns a case in which a member lists the two grants of judgeAfterHandover, except for what alter

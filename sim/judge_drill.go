@@ -9,14 +9,24 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/codec"
 	"lockd/sim/internal/contract"
+	"lockd/sim/internal/watching"
 )
 
 // sessionDrills take about as long as one drill of the lock machine.
 const sessionDrills = 8
 
-// runDrills drills the lock machine (package lockdrill), sessions (contract) and the encodings (codec). That comes
-// last, so that a bug which shows in the cluster is reported from there, with its history.
+// runDrills drills the lock machine (package lockdrill), sessions (contract), the encodings (codec), and watches and
+// histories (watching). That comes last, so that a bug which shows in the cluster is reported from there, with its
+// history.
 func (j *judge) runDrills() {
+	if j.world.config.Profile == Revocations && j.world.knobs.watchers > 0 {
+		j.drill("watches", Watching, 1, func(d draw.Draws, steps *trace.Steps) error {
+			return watching.DrillWatches(d, &watching.Reached{}, steps)
+		})
+		j.drill("histories", LockHistory, 1, func(d draw.Draws, steps *trace.Steps) error {
+			return watching.DrillHistories(d, &watching.Reached{}, steps)
+		})
+	}
 	if !j.world.knobs.Scrutiny {
 		return
 	}

@@ -1,22 +1,19 @@
 package sim
 
 import (
-	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
-	"lockd/sim/internal/codec"
+	"lockd/sim/internal/watching"
 )
 
 // checkWatched checks the answer to a watcher's call, and applies it to the watcher's copy.
 func (j *judge) checkWatched(r *watcher, answer server.Watched) {
-	wrong := j.wrongChanges(r.next, answer)
+	wrong := watching.WrongChanges(r.next, answer, j.eventsBetween, j.model.Revision)
 	if wrong == "" {
 		wrong = j.wrongCopy(r, answer)
 	}
@@ -27,9 +24,6 @@ func (j *judge) checkWatched(r *watcher, answer server.Watched) {
 		j.fail(Watching, "server %d answers watcher %d, who asks for %+v, with %s: %s", r.member.id, r.number+1, r.next, describe(answer), wrong)
 	}
 }
-
-// shortAnswer is how many events a watcher may get at most if it is answered out of turn.
-const shortAnswer = 8
 
 // watchTurn is how long one of a few watchers waits for its turn at most.
 const watchTurn = 100 * millisecond
@@ -54,7 +48,7 @@ func (j *judge) watchWaitsUntil(m *member, c *call, watch server.Watch) time.Dur
 
 // hasNews reports whether a member has a state to describe to a watcher, or has applied an event for it.
 func (j *judge) hasNews(m *member, w *watchedCall, watch server.Watch) bool {
-	if watch.Listing || watch.From.Cluster != cursorCluster {
+	if watch.Listing || watch.From.Cluster != watching.Cluster {
 		return true
 	}
 	from, to := watch.From, server.Cursor{Revision: m.server.Machine().Revision() + 1}
@@ -70,40 +64,6 @@ func (j *judge) hasNews(m *member, w *watchedCall, watch server.Watch) bool {
 	return false
 }
 
-// wrongChanges compares the changes in an answer with the model's events between the two cursors. Empty: they agree.
-func (j *judge) wrongChanges(asked server.Watch, answer server.Watched) string {
-	from, to := asked.From, answer.Next.From
-	if answer.Reset != 0 {
-		from = to
-	}
-	switch {
-	case to.Cluster != cursorCluster || from.Cluster != cursorCluster || to.Revision > j.model.Revision+1 || isBefore(to, from):
-		return "the next cursor goes back, or is not in this log"
-	case answer.Synced != ((asked.Listing || answer.Reset != 0) && !answer.Next.Listing):
-		return "the end of a listing, and nothing else, is marked as synced"
-	case len(answer.Events) > pageSize(asked.Limit):
-		return "it has too many events"
-	case answer.Next.Listing && len(answer.Events) < min(pageSize(asked.Limit), shortAnswer):
-		return "it has room for more of the listing"
-	}
-	changes := slices.DeleteFunc(slices.Clone(answer.Events), func(e lockfsm.Event) bool { return e.Kind == lockfsm.EventPresent })
-	for e := range j.eventsBetween(from, to) {
-		switch {
-		case !strings.HasPrefix(e.Name, asked.Prefix):
-		case asked.Listing && (e.Name > asked.AfterName || e.Name == asked.AfterName && e.Place > asked.AfterPlace):
-		case len(changes) == 0 || !codec.Same(e, &changes[0]):
-			return "the next event should be " + describe(*e)
-		default:
-			changes = changes[1:]
-		}
-	}
-	return unless(len(changes) == 0, "it has events that the log does not have between the two cursors")
-}
-
-func isBefore(a, b server.Cursor) bool {
-	return a.Revision < b.Revision || a.Revision == b.Revision && a.Index < b.Index
-}
-
 // eventsBetween yields the model's events from one cursor to before another.
 func (j *judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
 	return func(yield func(*lockfsm.Event) bool) {
@@ -111,7 +71,7 @@ func (j *judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
 			events := j.stateAt(raft.Index(revision)).applied.Events
 			for i := range events {
 				at := server.Cursor{Revision: revision, Index: uint32(i)}
-				if !isBefore(at, from) && isBefore(at, to) && !yield(&events[i]) {
+				if !watching.IsBefore(at, from) && watching.IsBefore(at, to) && !yield(&events[i]) {
 					return
 				}
 			}
@@ -121,13 +81,8 @@ func (j *judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
 
 // wrongCopy applies an answer to the watcher's copy, and compares that with the model if the watcher has caught up.
 func (j *judge) wrongCopy(r *watcher, answer server.Watched) string {
-	if answer.Reset != 0 || r.copied.grants == nil {
-		r.copied = newLockCopy()
-	}
-	for i := range answer.Events {
-		if !r.copied.apply(&answer.Events[i]) {
-			return fmt.Sprintf("event %d is impossible after the earlier ones", i+1)
-		}
+	if wrong := r.copied.Follow(answer); wrong != "" {
+		return wrong
 	}
 	if answer.Synced && answer.Reset == 0 {
 		j.world.hit(stateListedInParts)
@@ -136,10 +91,7 @@ func (j *judge) wrongCopy(r *watcher, answer server.Watched) string {
 		return ""
 	}
 	j.world.hit(watcherCompared)
-	if should := copyOf(j.model.Model, r.next.Prefix); !maps.Equal(r.copied.grants, should.grants) || !maps.Equal(r.copied.waits, should.waits) {
-		return fmt.Sprintf("its events give the state %+v, and should give %+v", r.copied, should)
-	}
-	return ""
+	return r.copied.Differs(watching.CopyOf(j.model.Model, r.next.Prefix))
 }
 
 // wrongWithoutEvents demands a reason for an answer that is a reset or a progress mark.
@@ -148,8 +100,8 @@ func (j *judge) wrongWithoutEvents(m *member, asked server.Watch, answer server.
 	case server.ResetStart:
 		return unless(asked.From == server.Cursor{}, "the watcher has a cursor")
 	case server.ResetUnknownCursor:
-		ahead := isBefore(server.Cursor{Revision: m.serving.revision + 1}, asked.From)
-		return unless(asked.From.Cluster != cursorCluster || ahead, "the member has come to that cursor")
+		ahead := watching.IsBefore(server.Cursor{Revision: m.serving.revision + 1}, asked.From)
+		return unless(asked.From.Cluster != watching.Cluster || ahead, "the member has come to that cursor")
 	case server.ResetBehind:
 		j.world.hit(watcherFellBehind)
 		return unless(j.mayHaveDropped(m, asked.From), "the member has room for all events since that cursor")

@@ -1,15 +1,12 @@
 package sim
 
 import (
-	"maps"
 	"time"
 
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/watching"
 )
-
-// cursorCluster is server.Config.Cluster in all runs.
-const cursorCluster = 7
 
 // watcher follows the events of some locks, and keeps a copy of their state. It calls the members directly, moves from
 // one to another, stalls, and now and then asks for the history of a lock. It stops at the healing.
@@ -20,14 +17,14 @@ type watcher struct {
 	member *member
 	turn   uint64 // counts its calls: only the latest counts
 	next   server.Watch
-	copied lockCopy
+	copied watching.Copy
 	saved  *bookmark // nil: none
 }
 
 // bookmark is an earlier position of a watcher, to which it may go back like a program that restarts from a file.
 type bookmark struct {
 	next   server.Watch
-	copied lockCopy
+	copied watching.Copy
 }
 
 func (w *world) startWatchers() {
@@ -45,7 +42,7 @@ func (r *watcher) begin() {
 	r.next = server.Watch{Prefix: draw.Pick(d, "", "", "", "a", "own-", "own-1", "free"), Limit: draw.Pick(d, 0, 0, 1, 3, 20)}
 	if d.Chance(draw.Million / 4) {
 		now := r.world.judge.model.Revision
-		r.next.From = draw.Pick(d, server.Cursor{Cluster: cursorCluster + 1, Revision: now}, server.Cursor{Cluster: cursorCluster, Revision: now + 1<<30})
+		r.next.From = draw.Pick(d, server.Cursor{Cluster: watching.Cluster + 1, Revision: now}, server.Cursor{Cluster: watching.Cluster, Revision: now + 1<<30})
 	}
 }
 
@@ -91,7 +88,7 @@ func (r *watcher) call() {
 // useBookmark goes back to the bookmark if there is one, and else sets it.
 func (r *watcher) useBookmark() {
 	if r.saved == nil {
-		r.saved = &bookmark{r.next, lockCopy{maps.Clone(r.copied.grants), maps.Clone(r.copied.waits)}}
+		r.saved = &bookmark{r.next, r.copied.Clone()}
 	} else {
 		r.next, r.copied, r.saved = r.saved.next, r.saved.copied, nil
 	}

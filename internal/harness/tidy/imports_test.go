@@ -47,10 +47,12 @@ var allowedImports = map[string][]string{
 	"lockd/sim/disk":        {"lockd/wal"},
 	"lockd/sim": {"lockd/internal/harness/trace", "lockd/sim/internal/rafttrace", "lockd/internal/product/autojoin", "lockd/internal/product/formation", "lockd/internal/product/firstsnapshot", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/sim/disk", "lockd/sim/draw", "lockd/wire",
 		"lockd/sim/internal/environment", "lockd/sim/internal/consensus", "lockd/sim/internal/conduct", "lockd/sim/internal/cluster",
-		"lockd/sim/internal/bare", "lockd/sim/internal/codec", "lockd/sim/internal/contract", "lockd/sim/internal/forgery",
+		"lockd/sim/internal/bare", "lockd/sim/internal/codec", "lockd/sim/internal/contract", "lockd/sim/internal/forgery", "lockd/sim/internal/watching",
 		"lockd/internal/product/leadersearch", "lockd/internal/product/operation",
 		"lockd/wire/lockdv1", "lockd/client/session", "lockd/linearizability", "lockd/schedule", "lockd/internal/harness/lockmodel",
 		"lockd/internal/harness/lockdrill"},
+	"lockd/sim/internal/watching": {"lockd/internal/harness/lockmodel", "lockd/internal/harness/trace", "lockd/raft", "lockd/lockfsm", "lockd/server",
+		"lockd/sim/draw", "lockd/sim/internal/codec"},
 	"lockd/sim/internal/codec": {"lockd/raft", "lockd/lockfsm", "lockd/wire", "lockd/sim/draw"},
 	// The layers below the lock workload know no lock types, so that another state machine can run on them.
 	"lockd/sim/internal/environment": {"lockd/internal/harness/trace", "lockd/schedule", "lockd/sim/agenda", "lockd/sim/disk", "lockd/sim/draw"},

@@ -1,14 +1,17 @@
-package sim
+package watching
 
 import (
+	"fmt"
+	"maps"
 	"strings"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
+	"lockd/server"
 )
 
-// lockCopy is the state of some locks, as a watcher builds it from their events alone.
-type lockCopy struct {
+// Copy is the state of some locks, as a watcher builds it from their events alone.
+type Copy struct {
 	grants map[string]copiedGrant
 	waits  map[lockfsm.Place]copiedWait
 }
@@ -25,13 +28,14 @@ type copiedWait struct {
 	session     lockfsm.SessionID
 }
 
-func newLockCopy() lockCopy {
-	return lockCopy{map[string]copiedGrant{}, map[lockfsm.Place]copiedWait{}}
+// NewCopy returns the state in which no lock is held.
+func NewCopy() Copy {
+	return Copy{map[string]copiedGrant{}, map[lockfsm.Place]copiedWait{}}
 }
 
-// copyOf returns the state of the model's locks whose names begin with prefix.
-func copyOf(model *lockmodel.Model, prefix string) lockCopy {
-	c := newLockCopy()
+// CopyOf returns the state of the model's locks whose names begin with prefix.
+func CopyOf(model *lockmodel.Model, prefix string) Copy {
+	c := NewCopy()
 	for _, h := range model.Holders {
 		if strings.HasPrefix(h.Name, prefix) {
 			c.grants[h.Name] = copiedGrant{h.Token, h.Session, h.Owner, string(h.Value), h.Revocation != nil}
@@ -45,8 +49,40 @@ func copyOf(model *lockmodel.Model, prefix string) lockCopy {
 	return c
 }
 
+// Clone returns a copy that later events of c don't change.
+func (c Copy) Clone() Copy { return Copy{maps.Clone(c.grants), maps.Clone(c.waits)} }
+
+// under returns the state of the locks whose names begin with prefix.
+func (c Copy) under(prefix string) Copy {
+	part := c.Clone()
+	maps.DeleteFunc(part.grants, func(name string, _ copiedGrant) bool { return !strings.HasPrefix(name, prefix) })
+	maps.DeleteFunc(part.waits, func(_ lockfsm.Place, w copiedWait) bool { return !strings.HasPrefix(w.name, prefix) })
+	return part
+}
+
+// Differs returns how the copy differs from the true state, or "".
+func (c Copy) Differs(should Copy) string {
+	if maps.Equal(c.grants, should.grants) && maps.Equal(c.waits, should.waits) {
+		return ""
+	}
+	return fmt.Sprintf("its events give the state %+v, and should give %+v", c, should)
+}
+
+// Follow applies an answer to the copy. It returns which event is impossible, or "".
+func (c *Copy) Follow(answer server.Watched) string {
+	if answer.Reset != 0 || c.grants == nil {
+		*c = NewCopy()
+	}
+	for i := range answer.Events {
+		if !c.apply(&answer.Events[i]) {
+			return fmt.Sprintf("event %d is impossible after the earlier ones", i+1)
+		}
+	}
+	return ""
+}
+
 // apply changes the copy by an event, and reports whether the event was possible in that state.
-func (c lockCopy) apply(e *lockfsm.Event) (possible bool) {
+func (c Copy) apply(e *lockfsm.Event) (possible bool) {
 	if e.Token == 0 {
 		_, waits := c.waits[e.Place]
 		if c.waits[e.Place] = (copiedWait{e.Name, string(e.Value), e.Session}); e.Kind == lockfsm.EventLeft {

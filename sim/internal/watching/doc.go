@@ -1,0 +1,7 @@
+// Package watching checks what a member answers to watches and to queries for the history of a lock.
+//
+// Copy and WrongChanges serve the judge of a simulated cluster. DrillWatches and DrillHistories reach what such a
+// cluster is too small and too short-lived for: more watchers than the pace allows for, cursors that are thousands of
+// events old, and histories that overflow. The limits here are those of docs/limits.md. They are stated a second time
+// on purpose, so that a change in the server is noticed.
+package watching

@@ -1,0 +1,161 @@
+package watching
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/internal/harness/trace"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+	"lockd/sim/internal/codec"
+)
+
+// The bytes that a lock's history and each of its grants count as, beside their texts.
+const lockOverhead, grantOverhead = 160, 80
+
+// families are how the names of a drill begin. A member shares the memory for histories fairly among such groups.
+var families = []string{"video/", "nightly-", "Zone.", "étage/"}
+
+type historyDrill struct {
+	*cluster
+	reached *Reached
+	ended   map[string][]server.Grant // by lock, the oldest first
+	noted   int                       // events that are in ended
+}
+
+// DrillHistories ends more grants than a member can remember, and checks which ones it forgets.
+func DrillHistories(d draw.Draws, reached *Reached, steps *trace.Steps) error {
+	h := &historyDrill{reached: reached, ended: map[string][]server.Grant{}}
+	h.cluster = newCluster(d, steps, 1000, draw.Pick(d, 1<<10, 8<<10, 32<<10, 1<<20))
+	h.cut = true
+	if d.Chance(draw.Million / 64) { // few drills, because it takes long
+		steps.Add("5,000 grants of the locks %s* are made", families[0])
+		h.flood(families[0], 5000)
+	}
+	for i := 1; i <= 12 && h.err == nil; i++ {
+		h.step()
+		if i%4 == 0 {
+			h.audit()
+		}
+	}
+	return h.err
+}
+
+func (h *historyDrill) step() {
+	h.pass(time.Duration(h.Below(50)) * time.Millisecond)
+	if h.Chance(draw.Million / 4) {
+		family, count := draw.Pick(h.Draws, families[:2]...), draw.Pick(h.Draws, 5, 40, 100)
+		h.steps.Add("%d locks %s* are granted once", count, family)
+		h.flood(family, count)
+		return
+	}
+	name, count := fmt.Sprint(draw.Pick(h.Draws, families...), h.Below(2)), draw.Pick(h.Draws, 2, 2, 10, 90)
+	h.steps.Add("%d commands change the lock %s", count, name)
+	for range count {
+		h.change(name, 0)
+	}
+}
+
+// audit asks for the history of every lock.
+func (h *historyDrill) audit() {
+	h.steps.Add("the histories of all locks are listed")
+	for ; h.noted < len(h.events); h.noted++ {
+		if e := &h.events[h.noted]; e.Kind == lockfsm.EventEnded {
+			h.ended[e.Name] = append(h.ended[e.Name], server.Grant{
+				Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.GrantedAt, Duration: e.Duration,
+				Revocation: e.Revocation, Cause: e.Cause, EndedAt: e.At, EndedRevision: e.Revision,
+			})
+		}
+	}
+	accounts := make([]account, len(families))
+	for _, name := range slices.Sorted(maps.Keys(h.ended)) {
+		family := slices.IndexFunc(families, func(f string) bool { return strings.HasPrefix(name, f) })
+		accounts[family].add(name, h.ended[name], h.list(name))
+	}
+	h.checkAccounts(accounts)
+}
+
+// list checks the history of a lock, and returns how many ended grants it has.
+func (h *historyDrill) list(name string) int {
+	answer, _ := h.ask(server.History{Name: name, Local: true}).(server.HistoryListed)
+	listed, past := slices.DeleteFunc(answer.Grants, func(g server.Grant) bool { return g.Cause == 0 }), h.ended[name]
+	if len(listed) > min(len(past), server.MaxHistory) {
+		h.demand(false, "the history of %q has too many grants: %d", name, len(listed))
+		return 0
+	}
+	for i := range listed {
+		h.demand(codec.Same(&listed[i], &past[len(past)-1-i]), "grant %d in the history of %q is not the one that was made", i+1, name)
+	}
+	if len(listed) > 0 {
+		h.demand(answer.Horizon.Revision < listed[len(listed)-1].EndedRevision, "the history of %q has a grant before its horizon", name)
+	}
+	if missing := len(past) - len(listed); missing > 0 {
+		last := server.Horizon{Revision: past[missing-1].EndedRevision, At: past[missing-1].EndedAt}
+		covered := answer.Horizon == last || answer.Horizon.Revision > last.Revision && answer.Horizon.At >= last.At
+		h.demand(covered, "the history of %q has the horizon %+v, but lacks a grant that has ended at %+v", name, answer.Horizon, last)
+		if len(listed) == server.MaxHistory {
+			h.reached.Overflowed++
+		}
+	}
+	return len(listed)
+}
+
+// account sums up the histories of a family.
+type account struct {
+	listedBytes int    // that the listed grants take at least
+	neededBytes int    // that the histories could ever have taken, if none had been forgotten
+	incomplete  string // a lock whose history lacks grants for which it has room
+	// The last use of the most recent lock without a history, and of the least recent lock with one.
+	lastForgotten, firstListed uint64
+}
+
+func (a *account) add(name string, past []server.Grant, listed int) {
+	largest := 0
+	for i := range past {
+		bytes := grantOverhead + len(past[i].Owner)
+		if r := past[i].Revocation; r != nil {
+			bytes += grantOverhead + revocationBytes(r)
+		}
+		if largest = max(largest, bytes); i >= len(past)-listed {
+			a.listedBytes += bytes
+		}
+	}
+	room := min(len(past), server.MaxHistory)
+	a.neededBytes += lockOverhead + len(name) + room*(largest+grantOverhead) // it grows by doubling
+	if listed < room {
+		a.incomplete = name
+	}
+	used := past[len(past)-1].EndedRevision
+	if listed == 0 {
+		a.lastForgotten = max(a.lastForgotten, used)
+		return
+	}
+	a.listedBytes += lockOverhead + len(name)
+	if a.firstListed == 0 || used < a.firstListed {
+		a.firstListed = used
+	}
+}
+
+// checkAccounts demands that the histories fit into their memory, that a family loses one only if memory is short and
+// it takes more than its share, and that it loses those first that were idle for longest.
+func (h *historyDrill) checkAccounts(accounts []account) {
+	listed, needed, limit := 0, 0, h.config.EventBytes
+	for _, a := range accounts {
+		listed, needed = listed+a.listedBytes, needed+a.neededBytes
+	}
+	h.demand(listed <= limit, "the histories take %d bytes, and may take %d", listed, limit)
+	for i, a := range accounts {
+		modest := a.neededBytes <= limit/len(families)
+		h.demand(a.incomplete == "" || needed > limit && !modest, "grants of %q were forgotten without need", a.incomplete)
+		h.demand(a.firstListed == 0 || a.lastForgotten < a.firstListed, "a lock %s* was forgotten before one that was idle for longer", families[i])
+		if a.incomplete != "" {
+			h.reached.Forgotten++
+		} else if modest && a.neededBytes > 0 && needed > limit {
+			h.reached.Spared++
+		}
+	}
+}

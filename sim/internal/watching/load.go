@@ -1,0 +1,55 @@
+package watching
+
+import (
+	"fmt"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// The commands of a drill only have to make events, so their answers are not checked.
+
+func (c *cluster) acquisition(name string) lockfsm.Acquire {
+	last := &c.sessions[c.Below(len(c.sessions))]
+	last.Acknowledged, last.Sequence = last.Sequence, last.Sequence+1
+	return lockfsm.Acquire{Request: *last, Name: name}
+}
+
+// change takes a lock, queues for it, revokes it or releases it.
+func (c *cluster) change(name string, valueBytes int) {
+	held, taken := c.state.grants[name]
+	switch what := c.Below(8); {
+	case !taken || what == 0:
+		acquire := c.acquisition(name)
+		acquire.Wait, acquire.Value = lockfsm.Forever, make([]byte, valueBytes)
+		c.ask(acquire)
+	case what == 1:
+		c.ask(lockfsm.Revoke{Name: name, Token: held.token, By: "operator", Reason: draw.Pick(c.Draws, "hung", longReason)})
+	default:
+		c.ask(lockfsm.Release{Name: name, Token: held.token})
+	}
+}
+
+const longReason = "the job has not written anything since midnight, and the one of today waits for it"
+
+// floodLocks is how many locks a flood takes at once.
+const floodLocks = 250
+
+// flood takes and releases locks whose names begin with prefix, until about count grants have ended.
+func (c *cluster) flood(prefix string, count int) {
+	names := make([]string, min(count, floodLocks))
+	for i := range names {
+		names[i] = fmt.Sprint(prefix, i)
+	}
+	for range count / len(names) {
+		for _, name := range names {
+			c.send(c.leader, c.acquisition(name), func(server.Answer) {})
+		}
+		c.settle()
+		for _, name := range names {
+			c.send(c.leader, lockfsm.Release{Name: name, Token: c.state.grants[name].token}, func(server.Answer) {})
+		}
+		c.settle()
+	}
+}
