@@ -25,13 +25,12 @@ const (
 const (
 	costOverUnwatched = "server CPU ÷ nobody's"
 	rateOverUnwatched = "pairs/s ÷ nobody's"
-	rateOverOther     = "pairs/s ÷ other's"
+	costOverOther     = "server CPU ÷ other's"
 )
 
-// Bounds for those quotients. Watchers are judged by the servers' processor time, because their own work on the same
-// machine lowers the rate, too.
+// Bounds for those quotients of processor time.
 const (
-	minRateWithEvents = 0.97
+	maxCostOfEvents   = 1.03
 	maxCostOfWatchers = 1.10
 )
 
@@ -111,7 +110,7 @@ func (b *bench) compareAudiences(ctx context.Context, systems []*service.System)
 	}
 	w := watchWorkload(b.clients)
 	b.interleave(ctx, &w, clusters, []int{b.clients}, watchedPairs)
-	relate(&w, rateOverOther, workload.PairsPerSecond, unwatched, otherUnwatched)
+	relate(&w, costOverOther, workload.CPU, unwatched, otherUnwatched)
 	for _, s := range systems {
 		relate(&w, costOverUnwatched, workload.CPU, s.Name, unwatched)
 		relate(&w, rateOverUnwatched, workload.PairsPerSecond, s.Name, unwatched)
@@ -133,7 +132,7 @@ func watchWorkload(clients int) report.Workload {
 			{Name: workload.CPU, Lower: true}, {Name: workload.PairsPerSecond}, {Name: workload.P99, Lower: true},
 			{Name: costOverUnwatched, Lower: true}, {Name: rateOverUnwatched},
 		},
-		Targets: []report.Target{{Subject: unwatched, Case: size, Metric: rateOverOther, Bound: minRateWithEvents}},
+		Targets: []report.Target{{Subject: unwatched, Case: size, Metric: costOverOther, Bound: maxCostOfEvents, Maximum: true}},
 	}
 	for _, a := range audiences[1:] {
 		w.Targets = append(w.Targets,
