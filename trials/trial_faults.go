@@ -184,8 +184,8 @@ func (s *runningTrial) groupConfig(number int) groupConfig {
 	return config
 }
 
-// injectFaults runs the nemesis for the duration of the schedule. It ends early when a process has exited by itself:
-// the trial has failed by then.
+// injectFaults runs the nemesis for the duration of the schedule, and makes up for faults that have missed. It ends
+// early when a process has exited by itself: the trial has failed by then.
 func (s *runningTrial) injectFaults(ctx context.Context) error {
 	watching, unwatch := context.WithCancel(ctx)
 	s.unwatch = unwatch
@@ -193,7 +193,7 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 		members: s.cluster.Nodes, groups: s.groups, network: s.network, control: s.control, drivers: s.drivers,
 		leaderWatch: watchLeader(watching, s.cluster.Nodes, s.control), down: map[*Node]bool{}, taken: map[clientProcess]bool{},
 	}
-	under, lift := context.WithTimeout(ctx, time.Duration(s.trial.Schedule.Duration))
+	under, lift := context.WithCancel(ctx)
 	defer lift()
 	go func() {
 		for under.Err() == nil {
@@ -206,8 +206,10 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 			sleep(under, time.Second)
 		}
 	}()
-	s.nemesis.run(under, s.trial.Schedule.Faults)
-	makeUp(ctx, s.trial.Schedule, s.stillUnseen, s.nemesis.strike)
+	scheduled, end := context.WithTimeout(under, time.Duration(s.trial.Schedule.Duration))
+	defer end()
+	s.nemesis.run(scheduled, s.trial.Schedule.Faults)
+	makeUp(under, s.trial.Schedule, s.stillUnseen, s.nemesis.strike)
 	_, failures := s.nemesis.tally()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -218,7 +220,7 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 // stillUnseen returns the kinds of fault that have yet to make a difference. A trial that has failed waits for none.
 func (s *runningTrial) stillUnseen() []schedule.Fault {
 	counts, failures := s.nemesis.tally()
-	if failures != nil || len(s.deaths()) > 0 {
+	if failures != nil {
 		return nil
 	}
 	return unseen(s.trial.Schedule, counts)

@@ -251,7 +251,7 @@ def test_an_outage_is_retried_with_a_backoff_and_logged_once():
     assert (pauses[:3], pauses[-1]) == ([0, 0.1, 0.2], 1) and "m2:80: no leader" in warning
 
 
-def test_old_servers_are_an_error_only_if_no_member_serves_the_watch():
+def test_old_servers_are_an_error_after_as_many_refusals_as_there_are_members():
     bench = FeedBench()
     bench.read(404)
     assert bench.read(200, sse("synced", "1")) == ["synced"]
