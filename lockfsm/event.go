@@ -88,49 +88,47 @@ func nameIn(names []string, number int) string {
 	return names[number]
 }
 
-// recordWait records an event of a waiter, or of an Acquire that is granted at once.
-func (m *Machine) recordWait(e *Event, w waiter) {
-	e.Session, e.Value, e.Duration = w.session, w.value, m.time-w.since
-	if s := m.session(w.session); s != nil {
-		e.Owner = s.owner
-	} else {
-		e.Owner = m.ownerOf(w.session)
-	}
-	m.record(e)
+// record adds an event to those of the entry. The caller fills it in where it lies, because events are large, and every
+// grant has two.
+func (m *Machine) record(kind EventKind, cause Cause) *Event {
+	m.events = append(m.events, Event{})
+	e := &m.events[len(m.events)-1]
+	e.Kind, e.Cause, e.Index, e.Revision, e.At = kind, cause, uint32(len(m.events)-1), m.revision, m.TimeOfDay()
+	return e
 }
 
 // recordEnd records that a lock's holder no longer has it, or that a kept lock is freed. It is called before the lock
 // changes.
 func (m *Machine) recordEnd(name, owner string, cause Cause, kept bool) {
-	held := m.lock(name)
-	e := m.describeGrant(name, owner, held, kept)
-	if e.Kind, e.Cause = EventEnded, cause; held.session == 0 {
+	held, e := m.lock(name), m.record(EventEnded, cause)
+	if m.describeGrant(e, name, owner, held, kept); held.session == 0 {
 		e.Kind = EventFreed
 	}
 	if !kept {
 		e.Left = 0
 	}
-	m.record(&e)
 }
 
-func (m *Machine) record(e *Event) {
-	e.Index, e.Revision, e.At = uint32(len(m.events)), m.revision, m.TimeOfDay()
-	m.events = append(m.events, *e)
-}
-
-// describeGrant returns the fields that all events of a grant have after the EventGranted.
-func (m *Machine) describeGrant(name, owner string, held *lock, kept bool) Event {
-	e := Event{
-		Kept: kept, Name: name, Place: held.place, Session: held.session, Owner: owner, Value: held.value, Token: held.token,
-		GrantedAt: held.sinceAt, Duration: m.time - held.since,
+// describeWait fills in an event of a waiter, or the EventGranted that ends its wait.
+func (m *Machine) describeWait(e *Event, name string, place Place, w *waiter) {
+	e.Name, e.Place, e.Session, e.Value, e.Duration = name, place, w.session, w.value, m.time-w.since
+	if s := m.session(w.session); s != nil {
+		e.Owner = s.owner
+	} else {
+		e.Owner = m.ownerOf(w.session)
 	}
+}
+
+// describeGrant fills in the fields that all events of a grant have after the EventGranted.
+func (m *Machine) describeGrant(e *Event, name, owner string, held *lock, kept bool) {
+	e.Kept, e.Name, e.Place, e.Session, e.Owner, e.Value = kept, name, held.place, held.session, owner, held.value
+	e.Token, e.GrantedAt, e.Duration = held.token, held.sinceAt, m.time-held.since
 	if r, is := m.revoked.get(queueKey{name, held.place}); is {
 		e.Revocation, e.Left = r.Revocation, max(0, r.until-m.time)
 	} else if kept {
 		asked, _ := m.minimums.get(queueKey{name, held.place})
 		e.Left = max(0, held.since+asked.length-m.time)
 	}
-	return e
 }
 
 // causeOfLeaving returns the cause that corresponds to the answer of a waiter that is not granted its lock.

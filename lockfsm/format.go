@@ -86,12 +86,15 @@ func (r *reader) flag() bool {
 }
 
 func (r *reader) unsigned() uint64 {
+	if len(r.rest) > 0 && r.rest[0] < 0x80 { // most numbers
+		return uint64(r.byte())
+	}
 	value, size := binary.Uvarint(r.rest)
 	switch {
 	case size == 0:
 		r.fail(ErrTruncated)
 		return 0
-	case size < 0 || size > 1 && r.rest[size-1] == 0:
+	case size < 0 || r.rest[size-1] == 0:
 		r.fail(ErrNumber)
 		return 0
 	}

@@ -23,12 +23,15 @@ func (h hash) word(w uint64) hash {
 // hashText adds a text and its length, so that moving bytes between two adjacent texts changes the hash.
 func hashText[T ~string | ~[]byte](h hash, text T) hash {
 	h = h.word(uint64(len(text)))
-	var block [8]byte
-	for len(text) > 0 {
-		size := copy(block[:], text)
-		clear(block[size:])
-		h = h.word(binary.LittleEndian.Uint64(block[:]))
-		text = text[size:]
+	for ; len(text) >= 8; text = text[8:] {
+		h = h.word(binary.LittleEndian.Uint64([]byte(text[:8])))
 	}
-	return h
+	if len(text) == 0 {
+		return h
+	}
+	var last uint64
+	for i := range len(text) {
+		last |= uint64(text[i]) << (8 * i)
+	}
+	return h.word(last)
 }

@@ -72,7 +72,9 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.textBytes += textBytes(name, w.value)
 	m.startMaximum(name, place)
 	m.totals.grants++
-	m.recordWait(&Event{Kind: EventGranted, Name: name, Place: place, Token: token, GrantedAt: granted.sinceAt}, w)
+	e := m.record(EventGranted, 0)
+	e.Token, e.GrantedAt = token, granted.sinceAt
+	m.describeWait(e, name, place, &w)
 	return token
 }
 
@@ -134,14 +136,14 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
-	m.recordWait(&Event{Kind: EventQueued, Name: name, Place: place}, w)
+	m.describeWait(m.record(EventQueued, 0), name, place, &w)
 }
 
 // endWaits ends a step of the bounded waits whose deadline has passed.
 func (m *Machine) endWaits(applied *Applied) {
-	for limit := applied.Work + m.step; applied.Work < limit; {
-		due, name, found := m.waitersByDeadline.ceiling(deadlineKey{})
-		if !found || due.until > m.time {
+	for limit := applied.Work + m.step; applied.Work < limit && m.waitersByDeadline.len() > 0; {
+		due, name, _ := m.waitersByDeadline.ceiling(deadlineKey{})
+		if due.until > m.time {
 			return
 		}
 		m.timeOut(name, due.place, applied)
@@ -162,7 +164,7 @@ func (m *Machine) endWait(name string, place Place, why Status, applied *Applied
 	m.maximums.delete(queueKey{name, place})
 	m.lock(name).waiters--
 	applied.Work++
-	m.recordWait(&Event{Kind: EventLeft, Cause: causeOfLeaving(why), Name: name, Place: place}, w)
+	m.describeWait(m.record(EventLeft, causeOfLeaving(why)), name, place, &w)
 	m.settle(name, place, w, Result{Status: why, Session: w.session, Place: place}, applied)
 }
 

@@ -49,8 +49,9 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 	if !endsSessions(decoded) {
 		m.endTimes(applied) // the command finds a lock free that is kept no longer
 	}
-	result, subject := m.execute(decoded, applied)
-	m.finish(result, subject, applied)
+	var subject string
+	applied.Result, subject = m.execute(decoded, applied)
+	m.finish(subject, applied)
 	return nil
 }
 
@@ -58,7 +59,8 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 func (m *Machine) Advance(index uint64, at time.Duration, applied *Applied) {
 	m.step = m.stepOf(nil)
 	m.begin(index, at, applied)
-	m.finish(Result{Status: OK}, "", applied)
+	applied.Result = Result{Status: OK}
+	m.finish("", applied)
 }
 
 // endsSessions tells whether a command can end sessions. Kept locks pass on after such a command: before it, a waiter
@@ -80,11 +82,7 @@ func (m *Machine) begin(index uint64, at time.Duration, applied *Applied) {
 	m.revision, m.time = index, at
 	m.cachedSession, m.cachedLock = cachedSession{}, cachedLock{}
 	m.events = applied.Events[:0]
-	*applied = Applied{
-		Renewals: applied.Renewals[:0],
-		Settled:  applied.Settled[:0],
-		Ended:    applied.Ended[:0],
-	}
+	applied.Renewals, applied.Settled, applied.Ended, applied.Work = applied.Renewals[:0], applied.Settled[:0], applied.Ended[:0], 0
 	m.endWaits(applied)
 }
 
@@ -147,11 +145,11 @@ func (m *Machine) endTimes(applied *Applied) {
 
 // finish ends the times that are over and did not end before the command. It completes the answers with the state
 // after the entry, and adds the entry's decisions to the digest.
-func (m *Machine) finish(result Result, subject string, applied *Applied) {
+func (m *Machine) finish(subject string, applied *Applied) {
 	m.endTimes(applied)
-	applied.Result = m.complete(result, subject)
+	m.complete(&applied.Result, subject)
 	for i := range applied.Settled {
-		applied.Settled[i].Result = m.complete(applied.Settled[i].Result, m.settledLocks[i])
+		m.complete(&applied.Settled[i].Result, m.settledLocks[i])
 	}
 	clear(m.settledLocks)
 	m.settledLocks = m.settledLocks[:0]
@@ -162,7 +160,7 @@ func (m *Machine) finish(result Result, subject string, applied *Applied) {
 // complete fills in the fields of a Result that describe the present state. This includes stored answers that are
 // repeated, so that no answer names an outdated holder as the current one. A kept or revoked lock has no holder for the
 // session that repeats its Acquire, also if that was acknowledged: the session would believe that it still holds it.
-func (m *Machine) complete(result Result, subject string) Result {
+func (m *Machine) complete(result *Result, subject string) {
 	if subject != "" {
 		if l := m.lock(subject); l != nil {
 			if held := m.afterEnd(subject, *l); held.session != 0 || held.token != result.Token && result.Status != SequenceForgotten {
@@ -174,7 +172,6 @@ func (m *Machine) complete(result Result, subject string) Result {
 		result.Revision = m.revision
 	}
 	result.Last = m.lastToken
-	return result
 }
 
 func (m *Machine) updateDigest(applied *Applied) {
@@ -182,12 +179,12 @@ func (m *Machine) updateDigest(applied *Applied) {
 	if m.version > version1 { // in version 1 the digest does not cover the version
 		h = h.word(uint64(m.version))
 	}
-	h = hashResult(h, applied.Result)
+	h = hashResult(h, &applied.Result)
 	for _, renewal := range applied.Renewals {
 		h = h.word(uint64(renewal.Session)).word(uint64(renewal.Status))
 	}
 	for _, settled := range applied.Settled {
-		h = hashResult(h.word(uint64(settled.Place)), settled.Result)
+		h = hashResult(h.word(uint64(settled.Place)), &settled.Result)
 	}
 	for _, ended := range applied.Ended {
 		h = h.word(uint64(ended))
@@ -198,7 +195,7 @@ func (m *Machine) updateDigest(applied *Applied) {
 	m.digest = h
 }
 
-func hashResult(h hash, r Result) hash {
+func hashResult(h hash, r *Result) hash {
 	h = h.word(uint64(r.Status)).word(uint64(r.Session)).word(uint64(r.Token))
 	return h.word(uint64(r.Current)).word(uint64(r.Last)).word(r.Revision)
 }

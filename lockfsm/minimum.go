@@ -53,9 +53,9 @@ func (m *Machine) keep(name, owner string, cause Cause) bool {
 
 // endMinimums frees a step of the kept locks whose minimum time is over, or hands them to their next waiters.
 func (m *Machine) endMinimums(applied *Applied) {
-	for limit := applied.Work + m.step; applied.Work < limit; {
-		due, name, found := m.keptByEnd.ceiling(deadlineKey{})
-		if !found || due.until > m.time {
+	for limit := applied.Work + m.step; applied.Work < limit && m.keptByEnd.len() > 0; {
+		due, name, _ := m.keptByEnd.ceiling(deadlineKey{})
+		if due.until > m.time {
 			return
 		}
 		m.recordEnd(name, m.Lock(name).Owner, CauseMinimumOver, false)

@@ -26,7 +26,8 @@ func (m *Machine) presentLock(name string, held lock, after queueKey, yield func
 		return yield(e)
 	}
 	if grant := (queueKey{name, held.place}); grant.compare(after) > 0 {
-		if !present(m.describeGrant(name, m.lockView(name, held).Owner, &held, held.session == 0)) {
+		var e Event
+		if m.describeGrant(&e, name, m.lockView(name, held).Owner, &held, held.session == 0); !present(e) {
 			return false
 		}
 		after = grant

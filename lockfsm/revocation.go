@@ -70,9 +70,7 @@ func (m *Machine) beginRevocation(r *Revocation, cause Cause) {
 	m.uncount(held)
 	m.addRevoked(held.place, revokedGrant{r, holder.deadline})
 	m.addNotice(held.session, r)
-	e := m.describeGrant(r.Name, holder.owner, held, false)
-	e.Kind, e.Cause = EventRevoked, cause
-	m.record(&e)
+	m.describeGrant(m.record(EventRevoked, cause), r.Name, holder.owner, held, false)
 }
 
 // endRevocation passes a revoked lock on because its holder's lease is over. The holder's notice stays.
@@ -84,9 +82,9 @@ func (m *Machine) endRevocation(name string, applied *Applied) {
 // advanceRevocations takes a step: it revokes grants whose maximum time is over, and passes on revoked locks whose
 // holders' leases are over.
 func (m *Machine) advanceRevocations(applied *Applied) {
-	for limit := applied.Work + m.step; applied.Work < limit; {
-		due, name, found := m.revocationsByTime.ceiling(deadlineKey{})
-		if !found || due.until > m.time {
+	for limit := applied.Work + m.step; applied.Work < limit && m.revocationsByTime.len() > 0; {
+		due, name, _ := m.revocationsByTime.ceiling(deadlineKey{})
+		if due.until > m.time {
 			return
 		}
 		switch length, scheduled := m.maximums.get(queueKey{name, due.place}); {

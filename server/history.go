@@ -51,7 +51,8 @@ func (s *Server) history(q History) HistoryListed {
 	answer := HistoryListed{Revision: s.machine.Revision()}
 	for e := range s.machine.Present(q.Name, "", 0) { // the lock's grant is the first, if there is one
 		if e.Name == q.Name && !e.Kept {
-			answer.Grants = append(answer.Grants, grantOf(&e))
+			answer.Grants = make([]Grant, 1)
+			answer.Grants[0].describe(&e)
 		}
 		break
 	}
@@ -59,11 +60,10 @@ func (s *Server) history(q History) HistoryListed {
 	return answer
 }
 
-// grantOf describes the grant that an EventEnded or an EventPresent is about.
-func grantOf(e *lockfsm.Event) Grant {
-	g := Grant{Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.GrantedAt, Duration: e.Duration, Revocation: e.Revocation}
+// describe fills in a zero Grant from an EventEnded or an EventPresent.
+func (g *Grant) describe(e *lockfsm.Event) {
+	g.Token, g.Session, g.Owner, g.GrantedAt, g.Duration, g.Revocation = e.Token, e.Session, e.Owner, e.GrantedAt, e.Duration, e.Revocation
 	if e.Kind == lockfsm.EventEnded {
 		g.Cause, g.EndedAt, g.EndedRevision = e.Cause, e.At, e.Revision
 	}
-	return g
 }

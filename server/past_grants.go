@@ -76,7 +76,8 @@ func (p *pastGrants) skipTo(m *lockfsm.Machine) {
 
 // add remembers the grant of an EventEnded.
 func (p *pastGrants) add(e *lockfsm.Event) {
-	if p.unfiled = append(p.unfiled, endedGrant{e.Name, grantOf(e)}); len(p.unfiled) == filingBatch {
+	p.unfiled = append(p.unfiled, endedGrant{name: e.Name})
+	if p.unfiled[len(p.unfiled)-1].describe(e); len(p.unfiled) == filingBatch {
 		p.fileAll()
 	}
 }
@@ -108,27 +109,27 @@ func (p *pastGrants) file(e *endedGrant) {
 	} else {
 		p.unlink(f, h)
 	}
-	h.add(e.Grant)
+	h.add(&e.Grant)
 	p.link(f, h)
 	for p.bytes > p.maxBytes {
 		p.evict()
 	}
 }
 
-func (h *lockHistory) add(g Grant) {
+func (h *lockHistory) add(g *Grant) {
 	if len(h.grants) == 0 {
 		h.bytes = historyOverhead + len(h.name)
 	}
-	h.bytes += grantTextBytes(&g)
+	h.bytes += grantTextBytes(g)
 	if before := cap(h.grants); len(h.grants) < MaxHistory {
-		h.grants = append(h.grants, g)
+		h.grants = append(h.grants, *g)
 		h.bytes += (cap(h.grants) - before) * grantOverhead
 		return
 	}
 	dropped := &h.grants[h.oldest]
 	h.bytes -= grantTextBytes(dropped)
 	h.horizon = Horizon{dropped.EndedRevision, dropped.EndedAt}
-	*dropped, h.oldest = g, (h.oldest+1)%MaxHistory
+	*dropped, h.oldest = *g, (h.oldest+1)%MaxHistory
 }
 
 // newestFirst returns the grant with i newer ones.
