@@ -19,14 +19,7 @@ const sessionDrills = 8
 // histories (watching). That comes last, so that a bug which shows in the cluster is reported from there, with its
 // history.
 func (j *judge) runDrills() {
-	if j.world.config.Profile == Revocations && j.world.knobs.watchers > 0 {
-		j.drill("watches", Watching, 1, func(d draw.Draws, steps *trace.Steps) error {
-			return watching.DrillWatches(d, &watching.Reached{}, steps)
-		})
-		j.drill("histories", LockHistory, 1, func(d draw.Draws, steps *trace.Steps) error {
-			return watching.DrillHistories(d, &watching.Reached{}, steps)
-		})
-	}
+	j.drillWatching()
 	if !j.world.knobs.Scrutiny {
 		return
 	}
@@ -37,6 +30,24 @@ func (j *judge) runDrills() {
 		return contract.Drill(d, sessionSteps(steps))
 	})
 	j.drill("the encodings", Encoding, 1, func(d draw.Draws, _ *trace.Steps) error { return codec.Drill(d) })
+}
+
+// watchingShare is the chance in a million that a run with drills has those of watches and histories. They take longer
+// than the others.
+const watchingShare = draw.Million / 3
+
+func (j *judge) drillWatching() {
+	config := &j.world.config
+	drawn := j.world.knobs.Scrutiny && draw.New(config.Seed, "drills of watching").Chance(watchingShare)
+	if !drawn && config.Profile != Revocations {
+		return
+	}
+	j.drill("watches", Watching, 1, func(d draw.Draws, steps *trace.Steps) error {
+		return watching.DrillWatches(d, &watching.Reached{}, steps)
+	})
+	j.drill("histories", LockHistory, 1, func(d draw.Draws, steps *trace.Steps) error {
+		return watching.DrillHistories(d, &watching.Reached{}, steps)
+	})
 }
 
 func (j *judge) drill(what string, oracle Oracle, times int, run func(draw.Draws, *trace.Steps) error) {

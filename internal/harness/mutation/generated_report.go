@@ -166,7 +166,7 @@ func (f *Findings) printTable(out io.Writer, heading string, rowOf func(Finding)
 
 // drillPrefix begins the message of a failure in a drill. A drill tests one package alone and not in a cluster, so its
 // kills have their own row.
-var drillPrefix = regexp.MustCompile("^in a drill of (the log|the lock machine|the encodings|a session)")
+var drillPrefix = regexp.MustCompile("^in a drill of (the log|the lock machine|the encodings|a session|watches|histories)")
 
 func (f *Findings) printOracles(out io.Writer) {
 	rows := map[string]int{}

@@ -62,7 +62,7 @@ func (w *watchDrill) charge(r *reader, events int) {
 	switch {
 	case r.due-w.now <= server.ProgressInterval-longWait:
 		least, most = lateAnswerCharge, lateAnswerCharge
-	case events > 0 && w.bytes > w.config.EventBytes/2:
+	case w.bytes > w.config.EventBytes/2:
 		least = lateAnswerCharge
 	}
 	if w.now < r.due {
@@ -70,6 +70,7 @@ func (w *watchDrill) charge(r *reader, events int) {
 		p.earliest = max(p.earliest, w.now) + least + time.Duration(events)*eventCharge
 	} else if events > 0 {
 		w.reached.OutOfTurn++
+		w.demand(events <= shortAnswer || p.earliest-burst <= w.now, "%s gives a long answer out of turn", r.member.name)
 	}
 	p.latest = max(p.latest, w.now) + most + time.Duration(events)*eventCharge
 }
@@ -111,7 +112,7 @@ func (w *watchDrill) hasReason(r *reader, answer server.Watched) bool {
 	case answer.Reset == server.ResetStart:
 		return from == server.Cursor{}
 	case answer.Reset == server.ResetUnknownCursor:
-		return r.next.Listing && IsBefore(m.end(), from) || ahead && w.now >= r.due
+		return r.next.Listing && r.early || ahead && w.now >= r.due
 	case answer.Reset == server.ResetBehind && from.Revision <= m.restoredAt:
 		w.reached.Relocated++
 		return true

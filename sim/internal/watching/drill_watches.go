@@ -39,6 +39,7 @@ type reader struct {
 
 	call   server.CallID // zero: none is in flight
 	due    time.Duration // from when on the call is answered out of turn
+	early  bool          // the member had yet to come to the cursor
 	looked int           // the events before this number are no news to the call
 }
 
@@ -78,7 +79,7 @@ func (w *watchDrill) step() {
 		w.begin(r)
 	case what < 90:
 		w.jump(r)
-	case what < 96:
+	case what < 94:
 		w.cut = !w.cut
 		w.steps.Add("the follower is cut off: %v", w.cut)
 	case what < 97 && w.strangers == nil:
@@ -133,21 +134,25 @@ func (w *watchDrill) rush(m *member) {
 	w.callAll()
 	w.pass(server.ProgressInterval - w.Between(tick, 10*tick))
 	w.steps.Add("at %v a crowd of new watchers comes to %s", w.now, m.name)
-	for range burst/answerCharge + 60 {
+	for range burst/answerCharge + time.Duration(draw.Pick(w.Draws, 10, 100, 700)) {
 		r := &reader{member: m, next: server.Watch{Prefix: "quiet"}}
 		if w.call(r); r.call != 0 {
 			w.strangers = append(w.strangers, r)
 		}
 	}
-	w.changeLocks()
-	w.checkWaits()
-	w.pass(10 * tick)
+	for range 10 {
+		w.change("a/1", w.valueBytes)
+		w.checkWaits()
+		w.pass(draw.Pick(w.Draws, tick, tick, 20*tick))
+		w.callAll()
+	}
 }
 
 func (w *watchDrill) call(r *reader) {
 	w.settle()
 	full := w.inFlight(r.member) >= w.config.MaxCalls
 	r.due, r.looked = (w.now + server.ProgressInterval).Truncate(tick), w.number(r.next.From)
+	r.early = IsBefore(r.member.end(), r.next.From)
 	if behind := w.number(r.member.end()) - r.looked; r.next.From != (server.Cursor{}) && behind > farBack {
 		w.reached.FarBack++
 	}
