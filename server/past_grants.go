@@ -183,8 +183,12 @@ func (p *pastGrants) of(name string, grants []Grant) ([]Grant, Horizon) {
 	if h == nil {
 		return grants, p.families[familyOf(name)].horizon
 	}
+	bytes := historyOverhead + len(name) + cap(h.grants)*grantOverhead
 	for i := range h.grants {
-		grants = append(grants, *h.newestFirst(i))
+		grants, bytes = append(grants, *h.newestFirst(i)), bytes+grantTextBytes(&h.grants[i])
+	}
+	if bytes != h.bytes {
+		panic("server: the size of a history is wrong")
 	}
 	return grants, h.horizon
 }

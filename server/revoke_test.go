@@ -142,3 +142,11 @@ func TestANewLeaderDoesNotDismissAClientThatUnderstandsRevocations(t *testing.T)
 	require.Equal(t, lockfsm.NotRenewed, renewed.Status)
 	require.Len(t, renewed.Notices.All(), 1)
 }
+
+func TestARevokeThatIsRefusedIsNotAnsweredAsDone(t *testing.T) {
+	c := newCluster(t, 1)
+	token := c.grant(c.open(time.Minute), 1, "a")
+	for _, wrong := range []lockfsm.Revoke{{Name: "a", Token: token + 1}, {Name: "", Token: token}} {
+		require.NotContains(t, []lockfsm.Status{lockfsm.OK, lockfsm.StaleToken}, c.result(wrong).Status)
+	}
+}

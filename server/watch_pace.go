@@ -96,7 +96,7 @@ func (s *Server) answerInTurn() {
 	if all.answers.next() <= s.now {
 		all.offerNew()
 	}
-	for left := drainItems; len(all.ready) > 0 && left > 0 && all.answers.next() <= s.now; {
+	for answers, items := 0, 0; len(all.ready) > 0 && answers < drainAnswers && items < drainItems && all.answers.next() <= s.now; {
 		w := shift(&all.ready)
 		if w.ready = false; w.call == 0 || !all.hasAnswer(w) {
 			continue
@@ -104,7 +104,7 @@ func (s *Server) answerInTurn() {
 		cost := all.chargeFor(w, s.now)
 		events := s.serveWatcher(w)
 		all.answers.charge(s.now, cost+time.Duration(events)*eventCharge)
-		left -= events + drainItems/drainAnswers
+		answers, items = answers+1, items+events
 	}
 }
 

@@ -21,6 +21,7 @@ const (
 const (
 	eventOverhead = 160       // bytes that an event counts as, beside its texts
 	maxBytes      = 128 << 10 // of the events of an answer, without the last one
+	drainAnswers  = 64        // in their turn, by one Drain
 	maxLag        = 4096      // entries by which a member may lag and still serve watchers
 )
 
@@ -37,6 +38,9 @@ func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
 	refusal, refused := answer.(server.Refusal)
 	watched, _ := answer.(server.Watched)
 	switch {
+	case len(r.next.Prefix) > lockfsm.MaxName:
+		w.demand(refusal.Reason == server.Invalid, "%s does not refuse a prefix that is too long", m.name)
+		return
 	case full && refusal.Reason == server.Overloaded:
 		w.reached.Overloaded++
 		return
@@ -49,30 +53,39 @@ func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
 		w.demand(false, "%s answers watcher %d, who asks for %+v, with %d events, reset %d, refusal %+v and then %+v: %s",
 			m.name, r.number, r.next, len(watched.Events), watched.Reset, refusal, watched.Next, wrong)
 	}
-	if w.charge(r, len(watched.Events)); !refused {
+	if w.charge(r, watched.Events); !refused {
 		r.next = watched.Next
 	}
 }
 
 func (m *member) isCurrent() bool { return m.Node().Leader() != 0 && m.Behind() <= maxLag }
 
-func (w *watchDrill) charge(r *reader, events int) {
+func (w *watchDrill) charge(r *reader, answer []lockfsm.Event) {
+	events := len(answer)
 	w.demand(w.now <= r.due, "watcher %d is answered %v too late", r.number, w.now-r.due)
 	p, least, most := w.paces[r.member], answerCharge, answerCharge
 	switch {
-	case r.due-w.now <= server.ProgressInterval-longWait:
+	case r.due-w.now <= server.ProgressInterval-longWait || w.isAboutToDrop(r.member, answer):
 		least, most = lateAnswerCharge, lateAnswerCharge
 	case w.bytes > w.config.EventBytes/2:
 		least = lateAnswerCharge
 	}
 	if w.now < r.due {
 		w.demand(p.earliest-burst <= w.now, "%s answers watchers faster than its pace allows", r.member.name)
+		r.member.inTurn++
+		w.demand(r.member.inTurn <= drainAnswers, "%s answers too many watchers in one Drain", r.member.name)
 		p.earliest = max(p.earliest, w.now) + least + time.Duration(events)*eventCharge
 	} else if events > 0 {
 		w.reached.OutOfTurn++
 		w.demand(events <= shortAnswer || p.earliest-burst <= w.now, "%s gives a long answer out of turn", r.member.name)
 	}
 	p.latest = max(p.latest, w.now) + most + time.Duration(events)*eventCharge
+}
+
+// isAboutToDrop reports whether less than a tenth of a member's buffer is left for the first change in an answer.
+func (w *watchDrill) isAboutToDrop(m *member, answer []lockfsm.Event) bool {
+	return len(answer) > 0 && answer[0].Kind != lockfsm.EventPresent &&
+		w.config.EventBytes-w.bytesBetween(cursorOf(&answer[0]), m.end()) < w.config.EventBytes/10-eventOverhead
 }
 
 func (w *watchDrill) wrongAnswer(r *reader, answer server.Watched) string {

@@ -38,6 +38,7 @@ type member struct {
 	*server.Server
 	name       string
 	inbox      []server.Input
+	inTurn     int    // answers that the last Drain has given to watchers in their turn
 	restoredAt uint64 // the entry of the last snapshot that it has received
 }
 
@@ -151,7 +152,7 @@ func (c *cluster) run(m *member) bool {
 	}
 	var out server.Output
 	machine := m.Machine()
-	m.inbox = m.inbox[:0]
+	m.inbox, m.inTurn = m.inbox[:0], 0
 	if m.Drain(&out); m.Machine() != machine {
 		m.restoredAt = uint64(m.Node().Latest().Index)
 		c.steps.Add("%s receives the snapshot of entry %d", m.name, m.restoredAt)

@@ -2,6 +2,7 @@ package watching
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"lockd/internal/harness/trace"
@@ -19,6 +20,8 @@ type Reached struct {
 // farBack is more events than a member looks through in one step.
 const farBack = 9216
 
+var longestName = strings.Repeat("x", lockfsm.MaxName)
+
 type watchDrill struct {
 	*cluster
 	reached    *Reached
@@ -26,6 +29,7 @@ type watchDrill struct {
 	strangers  []*reader // who call only once
 	paces      map[*member]*pace
 	valueBytes int // of each lock
+	rushed     bool
 	floods     int // that are still to come
 }
 
@@ -82,7 +86,8 @@ func (w *watchDrill) step() {
 	case what < 94:
 		w.cut = !w.cut
 		w.steps.Add("the follower is cut off: %v", w.cut)
-	case what < 97 && w.strangers == nil:
+	case what < 97 && !w.rushed:
+		w.rushed = true
 		w.rush(r.member)
 	case w.floods > 0:
 		w.floods--
@@ -95,7 +100,7 @@ func (w *watchDrill) changeLocks() {
 	count := draw.Pick(w.Draws, 1, 1, 4, 20, 60)
 	w.steps.Add("%d commands change locks", count)
 	for range count {
-		w.change(draw.Pick(w.Draws, "a", "a/1", "a/2", "ab", "b", fmt.Sprint("c/", w.Below(40))), w.valueBytes)
+		w.change(draw.Pick(w.Draws, "a", "a/1", "a/2", "ab", "b", longestName, fmt.Sprint("c/", w.Below(40))), w.valueBytes)
 	}
 }
 
@@ -103,6 +108,9 @@ func (w *watchDrill) changeLocks() {
 func (w *watchDrill) begin(r *reader) {
 	w.leave(r)
 	r.next = server.Watch{Prefix: draw.Pick(w.Draws, "", "a", "a/", "a/1", "b", "c/", "quiet"), Limit: draw.Pick(w.Draws, 0, 0, 1, 3, 20)}
+	if w.Chance(draw.Million / 10) {
+		r.next.Prefix = longestName + draw.Pick(w.Draws, "", "x")
+	}
 }
 
 // jump moves a reader to any member, and mostly to a cursor at an edge of what the members have.
@@ -134,17 +142,24 @@ func (w *watchDrill) rush(m *member) {
 	w.callAll()
 	w.pass(server.ProgressInterval - w.Between(tick, 10*tick))
 	w.steps.Add("at %v a crowd of new watchers comes to %s", w.now, m.name)
-	for range burst/answerCharge + time.Duration(draw.Pick(w.Draws, 10, 100, 700)) {
-		r := &reader{member: m, next: server.Watch{Prefix: "quiet"}}
-		if w.call(r); r.call != 0 {
-			w.strangers = append(w.strangers, r)
-		}
+	for !w.paces[m].mayBeUsedUp(w.now) && w.err == nil && w.inFlight(m) < w.config.MaxCalls {
+		w.callAsStranger(m)
+	}
+	for range draw.Pick(w.Draws, 0, 0, 10, 100, 700) {
+		w.callAsStranger(m)
 	}
 	for range 10 {
 		w.change("a/1", w.valueBytes)
-		w.checkWaits()
 		w.pass(draw.Pick(w.Draws, tick, tick, 20*tick))
+		w.checkWaits()
 		w.callAll()
+	}
+}
+
+func (w *watchDrill) callAsStranger(m *member) {
+	r := &reader{member: m, next: server.Watch{Prefix: "quiet"}}
+	if w.call(r); r.call != 0 {
+		w.strangers = append(w.strangers, r)
 	}
 }
 
