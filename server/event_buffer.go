@@ -70,7 +70,7 @@ func (b *eventBuffer) add(e *lockfsm.Event) {
 		}
 	}
 	if int(b.end-b.first) == len(b.ring) {
-		grown := make([]lockfsm.Event, max(len(b.ring)+1, min(2*len(b.ring), b.capacity())))
+		grown := make([]lockfsm.Event, max(len(b.ring)+1, min(2*len(b.ring), b.maxBytes/eventOverhead)))
 		copy(grown[copy(grown, b.ring[b.head:]):], b.ring[:b.head])
 		b.ring, b.head = grown, 0
 	}
@@ -89,12 +89,11 @@ func (b *eventBuffer) dropOldest() {
 	}
 }
 
-// capacity returns how many events the buffer holds at most.
-func (b *eventBuffer) capacity() int { return b.maxBytes / eventOverhead }
-
-// keeps returns about how many more events may be added until the one with a number is dropped.
-func (b *eventBuffer) keeps(number uint64) int {
-	return int(number-b.first) + (b.maxBytes-b.bytes)/eventOverhead
+// keeps returns about how many more events may be added until the one with a number is dropped, and how many the buffer
+// holds when it is full. Both go by the mean size of its events.
+func (b *eventBuffer) keeps(number uint64) (events, capacity int) {
+	size := max(eventOverhead, b.bytes/max(1, int(b.end-b.first)))
+	return int(number-b.first) + (b.maxBytes-b.bytes)/size, b.maxBytes / size
 }
 
 // find returns the number of the first event at or after a position, or end if there is none yet. It returns false if

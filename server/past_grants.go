@@ -121,9 +121,12 @@ func (h *lockHistory) add(g *Grant) {
 		h.bytes = historyOverhead + len(h.name)
 	}
 	h.bytes += grantTextBytes(g)
-	if before := cap(h.grants); len(h.grants) < MaxHistory {
+	if room := cap(h.grants); len(h.grants) == room && room < MaxHistory { // append could grow beyond MaxHistory
+		h.grants = append(make([]Grant, 0, min(max(1, 2*room), MaxHistory)), h.grants...)
+		h.bytes += (cap(h.grants) - room) * grantOverhead
+	}
+	if len(h.grants) < MaxHistory {
 		h.grants = append(h.grants, *g)
-		h.bytes += (cap(h.grants) - before) * grantOverhead
 		return
 	}
 	dropped := &h.grants[h.oldest]

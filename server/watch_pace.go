@@ -11,8 +11,8 @@ const (
 )
 
 // A crowd of watchers would lose events at that pace, because the buffer would drop them before their turn. So an
-// answer is charged less if it comes late: after longWait, or when its first event is among the next that the buffer
-// drops.
+// answer is charged less if it comes late: after the call has waited for longWait, or when its first event is among the
+// next that the buffer drops.
 const (
 	lateAnswerCharge = answerCharge / 16
 	longWait         = 2 * time.Second
@@ -80,9 +80,7 @@ func (all *watchers) search(now time.Duration) {
 	for left := drainSearches; len(all.searching) > 0 && left > 0 && all.searches.next() <= now; {
 		w := all.searching[0]
 		if w.call != 0 {
-			from := w.next
-			all.scan(w, longScan)
-			all.searches.charge(now, time.Duration(w.next-from)*searchCharge)
+			all.scan(w, longScan, now)
 			left--
 		}
 		if w.call == 0 || !w.searching {
@@ -109,12 +107,16 @@ func (s *Server) answerInTurn() {
 }
 
 func (all *watchers) chargeFor(w *watcher, now time.Duration) time.Duration {
-	b := &all.buffer
-	margin := min(b.capacity()/8+len(all.ready)*eventsPerTurn, b.capacity()/2) // the whole queue has to get its turn
-	if w.due-now <= ProgressInterval-longWait || len(w.found) > 0 && b.keeps(w.found[0]) < margin {
+	if w.due-now <= ProgressInterval-longWait || len(w.found) > 0 && all.dropsSoon(w.found[0]) {
 		return lateAnswerCharge
 	}
 	return answerCharge
+}
+
+// dropsSoon reports whether the buffer may drop an event before the whole queue has had its turn.
+func (all *watchers) dropsSoon(number uint64) bool {
+	events, capacity := all.buffer.keeps(number)
+	return events < min(capacity/8+len(all.ready)*eventsPerTurn, capacity/2)
 }
 
 // answerOutOfTurn answers the watchers that have waited for ProgressInterval.

@@ -14,6 +14,7 @@ import (
 type crowd struct {
 	server          *Server
 	names           []string
+	value           []byte // of each event
 	call            CallID
 	published, seen int
 	answers         int
@@ -38,7 +39,7 @@ func (c *crowd) publish(events int) {
 	m.Advance(m.Revision()+1, m.Time(), &lockfsm.Applied{})
 	for i := range events {
 		name := c.names[c.published%len(c.names)]
-		c.server.watchers.publish(&lockfsm.Event{Kind: lockfsm.EventGranted, Name: name, Revision: m.Revision(), Index: uint32(i)})
+		c.server.watchers.publish(&lockfsm.Event{Kind: lockfsm.EventGranted, Name: name, Value: c.value, Revision: m.Revision(), Index: uint32(i)})
 		c.published++
 	}
 }
@@ -57,9 +58,12 @@ func (c *crowd) drain(t *testing.T) (next []Watch) {
 
 func TestACrowdOfBusyWatchersAtOneMemberLosesNothing(t *testing.T) {
 	const step, duration = 50 * time.Millisecond, 12 * time.Second // a watcher takes one step to call again
-	for _, load := range []struct{ watchers, perSecond int }{{333, 40_000}, {1000, 10_000}, {1000, 40_000}, {maxWatchers, 10_000}} {
+	for _, load := range []struct{ watchers, perSecond, valueBytes int }{
+		{333, 40_000, 0}, {1000, 10_000, 0}, {1000, 40_000, 0}, {maxWatchers, 10_000, 0}, {100, 4000, 1200},
+	} {
 		t.Run(fmt.Sprint(load), func(t *testing.T) {
 			c, start := newCrowd(t, load.watchers)
+			c.value = make([]byte, load.valueBytes)
 			var next []Watch
 			for _, start.Prefix = range c.names {
 				next = append(next, start)
@@ -89,6 +93,7 @@ func TestSearchesArePacedAndOneDrainDoesBoundedWork(t *testing.T) {
 		c.watch(start)
 	}
 	all := &c.server.watchers
+	all.searches = pace{} // the first look of each call was charged, too
 	c.drain(t)
 	require.Len(t, all.searching, maxWatchers-drainSearches)
 	for c.server.watchersDeadline(c.server.now+1) <= c.server.now {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/lockfsm"
 )
@@ -70,14 +71,15 @@ func (all *watchers) makeReady(w *watcher) {
 
 // scan lets a watcher look at up to limit events of the buffer. If it comes to the end, it is indexed. When it has
 // looked far enough and has something to tell, it waits for its turn.
-func (all *watchers) scan(w *watcher, limit uint64) {
+func (all *watchers) scan(w *watcher, limit uint64, now time.Duration) {
 	all.offerNew()
-	b := &all.buffer
+	b, from := &all.buffer, w.next
 	for end := min(b.end, w.next+limit); w.next >= b.first && w.next < end && !w.isFull(); w.next++ {
 		if e := b.at(w.next); strings.HasPrefix(e.Name, w.Prefix) {
 			w.offer(w.next, e)
 		}
 	}
+	all.searches.charge(now, time.Duration(w.next-from)*searchCharge)
 	if w.next == b.end && !w.isFull() {
 		all.index(w)
 	}

@@ -38,7 +38,8 @@ const watchingShare = draw.Million / 3
 
 func (j *judge) drillWatching() {
 	config := &j.world.config
-	drawn := j.world.knobs.Scrutiny && draw.New(config.Seed, "drills of watching").Chance(watchingShare)
+	asked := config.Judge == Watching || config.Judge == LockHistory
+	drawn := (j.world.knobs.Scrutiny || asked) && draw.New(config.Seed, "drills of watching").Chance(watchingShare)
 	if !drawn && config.Profile != Revocations {
 		return
 	}

@@ -40,6 +40,8 @@ func WrongChanges(asked server.Watch, answer server.Watched, log Log, revision u
 	switch {
 	case to.Cluster != Cluster || from.Cluster != Cluster || to.Revision > revision+1 || IsBefore(to, from):
 		return "the next cursor goes back, or is not in this log"
+	case answer.Next.Prefix != asked.Prefix || answer.Next.Limit != asked.Limit:
+		return "the next call has another prefix or limit"
 	case answer.Synced != ((asked.Listing || answer.Reset != 0) && !answer.Next.Listing):
 		return "the end of a listing, and nothing else, is marked as synced"
 	case len(answer.Events) > room:

@@ -53,19 +53,18 @@ func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
 		w.demand(false, "%s answers watcher %d, who asks for %+v, with %d events, reset %d, refusal %+v and then %+v: %s",
 			m.name, r.number, r.next, len(watched.Events), watched.Reset, refusal, watched.Next, wrong)
 	}
-	if w.charge(r, watched.Events); !refused {
+	if w.charge(r, len(watched.Events)); !refused {
 		r.next = watched.Next
 	}
 }
 
 func (m *member) isCurrent() bool { return m.Node().Leader() != 0 && m.Behind() <= maxLag }
 
-func (w *watchDrill) charge(r *reader, answer []lockfsm.Event) {
-	events := len(answer)
+func (w *watchDrill) charge(r *reader, events int) {
 	w.demand(w.now <= r.due, "watcher %d is answered %v too late", r.number, w.now-r.due)
 	p, least, most := w.paces[r.member], answerCharge, answerCharge
 	switch {
-	case r.due-w.now <= server.ProgressInterval-longWait || w.isAboutToDrop(r.member, answer):
+	case r.due-w.now <= server.ProgressInterval-longWait:
 		least, most = lateAnswerCharge, lateAnswerCharge
 	case w.bytes > w.config.EventBytes/2:
 		least = lateAnswerCharge
@@ -80,12 +79,6 @@ func (w *watchDrill) charge(r *reader, answer []lockfsm.Event) {
 		w.demand(events <= shortAnswer || p.earliest-burst <= w.now, "%s gives a long answer out of turn", r.member.name)
 	}
 	p.latest = max(p.latest, w.now) + most + time.Duration(events)*eventCharge
-}
-
-// isAboutToDrop reports whether less than a tenth of a member's buffer is left for the first change in an answer.
-func (w *watchDrill) isAboutToDrop(m *member, answer []lockfsm.Event) bool {
-	return len(answer) > 0 && answer[0].Kind != lockfsm.EventPresent &&
-		w.config.EventBytes-w.bytesBetween(cursorOf(&answer[0]), m.end()) < w.config.EventBytes/10-eventOverhead
 }
 
 func (w *watchDrill) wrongAnswer(r *reader, answer server.Watched) string {

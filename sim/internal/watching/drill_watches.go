@@ -30,7 +30,7 @@ type watchDrill struct {
 	paces      map[*member]*pace
 	valueBytes int // of each lock
 	rushed     bool
-	floods     int // that are still to come
+	floods     []int // the sizes of those that are still to come
 }
 
 // reader is a client that watches.
@@ -50,8 +50,11 @@ type reader struct {
 // DrillWatches lets a crowd watch a small cluster, and checks each answer and how long it takes.
 func DrillWatches(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 	w := &watchDrill{reached: reached, valueBytes: draw.Pick(d, 0, 0, 10, lockfsm.MaxValue)}
-	if d.Chance(draw.Million / 32) { // few drills, because floods take long
-		w.cluster, w.floods = newCluster(d, steps, 1000, draw.Pick(d, 1<<20, 16<<20, 16<<20)), 2
+	if d.Chance(draw.Million / 4) {
+		w.cluster, w.floods = newCluster(d, steps, 1000, draw.Pick(d, 1<<20, 16<<20, 16<<20)), []int{750}
+		if d.Chance(draw.Million / 8) { // few drills, because these take long
+			w.floods = []int{5000, 5000}
+		}
 	} else {
 		w.cluster = newCluster(d, steps, draw.Pick(d, 8, 1000), draw.Pick(d, 2<<10, 16<<10, 1<<20))
 	}
@@ -89,10 +92,10 @@ func (w *watchDrill) step() {
 	case what < 97 && !w.rushed:
 		w.rushed = true
 		w.rush(r.member)
-	case w.floods > 0:
-		w.floods--
-		w.steps.Add("5,000 grants of other locks are made")
-		w.flood("flood/", 5000)
+	case len(w.floods) > 0:
+		w.steps.Add("%d grants of other locks are made", w.floods[0])
+		w.flood("flood/", w.floods[0])
+		w.floods = w.floods[1:]
 	}
 }
 
