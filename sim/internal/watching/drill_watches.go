@@ -74,6 +74,10 @@ func DrillWatches(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 func (w *watchDrill) step() {
 	r := draw.Pick(w.Draws, w.readers...)
 	switch what := w.Below(100); {
+	case what < 12 && len(w.floods) > 0:
+		w.steps.Add("%d grants of other locks are made", w.floods[0])
+		w.flood("flood/", w.floods[0])
+		w.floods = w.floods[1:]
 	case what < 30:
 		w.changeLocks()
 	case what < 55:
@@ -92,10 +96,6 @@ func (w *watchDrill) step() {
 	case what < 97 && !w.rushed:
 		w.rushed = true
 		w.rush(r.member)
-	case len(w.floods) > 0:
-		w.steps.Add("%d grants of other locks are made", w.floods[0])
-		w.flood("flood/", w.floods[0])
-		w.floods = w.floods[1:]
 	}
 }
 
