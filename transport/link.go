@@ -46,7 +46,7 @@ type link struct {
 	mutex      sync.Mutex
 	address    string // the member's configured address
 	found      string // where it was reached last; empty if not since the address was set
-	dialled    string // the last address that was tried
+	dialled    string // the last address that was tried; before the first attempt, the configured one
 	connected  bool
 	queue      []raft.Envelope
 	queued     int  // bytes
@@ -63,7 +63,7 @@ type outgoingConnection struct {
 
 func newLink(peers *Peers, member raft.ID, address string) *link {
 	l := &link{
-		peers: peers, member: member, address: address,
+		peers: peers, member: member, address: address, dialled: address,
 		wake: make(chan struct{}, 1), redial: make(chan struct{}, 1),
 	}
 	l.running, l.hangUp = context.WithCancel(peers.dialling)
