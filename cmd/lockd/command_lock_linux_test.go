@@ -75,7 +75,9 @@ func TestALockIsNotKeptIfTheWatchdogWasKilledBeforeTheCommand(t *testing.T) {
 		shown, err := connect(t).Show(within(t), server.Show{Name: "kept/watchdog", Limit: 10})
 		return err == nil && shown.Lock.Waiters == 1
 	})
-	require.NoError(t, unix.Kill(watchdogOf(t, waiter), unix.SIGKILL))
+	watchdog := watchdogOf(t, waiter)
+	require.NoError(t, unix.Kill(watchdog, unix.SIGKILL))
+	await(t, func() bool { return unix.Kill(watchdog, 0) == unix.ESRCH }) // a signal takes time
 	holder.Send(unix.SIGTERM)
 	holder.wait()
 	got := waiter.wait()

@@ -91,14 +91,12 @@ func (c *Command) start(p Program) error {
 	if err := adoptOrphans(); err != nil {
 		return err
 	}
-	select {
-	case <-c.watchdogEnded:
-		return errWatchdogEnded
-	default:
+	payload := p.encode()
+	order := message{kind: runProgram, value: int64(len(payload)), payload: payload}
+	if _, err := c.connection.Write(order.encode()); err != nil {
+		return errWatchdogEnded // without the whole order, it can't have started the program
 	}
 	c.begun = true
-	payload := p.encode()
-	c.send(message{kind: runProgram, value: int64(len(payload)), payload: payload})
 	answer, err := c.receive()
 	if err != nil {
 		return errWatchdogEnded
