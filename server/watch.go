@@ -121,7 +121,7 @@ func (s *Server) locate(w *watcher) {
 		w.reset = ResetBehind
 	default:
 		w.next = next
-		s.watchers.scan(w, promptScan, s.now)
+		s.watchers.scan(w, promptScan)
 	}
 	if w.reset != 0 {
 		s.watchers.makeReady(w)

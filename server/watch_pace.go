@@ -22,7 +22,8 @@ const (
 
 // A watcher that calls again at once looks at the few events that it has missed meanwhile. One that is further behind
 // searches the buffer in steps of longScan events. Searches have a pace of their own: if they had to wait among the
-// answers, a watcher could fall behind faster than it searches.
+// answers, a watcher could fall behind faster than it searches. The first look is not charged: it does not wait for the
+// pace, so one client could run up a debt that holds up all searches.
 const (
 	promptScan   = 1024
 	longScan     = 8 * promptScan
@@ -80,7 +81,9 @@ func (all *watchers) search(now time.Duration) {
 	for left := drainSearches; len(all.searching) > 0 && left > 0 && all.searches.next() <= now; {
 		w := all.searching[0]
 		if w.call != 0 {
-			all.scan(w, longScan, now)
+			from := w.next
+			all.scan(w, longScan)
+			all.searches.charge(now, time.Duration(w.next-from)*searchCharge)
 			left--
 		}
 		if w.call == 0 || !w.searching {

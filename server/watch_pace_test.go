@@ -93,7 +93,6 @@ func TestSearchesArePacedAndOneDrainDoesBoundedWork(t *testing.T) {
 		c.watch(start)
 	}
 	all := &c.server.watchers
-	all.searches = pace{} // the first look of each call was charged, too
 	c.drain(t)
 	require.Len(t, all.searching, maxWatchers-drainSearches)
 	for c.server.watchersDeadline(c.server.now+1) <= c.server.now {
@@ -107,4 +106,18 @@ func TestSearchesArePacedAndOneDrainDoesBoundedWork(t *testing.T) {
 		require.LessOrEqual(t, c.server.watchersDeadline(c.server.now+1), c.server.now)
 		require.NotEmpty(t, c.drain(t))
 	}
+}
+
+func TestAClientThatHangsUpInALoopHoldsUpNoSearch(t *testing.T) {
+	c, start := newCrowd(t, 1)
+	c.publish(promptScan + 1)
+	start.Prefix = "quiet"
+	for range 2 * watchBurst / (promptScan * searchCharge) {
+		c.watch(start)
+		c.server.hangup(c.call)
+	}
+	c.watch(start)
+	c.drain(t)
+	require.Zero(t, len(c.server.watchers.searching))
+	require.True(t, c.server.watchers.calls[c.call].indexed)
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"lockd/lockfsm"
 )
@@ -71,15 +70,14 @@ func (all *watchers) makeReady(w *watcher) {
 
 // scan lets a watcher look at up to limit events of the buffer. If it comes to the end, it is indexed. When it has
 // looked far enough and has something to tell, it waits for its turn.
-func (all *watchers) scan(w *watcher, limit uint64, now time.Duration) {
+func (all *watchers) scan(w *watcher, limit uint64) {
 	all.offerNew()
-	b, from := &all.buffer, w.next
+	b := &all.buffer
 	for end := min(b.end, w.next+limit); w.next >= b.first && w.next < end && !w.isFull(); w.next++ {
 		if e := b.at(w.next); strings.HasPrefix(e.Name, w.Prefix) {
 			w.offer(w.next, e)
 		}
 	}
-	all.searches.charge(now, time.Duration(w.next-from)*searchCharge)
 	if w.next == b.end && !w.isFull() {
 		all.index(w)
 	}
