@@ -136,6 +136,8 @@ func (r *replay) compact(index raft.Index, term raft.Term) (replaced bool) {
 	case r.first == 0, index > r.last():
 		replaced = len(r.entries) > 0 || r.first != index+1
 		r.first, r.prevTerm, r.entries = index+1, term, nil
+	case index+1 == r.first && len(r.entries) > 0 && r.entries[0].Term < term:
+		r.prevTerm, r.entries, replaced = term, nil, true // terms never fall, so the snapshot has replaced these entries
 	case index+1 == r.first:
 		r.prevTerm = term // it may have stood in a segment that was released
 	case index < r.first:
