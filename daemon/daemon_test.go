@@ -147,8 +147,10 @@ func TestHTTPLeadsToTheLeader(t *testing.T) {
 	for _, path := range []string{"/metrics", "/healthz", "/readyz", "/openapi.json", "/v1/status"} {
 		response, err := http.Get(base + path)
 		require.NoError(t, err)
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
-		require.Equal(t, http.StatusOK, response.StatusCode, path)
+		require.Equal(t, http.StatusOK, response.StatusCode, "%s: %s", path, body)
 	}
 }
 
