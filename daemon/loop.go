@@ -41,6 +41,7 @@ type loop struct {
 
 	callers       map[server.CallID]transport.Caller
 	answered      []transport.Caller // in this turn, and not woken yet
+	observers     []viewRequest      // in this turn, and not answered yet
 	renewals      uint64             // number of renewals requested
 	output        server.Output
 	leadership    leadership
@@ -110,6 +111,7 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	}
 	l.carryOut()
 	l.noteLockEvents(now)
+	l.answerObservers()
 	l.watchStatus(now)
 	l.shareMemory()
 	l.meters.turn.Observe(time.Since(began).Seconds())
@@ -180,7 +182,7 @@ func (l *loop) step(now time.Duration, e event) {
 			l.server.Step(now, e)
 		}
 	case viewRequest:
-		e <- l.view()
+		l.observers = append(l.observers, e)
 	case queuesRequest:
 		e.answer <- l.server.Machine().Queues(e.after, queuesPerTurn)
 	case server.Stop:

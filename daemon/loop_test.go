@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -70,6 +71,24 @@ func TestATimeoutThatIsDueIsNotHeldBack(t *testing.T) {
 	l := idleLoop(t)
 	l.advance(l.server.Deadline() - l.clock() + l.heartbeat/2)
 	require.True(t, l.due(l.clock()))
+}
+
+// A probe may arrive in the same turn as the leader's next commit.
+func TestAFollowerThatKeepsUpIsNeverSeenBehind(t *testing.T) {
+	l := idleLoop(t)
+	l.version, l.meters = l.server.Machine().Version(), newMeters()
+	l.disk = newDisk(nil, l.inbox, l.meters, l.logger)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	l.peers = transport.NewPeers(transport.PeersConfig{Self: 1, Listener: listener, Supports: l.version, Patience: time.Second, Logger: l.logger})
+	defer l.peers.Close()
+	commit := &raft.Append{Term: 2, PrevIndex: 1, PrevTerm: 1, Commit: 2, Entries: []raft.Entry{{Index: 2, Term: 2, Kind: raft.KindEmpty}}}
+	probe := make(viewRequest, 1)
+	l.turn(l.clock(), []event{raft.Receive{Envelope: raft.Envelope{From: 2, To: 1, Incarnation: 2, Message: commit}}, probe}, false)
+	require.Len(t, probe, 1)
+	seen := <-probe
+	require.Zero(t, seen.behind)
+	require.EqualValues(t, 2, seen.status.Applied)
 }
 
 // answers collects the answers of a call.

@@ -10,7 +10,7 @@ import (
 	"lockd/server"
 )
 
-// view is the state of the server between two events.
+// view is the state of the server between two turns of the loop.
 type view struct {
 	statistics             server.Statistics
 	depths                 server.Depths
@@ -27,6 +27,15 @@ type view struct {
 
 // viewRequest asks the loop for a view of the server. The channel must have room for it.
 type viewRequest chan view
+
+// answerObservers runs after the Drain of a turn. Before it, a follower has heard of commits that it is about to apply,
+// and would tell a load balancer that it is behind.
+func (l *loop) answerObservers() {
+	for _, observer := range l.observers {
+		observer <- l.view()
+	}
+	l.observers = nil
+}
 
 func (l *loop) view() view {
 	_, limit := l.server.Node().SmallestBudget()
