@@ -3,6 +3,7 @@ package trials
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -31,6 +32,27 @@ func TestFaultsThatMissedAreMadeUp(t *testing.T) {
 	require.Empty(t, madeUp(t.Context(), s, nil))
 	require.ElementsMatch(t, []schedule.Fault{schedule.ClientCut, schedule.ClientCut, schedule.Handover},
 		madeUp(t.Context(), s, map[schedule.Fault]int{schedule.ClientCut: 2, schedule.Handover: 1}))
+}
+
+// The injectors are replaced for the length of this test, so it must not run in parallel with a trial.
+func TestTheNemesisGoesOnUntilEveryKindHasMadeADifference(t *testing.T) {
+	original := injectors
+	t.Cleanup(func() { injectors = original })
+	s := DrawSchedule(664837, 3, 20, 2*time.Minute)
+	synctest.Test(t, func(t *testing.T) {
+		end := time.Now().Add(time.Duration(s.Duration))
+		for _, fault := range injectable() {
+			injectors[fault].inject = func(n *nemesis, _ context.Context, _ schedule.Strike) {
+				if fault != schedule.ClientCut || !time.Now().Before(end) {
+					n.observed(fault)
+				}
+			}
+		}
+		var n nemesis
+		n.carryOut(t.Context(), s)
+		require.Empty(t, unseen(s, n.counts))
+		require.EqualValues(t, 1, n.counts[schedule.ClientCut].Observed)
+	})
 }
 
 func TestAFaultThatDoesNotWorkIsGivenUp(t *testing.T) {

@@ -37,6 +37,23 @@ type nemesis struct {
 	failures error
 }
 
+// carryOut runs a schedule for its duration, and then makes up for the kinds of fault that have missed.
+func (n *nemesis) carryOut(ctx context.Context, s schedule.Schedule) {
+	scheduled, end := context.WithTimeout(ctx, time.Duration(s.Duration))
+	defer end()
+	n.run(scheduled, s.Faults)
+	makeUp(ctx, s, func() []schedule.Fault { return n.stillUnseen(s) }, n.strike)
+}
+
+// stillUnseen returns the kinds of fault that have yet to make a difference. A trial that has failed waits for none.
+func (n *nemesis) stillUnseen(s schedule.Schedule) []schedule.Fault {
+	counts, failures := n.tally()
+	if failures != nil {
+		return nil
+	}
+	return unseen(s, counts)
+}
+
 // run injects each fault at its time, and returns when ctx ends. By then all faults are over, and all processes run.
 func (n *nemesis) run(ctx context.Context, faults []schedule.Strike) {
 	var running sync.WaitGroup

@@ -206,24 +206,12 @@ func (s *runningTrial) injectFaults(ctx context.Context) error {
 			sleep(under, time.Second)
 		}
 	}()
-	scheduled, end := context.WithTimeout(under, time.Duration(s.trial.Schedule.Duration))
-	defer end()
-	s.nemesis.run(scheduled, s.trial.Schedule.Faults)
-	makeUp(under, s.trial.Schedule, s.stillUnseen, s.nemesis.strike)
+	s.nemesis.carryOut(under, s.trial.Schedule)
 	_, failures := s.nemesis.tally()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return failures
-}
-
-// stillUnseen returns the kinds of fault that have yet to make a difference. A trial that has failed waits for none.
-func (s *runningTrial) stillUnseen() []schedule.Fault {
-	counts, failures := s.nemesis.tally()
-	if failures != nil {
-		return nil
-	}
-	return unseen(s.trial.Schedule, counts)
 }
 
 func (s *runningTrial) progress() Progress {
