@@ -233,7 +233,8 @@ func TestANodeThatStopsIsNotReadyAndStillTakesCallsUntilItHasHandedOver(t *testi
 	}
 	require.Eventually(t, serving, 20*time.Second, time.Millisecond)
 
-	question := make(viewRequest) // holds the loop up until it is read
+	// The unread answer holds the loop up before it steps the Stop, even if it takes both in one turn.
+	question := queuesRequest{answer: make(chan []lockfsm.QueueView)}
 	d.inbox.postUrgent(question)
 	stopped := make(chan error, 1)
 	go func() { stopped <- d.Stop(t.Context()) }()
@@ -244,7 +245,7 @@ func TestANodeThatStopsIsNotReadyAndStillTakesCallsUntilItHasHandedOver(t *testi
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 	require.Equal(t, http.StatusServiceUnavailable, response.StatusCode)
-	<-question
+	<-question.answer
 	require.NoError(t, <-stopped)
 }
 
