@@ -42,6 +42,9 @@ type Log struct {
 	marked   uint64 // of the last record with a mark after it
 	term     raft.Term
 	vote     raft.ID
+
+	// replacedAt is the index of the first snapshot that has replaced the log since the last fsync. Zero: none has.
+	replacedAt raft.Index
 }
 
 // rotCounters count the files that scrubs have found damaged, and those of them that were replaced.
@@ -151,6 +154,9 @@ func (l *Log) append(r record) error {
 	}
 	l.encode(l.body)
 	l.updateClaim(r)
+	if r.base.kind == baseReplace && l.replacedAt == 0 {
+		l.replacedAt = r.base.index
+	}
 	l.term, l.vote = r.term, r.vote
 	l.tail.last = max(l.tail.last, r.last())
 	return nil
@@ -244,7 +250,7 @@ func (l *Log) flush() error {
 	}
 	l.tail.end += int64(len(l.pending))
 	l.pending = l.pending[:0]
-	l.synced = l.sequence
+	l.synced, l.replacedAt = l.sequence, 0
 	return nil
 }
 
@@ -325,17 +331,29 @@ func (l *Log) newestDamaged() (number uint32) {
 	return number
 }
 
-// release deletes the oldest segment. The next segment has the term and the vote too, since every record has them, but
-// perhaps none of its records is fsynced yet. Then they are fsynced first. So is the record that has ended a claim:
-// without it and without the claim, the log would pass for complete. In all other cases nothing is fsynced here: a full
-// disk may have no free space for records until a segment is deleted.
+// syncPrecedesRelease reports whether the pending records must be durable before the oldest segment is deleted. If they
+// need not be, they are not fsynced: a full disk may have no free space for records until a segment is deleted.
+func (l *Log) syncPrecedesRelease(oldest *segment) bool {
+	switch {
+	case l.tail.end == 0: // the term and the vote may be durable in no later segment
+		return true
+	case l.synced < l.claimEndedBy: // without the claim and without the record that ends it, the log would seem complete
+		return true
+	default:
+		// Recovery needs either the record of a snapshot or the entry at its index. With neither, it could not tell
+		// that the snapshot has replaced the entries after that index.
+		return l.replacedAt != 0 && oldest.last >= l.replacedAt
+	}
+}
+
+// release deletes the oldest segment.
 func (l *Log) release() error {
-	if l.tail.end == 0 || l.synced < l.claimEndedBy {
+	oldest := l.sealed[0]
+	if l.syncPrecedesRelease(oldest) {
 		if err := l.flush(); err != nil {
 			return err
 		}
 	}
-	oldest := l.sealed[0]
 	l.unseal(oldest)
 	err := removeDurably(l.directory, oldest.name())
 	if errors.Is(err, ErrDiskFull) {

@@ -250,3 +250,30 @@ func TestACureCoversTheSegmentsBeforeTheDamagedOne(t *testing.T) {
 	require.NoError(t, log.Release(last))
 	require.Zero(t, log.Cure())
 }
+
+// Here the damaged segment ends at the index of the snapshot, so nothing after it shows which term that entry had.
+func TestEntriesThatASnapshotHasReplacedDoNotComeBackAfterADamagedSegmentIsReleased(t *testing.T) {
+	for _, term := range []raft.Term{3, 5} { // below and above that of the entries
+		d := newDisk(1)
+		log := formed(t, d)
+		keep(t, log, raft.Record{Sequence: 1, Term: 2, Entries: entries(2, 2, 2)})
+		for index := raft.Index(3); index <= 9; index++ {
+			keep(t, log, raft.Record{Sequence: uint64(index), Term: 4, Entries: entries(4, index, index)})
+		}
+		d.FlipBit("0000000000000001.segment", 512*8*3+900)
+		require.NotEmpty(t, pass(t, log.Scrub()))
+		snapshot := snapshotAt(7, term)
+		require.NoError(t, log.Append(raft.Record{Sequence: 10, Term: 5, Snapshot: &snapshot}))
+		require.NoError(t, log.Release(snapshot.Index))
+		d.Crash()
+
+		salvage, err := wal.OpenSalvage(d)
+		require.NoError(t, err)
+		require.Empty(t, salvage.Entries, "term %d", term)
+		require.NoError(t, salvage.Close())
+		_, recovered := open(t, d)
+		require.Empty(t, recovered.Damaged, "the damaged segment is gone")
+		require.Equal(t, snapshot.Index, recovered.Stored.Snapshot.Index)
+		require.Empty(t, recovered.Stored.Entries, "term %d", term)
+	}
+}
