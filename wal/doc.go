@@ -74,6 +74,9 @@
 // No other error is retried. A device that reports EIO may not keep what it acknowledges later. Nor is a failed fsync
 // of the directory, whatever the reason: names can't be written again.
 //
+// Release frees space without a Sync, except for a segment whose deletion is safe only once the pending records are
+// durable (syncPrecedesRelease). If that is the oldest segment, the disk stays full until space is freed from outside.
+//
 // On btrfs, segments are created without copy-on-write, so this happens only after a snapshot of the subvolume.
 //
 // # What is assumed of disks

@@ -288,7 +288,8 @@ func (l *Log) SaveSnapshot(snapshot raft.Snapshot) error {
 }
 
 // Release deletes the oldest segments, up to the index and to the oldest snapshot that is kept: if the newest snapshot
-// is damaged, the older one and the log after it replace it. The segment in use always stays.
+// is damaged, the older one and the log after it replace it. The segment in use always stays. Pass the index of a
+// received snapshot only after the Append of its record has succeeded.
 //
 // Segments up to one that a scrub has found damaged are deleted as soon as any snapshot covers them. A log with a gap
 // is nothing to fall back to, and a restart with it would make the member recover from the others what it still has in
@@ -341,8 +342,8 @@ func (l *Log) syncPrecedesRelease(oldest *segment) bool {
 		return true
 	default:
 		// Recovery needs either the record of a snapshot or the entry at its index. With neither, it could not tell
-		// that the snapshot has replaced the entries after that index.
-		return l.replacedAt != 0 && oldest.last >= l.replacedAt
+		// that the snapshot has replaced the entries after that index. It does not read an obsolete segment.
+		return l.replacedAt != 0 && oldest.last >= l.replacedAt && !l.isObsolete(oldest)
 	}
 }
 

@@ -133,3 +133,25 @@ func TestAClaimIsNotReleasedBeforeItsEndIsDurable(t *testing.T) {
 	_, recovered = open(t, directory)
 	require.True(t, recovered.Stored.Damage != nil || len(recovered.Stored.Entries) == 1, "entry 40 was acknowledged, and is forgotten")
 }
+
+// A full disk may have no free space for the record of a snapshot until a segment is deleted.
+func TestAnObsoleteSegmentIsReleasedBeforeTheRecordOfASnapshotIsDurable(t *testing.T) {
+	directory := newDisk(1)
+	log := formed(t, directory)
+	for index := raft.Index(2); index <= 30; index++ {
+		keep(t, log, raft.Record{Term: 4, Entries: entries(4, index, index)})
+	}
+	require.NoError(t, log.Close())
+	directory.FlipBit("0000000000000001.segment", 8*(3*disk.SectorSize+100))
+	log, _ = open(t, directory)
+	keep(t, log, raft.Record{Sequence: 1, Term: 5, Entries: entries(5, 4, 4)}) // which ends the claim
+	given := snapshotAt(20, 5)
+	require.NoError(t, log.Append(raft.Record{Sequence: 2, Term: 6, Snapshot: &given}))
+	before := directory.Used()
+	require.NoError(t, log.Release(given.Index))
+	require.Less(t, directory.Used(), before)
+
+	directory.Crash()
+	_, recovered := open(t, directory)
+	require.Equal(t, raft.Term(5), recovered.Stored.Term, "the record was not fsynced")
+}
