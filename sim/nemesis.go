@@ -94,7 +94,7 @@ func (n *nemesis) attack(plan uint64) bool {
 			w.Record(s)
 		}
 	}()
-	done = w.Now() >= n.quietUntil && attacks[s.Fault](n, n.aim(&s))
+	done = !n.rests() && attacks[s.Fault](n, n.aim(&s))
 	if done && w.knobs.calmBetween != 0 && w.config.Schedule == nil {
 		n.quietUntil = w.Now() + time.Duration(s.Lasts) + w.knobs.calmBetween
 	}
@@ -102,6 +102,17 @@ func (n *nemesis) attack(plan uint64) bool {
 		n.planNext(s.Fault, s.Number+1)
 	}
 	return done
+}
+
+// firstGrantPatience is how long drawn attacks may keep the cluster from making its first grant.
+const firstGrantPatience = 20 * time.Second
+
+// rests reports whether attacks that are due now are left out. Some runs draw so many faults that no majority ever
+// lasts long enough for a grant, and they would say nothing about locks. There the attacks wait for the first grant.
+func (n *nemesis) rests() bool {
+	w := n.world
+	starved := w.config.Schedule == nil && w.Now() >= firstGrantPatience && w.grants == 0 && !w.scriptServed
+	return starved || w.Now() < n.quietUntil
 }
 
 // takePlan removes and returns the attack that is due. In an edited schedule several may have one kind and number.

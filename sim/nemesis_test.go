@@ -1,0 +1,40 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/schedule"
+)
+
+// If the attacks never rest, about one of these runs in five has no grant before the healing.
+func TestAlmostEveryRunHasAGrantWhileThereAreFaults(t *testing.T) {
+	const runs = 200
+	starved := 0
+	for seed := range uint64(runs) {
+		w := newWorld(Config{Seed: seed, Profile: Leases, Members: 3, Clients: 8, Duration: time.Minute}, nil)
+		served := func() bool { return w.grants > 0 || w.scriptServed }
+		w.begin()
+		w.runUntil(time.Minute, served)
+		if !served() {
+			starved++
+		}
+	}
+	require.LessOrEqual(t, starved, runs/25)
+}
+
+func TestDrawnAttacksRestOnlyUntilTheFirstGrant(t *testing.T) {
+	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: time.Minute}, nil)
+	w.begin()
+	require.False(t, w.nemesis.rests(), "at the start")
+	w.runUntil(firstGrantPatience, func() bool { return false })
+	require.False(t, w.nemesis.rests(), "after grants")
+
+	w.grants, w.scriptServed = 0, false
+	require.True(t, w.nemesis.rests(), "without a grant")
+
+	w.config.Schedule = &schedule.Schedule{}
+	require.False(t, w.nemesis.rests(), "a schedule is followed whatever comes of it")
+}
