@@ -108,11 +108,12 @@ func (n *nemesis) attack(plan uint64) bool {
 const firstGrantPatience = 20 * time.Second
 
 // rests reports whether attacks that are due now are left out. Some runs draw so many faults that no majority ever
-// lasts long enough for a grant, and they would say nothing about locks. There the attacks wait for the first grant.
+// lasts long enough for a grant, and they would say nothing about locks. There the attacks wait for the first grant,
+// unless it can never come.
 func (n *nemesis) rests() bool {
 	w := n.world
 	starved := w.config.Schedule == nil && w.Now() >= firstGrantPatience && w.grants == 0 && !w.scriptServed
-	return starved || w.Now() < n.quietUntil
+	return starved && !w.majorityDestroyed() || w.Now() < n.quietUntil
 }
 
 // takePlan removes and returns the attack that is due. In an edited schedule several may have one kind and number.

@@ -25,6 +25,22 @@ func TestAlmostEveryRunHasAGrantWhileThereAreFaults(t *testing.T) {
 	require.LessOrEqual(t, starved, runs/25)
 }
 
+func TestTheScheduleOfARunWhoseAttacksHaveRestedGivesTheSameRun(t *testing.T) {
+	config := Config{Profile: Leases, Members: 3, Clients: 8, Duration: 30 * time.Second, Record: true}
+	rests := func() bool {
+		w := newWorld(config, nil)
+		w.begin()
+		w.runUntil(firstGrantPatience, func() bool { return w.grants > 0 })
+		return w.nemesis.rests()
+	}
+	for !rests() {
+		config.Seed++
+		require.Less(t, config.Seed, uint64(100), "no run has rested")
+	}
+	drawn := Run(config)
+	require.Equal(t, drawn.Hash, Run(asSchedule(config, drawn.Strikes)).Hash)
+}
+
 func TestDrawnAttacksRestOnlyUntilTheFirstGrant(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: time.Minute}, nil)
 	w.begin()
