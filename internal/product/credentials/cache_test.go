@@ -1,0 +1,71 @@
+package credentials
+
+import (
+	"crypto/sha256"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestAJWTIsVerifiedOnce(t *testing.T) {
+	policy, bearer := policyOf(t, issuerA+adminRule), signedByA(nil)
+	require.NoError(t, refusal(policy, bearer, now))
+	policy.issuers = nil
+	requireIdentity(t, policy, Shown{Bearer: bearer}, appOfA, untilOfA)
+}
+
+func TestTheCacheIsBounded(t *testing.T) {
+	var c cache
+	for n := range maxCached + 10 {
+		sum := sha256.Sum256([]byte(strconv.Itoa(n)))
+		c.put(sum, proof{})
+		_, found := c.get(sum)
+		require.True(t, found)
+	}
+	require.Len(t, c.proofs, maxCached)
+}
+
+func TestCallersAreAuthenticatedConcurrently(t *testing.T) {
+	policy := policyOf(t, issuerA+adminRule)
+	var callers sync.WaitGroup
+	for n := range 8 {
+		callers.Go(func() {
+			subject := strconv.Itoa(n)
+			shown := Shown{Bearer: signedByA(claims{"sub": subject})}
+			for range 100 {
+				identity, _, err := policy.Authenticate(shown, now)
+				assert.NoError(t, err)
+				assert.EqualValues(t, "jwt:https://a.example/"+subject, identity)
+			}
+		})
+	}
+	callers.Wait()
+}
+
+// BenchmarkAuthenticate uses a JWT like that of a Kubernetes service account: RS256, and about a kilobyte long.
+func BenchmarkAuthenticate(b *testing.B) {
+	policy := must(loadWithKeys(b, keySet(publicKey(rsaKey, "r"))))
+	bearer := sign(jose.RS256, rsaKey, "r", claims{"padding": strings.Repeat("x", 400)})
+	require.NoError(b, refusal(policy, bearer, now))
+	b.Run("cached", func(b *testing.B) {
+		for b.Loop() {
+			_ = refusal(policy, bearer, now)
+		}
+	})
+	b.Run("first", func(b *testing.B) {
+		for b.Loop() {
+			clear(policy.verified.proofs)
+			_ = refusal(policy, bearer, now)
+		}
+	})
+	b.Run("only a hash", func(b *testing.B) {
+		for b.Loop() {
+			sha256.Sum256([]byte(bearer))
+		}
+	})
+}

@@ -1,0 +1,87 @@
+package credentials
+
+import (
+	"cmp"
+	"crypto"
+	"crypto/rsa"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// minRSABits is what RFC 7518, section 3.3, demands.
+const minRSABits = 2048
+
+// algorithms are all asymmetric. With a symmetric one, anybody could sign with a public key as the secret.
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
+	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// key is a public key that verifies signatures.
+type key struct {
+	id, algorithm string // empty: any
+	public        crypto.PublicKey
+	thumbprint    []byte
+}
+
+// keyTraits are the members of a JSON Web Key that are checked whatever its type is.
+type keyTraits struct {
+	Type       string   `json:"kty"`
+	Operations []string `json:"key_ops"`
+	// The private parts of all types of keys. The primes of an RSA key are as good as its exponent.
+	D, P, Q, DP, DQ, K, Priv any
+}
+
+func (t keyTraits) isSecret() bool {
+	return t.Type == "oct" || slices.ContainsFunc([]any{t.D, t.P, t.Q, t.DP, t.DQ, t.K, t.Priv},
+		func(part any) bool { return part != nil })
+}
+
+// parseKeySet returns the signature keys of a JSON Web Key Set. It skips the others, as RFC 7517, section 5, asks.
+func parseKeySet(text string) ([]key, error) {
+	var set struct{ Keys []json.RawMessage }
+	if err := json.Unmarshal([]byte(text), &set); err != nil {
+		return nil, fmt.Errorf(`it is not a JSON Web Key Set, {"keys": [...]}: %w`, err)
+	}
+	var keys []key
+	skipped := errors.New(`it must list them as {"keys": [...]}`)
+	for n, raw := range set.Keys {
+		var traits keyTraits
+		malformed := json.Unmarshal(raw, &traits) // fills the other fields even if one has the wrong type
+		if traits.isSecret() {
+			return nil, fmt.Errorf("key %d is private or symmetric; the set must have only public keys", n+1)
+		}
+		usable, err := parseKey(raw, traits)
+		if err = cmp.Or(err, malformed); err != nil {
+			skipped = fmt.Errorf("key %d: %w", n+1, err)
+		} else if keys = append(keys, usable); len(keys) > maxKeys {
+			return nil, fmt.Errorf("it has more than %d signature keys", maxKeys)
+		}
+	}
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("it has no usable signature key: %w", skipped)
+	}
+	return keys, nil
+}
+
+// parseKey returns a key, or why it can't verify signatures.
+func parseKey(raw json.RawMessage, traits keyTraits) (key, error) {
+	var web jose.JSONWebKey
+	if err := web.UnmarshalJSON(raw); err != nil {
+		return key{}, err
+	}
+	switch public, isRSA := web.Key.(*rsa.PublicKey); {
+	case web.Use != "" && web.Use != "sig", traits.Operations != nil && !slices.Contains(traits.Operations, "verify"):
+		return key{}, errors.New("it is not meant for signatures")
+	case web.Algorithm != "" && !slices.Contains(algorithms, jose.SignatureAlgorithm(web.Algorithm)):
+		return key{}, fmt.Errorf("its algorithm %q is not supported", web.Algorithm)
+	case isRSA && public.N.BitLen() < minRSABits:
+		return key{}, fmt.Errorf("it has %d bits, and RSA needs at least %d", public.N.BitLen(), minRSABits)
+	}
+	thumbprint, err := web.Thumbprint(crypto.SHA256)
+	return key{id: web.KeyID, algorithm: web.Algorithm, public: web.Key, thumbprint: thumbprint}, err
+}

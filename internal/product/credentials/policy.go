@@ -1,0 +1,76 @@
+package credentials
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path/filepath"
+
+	"lockd/internal/product/access"
+)
+
+// Policy is one version of the rules file with its key sets. It is immutable apart from its cache, and safe for
+// concurrent use.
+type Policy struct {
+	Rules *access.Rules
+	// Digest is 12 hex digits by which members compare their policies. It covers the rules, the secrets, the issuers
+	// and their keys, but not comments, layout, the order of lists, or the paths of files.
+	Digest string
+
+	secrets  secrets
+	issuers  issuers
+	verified cache
+}
+
+type hash = [sha256.Size]byte
+
+// Load reads a rules file and the key sets that it names.
+func Load(path string) (*Policy, error) { return load(path, new(files)) }
+
+// load adds each file that it reads to seen, also if it fails.
+func load(path string, seen *files) (*Policy, error) {
+	text, err := seen.read(path)
+	if err != nil {
+		return nil, fmt.Errorf("access rules: %w", err)
+	}
+	directory, _ := filepath.Split(path) // Dir would remove a "..", which is wrong after a symbolic link
+	policy, err := parsePolicy(text, func(keySet string) (string, error) {
+		if !filepath.IsAbs(keySet) {
+			keySet = directory + keySet
+		}
+		return seen.read(keySet)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("access rules %s, %w", path, err)
+	}
+	return policy, nil
+}
+
+// readFunc returns the text of a file that the rules file names.
+type readFunc func(path string) (string, error)
+
+// parsePolicy returns errors that begin with their line.
+func parsePolicy(text string, read readFunc) (*Policy, error) {
+	root, err := parseDocument(text)
+	if err != nil {
+		return nil, err
+	}
+	file, err := parseFields(root, "the file", "report-only", "secrets", "issuers", "rules")
+	if err != nil {
+		return nil, err
+	}
+	p := &Policy{Rules: &access.Rules{}}
+	if p.Rules.ReportOnly, err = file.boolean("report-only"); err != nil {
+		return nil, err
+	}
+	if p.secrets, err = parseSecrets(file); err != nil {
+		return nil, err
+	}
+	if p.issuers, err = parseIssuers(file, read); err != nil {
+		return nil, err
+	}
+	if p.Rules.List, err = parseRules(file, p.secrets, p.issuers); err != nil {
+		return nil, err
+	}
+	p.Digest = p.digest()
+	return p, nil
+}

@@ -1,0 +1,128 @@
+package credentials
+
+import (
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	oneRule  = issuerA + adminRule
+	twoRules = oneRule + "  - {identities: cert:second, rights: manage}\n"
+)
+
+// watched is a Reloader with its first policy and its log.
+type watched struct {
+	*Reloader
+	first *Policy
+	log   strings.Builder
+}
+
+func watch(t *testing.T) *watched {
+	w := &watched{}
+	w.Reloader = must(Open(writeRules(t, oneRule), slog.New(slog.NewTextHandler(&w.log, nil))))
+	w.first = w.Current()
+	return w
+}
+
+func (w *watched) poll(times int) {
+	for range times {
+		w.Poll()
+	}
+}
+
+func (w *watched) requireFailures(t *testing.T, want int) {
+	t.Helper()
+	require.EqualValues(t, want, w.Failures())
+	require.Equal(t, want, strings.Count(w.log.String(), "level=ERROR"))
+}
+
+func TestOpenRefusesABadFile(t *testing.T) {
+	_, err := Open(writeRules(t, ""), slog.New(slog.DiscardHandler))
+	require.ErrorContains(t, err, "no rules")
+}
+
+func TestNewRulesAreUsedAfterTwoEqualPolls(t *testing.T) {
+	w := watch(t)
+	for _, text := range []string{adminRule, twoRules, oneRule, twoRules} {
+		write(t, w.path, text)
+		w.Poll()
+		require.Same(t, w.first, w.Current())
+	}
+	w.Poll()
+	require.Len(t, w.Current().Rules.List, 2)
+	require.Contains(t, w.log.String(), w.Current().Digest)
+}
+
+func TestReloadUsesNewRulesAtOnce(t *testing.T) {
+	w := watch(t)
+	write(t, w.path, twoRules)
+	w.Reload()
+	second := w.Current()
+	require.Len(t, second.Rules.List, 2)
+	w.poll(3)
+	require.Same(t, second, w.Current())
+}
+
+func TestTheSameBytesKeepTheSamePolicy(t *testing.T) {
+	w := watch(t)
+	write(t, w.path, oneRule)
+	w.poll(3)
+	w.Reload()
+	require.Same(t, w.first, w.Current())
+	require.Contains(t, w.log.String(), "access rules unchanged")
+}
+
+func TestARemovedKeyEndsItsCachedJWTs(t *testing.T) {
+	w, bearer := watch(t), signedByA(nil)
+	write(t, beside(w.path, "a.json"), keySet(publicKey(keyB, "b")))
+	w.Poll()
+	require.NoError(t, refusal(w.Current(), bearer, now))
+	w.Poll()
+	require.ErrorContains(t, refusal(w.Current(), bearer, now), "unknown key")
+}
+
+func TestBadFilesLeaveTheOldPolicyAndAreReportedOnce(t *testing.T) {
+	for name, spoil := range map[string]func(path string) error{
+		"empty rules":   func(path string) error { return os.Truncate(path, 0) },
+		"missing rules": os.Remove,
+		"half the keys": func(path string) error { return os.Truncate(beside(path, "a.json"), 20) },
+		"missing keys":  func(path string) error { return os.Remove(beside(path, "a.json")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := watch(t)
+			require.NoError(t, spoil(w.path))
+			w.Poll()
+			w.requireFailures(t, 0)
+			w.poll(5)
+			w.requireFailures(t, 1)
+			w.Reload()
+			w.poll(5)
+			w.requireFailures(t, 2)
+			require.Same(t, w.first, w.Current())
+		})
+	}
+}
+
+func TestAMistakeThatReturnsIsReportedAgain(t *testing.T) {
+	w := watch(t)
+	for _, text := range []string{"", oneRule, ""} {
+		write(t, w.path, text)
+		w.poll(2)
+	}
+	w.requireFailures(t, 2)
+	require.Same(t, w.first, w.Current())
+}
+
+func TestRulesAreUsedOnceTheirNewKeySetArrives(t *testing.T) {
+	w := watch(t)
+	write(t, w.path, strings.Replace(twoRules, "a.json", "new.json", 1))
+	w.poll(3)
+	w.requireFailures(t, 1)
+	write(t, beside(w.path, "new.json"), keySet(publicKey(keyB, "b")))
+	w.poll(2)
+	require.Len(t, w.Current().Rules.List, 2)
+}

@@ -1,0 +1,148 @@
+package credentials
+
+import (
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+)
+
+// ruleParser knows which identities can exist, and counts over all rules.
+type ruleParser struct {
+	secretNames        map[access.Identity]bool
+	issuers            issuers
+	patterns, prefixes int
+}
+
+func parseRules(file fields, secrets secrets, issuers issuers) ([]access.Rule, error) {
+	items, err := file.boundedList("rules", maxRules)
+	if err != nil {
+		return nil, err
+	}
+	if len(items) == 0 {
+		return nil, at(file.node, noRules)
+	}
+	parser := ruleParser{secretNames: secrets.identities(), issuers: issuers}
+	return parseEach(items, parser.rule)
+}
+
+func parseEach[T any](items []*yaml.Node, parse func(*yaml.Node) (T, error)) (list []T, err error) {
+	for _, item := range items {
+		value, err := parse(item)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, value)
+	}
+	return list, nil
+}
+
+func (p *ruleParser) rule(node *yaml.Node) (rule access.Rule, err error) {
+	f, err := parseFields(node, "a rule", "identities", "rights", "prefixes")
+	if err != nil {
+		return rule, err
+	}
+	rule.Line = node.Line
+	if rule.Identities, err = parseEach(f.list("identities"), p.pattern); err != nil {
+		return rule, err
+	}
+	if rule.Rights, err = parseRights(f.list("rights")); err != nil {
+		return rule, err
+	}
+	if rule.Prefixes, err = parseEach(f.list("prefixes"), p.prefix); err != nil {
+		return rule, err
+	}
+	return rule, checkComplete(f, rule)
+}
+
+func checkComplete(f fields, rule access.Rule) error {
+	switch onNames := rule.Rights & access.OnNames; {
+	case len(rule.Identities) == 0:
+		return f.missing("identities")
+	case rule.Rights == 0:
+		return f.missing("rights")
+	case onNames != 0 && len(rule.Prefixes) == 0:
+		return at(f.node, `a rule with the right to %v needs prefixes; write prefixes: [""] for all names`, onNames)
+	case onNames == 0 && len(rule.Prefixes) > 0:
+		return at(f.values["prefixes"], "manage is a right on the whole cluster, which prefixes can't limit; remove them")
+	}
+	return nil
+}
+
+func (p *ruleParser) pattern(node *yaml.Node) (access.Pattern, error) {
+	if p.patterns++; p.patterns > maxPatterns {
+		return "", at(node, "the rules have more than %d identities in all", maxPatterns)
+	}
+	text, err := parseText(node, "an identity")
+	if err != nil {
+		return "", err
+	}
+	pattern, err := access.ParsePattern(strings.TrimSpace(text))
+	if err == nil {
+		err = p.checkCanMatch(string(pattern))
+	}
+	if err != nil {
+		return "", at(node, "%w", err)
+	}
+	return pattern, nil
+}
+
+// checkCanMatch refuses a pattern that must be a mistake, because no credential has a matching identity.
+func (p *ruleParser) checkCanMatch(pattern string) error {
+	if strings.HasPrefix(pattern, access.FromJWT) {
+		return p.issuers.checkCanMatch(pattern)
+	}
+	name, isSecret := strings.CutPrefix(pattern, access.FromSecret)
+	if isSecret && !strings.Contains(name, "*") && !p.secretNames[access.Identity(pattern)] {
+		return fmt.Errorf("no secret is named %q; add it under secrets, or remove %s here", name, pattern)
+	}
+	return nil
+}
+
+func parseRights(items []*yaml.Node) (rights access.Right, err error) {
+	for _, item := range items {
+		name, err := parseText(item, "a right")
+		if err != nil {
+			return 0, err
+		}
+		right, err := access.ParseRight(strings.TrimSpace(name))
+		if err != nil {
+			return 0, at(item, "%w", err)
+		}
+		if rights&right != 0 {
+			return 0, at(item, "the right to %v is listed twice", right)
+		}
+		rights |= right
+	}
+	return rights, nil
+}
+
+// prefix keeps white space: it may be part of a name, and a prefix without it would cover more names.
+func (p *ruleParser) prefix(node *yaml.Node) (string, error) {
+	if p.prefixes++; p.prefixes > maxPrefixes {
+		return "", at(node, "the rules have more than %d prefixes in all", maxPrefixes)
+	}
+	if isBlank(resolve(node)) {
+		return "", at(node, `a prefix has no value; write it in quotes, or "" for all names`)
+	}
+	prefix, err := parseText(node, "a prefix")
+	switch {
+	case err != nil:
+		return "", err
+	case len(prefix) > lockfsm.MaxName:
+		return "", at(node, "a prefix has %d bytes, but a name has at most %d", len(prefix), lockfsm.MaxName)
+	case strings.HasSuffix(prefix, "*"):
+		return "", at(node, "the prefix %q ends in *, but prefixes are not patterns; write %q, which covers all names "+
+			"that begin with it", prefix, strings.TrimRight(prefix, "*"))
+	}
+	return prefix, nil
+}
+
+// isBlank reports whether a value is null, or empty without quotes. An omission must not give rights on all names.
+func isBlank(node *yaml.Node) bool {
+	quoted := node.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0
+	return isNull(node) || node.Kind == yaml.ScalarNode && node.Value == "" && !quoted
+}
