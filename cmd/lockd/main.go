@@ -67,7 +67,8 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 	commandline.AddGroup(root, "Commands for users", newDev(), newLock(environment),
 		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newHistory(), newWatch(), newSessions())
 	commandline.AddGroup(root, "Commands for operators",
-		newRevoke(), newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover())
+		newRevoke(), newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover(),
+		newAccess())
 	commandline.AddGroup(root, "Commands for installation", newSetup(), newCert())
 	root.AddCommand(newExitCodes())
 	commandline.RefuseUnknownHelpTopics(root, usageError)

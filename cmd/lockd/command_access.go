@@ -1,0 +1,120 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"lockd/internal/product/access"
+	"lockd/internal/product/credentials"
+	"lockd/lockfsm"
+)
+
+func newAccess() *cobra.Command {
+	return newGroup("access", "Test access rules", newAccessTest())
+}
+
+func newAccessTest() *cobra.Command {
+	command := &cobra.Command{
+		Use: "test IDENTITY RIGHT [NAME]", Short: "Test whether the access rules give an identity a right",
+		Long: `Test whether the access rules give an identity a right, and print the first rule that does. The command only reads
+the file and its key sets; it asks no server.
+
+IDENTITY is cert:NAME, secret:NAME or jwt:ISSUER/SUBJECT. RIGHT is lock, see or revoke with the NAME of a lock, or
+manage without one. The exit code is 0 if the right is given, and 1 if it is not, even with report-only.`,
+		Args: takes("IDENTITY", "RIGHT", "[NAME]"),
+	}
+	printer := newPrinter(command)
+	path := command.Flags().String("access-rules", "", "read the access rules from this YAML `file`")
+	command.RunE = func(_ *cobra.Command, arguments []string) error {
+		question, err := parseAccessQuestion(arguments)
+		if err != nil {
+			return err
+		}
+		if *path == "" {
+			return usageError("--access-rules is missing; give the file with the rules")
+		}
+		policy, err := credentials.Load(*path)
+		if err != nil {
+			return usageError("%w", err)
+		}
+		return printer.printAccessAnswer(question.answer(policy.Rules, *path))
+	}
+	return command
+}
+
+// accessQuestion asks whether an identity has one right.
+type accessQuestion struct {
+	identity access.Identity
+	right    access.Right
+	name     string // empty for manage
+}
+
+func parseAccessQuestion(arguments []string) (q accessQuestion, err error) {
+	if q.identity, err = access.ParseIdentity(arguments[0]); err != nil {
+		return q, usageError("IDENTITY: %w", err)
+	}
+	if q.right, err = access.ParseRight(arguments[1]); err != nil {
+		return q, usageError("RIGHT: %w", err)
+	}
+	switch named := len(arguments) > 2; {
+	case q.right == access.Manage && named:
+		return q, usageError("manage is a right on the whole cluster; leave out NAME")
+	case q.right == access.Manage:
+		return q, nil
+	case !named:
+		return q, usageError("NAME is missing; the right to %v is given on the names of locks", q.right)
+	case !isLockName(arguments[2]):
+		return q, usageError("NAME: %s", lockfsm.InvalidName.Limit())
+	}
+	q.name = arguments[2]
+	return q, nil
+}
+
+func isLockName(name string) bool {
+	return name != "" && len(name) <= lockfsm.MaxName && utf8.ValidString(name) &&
+		!strings.ContainsFunc(name, unicode.IsControl)
+}
+
+// accessAnswer is the result of lockd access test.
+type accessAnswer struct {
+	Identity   access.Identity `json:"identity"`
+	Right      string          `json:"right"`
+	Name       string          `json:"name"`
+	Allowed    bool            `json:"allowed"`
+	File       string          `json:"file"`
+	Line       int             `json:"line"`   // 0 if denied
+	Denial     string          `json:"denial"` // empty if allowed
+	ReportOnly bool            `json:"reportOnly"`
+}
+
+func (q accessQuestion) answer(rules *access.Rules, file string) accessAnswer {
+	a := accessAnswer{Identity: q.identity, Right: q.right.String(), Name: q.name, File: file, ReportOnly: rules.ReportOnly}
+	if rule := rules.Find(q.identity, q.right, q.name); rule != nil {
+		a.Allowed, a.Line = true, rule.Line
+	} else {
+		a.Denial = access.On(q.name, q.right).Denial(q.identity)
+	}
+	return a
+}
+
+func (p *printer) printAccessAnswer(a accessAnswer) error {
+	err := p.print(a, func(table io.Writer) {
+		switch {
+		case a.Allowed:
+			row(table, fmt.Sprintf("allowed by the rule in line %d of %s", a.Line, a.File))
+		case a.ReportOnly:
+			row(table, "denied: "+a.Denial+" (report-only is set, so the call would be served, and the denial logged)")
+		default:
+			row(table, "denied: "+a.Denial)
+		}
+	})
+	if err == nil && !a.Allowed {
+		return quietExit(exitNo)
+	}
+	return err
+}

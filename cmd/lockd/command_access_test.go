@@ -1,0 +1,78 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const rulesToTest = `rules:
+  - identities: cert:admin
+    rights: manage
+  - identities: cert:app-*
+    rights: [lock, see]
+    prefixes: jobs/
+`
+
+func askAccess(rules, question string) outcome {
+	return lockd(nil, append([]string{"access", "test", "--access-rules", rules}, strings.Fields(question)...)...)
+}
+
+func TestAccessTestNamesTheRuleOrTheMissingRight(t *testing.T) {
+	rules := configuration(t, rulesToTest)
+	for question, want := range map[string]outcome{
+		"cert:admin manage":        {out: "allowed by the rule in line 2 of " + rules + "\n"},
+		"cert:app-1 see jobs/a":    {out: "allowed by the rule in line 4 of " + rules + "\n"},
+		"cert:app-1 lock mail":     {code: exitNo, out: "denied: cert:app-1 lacks the right to lock \"mail\"\n"},
+		"cert:app-1 revoke jobs/a": {code: exitNo, out: "denied: cert:app-1 lacks the right to revoke \"jobs/a\"\n"},
+		"secret:admin manage":      {code: exitNo, out: "denied: secret:admin lacks the right to manage the cluster\n"},
+	} {
+		require.Equal(t, want, askAccess(rules, question), question)
+	}
+}
+
+func TestAccessTestStillDeniesWithReportOnly(t *testing.T) {
+	got := askAccess(configuration(t, rulesToTest+"report-only: true\n"), "cert:app-1 manage")
+	require.Equal(t, exitNo, got.code)
+	require.Regexp(t, `^denied: .*report-only is set`, got.out)
+}
+
+func TestAccessTestPrintsJSON(t *testing.T) {
+	rules := configuration(t, rulesToTest)
+	allowed := askAccess(rules, "cert:app-1 lock jobs/a --output json")
+	require.Zero(t, allowed.code)
+	require.JSONEq(t, fmt.Sprintf(`{"identity": "cert:app-1", "right": "lock", "name": "jobs/a", "allowed": true,
+		"file": %q, "line": 4, "denial": "", "reportOnly": false}`, rules), allowed.out)
+	denied := askAccess(rules, "cert:x manage --output json")
+	require.Equal(t, exitNo, denied.code)
+	require.JSONEq(t, fmt.Sprintf(`{"identity": "cert:x", "right": "manage", "name": "", "allowed": false, "file": %q,
+		"line": 0, "denial": "cert:x lacks the right to manage the cluster", "reportOnly": false}`, rules), denied.out)
+}
+
+func TestAccessTestTakesTheRulesFromTheSettings(t *testing.T) {
+	rules := configuration(t, rulesToTest)
+	for _, variable := range []string{"LOCKD_ACCESS_RULES=" + rules, "LOCKD_CONFIG=" + configuration(t, "access-rules: "+rules)} {
+		require.Equal(t, askAccess(rules, "cert:admin manage"), lockd([]string{variable}, "access", "test", "cert:admin", "manage"))
+	}
+}
+
+func TestAccessTestTellsMistakesFromDenials(t *testing.T) {
+	rules := configuration(t, rulesToTest)
+	for want, got := range map[string]outcome{
+		"RIGHT is missing":               askAccess(rules, "cert:admin"),
+		"does not begin with its source": askAccess(rules, "admin manage"),
+		`"write" is not a right`:         askAccess(rules, "cert:admin write a"),
+		"NAME is missing":                askAccess(rules, "cert:admin lock"),
+		"leave out NAME":                 askAccess(rules, "cert:admin manage a"),
+		"a name is 1 to 255 bytes":       askAccess(rules, "cert:app-1 lock jobs/"+strings.Repeat("a", 255)),
+		"--access-rules is missing":      askAccess("", "cert:admin manage"),
+		"no such file":                   askAccess(rules+".none", "cert:admin manage"),
+		"line 7: the key":                askAccess(configuration(t, rulesToTest+"rule:\n"), "cert:admin manage"),
+	} {
+		require.Equal(t, exitUsage, got.code, want)
+		require.Contains(t, got.errors, want)
+		require.Empty(t, got.out)
+	}
+}
