@@ -38,6 +38,7 @@ type Daemon struct {
 	disk            *disk
 	saver           *saver
 	scrubber        *scrubber
+	gatekeeper      *gatekeeper
 
 	peerListener, clientListener, httpListener net.Listener
 

@@ -46,7 +46,6 @@ func (d *Daemon) closed(member raft.ID) {
 
 // call passes on calls of clients, or refuses them if the loop does not run.
 func (d *Daemon) call(calls []transport.Call) {
-	refusal := server.Refusal{Reason: server.Stopping, Detail: "the node is shutting down"}
 	running := d.running.Load()
 	if running {
 		events := make([]event, len(calls))
@@ -57,18 +56,26 @@ func (d *Daemon) call(calls []transport.Call) {
 			return
 		}
 	}
-	if !running && !d.stopping.Load() {
-		for i := range calls {
-			if request, is := calls[i].Request.(server.Init); is {
-				d.formation.init(request.Above, d.connectedMembers())
-			}
+	for _, call := range calls {
+		refusal := server.Refusal{Reason: server.Stopping, Detail: "the node is shutting down"}
+		if !running && !d.stopping.Load() {
+			refusal = d.refuseEarly(call)
 		}
-		refusal = server.Refusal{Reason: server.NotLeader, Detail: d.startupState().Error()}
+		call.Caller.Answer(refusal, wire.Address{})
+		call.Caller.Wake()
 	}
-	for i := range calls {
-		calls[i].Caller.Answer(refusal, wire.Address{})
-		calls[i].Caller.Wake()
+}
+
+// refuseEarly answers a call that comes before the cluster is bootstrapped. An Init begins that, and is repeated until
+// a leader answers it.
+func (d *Daemon) refuseEarly(call transport.Call) server.Refusal {
+	if request, is := call.Request.(server.Init); is {
+		if denial, allowed := d.gatekeeper.allowsInit(call); !allowed {
+			return denial
+		}
+		d.formation.init(request.Above, d.connectedMembers())
 	}
+	return server.Refusal{Reason: server.NotLeader, Detail: d.startupState().Error()}
 }
 
 func (d *Daemon) connectedMembers() (ids []raft.ID) {

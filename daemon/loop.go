@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/internal/product/boottime"
+	"lockd/internal/product/credentials"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -31,6 +32,10 @@ type loop struct {
 	logger          *slog.Logger
 	lockLog         lockLog
 	lockMeters      lockMeters
+
+	gatekeeper *gatekeeper
+	policy     *credentials.Policy              // whose rules the server has; nil: none
+	actions    map[server.CallID]transport.Call // the administrative calls in flight, for the audit log
 
 	began       time.Duration // the zero of the server's clock
 	heartbeat   time.Duration
@@ -102,6 +107,7 @@ func (l *loop) run() {
 func (l *loop) turn(now time.Duration, events []event, due bool) {
 	began := time.Now()
 	l.tellTimeOfDay(now, began)
+	l.followRules(now)
 	for i := range events {
 		l.step(now, events[i])
 	}
@@ -172,6 +178,7 @@ func (l *loop) step(now time.Duration, e event) {
 	switch e := e.(type) {
 	case transport.Call:
 		l.callers[e.ID] = e.Caller
+		l.noteAction(e)
 		if _, is := e.Request.(lockfsm.Renew); is {
 			l.renewals++
 		}
@@ -179,6 +186,7 @@ func (l *loop) step(now time.Duration, e event) {
 	case server.Hangup:
 		if _, open := l.callers[e.ID]; open { // otherwise its answer is on its way
 			delete(l.callers, e.ID)
+			l.auditAction(e.ID, nil)
 			l.server.Step(now, e)
 		}
 	case viewRequest:
@@ -221,6 +229,7 @@ func (l *loop) carryOut() {
 		l.answer(r.Call, r.Answer)
 	}
 	l.wakeCallers()
+	l.auditDenials()
 	if l.output.Membership {
 		l.noteMembership()
 	}
@@ -242,6 +251,7 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 		return
 	}
 	delete(l.callers, id)
+	l.auditAction(id, answer)
 	var leader wire.Address
 	switch a := answer.(type) {
 	case server.Refusal:
@@ -254,6 +264,9 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 	case server.Inspected:
 		leads := l.clientAddresses.of(a.Node.Leader)
 		a.LeaderClient, a.LeaderHTTP, a.Unreached = leads.Client, leads.HTTP, unreached(l.peers, l.peerAddresses)
+		if l.policy != nil {
+			a.AccessRules, a.ReportOnly = l.policy.Digest, l.policy.Rules.ReportOnly
+		}
 		answer = a
 	}
 	caller.Answer(answer, leader)

@@ -20,6 +20,9 @@ import (
 
 // open opens the log, listens, and starts the node. If it fails, closeOpened closes what was opened.
 func (d *Daemon) open() error {
+	if err := d.openAccessRules(); err != nil {
+		return err
+	}
 	recovered, err := d.openLog()
 	if err != nil {
 		return err
@@ -110,13 +113,16 @@ func (d *Daemon) serve(node *server.Server) {
 		Patience: max(4*d.config.ElectionTimeout, time.Second), Logger: d.logger,
 	})
 	d.clients = transport.NewClients(transport.ClientsConfig{
-		Listener: d.clientListener, TLS: d.config.ClientTLS,
+		Listener: d.clientListener, TLS: d.config.ClientTLS, Authenticate: d.gatekeeper.authenticator(),
 		Call: d.call, Hangup: d.hangup, MaxStreamCalls: d.config.Limits.StreamCalls,
 		Peers: d.peers, LeaderTimeout: leaderTimeouts * d.config.ElectionTimeout, MaxRelayed: d.config.Limits.Calls,
 	})
 	d.serveHTTP()
 	d.loops.Go(d.dialMembers)
 	d.loops.Go(d.reportMoves)
+	if d.gatekeeper != nil {
+		go d.gatekeeper.follow(d.closing)
+	}
 
 	if node != nil {
 		d.startLoop(node)
@@ -149,6 +155,7 @@ func (d *Daemon) admit(hello wire.Hello) error {
 
 func (d *Daemon) serveHTTP() {
 	d.meters.registry.MustRegister(collector{d})
+	d.meters.registry.MustRegister(d.gatekeeper.metrics()...)
 	if d.config.Metrics != nil {
 		d.meters.registry.MustRegister(d.config.Metrics)
 	}
@@ -183,7 +190,8 @@ func (d *Daemon) startLoop(node *server.Server) {
 		logger: d.logger, began: boottime.Now(), heartbeat: d.config.Heartbeat, stateBudget: d.config.Limits.StateBytes,
 		callers: map[server.CallID]transport.Caller{}, handoverDone: d.handoverDone, fail: d.fail,
 		delays: delayWatch{}, rollbacks: map[raft.ID]raft.Term{}, checkParticipation: d.checkParticipation,
-		lockLog: lockLog{logger: d.logger, all: d.config.LogAllEvents},
+		lockLog:    lockLog{logger: d.logger, all: d.config.LogAllEvents},
+		gatekeeper: d.gatekeeper, actions: map[server.CallID]transport.Call{},
 	}
 	for _, work := range []func() error{d.disk.run, d.saver.run, d.scrubber.run} {
 		d.writers.Go(func() {

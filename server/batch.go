@@ -73,6 +73,7 @@ const (
 	codeMemoryLimit   ItemCode = "MEMORY_LIMIT"
 	codeDiskFull      ItemCode = "DISK_FULL"
 	codeRecovering    ItemCode = "RECOVERING"
+	codeDenied        ItemCode = "DENIED"
 )
 
 const (
@@ -109,6 +110,8 @@ func (item *BatchItem) refusedBy(status lockfsm.Status) ItemAnswer {
 // refusedFor returns the answer for an item that the leader refuses, for a reason other than its leadership.
 func (item *BatchItem) refusedFor(r Refusal) ItemAnswer {
 	switch {
+	case r.Denial != 0:
+		return item.refused(HoldInvalid, codeDenied, r.Detail)
 	case r.Reason == DiskFull:
 		return item.refused(HoldDeferred, codeDiskFull, r.Detail)
 	case r.Reason == Overloaded:

@@ -151,6 +151,11 @@ type Inspected struct {
 	// The shell fills in the fields below, because it owns the connections.
 	LeaderClient, LeaderHTTP string      // where the leader serves gRPC and HTTP, as host:port; empty: not known
 	Unreached                []Unreached // the members to which this node can't send
+
+	// AccessRules is a digest of this member's access rules, which is the same on members with the same rules. It is
+	// empty if the member has none. ReportOnly says that they deny nothing.
+	AccessRules string
+	ReportOnly  bool
 }
 
 // Unreached is a member that a node can't send to.
@@ -191,4 +196,8 @@ type Refusal struct {
 	Reason Reason
 	Leader raft.ID
 	Detail string // one sentence for people
+
+	// Denial is set if access rules have refused the call. The reason is Invalid then, which clients of every version
+	// know to be final.
+	Denial Denial
 }

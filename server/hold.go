@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"lockd/internal/product/access"
 	"lockd/lockfsm"
 )
 
@@ -89,6 +90,14 @@ func (h Hold) acquire() lockfsm.Acquire {
 }
 
 func (h Hold) mayWait() bool { return h.Ticket != 0 && h.Token == 0 && !h.NoWait }
+
+// needs is the right to lock, unless the Hold only renews a grant.
+func (h Hold) needs() access.Need {
+	if h.Ticket != 0 && h.Token != 0 {
+		return toKeep
+	}
+	return access.On(h.Name, access.Lock)
+}
 
 // undecided is the answer that promises nothing.
 func (h Hold) undecided() Holding {

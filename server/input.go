@@ -20,6 +20,10 @@ type Origin struct {
 	// Address is the remote address of the client's connection, as host:port. Behind a proxy it is that of the proxy.
 	// It is empty if it is not known.
 	Address string
+
+	// Identity is who the shell has found the caller to be, such as cert:video. It is empty if the caller has shown no
+	// credential, or if the member that took the call has no access rules.
+	Identity string
 }
 
 // Hangup says that the caller no longer waits for the answer. An Acquire without a sequence number is withdrawn,
@@ -44,6 +48,9 @@ type Output struct {
 	// Events are those of the entries that this Drain has applied. Like the totals of Statistics, they leave out what
 	// the node had to catch up with at its start, and what a snapshot from another member stands for.
 	Events []lockfsm.Event
+
+	// Denied are the calls of this Drain that the access rules do not allow.
+	Denied []Denied
 	// Membership says that the cluster's membership has changed. Server.Node has the new one.
 	Membership bool
 	// Snapshot, when not nil, is to be encoded and made durable, and then to be reported by raft.Snapshotted.

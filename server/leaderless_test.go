@@ -49,8 +49,8 @@ func TestCommandsWaitForTheNextLeader(t *testing.T) {
 			require.Equal(t, lockfsm.OK, renewed.Status)
 			continue
 		}
-		require.Equal(t, Refusal{NotLeader, c.leader().id, defaultDetails[NotLeader]}, c.answers[locks[i]])
-		require.Equal(t, Refusal{NotLeader, c.leader().id, defaultDetails[NotLeader]}, c.answers[renewals[i]])
+		require.Equal(t, Refusal{Reason: NotLeader, Leader: c.leader().id, Detail: defaultDetails[NotLeader]}, c.answers[locks[i]])
+		require.Equal(t, Refusal{Reason: NotLeader, Leader: c.leader().id, Detail: defaultDetails[NotLeader]}, c.answers[renewals[i]])
 	}
 	require.Zero(t, left[0].server.inFlight()+left[1].server.inFlight())
 }

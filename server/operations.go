@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"lockd/internal/product/access"
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 )
@@ -15,47 +16,87 @@ type traits = operation.Traits
 // relay treat it, and the function that executes it. The conversions to and from protobuf are in wire/operations.go,
 // because this package is pure.
 func init() {
-	command(func(o lockfsm.Open) traits { return traits{Retry: deduplicatedIf(o.Nonce != 0)} })
-	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent} })
-	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe} })
-	command(func(a lockfsm.Acquire) traits {
-		return traits{Retry: byNumber(a.Request), Since: versionOf(a), MayWait: mayWait(a), Bytes: len(a.Value)}
-	})
-	command(func(r lockfsm.Release) traits { return traits{Retry: byNumber(r.Request)} })
-	command(func(c lockfsm.Cancel) traits { return traits{Retry: byNumber(c.Request)} })
-	command(func(lockfsm.Revoke) traits {
-		return traits{Retry: operation.Idempotent, Since: lockfsm.RevocationVersion}
-	})
+	defineCommands()
+	defineTickets()
+	defineQueries()
+	defineManagement()
+}
 
+var (
+	// toKeep is the need of calls that keep or give back what the caller has: a lost right holds up none of them.
+	toKeep   = access.Identified()
+	toManage = access.Throughout(access.Manage)
+)
+
+func defineCommands() {
+	command(func(o lockfsm.Open) traits {
+		return traits{Retry: deduplicatedIf(o.Nonce != 0), Needs: access.Under("", access.Lock)}
+	})
+	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent, Needs: toKeep} })
+	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe, Needs: toKeep} })
+	command(func(a lockfsm.Acquire) traits {
+		return traits{
+			Retry: byNumber(a.Request), Needs: access.On(a.Name, access.Lock), Since: versionOf(a), MayWait: mayWait(a), Bytes: len(a.Value),
+		}
+	})
+	command(func(r lockfsm.Release) traits { return traits{Retry: byNumber(r.Request), Needs: toKeep} })
+	command(func(c lockfsm.Cancel) traits { return traits{Retry: byNumber(c.Request), Needs: toKeep} })
+	command(func(r lockfsm.Revoke) traits {
+		return traits{Retry: operation.Idempotent, Needs: access.On(r.Name, access.Revoke), Since: lockfsm.RevocationVersion}
+	})
+	define((*Server).handleResume, func(Resume) traits { return traits{Path: operation.Leader, Needs: toKeep} })
+}
+
+func defineTickets() {
 	define((*Server).handleHold, func(h Hold) traits {
 		return traits{
-			Path: operation.Log, Retry: operation.Idempotent, MayWait: h.mayWait(), Bytes: len(h.Value),
+			Path: operation.Log, Retry: operation.Idempotent, Needs: h.needs(), MayWait: h.mayWait(), Bytes: len(h.Value),
 			Since: lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
 		}
 	})
-	define((*Server).handleUnhold, func(Unhold) traits { return traits{Path: operation.Log, Retry: operation.Idempotent} })
+	define((*Server).handleUnhold, func(Unhold) traits {
+		return traits{Path: operation.Log, Retry: operation.Idempotent, Needs: toKeep}
+	})
 	define((*Server).handleBatch, func(b HoldBatch) traits {
 		return traits{
 			Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Items: len(b.Items),
 			Since: batchVersion,
+			Needs: access.Identified(), // each item has the need of its Hold or Unhold
 		}
 	})
+}
 
-	query((*Server).check, func(q Check) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name} })
-	query((*Server).show, func(q Show) traits { return traits{ByLease: q.Lease, HasLock: true, Lock: q.Name, Page: true} })
-	query((*Server).list, func(q List) traits { return traits{ByLease: q.Lease, Page: true} })
-	query((*Server).sessions, func(q Sessions) traits { return traits{ByLease: q.Lease, Page: true} })
-	query((*Server).initialized, func(Init) traits { return traits{} })
-	query((*Server).backUp, func(Backup) traits { return traits{Streams: true} }) // for emergencies: it trusts no clock
-	query((*Server).history, func(q History) traits { return traits{Path: localIf(q.Local), HasLock: true, Lock: q.Name} })
-
-	define((*Server).handleWatch, func(Watch) traits {
-		return traits{Path: operation.Local, Retry: operation.Idempotent, Streams: true}
+func defineQueries() {
+	query((*Server).check, func(q Check) traits {
+		return traits{Needs: access.On(q.Name, access.Lock|access.See), ByLease: q.Lease, HasLock: true, Lock: q.Name}
 	})
-	define((*Server).handleResume, func(Resume) traits { return traits{Path: operation.Leader} })
-	define((*Server).transfer, func(Transfer) traits { return traits{Path: operation.Leader} })
-	define((*Server).changeMembers, func(ChangeMembers) traits { return traits{Path: operation.Leader} })
-	define((*Server).handleInspect, func(Inspect) traits { return traits{Path: operation.Local, Retry: operation.Idempotent} })
+	query((*Server).show, func(q Show) traits {
+		return traits{Needs: access.On(q.Name, access.See), ByLease: q.Lease, HasLock: true, Lock: q.Name, Page: true}
+	})
+	queryFrom((*Server).list, func(q List) traits {
+		return traits{Needs: access.Under(q.Prefix, access.See), ByLease: q.Lease, Page: true}
+	})
+	query((*Server).sessions, func(q Sessions) traits {
+		return traits{Needs: access.Throughout(access.See), ByLease: q.Lease, Page: true}
+	})
+	query((*Server).history, func(q History) traits {
+		return traits{Path: localIf(q.Local), Needs: access.On(q.Name, access.See), HasLock: true, Lock: q.Name}
+	})
+	define((*Server).handleWatch, func(w Watch) traits {
+		return traits{Path: operation.Local, Retry: operation.Idempotent, Needs: access.Under(w.Prefix, access.See), Streams: true}
+	})
+	define((*Server).handleInspect, func(Inspect) traits { // clients find the leader with it, also to give a lock back
+		return traits{Path: operation.Local, Retry: operation.Idempotent, Needs: toKeep}
+	})
+}
+
+func defineManagement() {
+	query((*Server).initialized, func(Init) traits { return traits{Needs: toManage} })
+	query((*Server).backUp, func(Backup) traits { // for emergencies: it trusts no clock
+		return traits{Needs: toManage, Streams: true}
+	})
+	define((*Server).transfer, func(Transfer) traits { return traits{Path: operation.Leader, Needs: toManage} })
+	define((*Server).changeMembers, func(ChangeMembers) traits { return traits{Path: operation.Leader, Needs: toManage} })
 }
 
 func deduplicatedIf(identified bool) operation.Retry {
@@ -90,7 +131,7 @@ func versionOf(a lockfsm.Acquire) lockfsm.Version {
 // handler is what executes the requests of one type.
 type handler struct {
 	start func(*Server, Call)
-	read  func(*Server, Request) Answer // of a query, once it is confirmed
+	read  func(*Server, Call) Answer // of a query, once it is confirmed
 }
 
 // handlers does not change once the package is initialized.
@@ -114,18 +155,27 @@ func command[C lockfsm.Command](traitsOf func(C) traits) {
 
 // query adds an operation that only reads the lock machine.
 func query[Q, A any](read func(*Server, Q) A, traitsOf func(Q) traits) {
+	queryFrom(func(s *Server, _ Origin, q Q) A { return read(s, q) }, traitsOf)
+}
+
+// queryFrom adds a query whose answer depends on who asks.
+func queryFrom[Q, A any](read func(*Server, Origin, Q) A, traitsOf func(Q) traits) {
 	operation.Define(func(q Q) traits {
 		t := traitsOf(q)
 		t.Path, t.Retry = cmp.Or(t.Path, operation.Read), operation.Idempotent
 		return t
 	})
-	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, r Request) Answer { return read(s, r.(Q)) }}
+	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, c Call) Answer {
+		return read(s, c.From, c.Request.(Q))
+	}}
 }
 
 // start begins a call that the node has accepted.
 func (s *Server) start(c Call) {
 	if h, known := handlers[reflect.TypeOf(c.Request)]; known {
-		h.start(s, c)
+		if s.authorize(c) {
+			h.start(s, c)
+		}
 	} else if _, is := c.Request.(lockfsm.Command); is {
 		s.refuse(c.ID, Invalid, fmt.Sprintf("%T is not for clients", c.Request))
 	} else {
@@ -134,9 +184,7 @@ func (s *Server) start(c Call) {
 }
 
 // readMachine answers a query from the lock machine.
-func (s *Server) readMachine(request Request) Answer {
-	return handlers[reflect.TypeOf(request)].read(s, request)
-}
+func (s *Server) readMachine(c Call) Answer { return handlers[reflect.TypeOf(c.Request)].read(s, c) }
 
 // supports reports whether the version in force allows a request.
 func (s *Server) supports(request Request) bool {

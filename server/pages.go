@@ -34,8 +34,8 @@ func (s *Server) tooManyPages() bool { return 8*s.calls.pages >= s.config.MaxCal
 // answerPages answers listings until the work of one Drain is done.
 func (s *Server) answerPages() {
 	for left := drainItems; len(s.duePages) > 0 && left > 0; s.duePages = s.duePages[1:] {
-		if request := s.calls.takeQuery(s.duePages[0]); request != nil {
-			answer := s.readMachine(request)
+		if call := s.calls.takeQuery(s.duePages[0]); call.Request != nil {
+			answer := s.readMachine(call)
 			left -= 1 + itemsIn(answer)
 			s.reply(s.duePages[0], answer)
 		}

@@ -16,7 +16,7 @@ func (s *Server) handleQuery(call Call) {
 		return
 	}
 	if t.Path == operation.Local {
-		s.reply(id, s.readMachine(request))
+		s.reply(id, s.readMachine(call))
 		return
 	}
 	if t.Page && s.tooManyPages() {
@@ -27,7 +27,7 @@ func (s *Server) handleQuery(call Call) {
 		s.refuse(id, reasonOf(err), clientMessage(err))
 		return
 	}
-	s.calls.reading[id] = request
+	s.calls.reading[id] = call
 	s.calls.pages += pageCount(request)
 	s.statistics.Queried++
 }
@@ -52,20 +52,21 @@ func (s *Server) answerQueries() {
 			s.confirmed = append(s.confirmed, r)
 			continue
 		}
-		if pageCount(s.calls.reading[CallID(r.ID)]) > 0 {
+		if pageCount(s.calls.reading[CallID(r.ID)].Request) > 0 {
 			s.duePages = append(s.duePages, CallID(r.ID))
 			continue
 		}
-		switch request := s.calls.takeQuery(CallID(r.ID)).(type) {
+		call := s.calls.takeQuery(CallID(r.ID))
+		switch request := call.Request.(type) {
 		case nil: // the caller has hung up
 		case Resume:
 			s.resume(CallID(r.ID), request)
 		default:
-			s.reply(CallID(r.ID), s.readMachine(request))
+			s.reply(CallID(r.ID), s.readMachine(call))
 		}
 	}
 	for _, id := range s.output.Refused {
-		if s.calls.takeQuery(CallID(id)) != nil {
+		if s.calls.takeQuery(CallID(id)).Request != nil {
 			s.refuse(CallID(id), NotLeader, "no leader confirmed the read in time")
 		}
 	}
@@ -88,9 +89,16 @@ func (s *Server) show(q Show) Shown {
 	}
 }
 
-func (s *Server) list(q List) Listed {
-	locks, more := s.machine.Locks(q.Prefix, q.After, page(q.Limit))
-	return Listed{Locks: locks, More: more, Last: s.machine.Last(), Revision: s.machine.Revision(), Time: s.machine.Time()}
+// list looks only at the names that the caller may see, so the others cost it nothing, however many they are.
+func (s *Server) list(from Origin, q List) Listed {
+	answer := Listed{Last: s.machine.Last(), Revision: s.machine.Revision(), Time: s.machine.Time()}
+	for _, prefix := range s.gate.visible(from, q.Prefix).From(q.After) {
+		locks, more := s.machine.Locks(prefix, q.After, page(q.Limit)-len(answer.Locks))
+		if answer.Locks, answer.More = append(answer.Locks, locks...), more; more {
+			break
+		}
+	}
+	return answer
 }
 
 func (s *Server) sessions(q Sessions) SessionsListed {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/product/access"
 	"lockd/internal/product/autojoin"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -59,6 +60,7 @@ type Server struct {
 	watchers     watchers
 	pastGrants   pastGrants
 	stamps       stamps
+	gate         gate
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals     []lockfsm.Withdraw
 	orphans         orphans
@@ -163,6 +165,8 @@ func (s *Server) Step(now time.Duration, input Input) {
 		s.damagedThrough = max(s.damagedThrough, in.Through)
 	case autojoin.Application:
 		s.considerApplication(in)
+	case *access.Rules:
+		s.setRules(in)
 	case Stop:
 		s.stop()
 		s.dismissWatchers()
@@ -228,6 +232,7 @@ func (s *Server) Drain(out *Output) {
 	out.Replies = append(out.Replies[:0], s.replies...)
 	out.Queued = append(out.Queued[:0], s.queued...)
 	out.Events = s.events
+	out.Denied, s.gate.denied = s.gate.denied, nil
 	out.Snapshot = s.takeSnapshot()
 	out.Membership = s.output.Membership
 	clear(s.replies)
@@ -277,6 +282,7 @@ func (s *Server) noteRole() {
 		s.expiry = expiry{clockDue: s.now + s.config.ClockInterval}
 		s.applicants, s.stamps.logOrigin = autojoin.Applicants{}, 0
 		s.countInherited()
+		s.noteOtherRules()
 		s.statistics.Elected++
 		s.setBaseline()
 	case !s.leads() && s.leaderTerm != 0:

@@ -15,10 +15,10 @@ type table struct {
 	proposed []proposal
 	// waiting are the Acquires in queues, by place. A repeated Acquire waits beside the first one.
 	waiting map[lockfsm.Place][]waiter
-	// reading are queries that wait for a confirmed read. Nil: the caller has hung up. Such a query still counts as a
+	// reading are queries that wait for a confirmed read. Zero: the caller has hung up. Such a query still counts as a
 	// call in flight, because consensus still holds its read. Otherwise callers that hang up and call again could
 	// exceed the bound.
-	reading map[CallID]Request
+	reading map[CallID]Call
 	// closing are the answers of Close calls whose sessions are not cleared yet.
 	closing map[CallID]lockfsm.Result
 
@@ -56,7 +56,7 @@ type waiter struct {
 func newTable() table {
 	return table{
 		waiting: map[lockfsm.Place][]waiter{},
-		reading: map[CallID]Request{},
+		reading: map[CallID]Call{},
 		closing: map[CallID]lockfsm.Result{},
 		placeOf: map[CallID]lockfsm.Place{},
 	}
@@ -137,12 +137,12 @@ func (t *table) takeWaiters(place lockfsm.Place) []waiter {
 	return settled
 }
 
-// takeQuery removes a query, and returns its request. Nil: the caller has hung up.
-func (t *table) takeQuery(id CallID) Request {
-	request := t.reading[id]
-	t.pages -= pageCount(request)
+// takeQuery removes a query, and returns it. Its request is nil if the caller has hung up.
+func (t *table) takeQuery(id CallID) Call {
+	call := t.reading[id]
+	t.pages -= pageCount(call.Request)
 	delete(t.reading, id)
-	return request
+	return call
 }
 
 // places are the places at which calls wait, in order.
@@ -150,9 +150,9 @@ func (t *table) places() []lockfsm.Place { return slices.Sorted(maps.Keys(t.wait
 
 // hangup removes a call, and returns the Acquire that has to be withdrawn, if any.
 func (t *table) hangup(id CallID) (abandoned lockfsm.Withdraw, found bool) {
-	if request, reading := t.reading[id]; reading {
-		t.pages -= pageCount(request)
-		t.reading[id] = nil
+	if call, reading := t.reading[id]; reading {
+		t.pages -= pageCount(call.Request)
+		t.reading[id] = Call{}
 		return abandoned, false
 	}
 	delete(t.closing, id)

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"strings"
 	"time"
 
+	"lockd/internal/product/access"
 	"lockd/lockfsm"
 )
 
@@ -24,6 +26,8 @@ type Watch struct {
 	Listing    bool
 	AfterName  string
 	AfterPlace lockfsm.Place
+
+	sight string // stands for the names that the answer before could show; empty without access rules
 }
 
 // Cursor is a position among the events of a cluster: before the event with this Index of the entry Revision. It is
@@ -56,7 +60,7 @@ type ResetCause uint8
 const (
 	ResetStart         ResetCause = iota + 1 // the Watch had no cursor
 	ResetBehind                              // the member no longer has the events after the cursor
-	ResetUnknownCursor                       // the cursor is another cluster's, or ahead of this member
+	ResetUnknownCursor                       // the cursor is another cluster's, ahead of this member, or from before a change of rights
 )
 
 // watcher is a Watch in flight.
@@ -66,6 +70,8 @@ type watcher struct {
 	due   time.Duration // of its progress mark
 	reset ResetCause
 	room  int // for events in its answer
+
+	visible access.Prefixes // the names that its caller may see, if it has a sight
 
 	found     []uint64 // the numbers in the buffer of the events for its answer
 	bytes     int      // of those
@@ -85,6 +91,9 @@ func (w *watcher) from() logPosition { return logPosition{w.From.Revision, w.Fro
 // offer adds an event whose lock has the watcher's prefix to its answer. An event is left out if the watcher has had it
 // from another member, or if the listing has yet to come to its grant or wait.
 func (w *watcher) offer(number uint64, e *lockfsm.Event) {
+	if w.sight != "" && !w.visible.Cover(e.Name) {
+		return
+	}
 	unlisted := w.Listing && (e.Name > w.AfterName || e.Name == w.AfterName && e.Place > w.AfterPlace)
 	if !unlisted && !positionOf(e).before(w.from()) {
 		w.found, w.bytes = append(w.found, number), w.bytes+eventBytes(e)
@@ -102,8 +111,22 @@ func (s *Server) handleWatch(call Call, request Watch) {
 		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
 	default:
 		w := &watcher{Watch: request, call: call.ID, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
+		s.restrict(w, call.From)
 		s.watchers.add(w)
 		s.locate(w)
+	}
+}
+
+// restrict limits a watcher to the names that its caller may see. If these have changed since its last answer, its copy
+// of the state lacks locks or has some that get no more events, so it begins again.
+func (s *Server) restrict(w *watcher, from Origin) {
+	if s.gate.rules == nil {
+		return
+	}
+	before := w.sight
+	w.visible = s.gate.visible(from, w.Prefix)
+	if w.sight = "\n" + strings.Join(w.visible, "\n"); before != "" && before != w.sight {
+		w.reset = ResetUnknownCursor
 	}
 }
 
@@ -111,6 +134,7 @@ func (s *Server) handleWatch(call Call, request Watch) {
 func (s *Server) locate(w *watcher) {
 	next, found := s.watchers.buffer.find(w.from())
 	switch {
+	case w.reset != 0:
 	case w.From == Cursor{}:
 		w.reset = ResetStart
 	case w.From.Cluster != s.config.Cluster:
@@ -157,7 +181,7 @@ func (s *Server) serveWatcher(w *watcher) int {
 	}
 	answer.Next.From = s.cursorOf(w)
 	if w.Listing && w.indexed { // it has all events, so the part that is described agrees with the machine
-		s.listPresent(&answer, w.room, w.bytes)
+		s.listPresent(&answer, w, w.bytes)
 	}
 	return s.answerWatcher(w, answer)
 }
@@ -168,20 +192,25 @@ func (s *Server) resetWatcher(w *watcher) int {
 		return 0
 	}
 	from := Cursor{Cluster: s.config.Cluster, Revision: s.machine.Revision() + 1}
-	answer := Watched{Reset: w.reset, Next: Watch{Prefix: w.Prefix, From: from, Limit: w.Limit, Listing: true}}
-	s.listPresent(&answer, w.room, 0)
+	answer := Watched{Reset: w.reset, Next: Watch{Prefix: w.Prefix, From: from, Limit: w.Limit, Listing: true, sight: w.sight}}
+	s.listPresent(&answer, w, 0)
 	return s.answerWatcher(w, answer)
 }
 
-// listPresent fills an answer that has events of the given size with the next part of the state, up to room events.
-func (s *Server) listPresent(answer *Watched, room, bytes int) {
-	next := &answer.Next
-	for e := range s.machine.Present(next.Prefix, next.AfterName, next.AfterPlace) {
-		if len(answer.Events) >= room || bytes >= maxWatchBytes {
-			return
+// listPresent fills an answer that has events of the given size with the next part of the state that a watcher may see.
+func (s *Server) listPresent(answer *Watched, w *watcher, bytes int) {
+	next, prefixes := &answer.Next, w.visible
+	if w.sight == "" {
+		prefixes = access.Prefixes{w.Prefix}
+	}
+	for _, prefix := range prefixes.From(next.AfterName) {
+		for e := range s.machine.Present(prefix, next.AfterName, next.AfterPlace) {
+			if len(answer.Events) >= w.room || bytes >= maxWatchBytes {
+				return
+			}
+			answer.Events, bytes = append(answer.Events, e), bytes+eventBytes(&e)
+			next.AfterName, next.AfterPlace = e.Name, e.Place
 		}
-		answer.Events, bytes = append(answer.Events, e), bytes+eventBytes(&e)
-		next.AfterName, next.AfterPlace = e.Name, e.Place
 	}
 	answer.Synced, next.Listing, next.AfterName, next.AfterPlace = true, false, "", 0
 }

@@ -18,16 +18,22 @@ type certificateCheck struct {
 	http.Handler
 	public  map[string]bool
 	gateway *runtime.ServeMux
+
+	callsAuthenticate bool // the calls of the service take a credential instead, and refuse a client that has neither
 }
 
 func (c certificateCheck) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if c.public[r.URL.Path] || len(r.TLS.VerifiedChains) > 0 {
+	if c.public[r.URL.Path] || len(r.TLS.VerifiedChains) > 0 || c.callsAuthenticate && isCall(r) {
 		c.Handler.ServeHTTP(w, r)
 		return
 	}
 	_, marshaler := runtime.MarshalerForRequest(c.gateway, r)
 	runtime.HTTPError(r.Context(), c.gateway, marshaler, w, r, status.Errorf(codes.PermissionDenied,
 		"a client certificate is needed, and none was shown; without one only these answer: %s", strings.Join(slices.Sorted(maps.Keys(c.public)), ", ")))
+}
+
+func requiresCertificate(config *tls.Config) bool {
+	return config != nil && config.ClientAuth == tls.RequireAndVerifyClientCert
 }
 
 // optionalCertificate accepts TLS clients without a certificate. A certificate that is sent must be valid.

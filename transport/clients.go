@@ -76,6 +76,10 @@ type Call struct {
 type ClientsConfig struct {
 	Listener net.Listener
 	TLS      *tls.Config // nil: no TLS
+
+	// Authenticate, if not nil, gives each call an identity, or refuses it. Clients then connect without a certificate
+	// even if TLS requires one, here and over HTTP, so that they can show a credential instead.
+	Authenticate Authenticator
 	// Call hands calls to the node, which keeps the slice. It may block while the node is busy, and no more requests
 	// are read meanwhile. Each call gets one answer, even if the node has stopped.
 	Call func([]Call)
@@ -130,7 +134,11 @@ func NewClients(config ClientsConfig) *Clients {
 		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.InTapHandle(admitRelayed), grpc.UnaryInterceptor(markRelayed))...))
 	}
 	c.framed = newFramedService(c)
-	c.serve(config.Listener, budget().Clients.Admit, grpc.NewServer(append(options(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))...))
+	if config.Authenticate != nil && requiresCertificate(config.TLS) {
+		config.TLS = optionalCertificate(config.TLS)
+	}
+	security := append(c.authenticationOptions(), grpc.Creds(newFramedOrGRPC(config.TLS, c.framed)))
+	c.serve(config.Listener, budget().Clients.Admit, grpc.NewServer(append(options(), security...)...))
 	return c
 }
 

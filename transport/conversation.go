@@ -32,6 +32,7 @@ type conversation struct {
 	clients *Clients
 	slot    *connlimit.Slot // of the connection
 	from    server.Origin
+	proof   *proof
 	wake    func() // called when there are replies to send; must not block
 
 	mutex        sync.Mutex
@@ -59,6 +60,12 @@ func (t *conversation) take(frame []byte) ([]Call, error) {
 		return nil, err
 	}
 	noteFrame(t.slot, frame)
+	if refusal, denied := t.proof.refusal(); denied {
+		for _, r := range requests {
+			refused = append(refused, wire.Reply{ID: r.ID, Answer: refusal})
+		}
+		requests = nil
+	}
 	calls, overloaded := t.admit(requests)
 	t.reply(append(refused, overloaded...)...)
 	return calls, nil

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
@@ -202,6 +203,9 @@ func (f *framedConnection) receive(data []byte) error {
 	defer func() { f.slot.Received(incomplete) }()
 	return f.frames.Split(data, func(frame []byte) error {
 		incomplete = 0
+		if err := f.authenticate(frame); err != nil {
+			return err
+		}
 		calls, err := f.take(frame)
 		f.service.gather(calls)
 		if len(frame) == 0 {
@@ -210,6 +214,20 @@ func (f *framedConnection) receive(data []byte) error {
 		}
 		return err
 	})
+}
+
+// authenticate takes the client's credential from its first frame, and later checks that the result still stands.
+func (f *framedConnection) authenticate(frame []byte) error {
+	if f.proof != nil || f.clients.config.Authenticate == nil {
+		return f.proof.check()
+	}
+	var state *tls.ConnectionState
+	if secure, is := f.connection.(interface{ ConnectionState() tls.ConnectionState }); is {
+		state = new(secure.ConnectionState())
+	}
+	f.proof = f.clients.prove(f.from.Address, state, wire.CredentialIn(frame))
+	f.from = f.proof.origin(f.from.Address)
+	return nil
 }
 
 // end hangs up the calls that have no answer yet.

@@ -22,7 +22,6 @@ import (
 
 	"lockd/internal/product/socket"
 	"lockd/internal/product/webpage"
-	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
@@ -76,8 +75,9 @@ func NewHTTP(config HTTPConfig) *HTTP {
 	}
 	mux, public := config.routes()
 	handler := splitRoutes(bodyLimiter{gateway, config.Clients, config.Clients.shortcuts()}, mux)
-	if config.TLS != nil && config.TLS.ClientAuth == tls.RequireAndVerifyClientCert {
-		config.TLS, handler = optionalCertificate(config.TLS), certificateCheck{handler, public, gateway}
+	if requiresCertificate(config.TLS) {
+		config.TLS = optionalCertificate(config.TLS)
+		handler = certificateCheck{handler, public, gateway, config.Clients.config.Authenticate != nil}
 	}
 	handler = newBrowserCheck(config, handler, gateway)
 	slots := &httpSlots{pool: budget().Clients}
@@ -148,12 +148,16 @@ func (h *HTTP) Close(ctx context.Context) error {
 // ServeMux, which would clean the path: the lock a//b is not the lock a/b.
 func splitRoutes(gateway, rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v1/") || strings.HasPrefix(r.URL.Path, "/v2/") {
+		if isCall(r) {
 			gateway.ServeHTTP(w, r)
 			return
 		}
 		rest.ServeHTTP(w, r)
 	})
+}
+
+func isCall(r *http.Request) bool {
+	return strings.HasPrefix(r.URL.Path, "/v1/") || strings.HasPrefix(r.URL.Path, "/v2/")
 }
 
 // bodyLimiter reads the body of a call before the call begins. So there is a time limit for the body, but none for the
@@ -214,7 +218,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 var jsonContentType = []string{"application/json"}
 
 func (b bodyLimiter) serveShortcut(w http.ResponseWriter, r *http.Request, serve shortcut, body jsonBody) {
-	text, err := serve(withOrigin(r.Context(), server.Origin{Address: r.RemoteAddr}), body)
+	text, err := serve(b.clients.httpContext(r), body)
 	answer := &longPoll{ResponseWriter: w}
 	if err != nil {
 		_, marshaler := runtime.MarshalerForRequest(b.gateway, r)
@@ -240,7 +244,7 @@ func (b bodyLimiter) serveGateway(w http.ResponseWriter, r *http.Request, route 
 	r.Body, r.URL.RawQuery = body, query
 	answer := &longPoll{ResponseWriter: w}
 	defer answer.endTurn()
-	ctx := withOrigin(r.Context(), server.Origin{Address: r.RemoteAddr})
+	ctx := b.clients.httpContext(r)
 	b.gateway.ServeHTTP(answer, r.WithContext(context.WithValue(ctx, longPollKey{}, answer)))
 	if answer.failed {
 		answer.abort(r)

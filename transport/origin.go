@@ -10,9 +10,12 @@ import (
 	"lockd/server"
 )
 
-// originKey in the metadata between members is the address of the client whose call or stream is relayed. Only the
-// port for members reads it, so a client can't claim another address.
-const originKey = "lockd-origin"
+// These keys in the metadata between members have the address and the identity of the client whose call or stream is
+// relayed. Only the port for members reads them, so a client can't claim to be another one.
+const (
+	originKey   = "lockd-origin"
+	identityKey = "lockd-identity-bin" // an identity need not be ASCII
+)
 
 type originContextKey struct{}
 
@@ -33,7 +36,11 @@ func originIn(ctx context.Context) server.Origin {
 
 // relayMetadata returns what a member tells the leader of a call that it relays.
 func relayMetadata(ctx context.Context) metadata.MD {
-	return metadata.Pairs(originKey, originIn(ctx).Address)
+	origin := originIn(ctx)
+	if origin.Identity == "" {
+		return metadata.Pairs(originKey, origin.Address)
+	}
+	return metadata.Pairs(originKey, origin.Address, identityKey, origin.Identity)
 }
 
 // admitRelayed is chargeCall for the calls and streams that another member relays.
@@ -41,6 +48,9 @@ func admitRelayed(ctx context.Context, call *tap.Info) (context.Context, error) 
 	var origin server.Origin // a member of an older version tells none, and is not the caller itself
 	if addresses := call.Header.Get(originKey); len(addresses) > 0 {
 		origin.Address = addresses[0]
+	}
+	if identities := call.Header.Get(identityKey); len(identities) > 0 {
+		origin.Identity = identities[0]
 	}
 	return chargeCall(withOrigin(ctx, origin), call)
 }

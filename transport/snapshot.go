@@ -21,6 +21,9 @@ var errSnapshotNotRead = status.Errorf(codes.DeadlineExceeded, "the client has n
 // so only one is sent at a time, and further calls wait for their turn.
 func (c *Clients) SaveSnapshot(_ *lockdv1.SaveSnapshotRequest, stream grpc.ServerStreamingServer[lockdv1.SnapshotChunk]) error {
 	ctx := stream.Context()
+	if err := proofIn(ctx).admit(); err != nil {
+		return err
+	}
 	slot := slotIn(ctx)
 	slot.BeginWait()
 	defer slot.EndWait()

@@ -23,7 +23,7 @@ type stream struct {
 func (c *Clients) Connect(stream grpc.BidiStreamingServer[lockdv1.ClientFrame, lockdv1.ServerFrame]) error {
 	c.streams.Add(1)
 	defer c.streams.Add(-1)
-	if c.relay != nil && asksForRelay(stream.Context()) {
+	if c.relay != nil && asksForRelay(stream.Context()) && proofIn(stream.Context()).admit() == nil {
 		return c.connectToLeader(stream)
 	}
 	return c.converse(stream, nil)
@@ -42,7 +42,9 @@ func (c *Clients) converse(rpc grpc.ServerStream, leadership <-chan struct{}) er
 
 func (c *Clients) newStream(rpc grpc.ServerStream, leadership <-chan struct{}) *stream {
 	woken := make(chan struct{}, 1)
-	return &stream{c.newConversation(slotIn(rpc.Context()), originIn(rpc.Context()), func() { signal(woken) }), rpc, leadership, woken}
+	conversation := c.newConversation(slotIn(rpc.Context()), originIn(rpc.Context()), func() { signal(woken) })
+	conversation.proof = proofIn(rpc.Context())
+	return &stream{conversation, rpc, leadership, woken}
 }
 
 // read handles frames until the stream ends, at the latest when the handler returns. A nil error means that the client

@@ -32,6 +32,9 @@ const fewItems = 4
 
 // unary answers a unary call. If only the leader can, the call is relayed.
 func unary[Response proto.Message](ctx context.Context, c *Clients, message proto.Message) (none Response, err error) {
+	if err := proofIn(ctx).admit(); err != nil {
+		return none, err
+	}
 	request, err := wire.RequestFromProto(message)
 	if err != nil {
 		return none, refuse(server.Invalid, err.Error())
@@ -136,7 +139,11 @@ func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConn
 }
 
 func refuse(reason server.Reason, detail string) error {
-	_, err := wire.Response[*lockdv1.Result](server.Refusal{Reason: reason, Detail: detail}, wire.Address{})
+	return refusalError(server.Refusal{Reason: reason, Detail: detail})
+}
+
+func refusalError(refusal server.Refusal) error {
+	_, err := wire.Response[*lockdv1.Result](refusal, wire.Address{})
 	return err
 }
 

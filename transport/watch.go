@@ -39,6 +39,10 @@ func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(
 	if err != nil {
 		return refuse(server.Invalid, err.Error())
 	}
+	proof := proofIn(ctx)
+	if err := proof.admit(); err != nil {
+		return err
+	}
 	slot := slotIn(ctx)
 	slot.Use()
 	slot.BeginWait()
@@ -46,6 +50,9 @@ func (c *Clients) watch(ctx context.Context, m *lockdv1.WatchRequest, send func(
 	for {
 		answer, err := c.nextEvents(ctx, request)
 		if err != nil {
+			return err
+		}
+		if err := proof.check(); err != nil {
 			return err
 		}
 		bytes := watchedBytes(&answer)
@@ -75,7 +82,8 @@ func (c *Clients) nextEvents(ctx context.Context, request server.Request) (serve
 			refusal.Reason = server.Stopping
 		}
 		if refusal.Reason != server.NotLeader || time.Now().After(giveUp) {
-			return server.Watched{}, refuse(refusal.Reason, refusal.Detail) // without a leader: any member will do
+			refusal.Leader = 0 // any member will do
+			return server.Watched{}, refusalError(refusal)
 		}
 		select {
 		case <-time.After(watchRetry):

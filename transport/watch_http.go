@@ -38,7 +38,7 @@ func (b bodyLimiter) serveWatch(w http.ResponseWriter, r *http.Request) {
 	stream := eventStream{response: &longPoll{ResponseWriter: w}}
 	request, err := watchRequest(r)
 	if err == nil {
-		err = b.clients.watch(r.Context(), request, stream.send)
+		err = b.clients.watch(b.clients.httpContext(r), request, stream.send)
 	}
 	if stream.begun {
 		_, _ = stream.response.Write([]byte(": " + quoteASCII(status.Convert(err).Message()) + "\n\n")) // the client may be gone

@@ -46,11 +46,15 @@ func answerFromProto(message proto.Message) (server.Answer, Address) {
 }
 
 func refusalToProto(r server.Refusal, leader Address) *lockdv1.Refusal {
-	return &lockdv1.Refusal{
+	m := &lockdv1.Refusal{
 		Cause:    &lockdv1.Refusal_Reason_{Reason: lockdv1.Refusal_Reason(r.Reason)},
 		LeaderId: uint64(r.Leader), LeaderAddress: readable(leader.Client), LeaderHttp: readable(leader.HTTP),
 		Detail: readable(r.Detail),
 	}
+	if r.Denial != 0 {
+		m.Denial = lockdv1.Refusal_Denial(r.Denial).Enum()
+	}
+	return m
 }
 
 // refusalFromProto returns false if this version does not know the reason. The call may then have been executed.
@@ -58,6 +62,7 @@ func refusalFromProto(m *lockdv1.Refusal) (server.Refusal, bool) {
 	_, known := lockdv1.Refusal_Reason_name[int32(m.GetReason())]
 	return server.Refusal{
 		Reason: server.Reason(m.GetReason()), Leader: raft.ID(m.GetLeaderId()), Detail: m.GetDetail(),
+		Denial: server.Denial(m.GetDenial()),
 	}, known && m.GetReason() != lockdv1.Refusal_UNSPECIFIED
 }
 

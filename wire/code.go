@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"fmt"
 
 	"google.golang.org/grpc/codes"
@@ -92,6 +93,12 @@ var reasonCodes = map[server.Reason]codes.Code{
 	server.Unknown:    codes.Unknown,
 }
 
+// denialCodes take the place of the reason's code.
+var denialCodes = map[server.Denial]codes.Code{
+	server.Unauthenticated: codes.Unauthenticated,
+	server.Forbidden:       codes.PermissionDenied,
+}
+
 // Code returns the gRPC code of a unary call for a status of the lock machine, or for the reason of a server's refusal.
 func Code[Outcome lockfsm.Status | server.Reason](outcome Outcome) codes.Code {
 	var code codes.Code
@@ -114,7 +121,7 @@ func Response[Message proto.Message](answer server.Answer, leader Address) (Mess
 	var none Message
 	switch a := answer.(type) {
 	case server.Refusal:
-		return none, refusalError(Code(a.Reason), refusalToProto(a, leader))
+		return none, refusalError(cmp.Or(denialCodes[a.Denial], Code(a.Reason)), refusalToProto(a, leader))
 	case lockfsm.Result:
 		if code := Code(a.Status); code != codes.OK {
 			result := resultToProto(a)

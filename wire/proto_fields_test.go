@@ -16,11 +16,12 @@ import (
 // one starts from the messages, converts them to the Go types and back, and requires that it has seen every field.
 func TestEveryFieldOfEveryMessageIsConverted(t *testing.T) {
 	audit := fieldtest.NewAudit(t, "the conversion from protobuf and back", fieldtest.Exemptions{
-		"lockd.v1.Failure":              "it only describes the errors of HTTP for OpenAPI",
-		"lockd.v1.WatchRequest":         "watch_test.go covers the stream",
-		"lockd.v1.WatchResponse":        "watch_test.go covers the stream",
-		"lockd.v1.Event":                "watch_test.go covers the stream",
-		"lockd.v1.SnapshotChunk.offset": "it is zero in a first chunk; the tests of SnapshotAssembly cover later ones",
+		"lockd.v1.Failure":                "it only describes the errors of HTTP for OpenAPI",
+		"lockd.v1.WatchRequest":           "watch_test.go covers the stream",
+		"lockd.v1.WatchResponse":          "watch_test.go covers the stream",
+		"lockd.v1.ClientFrame.credential": "credential_test.go covers it",
+		"lockd.v1.Event":                  "watch_test.go covers the stream",
+		"lockd.v1.SnapshotChunk.offset":   "it is zero in a first chunk; the tests of SnapshotAssembly cover later ones",
 	})
 	f := fieldtest.NewFiller()
 	calls, replies, refusal, chunk := filledCalls(t, f), filledReplies(t, f), filledRefusedResult(f), filledChunk(f)

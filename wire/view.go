@@ -80,7 +80,7 @@ func inspectedToProto(i server.Inspected) *lockdv1.StatusResponse {
 		Version: uint32(i.Version), Supports: uint32(i.Supports),
 		LeaderAddress: i.LeaderClient, LeaderHttp: i.LeaderHTTP, Unreached: each(i.Unreached, unreachedToProto),
 		Removed: uint64(n.Removed), ElectionTimeout: duration(n.ElectionTimeout), ElectionTime: duration(n.ElectionTime),
-		Sync: duration(n.Sync), Links: each(n.Links, linkToProto),
+		Sync: duration(n.Sync), Links: each(n.Links, linkToProto), AccessRules: i.AccessRules, ReportOnly: i.ReportOnly,
 	}
 }
 
@@ -92,6 +92,7 @@ func inspectedFromProto(m *lockdv1.StatusResponse) server.Inspected {
 		role = raft.Role(m.GetRole())
 	}
 	return server.Inspected{
+		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(),
 		Node: raft.Status{
 			ID: raft.ID(m.GetId()), Role: role, Term: raft.Term(m.GetTerm()),
 			Vote: raft.ID(m.GetVote()), Leader: raft.ID(m.GetLeader()), Transfer: raft.ID(m.GetTransfer()),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockd/daemon"
 	"lockd/internal/product/certificates"
 )
 
@@ -36,27 +37,32 @@ func (r *certificateReloaders) open(files certificates.Files, base *tls.Config, 
 	return opened, nil
 }
 
-// follow reads the files again when they change, and on SIGHUP. It listens for that signal in every member, for two
-// reasons: a renewal then works under nohup, too, and closing a terminal does not stop the member.
-func (r certificateReloaders) follow(logger *slog.Logger) {
+// notifyHangups listens for SIGHUP. Every member does, for two reasons: a renewal then works under nohup, too, and
+// closing a terminal does not stop the member.
+func notifyHangups() <-chan os.Signal {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
-	go func() {
-		ticker := time.NewTicker(certificates.PollInterval)
-		for {
-			select {
-			case <-hangups:
-				logger.Info("SIGHUP: reading certificates again; other settings are read at the start only", "certificates", len(r.uses()))
-				for _, files := range r {
-					files.Reload()
-				}
-			case <-ticker.C:
-				for _, files := range r {
-					files.Poll()
-				}
+	return hangups
+}
+
+// follow reads the files again when they change. On SIGHUP it does so at once, and lets the node read its access rules.
+func (r certificateReloaders) follow(hangups <-chan os.Signal, node *daemon.Daemon, logger *slog.Logger) {
+	ticker := time.NewTicker(certificates.PollInterval)
+	for {
+		select {
+		case <-hangups:
+			logger.Info("SIGHUP: reading certificates again, and access rules if there are any; other settings are read at the start only",
+				"certificates", len(r.uses()))
+			node.ReloadAccessRules()
+			for _, files := range r {
+				files.Reload()
+			}
+		case <-ticker.C:
+			for _, files := range r {
+				files.Poll()
 			}
 		}
-	}()
+	}
 }
 
 func (r certificateReloaders) uses() (all []certificates.Use) {

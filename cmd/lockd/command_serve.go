@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -29,8 +30,10 @@ type serveFlags struct {
 	listen, peerListen, httpListen string
 	advertise, advertiseHTTP       string
 	httpHosts                      *[]string
+	accessRules                    string
 	peerFiles, clientFiles         certificates.Files
 	renewals                       certificateReloaders // of these files
+	memberCAs, clientCAs           []*x509.Certificate  // in them at the start
 	insecure, join, publicMetrics  bool
 	awaitInit, autoJoin            bool
 	electionTimeout, heartbeat     *durationFlag
@@ -58,8 +61,8 @@ same --above, so that the new tokens are higher than the old ones.
 
 Without TLS files, a member listens only on loopback addresses, unless --insecure is given.
 
-Certificates, keys and CA certificates are reloaded when their files change, and immediately on SIGHUP, without dropping
-connections. All other settings are read only at startup.
+Certificates, keys, CA certificates and access rules are reloaded when their files change, and immediately on SIGHUP,
+without dropping connections. All other settings are read only at startup.
 
 On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}
@@ -101,7 +104,8 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.peerFiles.Authorities, "peer-ca", "", "`file` with the CA certificates that verify other members")
 	flags.StringVar(&s.clientFiles.Certificate, "client-cert", "", "`file` with the server certificate to present to clients, over gRPC and HTTP")
 	flags.StringVar(&s.clientFiles.Key, "client-key", "", "`file` with the private key of --client-cert")
-	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate")
+	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate, or with --access-rules a credential")
+	flags.StringVar(&s.accessRules, "access-rules", "", "`file` that says who may do what; without it, whoever may connect may do everything")
 	flags.BoolVar(&s.publicMetrics, "public-metrics", false, "with --client-ca: serve /metrics without a client certificate, too")
 	flags.BoolVar(&s.insecure, "insecure", false, "allow non-loopback addresses without TLS; anyone who can connect can then acquire and release all locks")
 	s.electionTimeout = addDurationFlag(flags, "election-timeout", 300*time.Millisecond,
@@ -121,7 +125,7 @@ func addHTTPHostsFlag(command *cobra.Command) *[]string {
 func serve(config daemon.Config, renewals certificateReloaders) error {
 	signals, ignore := notifyStops()
 	defer ignore()
-	renewals.follow(config.Logger)
+	hangups := notifyHangups()
 	var here processors.Limiter
 	config.Compute = here.Lift
 	node, err := daemon.Start(config)
@@ -132,6 +136,7 @@ func serve(config daemon.Config, renewals certificateReloaders) error {
 		config.Logger.Info("this node waits to be added to a cluster", "by",
 			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
+	go renewals.follow(hangups, node, config.Logger)
 	announceStart(config.Logger)
 	defer here.Start()()
 	return untilStopped([]*daemon.Daemon{node}, signals)
@@ -160,7 +165,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 		PeerAddress: s.peerListen, ClientAddress: s.listen, HTTPAddress: s.httpListen,
 		AdvertiseClient: s.advertise, AdvertiseHTTP: s.advertiseHTTP,
 		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger, LogAllEvents: s.logEvents.String() == "all",
-		PublicMetrics: s.publicMetrics, HTTPHosts: *s.httpHosts,
+		PublicMetrics: s.publicMetrics, HTTPHosts: *s.httpHosts, AccessRules: s.accessRules,
 	}
 	if s.timed() {
 		c.ElectionTimeout, c.Heartbeat = time.Duration(*s.electionTimeout), time.Duration(*s.heartbeat)
@@ -176,6 +181,9 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 	}
 	c.Metrics = s.renewals
 	var errs []error
+	if s.accessRules != "" {
+		errs = append(errs, checkAuthorities(s.memberCAs, s.clientCAs))
+	}
 	for _, l := range s.listeners(c) {
 		errs = append(errs, l.check(s.insecure))
 	}
@@ -228,6 +236,7 @@ func (s *serveFlags) securePeers(c *daemon.Config) error {
 		return err
 	}
 	c.PeerTLS, c.PeerDialTLS = files.Server(), files.Current
+	s.memberCAs = files.Authorities()
 	return nil
 }
 
@@ -248,6 +257,7 @@ func (s *serveFlags) secureClients(c *daemon.Config) error {
 	}
 	c.ClientTLS = files.Server()
 	c.HTTPTLS = c.ClientTLS
+	s.clientCAs = files.Authorities()
 	return nil
 }
 

@@ -454,6 +454,58 @@ func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
 	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31, 0}
 }
 
+// Why access rules have refused a call.
+type Refusal_Denial int32
+
+const (
+	Refusal_NOT_DENIED Refusal_Denial = 0
+	// The caller has shown no valid certificate or credential. A unary call has the code UNAUTHENTICATED, or 401.
+	Refusal_UNAUTHENTICATED Refusal_Denial = 1
+	// Its identity lacks a right. A unary call has the code PERMISSION_DENIED, or 403.
+	Refusal_FORBIDDEN Refusal_Denial = 2
+)
+
+// Enum value maps for Refusal_Denial.
+var (
+	Refusal_Denial_name = map[int32]string{
+		0: "NOT_DENIED",
+		1: "UNAUTHENTICATED",
+		2: "FORBIDDEN",
+	}
+	Refusal_Denial_value = map[string]int32{
+		"NOT_DENIED":      0,
+		"UNAUTHENTICATED": 1,
+		"FORBIDDEN":       2,
+	}
+)
+
+func (x Refusal_Denial) Enum() *Refusal_Denial {
+	p := new(Refusal_Denial)
+	*p = x
+	return p
+}
+
+func (x Refusal_Denial) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Refusal_Denial) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockd_v1_lockd_proto_enumTypes[5].Descriptor()
+}
+
+func (Refusal_Denial) Type() protoreflect.EnumType {
+	return &file_lockd_v1_lockd_proto_enumTypes[5]
+}
+
+func (x Refusal_Denial) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Refusal_Denial.Descriptor instead.
+func (Refusal_Denial) EnumDescriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31, 1}
+}
+
 type StatusResponse_Role int32
 
 const (
@@ -493,11 +545,11 @@ func (x StatusResponse_Role) String() string {
 }
 
 func (StatusResponse_Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockd_v1_lockd_proto_enumTypes[5].Descriptor()
+	return file_lockd_v1_lockd_proto_enumTypes[6].Descriptor()
 }
 
 func (StatusResponse_Role) Type() protoreflect.EnumType {
-	return &file_lockd_v1_lockd_proto_enumTypes[5]
+	return &file_lockd_v1_lockd_proto_enumTypes[6]
 }
 
 func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
@@ -2021,8 +2073,11 @@ func (x *TicketResponse) GetRevocation() *Revocation {
 
 // ClientFrame packs the calls that a client makes at one moment.
 type ClientFrame struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Calls         []*Call                `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Calls []*Call                `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	// A bearer credential, in the first frame of a framed connection. A Connect stream has it in its metadata instead,
+	// as `authorization: Bearer CREDENTIAL`.
+	Credential    *string `protobuf:"bytes,2,opt,name=credential,proto3,oneof" json:"credential,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2062,6 +2117,13 @@ func (x *ClientFrame) GetCalls() []*Call {
 		return x.Calls
 	}
 	return nil
+}
+
+func (x *ClientFrame) GetCredential() string {
+	if x != nil && x.Credential != nil {
+		return *x.Credential
+	}
+	return ""
 }
 
 // Call is one request on a Connect stream. SaveSnapshot is not among them: a snapshot does
@@ -3405,7 +3467,9 @@ type Refusal struct {
 	// Where the leader serves HTTP, as host:port. Empty: not known.
 	LeaderHttp string `protobuf:"bytes,5,opt,name=leader_http,json=leaderHttp,proto3" json:"leader_http,omitempty"`
 	// One sentence for people.
-	Detail        string `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail string `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`
+	// Present if access rules have refused the call. The reason is INVALID then.
+	Denial        *Refusal_Denial `protobuf:"varint,7,opt,name=denial,proto3,enum=lockd.v1.Refusal_Denial,oneof" json:"denial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3491,6 +3555,13 @@ func (x *Refusal) GetDetail() string {
 		return x.Detail
 	}
 	return ""
+}
+
+func (x *Refusal) GetDenial() Refusal_Denial {
+	if x != nil && x.Denial != nil {
+		return *x.Denial
+	}
+	return Refusal_NOT_DENIED
 }
 
 type isRefusal_Cause interface {
@@ -4549,7 +4620,11 @@ type StatusResponse struct {
 	// How long an election may take now. Absent: a server of an older version.
 	ElectionTime *durationpb.Duration `protobuf:"bytes,32,opt,name=election_time,json=electionTime,proto3" json:"election_time,omitempty"`
 	// This member's process runs on an old copy of its data directory, which lacked entries that it had acknowledged.
-	RolledBack    bool `protobuf:"varint,33,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	RolledBack bool `protobuf:"varint,33,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	// A digest of this member's access rules. Empty: it has none, and serves whoever may connect.
+	AccessRules string `protobuf:"bytes,34,opt,name=access_rules,json=accessRules,proto3" json:"access_rules,omitempty"`
+	// The rules deny nothing: what they would deny is only logged.
+	ReportOnly    bool `protobuf:"varint,35,opt,name=report_only,json=reportOnly,proto3" json:"report_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4811,6 +4886,20 @@ func (x *StatusResponse) GetElectionTime() *durationpb.Duration {
 func (x *StatusResponse) GetRolledBack() bool {
 	if x != nil {
 		return x.RolledBack
+	}
+	return false
+}
+
+func (x *StatusResponse) GetAccessRules() string {
+	if x != nil {
+		return x.AccessRules
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetReportOnly() bool {
+	if x != nil {
+		return x.ReportOnly
 	}
 	return false
 }
@@ -5738,9 +5827,13 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05_codeB\n" +
 	"\n" +
 	"\b_messageB\r\n" +
-	"\v_revocation\"3\n" +
+	"\v_revocation\"g\n" +
 	"\vClientFrame\x12$\n" +
-	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\"\xe9\t\n" +
+	"\x05calls\x18\x01 \x03(\v2\x0e.lockd.v1.CallR\x05calls\x12#\n" +
+	"\n" +
+	"credential\x18\x02 \x01(\tH\x00R\n" +
+	"credential\x88\x01\x01B\r\n" +
+	"\v_credential\"\xe9\t\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12A\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x1c.lockd.v1.OpenSessionRequestH\x00R\vopenSession\x12D\n" +
@@ -5866,7 +5959,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
 	"\b_notices\"A\n" +
 	"\aNotices\x126\n" +
-	"\vrevocations\x18\x01 \x03(\v2\x14.lockd.v1.RevocationR\vrevocations\"\xe1\x02\n" +
+	"\vrevocations\x18\x01 \x03(\v2\x14.lockd.v1.RevocationR\vrevocations\"\xe1\x03\n" +
 	"\aRefusal\x122\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x18.lockd.v1.Refusal.ReasonH\x00R\x06reason\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12\x1b\n" +
@@ -5874,7 +5967,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\x12\x1f\n" +
 	"\vleader_http\x18\x05 \x01(\tR\n" +
 	"leaderHttp\x12\x16\n" +
-	"\x06detail\x18\x06 \x01(\tR\x06detail\"p\n" +
+	"\x06detail\x18\x06 \x01(\tR\x06detail\x125\n" +
+	"\x06denial\x18\a \x01(\x0e2\x18.lockd.v1.Refusal.DenialH\x01R\x06denial\x88\x01\x01\"p\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -5884,8 +5978,14 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\aINVALID\x10\x03\x12\r\n" +
 	"\tDISK_FULL\x10\x04\x12\f\n" +
 	"\bSTOPPING\x10\x05\x12\v\n" +
-	"\aUNKNOWN\x10\x06B\a\n" +
-	"\x05cause\"d\n" +
+	"\aUNKNOWN\x10\x06\"<\n" +
+	"\x06Denial\x12\x0e\n" +
+	"\n" +
+	"NOT_DENIED\x10\x00\x12\x13\n" +
+	"\x0fUNAUTHENTICATED\x10\x01\x12\r\n" +
+	"\tFORBIDDEN\x10\x02B\a\n" +
+	"\x05causeB\t\n" +
+	"\a_denial\"d\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12+\n" +
@@ -5964,7 +6064,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04left\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\"\x0f\n" +
-	"\rStatusRequest\"\xf0\t\n" +
+	"\rStatusRequest\"\xb4\n" +
+	"\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1d.lockd.v1.StatusResponse.RoleR\x04role\x12\x12\n" +
@@ -6001,7 +6102,10 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05links\x18\x1f \x03(\v2\x0e.lockd.v1.LinkR\x05links\x12>\n" +
 	"\relection_time\x18  \x01(\v2\x19.google.protobuf.DurationR\felectionTime\x12\x1f\n" +
 	"\vrolled_back\x18! \x01(\bR\n" +
-	"rolledBack\"S\n" +
+	"rolledBack\x12!\n" +
+	"\faccess_rules\x18\" \x01(\tR\vaccessRules\x12\x1f\n" +
+	"\vreport_only\x18# \x01(\bR\n" +
+	"reportOnly\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +
@@ -6107,7 +6211,7 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 	return file_lockd_v1_lockd_proto_rawDescData
 }
 
-var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
 var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
@@ -6115,227 +6219,229 @@ var file_lockd_v1_lockd_proto_goTypes = []any{
 	(TicketResponse_Standing)(0),   // 2: lockd.v1.TicketResponse.Standing
 	(Result_Status)(0),             // 3: lockd.v1.Result.Status
 	(Refusal_Reason)(0),            // 4: lockd.v1.Refusal.Reason
-	(StatusResponse_Role)(0),       // 5: lockd.v1.StatusResponse.Role
-	(*AcquireStrictRequest)(nil),   // 6: lockd.v1.AcquireStrictRequest
-	(*RevokeRequest)(nil),          // 7: lockd.v1.RevokeRequest
-	(*RevokeResponse)(nil),         // 8: lockd.v1.RevokeResponse
-	(*Revocation)(nil),             // 9: lockd.v1.Revocation
-	(*HistoryRequest)(nil),         // 10: lockd.v1.HistoryRequest
-	(*HistoryResponse)(nil),        // 11: lockd.v1.HistoryResponse
-	(*Grant)(nil),                  // 12: lockd.v1.Grant
-	(*WatchRequest)(nil),           // 13: lockd.v1.WatchRequest
-	(*WatchResponse)(nil),          // 14: lockd.v1.WatchResponse
-	(*Event)(nil),                  // 15: lockd.v1.Event
-	(*InitRequest)(nil),            // 16: lockd.v1.InitRequest
-	(*InitResponse)(nil),           // 17: lockd.v1.InitResponse
-	(*HoldRequest)(nil),            // 18: lockd.v1.HoldRequest
-	(*UnholdRequest)(nil),          // 19: lockd.v1.UnholdRequest
-	(*HoldResponse)(nil),           // 20: lockd.v1.HoldResponse
-	(*HoldBatchRequest)(nil),       // 21: lockd.v1.HoldBatchRequest
-	(*TicketRequest)(nil),          // 22: lockd.v1.TicketRequest
-	(*HoldBatchResponse)(nil),      // 23: lockd.v1.HoldBatchResponse
-	(*TicketResponse)(nil),         // 24: lockd.v1.TicketResponse
-	(*ClientFrame)(nil),            // 25: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 26: lockd.v1.Call
-	(*ServerFrame)(nil),            // 27: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 28: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 29: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 30: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 31: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 32: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 33: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 34: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 35: lockd.v1.Result
-	(*Notices)(nil),                // 36: lockd.v1.Notices
-	(*Refusal)(nil),                // 37: lockd.v1.Refusal
-	(*Failure)(nil),                // 38: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 39: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 40: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 41: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 42: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 43: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 44: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 45: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 46: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 47: lockd.v1.Lock
-	(*Waiter)(nil),                 // 48: lockd.v1.Waiter
-	(*Session)(nil),                // 49: lockd.v1.Session
-	(*StatusRequest)(nil),          // 50: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 51: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 52: lockd.v1.Link
-	(*Unreached)(nil),              // 53: lockd.v1.Unreached
-	(*Member)(nil),                 // 54: lockd.v1.Member
-	(*Counts)(nil),                 // 55: lockd.v1.Counts
-	(*Progress)(nil),               // 56: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 57: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 58: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 59: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 60: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 61: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 62: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 63: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 64: google.protobuf.Timestamp
+	(Refusal_Denial)(0),            // 5: lockd.v1.Refusal.Denial
+	(StatusResponse_Role)(0),       // 6: lockd.v1.StatusResponse.Role
+	(*AcquireStrictRequest)(nil),   // 7: lockd.v1.AcquireStrictRequest
+	(*RevokeRequest)(nil),          // 8: lockd.v1.RevokeRequest
+	(*RevokeResponse)(nil),         // 9: lockd.v1.RevokeResponse
+	(*Revocation)(nil),             // 10: lockd.v1.Revocation
+	(*HistoryRequest)(nil),         // 11: lockd.v1.HistoryRequest
+	(*HistoryResponse)(nil),        // 12: lockd.v1.HistoryResponse
+	(*Grant)(nil),                  // 13: lockd.v1.Grant
+	(*WatchRequest)(nil),           // 14: lockd.v1.WatchRequest
+	(*WatchResponse)(nil),          // 15: lockd.v1.WatchResponse
+	(*Event)(nil),                  // 16: lockd.v1.Event
+	(*InitRequest)(nil),            // 17: lockd.v1.InitRequest
+	(*InitResponse)(nil),           // 18: lockd.v1.InitResponse
+	(*HoldRequest)(nil),            // 19: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 20: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 21: lockd.v1.HoldResponse
+	(*HoldBatchRequest)(nil),       // 22: lockd.v1.HoldBatchRequest
+	(*TicketRequest)(nil),          // 23: lockd.v1.TicketRequest
+	(*HoldBatchResponse)(nil),      // 24: lockd.v1.HoldBatchResponse
+	(*TicketResponse)(nil),         // 25: lockd.v1.TicketResponse
+	(*ClientFrame)(nil),            // 26: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 27: lockd.v1.Call
+	(*ServerFrame)(nil),            // 28: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 29: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 30: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 31: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 32: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 33: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 34: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 35: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 36: lockd.v1.Result
+	(*Notices)(nil),                // 37: lockd.v1.Notices
+	(*Refusal)(nil),                // 38: lockd.v1.Refusal
+	(*Failure)(nil),                // 39: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 40: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 41: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 42: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 43: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 44: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 45: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 46: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 47: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 48: lockd.v1.Lock
+	(*Waiter)(nil),                 // 49: lockd.v1.Waiter
+	(*Session)(nil),                // 50: lockd.v1.Session
+	(*StatusRequest)(nil),          // 51: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 52: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 53: lockd.v1.Link
+	(*Unreached)(nil),              // 54: lockd.v1.Unreached
+	(*Member)(nil),                 // 55: lockd.v1.Member
+	(*Counts)(nil),                 // 56: lockd.v1.Counts
+	(*Progress)(nil),               // 57: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 58: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 59: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 60: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 61: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 62: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 63: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 64: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 65: google.protobuf.Timestamp
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	63,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
-	63,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
-	63,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
-	63,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
-	63,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
-	12,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
-	64,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
-	64,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
-	63,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
-	9,   // 9: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
-	64,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	15,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	64,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	64,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	63,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	63,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
-	9,   // 16: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	63,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	64,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
+	64,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
+	64,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
+	64,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	64,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	13,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
+	65,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	65,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	64,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	10,  // 9: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
+	65,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	16,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	65,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	65,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	64,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	64,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	10,  // 16: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
+	64,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
 	0,   // 18: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	9,   // 19: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
-	22,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	10,  // 19: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
+	23,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
 	1,   // 21: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	24,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	25,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
 	2,   // 23: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
-	9,   // 24: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
-	26,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	29,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	30,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	31,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	32,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	33,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	34,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	39,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	41,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	43,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	45,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	50,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	57,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	59,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	32,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	18,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	19,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	16,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	21,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
-	6,   // 44: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
-	7,   // 45: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
-	10,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
-	28,  // 47: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	35,  // 48: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	40,  // 49: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	42,  // 50: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	44,  // 51: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	46,  // 52: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	51,  // 53: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	58,  // 54: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	60,  // 55: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	20,  // 56: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	17,  // 57: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	23,  // 58: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	8,   // 59: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
-	11,  // 60: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
-	37,  // 61: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	63,  // 62: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	63,  // 63: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	63,  // 64: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	10,  // 24: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
+	27,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	30,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	31,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	32,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	33,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	34,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	35,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	40,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	42,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	44,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	46,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	51,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	58,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	60,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	33,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	19,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	20,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	17,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	22,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	7,   // 44: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
+	8,   // 45: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
+	11,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	29,  // 47: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	36,  // 48: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	41,  // 49: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	43,  // 50: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	45,  // 51: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	47,  // 52: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	52,  // 53: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	59,  // 54: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	61,  // 55: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	21,  // 56: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	18,  // 57: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	24,  // 58: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	9,   // 59: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	12,  // 60: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	38,  // 61: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	64,  // 62: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	64,  // 63: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	64,  // 64: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
 	3,   // 65: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	63,  // 66: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	36,  // 67: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
-	9,   // 68: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	64,  // 66: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	37,  // 67: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	10,  // 68: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
 	4,   // 69: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	35,  // 70: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	37,  // 71: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	47,  // 72: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	48,  // 73: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	63,  // 74: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
-	47,  // 75: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	63,  // 76: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
-	49,  // 77: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	63,  // 78: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	63,  // 79: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	64,  // 80: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	63,  // 81: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
-	9,   // 82: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	63,  // 83: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	63,  // 84: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	63,  // 85: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	63,  // 86: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	5,   // 87: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	54,  // 88: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	63,  // 89: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	55,  // 90: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	56,  // 91: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	54,  // 92: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	54,  // 93: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	53,  // 94: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	63,  // 95: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	63,  // 96: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	52,  // 97: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	63,  // 98: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	63,  // 99: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	63,  // 100: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	54,  // 101: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	54,  // 102: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	54,  // 103: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	63,  // 104: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	54,  // 105: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	54,  // 106: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	54,  // 107: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	29,  // 108: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	30,  // 109: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	31,  // 110: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	32,  // 111: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	33,  // 112: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	34,  // 113: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	39,  // 114: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	41,  // 115: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	43,  // 116: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	45,  // 117: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	50,  // 118: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	57,  // 119: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	59,  // 120: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	61,  // 121: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	25,  // 122: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	18,  // 123: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	19,  // 124: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	16,  // 125: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	21,  // 126: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	6,   // 127: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	7,   // 128: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	10,  // 129: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	13,  // 130: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	35,  // 131: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	35,  // 132: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	35,  // 133: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	35,  // 134: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	35,  // 135: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	35,  // 136: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	40,  // 137: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	42,  // 138: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	44,  // 139: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	46,  // 140: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	51,  // 141: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	58,  // 142: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	60,  // 143: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	62,  // 144: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	27,  // 145: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	20,  // 146: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	20,  // 147: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	17,  // 148: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	23,  // 149: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	35,  // 150: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	8,   // 151: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	11,  // 152: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	14,  // 153: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	131, // [131:154] is the sub-list for method output_type
-	108, // [108:131] is the sub-list for method input_type
-	108, // [108:108] is the sub-list for extension type_name
-	108, // [108:108] is the sub-list for extension extendee
-	0,   // [0:108] is the sub-list for field type_name
+	36,  // 70: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	5,   // 71: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
+	38,  // 72: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	48,  // 73: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	49,  // 74: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	64,  // 75: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	48,  // 76: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	64,  // 77: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	50,  // 78: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	64,  // 79: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	64,  // 80: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	65,  // 81: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	64,  // 82: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	10,  // 83: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	64,  // 84: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	64,  // 85: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	64,  // 86: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	64,  // 87: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	6,   // 88: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	55,  // 89: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	64,  // 90: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	56,  // 91: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	57,  // 92: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	55,  // 93: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	55,  // 94: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	54,  // 95: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	64,  // 96: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	64,  // 97: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	53,  // 98: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	64,  // 99: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	64,  // 100: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	64,  // 101: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	55,  // 102: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	55,  // 103: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	55,  // 104: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	64,  // 105: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	55,  // 106: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	55,  // 107: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	55,  // 108: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	30,  // 109: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	31,  // 110: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	32,  // 111: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	33,  // 112: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	34,  // 113: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	35,  // 114: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	40,  // 115: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	42,  // 116: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	44,  // 117: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	46,  // 118: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	51,  // 119: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	58,  // 120: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	60,  // 121: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	62,  // 122: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	26,  // 123: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	19,  // 124: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	20,  // 125: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	17,  // 126: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	22,  // 127: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 128: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 129: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	11,  // 130: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	14,  // 131: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	36,  // 132: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	36,  // 133: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	36,  // 134: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	36,  // 135: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	36,  // 136: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	36,  // 137: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	41,  // 138: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	43,  // 139: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	45,  // 140: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	47,  // 141: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	52,  // 142: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	59,  // 143: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	61,  // 144: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	63,  // 145: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	28,  // 146: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	21,  // 147: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	21,  // 148: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	18,  // 149: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	24,  // 150: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	36,  // 151: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 152: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	12,  // 153: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	15,  // 154: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	132, // [132:155] is the sub-list for method output_type
+	109, // [109:132] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -6347,6 +6453,7 @@ func file_lockd_v1_lockd_proto_init() {
 	file_lockd_v1_lockd_proto_msgTypes[9].OneofWrappers = []any{}
 	file_lockd_v1_lockd_proto_msgTypes[14].OneofWrappers = []any{}
 	file_lockd_v1_lockd_proto_msgTypes[18].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[19].OneofWrappers = []any{}
 	file_lockd_v1_lockd_proto_msgTypes[20].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
@@ -6397,7 +6504,7 @@ func file_lockd_v1_lockd_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
-			NumEnums:      6,
+			NumEnums:      7,
 			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   3,

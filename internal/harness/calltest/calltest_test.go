@@ -29,6 +29,7 @@ var notInCalls = fieldtest.Exemptions{
 	"server.Cursor":       "as server.Watch",
 	"server.Output":       "it is an output of the server, which stays in the process",
 	"server.Queued":       "it is an output of the server, which stays in the process",
+	"server.Denied":       "it is an output of the server, which stays in the process",
 	"server.Reply":        "it is an output of the server, which stays in the process",
 	"server.Snapshotting": "it is an output of the server, which stays in the process",
 	"server.Outdated":     "it is the error with which the server stops",

@@ -15,6 +15,7 @@ type credential struct {
 	apply           func(*tls.Config)
 	subject         string
 	begins, expires time.Time
+	authorities     []*x509.Certificate
 }
 
 func parsePair(texts [][]byte) (credential, error) {
@@ -40,6 +41,7 @@ func parseAuthorities(texts [][]byte) (credential, error) {
 	if err != nil {
 		return credential{}, err
 	}
+	var all []*x509.Certificate
 	pool, last := x509.NewCertPool(), (*x509.Certificate)(nil)
 	for _, block := range blocks {
 		certificate, err := x509.ParseCertificate(block.Bytes)
@@ -47,6 +49,7 @@ func parseAuthorities(texts [][]byte) (credential, error) {
 			continue
 		}
 		pool.AddCert(certificate)
+		all = append(all, certificate)
 		if last == nil || certificate.NotAfter.After(last.NotAfter) {
 			last = certificate
 		}
@@ -56,7 +59,7 @@ func parseAuthorities(texts [][]byte) (credential, error) {
 	}
 	return credential{
 		apply:   func(config *tls.Config) { config.RootCAs, config.ClientCAs = pool, pool },
-		subject: last.Subject.String(), begins: last.NotBefore, expires: last.NotAfter,
+		subject: last.Subject.String(), begins: last.NotBefore, expires: last.NotAfter, authorities: all,
 	}, nil
 }
 

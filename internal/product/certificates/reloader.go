@@ -2,6 +2,7 @@ package certificates
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -36,8 +37,9 @@ type Reloader struct {
 
 // state is what other goroutines see.
 type state struct {
-	config *tls.Config
-	uses   []Use
+	config      *tls.Config
+	uses        []Use
+	authorities []*x509.Certificate
 }
 
 // Use is a certificate, or a CA bundle, that is in use.
@@ -90,6 +92,9 @@ func (r *Reloader) Server() *tls.Config {
 // Uses returns the certificates in use.
 func (r *Reloader) Uses() []Use { return r.current.Load().uses }
 
+// Authorities returns the CA certificates in use.
+func (r *Reloader) Authorities() []*x509.Certificate { return r.current.Load().authorities }
+
 // Poll starts to use new files once they no longer change. Only one goroutine may call Poll and Reload.
 func (r *Reloader) Poll() { r.poll(false) }
 
@@ -116,6 +121,7 @@ func (r *Reloader) publish() {
 	next := &state{config: r.base.Clone()}
 	for _, s := range r.sources {
 		s.used.apply(next.config)
+		next.authorities = append(next.authorities, s.used.authorities...)
 		next.uses = append(next.uses, Use{Setting: s.settings[0], Expires: s.used.expires, Failures: s.failures})
 	}
 	r.current.Store(next)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"lockd/internal/product/access"
 	"lockd/lockfsm"
 )
 
@@ -16,6 +17,9 @@ import (
 type Traits struct {
 	Path  Path
 	Retry Retry
+
+	// Needs is what the caller must be allowed, if the member has access rules.
+	Needs access.Need
 	// Since is the cluster version that must be in force. Zero means any. Only requests on the path Log may need one.
 	Since lockfsm.Version
 	// MayWait says that the request may wait for a lock, perhaps for hours. Such calls have limits of their own, so

@@ -1,0 +1,153 @@
+package daemon
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockd/internal/product/access"
+	"lockd/internal/product/certificates"
+	"lockd/internal/product/credentials"
+	"lockd/internal/product/operation"
+	"lockd/server"
+	"lockd/transport"
+)
+
+// validateAccess refuses access rules that a client could get around. The leader believes what a member says of the
+// calls that it relays.
+func (c *Config) validateAccess() error {
+	listens := c.PeerAddress
+	if c.PeerListener != nil {
+		listens = c.PeerListener.Addr().String()
+	}
+	if c.AccessRules != "" && !authenticatesPeers(c.PeerTLS) && !isLoopback(listens) {
+		return errors.New("access rules need TLS with certificates between the members, unless they listen on loopback addresses: " +
+			"otherwise a client could pass as a member, and claim any identity")
+	}
+	return nil
+}
+
+// gatekeeper holds the access rules of a running node. It is nil if the node has none.
+type gatekeeper struct {
+	files   *credentials.Reloader
+	audit   *auditLog
+	reloads chan struct{}
+
+	// certified says that the node is configured to serve only clients with certificates. Rules let others connect, so
+	// that they can show a credential. Rules that only report must not open the node to everybody.
+	certified bool
+}
+
+func (d *Daemon) openAccessRules() error {
+	if d.config.AccessRules == "" {
+		return nil
+	}
+	files, err := credentials.Open(d.config.AccessRules, d.logger)
+	if err != nil {
+		return fmt.Errorf("access rules: %w", err)
+	}
+	requires := func(c *tls.Config) bool { return c != nil && c.ClientAuth == tls.RequireAndVerifyClientCert }
+	d.gatekeeper = &gatekeeper{
+		files: files, audit: &auditLog{logger: d.logger}, reloads: make(chan struct{}, 1),
+		certified: requires(d.config.ClientTLS) || requires(d.config.HTTPTLS),
+	}
+	return nil
+}
+
+// ReloadAccessRules makes the node read Config.AccessRules now, instead of at its next poll. It does not wait for that.
+func (d *Daemon) ReloadAccessRules() {
+	if d.gatekeeper != nil {
+		signal(d.gatekeeper.reloads)
+	}
+}
+
+// follow reloads the rules until the node closes. The node does not wait for it, because a file system may hang.
+func (g *gatekeeper) follow(closing <-chan struct{}) {
+	ticker := time.NewTicker(certificates.PollInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-g.reloads:
+			g.files.Reload()
+		case now := <-ticker.C:
+			g.files.Poll()
+			g.audit.flush(now)
+		case <-closing:
+			return
+		}
+	}
+}
+
+// authenticator returns nil if the node has no rules.
+func (g *gatekeeper) authenticator() transport.Authenticator {
+	if g == nil {
+		return nil
+	}
+	return g.authenticate
+}
+
+var errAnonymous = errors.New(access.Identified().Denial(""))
+
+func (g *gatekeeper) authenticate(address string, certificate *x509.Certificate, credential string) (string, func() bool, error) {
+	policy, now := g.files.Current(), time.Now()
+	identity, until, err := policy.Authenticate(credentials.Shown{Certificate: certificate, Bearer: credential}, now)
+	stands := func() bool { return g.files.Current() == policy && (until.IsZero() || time.Now().Before(until)) }
+	served := policy.Rules.ReportOnly && (certificate != nil || !g.certified)
+	if err == nil && (identity != "" || served) { // the server reports each call without an identity
+		return string(identity), stands, nil
+	}
+	err = cmp.Or(err, errAnonymous)
+	g.audit.denied(now, server.Denied{From: server.Origin{Address: address}, Detail: err.Error(), Served: served})
+	if served {
+		err = nil
+	}
+	return "", stands, err
+}
+
+// allowsInit decides for a node whose cluster is not bootstrapped, and which therefore has no server to do so.
+func (g *gatekeeper) allowsInit(call transport.Call) (_ server.Refusal, allowed bool) {
+	if g == nil {
+		return server.Refusal{}, true
+	}
+	rules, identity, need := g.files.Current().Rules, access.Identity(call.From.Identity), operation.Of(call.Request).Needs
+	if rules.RightsOf(identity).Meet(need) {
+		g.audit.action(call.From, actionOf(call.Request), "accepted")
+		return server.Refusal{}, true
+	}
+	g.audit.denied(time.Now(), server.Denied{From: call.From, Detail: need.Denial(identity), Served: rules.ReportOnly})
+	return server.Refusal{Reason: server.Invalid, Denial: server.Forbidden, Detail: need.Denial(identity)}, rules.ReportOnly
+}
+
+// metrics stay at zero on a node without rules.
+func (g *gatekeeper) metrics() []prometheus.Collector {
+	none := func() uint64 { return 0 }
+	denials, failures := none, none
+	if g != nil {
+		denials, failures = g.audit.denials, g.files.Failures
+	}
+	counter := func(name, help string, count func() uint64) prometheus.Collector {
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(count()) })
+	}
+	return []prometheus.Collector{
+		counter("lockd_access_denials_total",
+			"Calls that the access rules do not allow, and failed authentications. It also counts while the rules only report.", denials),
+		counter("lockd_access_reload_failures_total",
+			"Reloads of the access rules that failed because the new files were unusable. The old rules stay in force.", failures),
+	}
+}
+
+// followRules gives the server the present rules, before the calls of a turn.
+func (l *loop) followRules(now time.Duration) {
+	if l.gatekeeper == nil {
+		return
+	}
+	if policy := l.gatekeeper.files.Current(); policy != l.policy {
+		l.policy = policy
+		l.server.Step(now, policy.Rules)
+	}
+}

@@ -1,0 +1,144 @@
+package daemon
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/transport"
+	"lockd/wire"
+)
+
+// Within auditWindow, at most auditLines denials are logged, and at most auditLinesEach for one identity. So a client
+// in a loop can neither flood the log nor hide the denials of others.
+const (
+	auditLines     = 200
+	auditLinesEach = 10
+	auditWindow    = 10 * time.Second
+)
+
+// auditLog records who has administered the cluster, and who was denied. Any goroutine may use it.
+type auditLog struct {
+	logger *slog.Logger
+
+	mutex     sync.Mutex
+	windowEnd time.Time
+	logged    map[string]int // by identity, in the present window
+	lines     int            // the sum over logged
+	omitted   int
+	total     uint64 // denials since the start
+}
+
+func (a *auditLog) action(from server.Origin, action, outcome string) {
+	a.logger.Info("administrative action", "identity", from.Identity, "address", from.Address, "action", action, "outcome", outcome)
+}
+
+func (a *auditLog) denied(now time.Time, d server.Denied) {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	a.advance(now)
+	a.total++
+	if a.lines >= auditLines || a.logged[d.From.Identity] >= auditLinesEach {
+		a.omitted++
+		return
+	}
+	a.logged[d.From.Identity]++
+	a.lines++
+	outcome := "refused"
+	if d.Served {
+		outcome = "served, because the rules only report"
+	}
+	a.logger.Warn("access denied", "identity", d.From.Identity, "address", d.From.Address, "cause", d.Detail, "outcome", outcome)
+}
+
+// flush tells of omitted denials even if no further one comes.
+func (a *auditLog) flush(now time.Time) {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	a.advance(now)
+}
+
+// advance begins a new window if the present one is over. The caller holds the mutex.
+func (a *auditLog) advance(now time.Time) {
+	if now.Before(a.windowEnd) {
+		return
+	}
+	if a.omitted > 0 {
+		a.logger.Warn("further denials were not logged", "count", a.omitted)
+	}
+	a.windowEnd, a.logged, a.lines, a.omitted = now.Add(auditWindow), map[string]int{}, 0, 0
+}
+
+func (a *auditLog) denials() uint64 {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	return a.total
+}
+
+// actionOf describes an administrative request. It is empty for all others.
+func actionOf(request server.Request) string {
+	switch r := request.(type) {
+	case lockfsm.Revoke:
+		return fmt.Sprintf("revoke %.256q, token %d", r.Name, r.Token)
+	case server.Transfer:
+		if r.To == 0 {
+			return "transfer leadership"
+		}
+		return fmt.Sprintf("transfer leadership to member %d", r.To)
+	case server.ChangeMembers:
+		var added []uint64
+		for _, m := range r.Add {
+			added = append(added, uint64(m.ID))
+		}
+		return fmt.Sprintf("change members: add %v, promote %v, remove %v", added, r.Promote, r.Remove)
+	case server.Backup:
+		return "download a snapshot"
+	case server.Init:
+		return "bootstrap the cluster"
+	}
+	return ""
+}
+
+// noteAction remembers an administrative call until its outcome is known.
+func (l *loop) noteAction(call transport.Call) {
+	if l.gatekeeper != nil && actionOf(call.Request) != "" {
+		l.actions[call.ID] = call
+	}
+}
+
+// auditAction logs the outcome of a call if it is administrative. The answer is nil if the caller has hung up. A denial
+// has a line of its own, and a call that is sent on to the leader is logged there.
+func (l *loop) auditAction(id server.CallID, answer server.Answer) {
+	call, audited := l.actions[id]
+	if !audited {
+		return
+	}
+	delete(l.actions, id)
+	outcome := "done"
+	switch a := answer.(type) {
+	case nil:
+		outcome = "unknown: the caller has hung up"
+	case server.Refusal:
+		if a.Denial != 0 || a.Reason == server.NotLeader {
+			return
+		}
+		outcome = reasonNames[a.Reason] + ": " + a.Detail
+	case lockfsm.Result:
+		outcome = "refused: " + wire.Code(a.Status).String() // only a refusal of a Revoke is a Result
+	case server.Revoked:
+		if a.Over {
+			outcome = "the grant had ended before"
+		}
+	}
+	l.gatekeeper.audit.action(call.From, actionOf(call.Request), outcome)
+}
+
+// auditDenials logs what the rules have denied in this turn.
+func (l *loop) auditDenials() {
+	for _, denied := range l.output.Denied {
+		l.gatekeeper.audit.denied(time.Now(), denied)
+	}
+}

@@ -1,0 +1,67 @@
+package access
+
+import (
+	"slices"
+	"strings"
+)
+
+// Rule gives rights to the identities that match one of its patterns.
+type Rule struct {
+	Line       int // in the file, for people
+	Identities []Pattern
+	Rights     Right
+	// Prefixes limit the rights on names. The empty prefix stands for all names. Manage needs none.
+	Prefixes []string
+}
+
+// Rules are all rules of a member. They must not be changed once they are in use.
+type Rules struct {
+	List []Rule
+	// ReportOnly says that calls are served even if the rules deny them. The denials are still reported.
+	ReportOnly bool
+}
+
+func (r *Rule) appliesTo(identity Identity) bool {
+	return slices.ContainsFunc(r.Identities, func(p Pattern) bool { return p.Matches(identity) })
+}
+
+// Find returns the first rule that gives an identity one right on a name, or nil. Manage ignores the name.
+func (r *Rules) Find(identity Identity, right Right, name string) *Rule {
+	covers := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	for i := range r.List {
+		rule := &r.List[i]
+		if rule.Rights&right != 0 && rule.appliesTo(identity) && (right == Manage || slices.ContainsFunc(rule.Prefixes, covers)) {
+			return rule
+		}
+	}
+	return nil
+}
+
+// Rights are what all rules together give one identity.
+type Rights struct {
+	identity          Identity
+	manage            bool
+	lock, see, revoke Prefixes
+}
+
+// RightsOf collects the rights of an identity. Its cost grows with the number of rules, so keep the result.
+func (r *Rules) RightsOf(identity Identity) *Rights {
+	var manage bool
+	var prefixes [Revoke + 1][]string
+	for i := range r.List {
+		rule := &r.List[i]
+		if !rule.appliesTo(identity) {
+			continue
+		}
+		manage = manage || rule.Rights&Manage != 0
+		for right := Lock; right <= Revoke; right <<= 1 {
+			if rule.Rights&right != 0 {
+				prefixes[right] = append(prefixes[right], rule.Prefixes...)
+			}
+		}
+	}
+	return &Rights{identity, manage, newPrefixes(prefixes[Lock]), newPrefixes(prefixes[See]), newPrefixes(prefixes[Revoke])}
+}
+
+// Visible returns the names that begin with a prefix, and that the identity may see.
+func (r *Rights) Visible(prefix string) Prefixes { return r.see.within(prefix) }

@@ -1,0 +1,113 @@
+package server
+
+import (
+	"lockd/internal/product/access"
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// Denial says why access rules have refused a call. The numbers are on the wire and never change.
+type Denial uint8
+
+// The denials.
+const (
+	Unauthenticated Denial = iota + 1 // the caller has shown no valid certificate or credential
+	Forbidden                         // its identity lacks a right
+)
+
+// Denied describes a call that the access rules do not allow, for the audit log.
+type Denied struct {
+	From   Origin
+	Detail string // names the missing right
+	Served bool   // the rules only report, so the call was executed all the same
+}
+
+// maxKnownIdentities bounds the identities whose rights are kept. An issuer of JWTs may have any number of subjects.
+const maxKnownIdentities = 4096
+
+// gate holds the access rules of this member, which the shell passes to Step as an *access.Rules.
+type gate struct {
+	rules  *access.Rules // nil: every caller may do everything
+	known  map[string]*access.Rights
+	denied []Denied // in the present Drain
+
+	// Entries up to here may have been proposed under other rules: before these came, or by an earlier leader.
+	otherRulesThrough raft.Index
+}
+
+func (s *Server) setRules(rules *access.Rules) {
+	s.gate.rules, s.gate.known = rules, map[string]*access.Rights{}
+	s.noteOtherRules()
+}
+
+func (s *Server) noteOtherRules() { s.gate.otherRulesThrough = s.node.Status().Last }
+
+func (g *gate) rightsOf(identity string) *access.Rights {
+	rights := g.known[identity]
+	if rights == nil {
+		if len(g.known) >= maxKnownIdentities {
+			clear(g.known)
+		}
+		rights = g.rules.RightsOf(access.Identity(identity))
+		g.known[identity] = rights
+	}
+	return rights
+}
+
+// visible returns the names with a prefix that a caller may see.
+func (g *gate) visible(from Origin, prefix string) access.Prefixes {
+	if g.rules == nil || g.rules.ReportOnly {
+		return access.Prefixes{prefix}
+	}
+	return g.rightsOf(from.Identity).Visible(prefix)
+}
+
+// authorize reports whether a call may start, and refuses it if not. It runs in the step that proposes the call's
+// command, so no command gets into the log under rules that are no longer in force.
+func (s *Server) authorize(c Call) bool {
+	if s.gate.rules == nil {
+		return true
+	}
+	need := operation.Of(c.Request).Needs
+	if s.gate.rightsOf(c.From.Identity).Meet(need) {
+		return true
+	}
+	acquire, numbered := numberedAcquire(c.Request)
+	mayBeRetry := numbered && c.From.Identity != ""
+	if _, executed := s.machine.Answer(acquire); mayBeRetry && executed {
+		return true // it gets its first answer, and changes nothing
+	}
+	if mayBeRetry && !s.gate.rules.ReportOnly && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
+		// A denial is final, so the caller would never learn of a grant that an earlier copy in the log brings it.
+		s.refuse(c.ID, Overloaded, "the leader has yet to apply the requests that were allowed by earlier access rules")
+		return false
+	}
+	return s.deny(c, need)
+}
+
+// numberedAcquire returns the Acquire that a request stands for, if the lock machine would remember its answer.
+func numberedAcquire(request Request) (lockfsm.Acquire, bool) {
+	switch r := request.(type) {
+	case lockfsm.Acquire:
+		return r, r.Sequence != 0
+	case Hold:
+		return r.acquire(), r.Ticket != 0
+	}
+	return lockfsm.Acquire{}, false
+}
+
+// deny records that a caller does not meet a need, and reports whether its call is served all the same.
+func (s *Server) deny(c Call, need access.Need) (served bool) {
+	denied := Denied{From: c.From, Detail: need.Denial(access.Identity(c.From.Identity)), Served: s.gate.rules.ReportOnly}
+	s.gate.denied = append(s.gate.denied, denied)
+	if denied.Served {
+		return true
+	}
+	refusal := Refusal{Reason: Invalid, Denial: Forbidden, Detail: denied.Detail}
+	if c.From.Identity == "" {
+		refusal.Denial = Unauthenticated
+	}
+	s.reply(c.ID, refusal)
+	return false
+}

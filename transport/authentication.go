@@ -1,0 +1,169 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"lockd/server"
+)
+
+// Authenticator finds out who the client at an address is, from the verified certificate of its connection and its
+// bearer credential. Either may be missing. The text of an error is sent to the client.
+//
+// It is asked again only when stands returns false, because the proof has expired or the rules have changed. Stands is
+// called for each frame, so it must be cheap. It is not nil, even with an error.
+type Authenticator func(address string, certificate *x509.Certificate, credential string) (identity string, stands func() bool, err error)
+
+// proof is what a client has shown, and what has come of it. Without access rules a client has none, which is nil. One
+// goroutine at a time may call check; the other methods read only what never changes.
+type proof struct {
+	authenticate func() (identity string, stands func() bool, err error)
+	stands       func() bool
+	identity     string
+	err          error // why all calls of the client are refused
+}
+
+// prove authenticates a client. The state is nil without TLS.
+func (c *Clients) prove(address string, state *tls.ConnectionState, credential string) *proof {
+	if c.config.Authenticate == nil {
+		return nil
+	}
+	var certificate *x509.Certificate
+	if state != nil && len(state.VerifiedChains) > 0 {
+		certificate = state.VerifiedChains[0][0]
+	}
+	p := &proof{authenticate: func() (string, func() bool, error) { return c.config.Authenticate(address, certificate, credential) }}
+	p.identity, p.stands, p.err = p.authenticate()
+	return p
+}
+
+// origin describes the client at an address.
+func (p *proof) origin(address string) server.Origin {
+	if p == nil || p.err != nil {
+		return server.Origin{Address: address}
+	}
+	return server.Origin{Address: address, Identity: p.identity}
+}
+
+// refusal returns the answer to each call of a client that is not authenticated.
+func (p *proof) refusal() (_ server.Refusal, refused bool) {
+	if p == nil || p.err == nil {
+		return server.Refusal{}, false
+	}
+	return server.Refusal{Reason: server.Invalid, Denial: server.Unauthenticated, Detail: p.err.Error()}, true
+}
+
+// admit returns the refusal as the error of a unary call, or nil.
+func (p *proof) admit() error {
+	if refusal, refused := p.refusal(); refused {
+		return refusalError(refusal)
+	}
+	return nil
+}
+
+// check returns an error if a long-lived connection has to end, because what its client has shown now leads to another
+// result. The error is no refusal: calls in flight may have been executed. The client connects again, with the
+// credential that it has by then.
+func (p *proof) check() error {
+	if p == nil || p.stands() {
+		return nil
+	}
+	identity, stands, err := p.authenticate()
+	if identity == p.identity && (err == nil) == (p.err == nil) {
+		p.stands = stands
+		return nil
+	}
+	cause := "the access rules have changed"
+	if err != nil {
+		cause = err.Error()
+	}
+	return status.Error(codes.Unauthenticated, cause+": connect again")
+}
+
+type proofKey struct{}
+
+// proofIn returns the proof of a call's client. A relayed call has none: the member that took it checks it.
+func proofIn(ctx context.Context) *proof {
+	p, _ := ctx.Value(proofKey{}).(*proof)
+	return p
+}
+
+func withProof(ctx context.Context, address string, p *proof) context.Context {
+	if ctx = withOrigin(ctx, p.origin(address)); p != nil {
+		ctx = context.WithValue(ctx, proofKey{}, p)
+	}
+	return ctx
+}
+
+// bearerIn returns the credential in the values of an Authorization header. Other schemes are those of proxies.
+func bearerIn(values []string) (credential string) {
+	for _, value := range values {
+		if scheme, rest, _ := strings.Cut(value, " "); strings.EqualFold(scheme, "Bearer") {
+			credential = cmp.Or(credential, strings.TrimSpace(rest))
+		}
+	}
+	return credential
+}
+
+// httpContext returns the context in which an HTTP request calls the service.
+func (c *Clients) httpContext(r *http.Request) context.Context {
+	return withProof(r.Context(), r.RemoteAddr, c.prove(r.RemoteAddr, r.TLS, bearerIn(r.Header["Authorization"])))
+}
+
+// grpcContext is the same for a call of gRPC.
+func (c *Clients) grpcContext(ctx context.Context) context.Context {
+	from, _ := peer.FromContext(ctx)
+	var state *tls.ConnectionState
+	if secure, is := from.AuthInfo.(credentials.TLSInfo); is {
+		state = &secure.State
+	}
+	address := from.Addr.String()
+	return withProof(ctx, address, c.prove(address, state, bearerIn(metadata.ValueFromIncomingContext(ctx, "authorization"))))
+}
+
+// authenticationOptions authenticate the calls and streams of lockd.v1. Health checks and reflection stay open.
+func (c *Clients) authenticationOptions() []grpc.ServerOption {
+	if c.config.Authenticate == nil {
+		return nil
+	}
+	contextFor := func(ctx context.Context, method string) context.Context {
+		if strings.HasPrefix(method, "/lockd.v1.") {
+			return c.grpcContext(ctx)
+		}
+		return ctx
+	}
+	return []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+			return handler(contextFor(ctx, info.FullMethod), request)
+		}),
+		grpc.StreamInterceptor(func(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+			return handler(service, provenStream{stream, contextFor(stream.Context(), info.FullMethod)})
+		}),
+	}
+}
+
+// provenStream is a stream whose context has its client's proof, which is checked again with each message.
+type provenStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s provenStream) Context() context.Context { return s.ctx }
+
+func (s provenStream) RecvMsg(m any) error {
+	if err := s.ServerStream.RecvMsg(m); err != nil {
+		return err
+	}
+	return proofIn(s.ctx).check()
+}
