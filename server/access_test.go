@@ -1,0 +1,235 @@
+package server
+
+import (
+	"fmt"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/access"
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+)
+
+const team = "cert:team"
+
+func giving(rights access.Right, prefixes ...string) *access.Rules {
+	return &access.Rules{List: []access.Rule{{Identities: []access.Pattern{team}, Rights: rights, Prefixes: prefixes}}}
+}
+
+func (c *cluster) setRules(rules *access.Rules) {
+	for _, m := range c.members {
+		m.inbox = append(m.inbox, rules)
+	}
+	c.settle()
+}
+
+func (c *cluster) sendAs(identity string, m *member, request Request) CallID {
+	c.next++
+	m.inbox = append(m.inbox, Call{ID: c.next, Request: request, From: Origin{Identity: identity}})
+	c.settle()
+	return c.next
+}
+
+// askAs calls the leader, and lets time pass until it answers.
+func (c *cluster) askAs(identity string, request Request) Answer {
+	id := c.sendAs(identity, c.leader(), request)
+	c.until(func() bool { return c.answers[id] != nil })
+	return c.answers[id]
+}
+
+func denialOf(answer Answer) Denial {
+	refusal, _ := answer.(Refusal)
+	return refusal.Denial
+}
+
+func TestEveryOperationStatesItsNeedAndRefusesACallerWithoutAnIdentity(t *testing.T) {
+	c := newCluster(t, 1)
+	rules := giving(access.OnNames|access.Manage, "")
+	c.setRules(rules)
+	proposed := c.leader().server.Statistics().Proposed
+	for kind := range handlers {
+		request := reflect.Zero(kind).Interface()
+		require.True(t, rules.RightsOf(team).Meet(operation.Of(request).Needs), "%v has no Needs in the table of operations", kind)
+		require.Equal(t, Unauthenticated, denialOf(c.askAs("", request)), kind)
+	}
+	require.Equal(t, proposed, c.leader().server.Statistics().Proposed)
+}
+
+func TestADeniedRequestNeverReachesTheLog(t *testing.T) {
+	c := newCluster(t, 3)
+	session := c.open(time.Hour)
+	token := c.grant(session, 1, "other/1")
+	c.setRules(giving(access.Lock|access.Revoke, "team/"))
+	before := c.leader().server.machine.Digest()
+	require.Equal(t, Refusal{Reason: Invalid, Denial: Forbidden, Detail: `cert:team lacks the right to lock "other/2"`},
+		c.askAs(team, acquire(session, 2, "other/2")))
+	for _, request := range []Request{
+		acquire(session, 0, "other/1"), Hold{Name: "other/2"}, Hold{Name: "other/2", Ticket: session + 1},
+		lockfsm.Revoke{Name: "other/1", Token: token},
+	} {
+		require.Equal(t, Forbidden, denialOf(c.askAs(team, request)), "%#v", request)
+	}
+	require.Equal(t, before, c.leader().server.machine.Digest())
+}
+
+func TestATokenInAHoldBringsNoLock(t *testing.T) {
+	c := newCluster(t, 1)
+	ticket := c.open(time.Hour)
+	c.setRules(giving(access.Lock, "team/"))
+	require.Equal(t, HoldLost, c.askAs(team, Hold{Name: "other/1", Ticket: ticket, Token: 1}).(Holding).State)
+	require.Zero(t, c.leader().server.machine.Last())
+}
+
+func TestWhoHasLostItsRightsGetsItsFirstAnswersAndGivesBack(t *testing.T) {
+	c := newCluster(t, 3)
+	session := c.open(time.Hour)
+	token := c.grant(session, 1, "a")
+	hold := Hold{Name: "b"}
+	hold.Ticket = c.await(c.leader(), hold).(Holding).Ticket
+	granted := c.await(c.leader(), hold).(Holding).Token
+	c.setRules(giving(access.Manage))
+
+	require.Equal(t, token, c.askAs(team, acquire(session, 1, "a")).(lockfsm.Result).Token)
+	require.Equal(t, granted, c.askAs(team, hold).(Holding).Token)
+	require.Equal(t, Unauthenticated, denialOf(c.askAs("", acquire(session, 1, "a"))))
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, acquire(session, 2, "c"))))
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, lockfsm.Open{TTL: time.Hour})))
+
+	hold.Token = granted
+	require.Equal(t, HoldHeld, c.askAs(team, hold).(Holding).State)
+	require.Equal(t, HoldReleased, c.askAs(team, Unhold{Ticket: hold.Ticket}).(Holding).State)
+	for _, command := range []lockfsm.Command{
+		lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}, lockfsm.Release{Name: "a", Token: token}, lockfsm.Close{Session: session},
+	} {
+		require.Equal(t, lockfsm.OK, c.askAs(team, command).(lockfsm.Result).Status)
+	}
+}
+
+func TestARetryIsNotDeniedWhileItsFirstCopyIsInTheLog(t *testing.T) {
+	c := newFarCluster(t, 3, 10*time.Millisecond)
+	session := c.await(c.leader(), lockfsm.Open{TTL: time.Hour}).(lockfsm.Result).Session
+	c.setRules(giving(access.Lock, "a"))
+	first := c.sendAs(team, c.leader(), acquire(session, 1, "a"))
+	c.setRules(giving(access.Lock, "b"))
+	require.Equal(t, Overloaded, c.askAs(team, acquire(session, 1, "a")).(Refusal).Reason)
+
+	c.until(func() bool { return c.answers[first] != nil })
+	require.Equal(t, c.answers[first].(lockfsm.Result).Token, c.askAs(team, acquire(session, 1, "a")).(lockfsm.Result).Token)
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, acquire(session, 2, "a"))))
+}
+
+func TestANewLeaderDeniesNoRetryBeforeItHasAppliedItsLog(t *testing.T) {
+	c := newFarCluster(t, 3, 10*time.Millisecond)
+	session := c.await(c.leader(), lockfsm.Open{TTL: time.Hour}).(lockfsm.Result).Session
+	old := c.leader()
+	c.setRules(giving(access.Lock, "b"))
+	old.inbox = append(old.inbox, giving(access.Lock, "a"))
+	c.sendAs(team, old, acquire(session, 1, "a"))
+	old.frozen = true
+	c.until(func() bool { return c.leader() != nil })
+	require.Equal(t, Overloaded, c.askAs(team, acquire(session, 1, "a")).(Refusal).Reason)
+
+	c.until(func() bool { return c.leader().server.machine.Last() != 0 })
+	require.NotZero(t, c.askAs(team, acquire(session, 1, "a")).(lockfsm.Result).Token)
+}
+
+func TestOnlyTheDeniedItemOfABatchIsRefused(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(giving(access.Lock, "team/"))
+	items := c.askAs(team, HoldBatch{Items: []BatchItem{
+		{Action: HoldTicket, Hold: Hold{Name: "other/1"}}, {Action: HoldTicket, Hold: Hold{Name: "team/1"}},
+	}}).(BatchAnswered).Items
+	require.Equal(t, ItemAnswer{Holding{State: HoldInvalid}, "DENIED", `cert:team lacks the right to lock "other/1"`}, items[0])
+	require.Equal(t, HoldWaiting, items[1].State)
+}
+
+// grantEach lets one session take the locks, before there are rules.
+func (c *cluster) grantEach(names ...string) lockfsm.SessionID {
+	session := c.open(time.Hour)
+	for i, name := range names {
+		c.grant(session, lockfsm.Sequence(i+1), name)
+	}
+	return session
+}
+
+func TestThePagesOfAListHaveExactlyTheVisibleLocks(t *testing.T) {
+	c := newCluster(t, 1)
+	c.grantEach("a", "a/1", "a/2", "b/1", "c/1", "c/x/1", "c/x/2", "d")
+	c.setRules(giving(access.See, "c/x/", "a/", "bb", "e"))
+	for prefix, want := range map[string][]string{"": {"a/1", "a/2", "c/x/1", "c/x/2"}, "c": {"c/x/1", "c/x/2"}, "a/2": {"a/2"}, "b": nil} {
+		for limit := 1; limit <= 5; limit++ {
+			var names []string
+			for request := (List{Prefix: prefix, Limit: limit}); ; request.After = names[len(names)-1] {
+				page := c.askAs(team, request).(Listed)
+				require.LessOrEqual(t, len(page.Locks), limit)
+				for _, lock := range page.Locks {
+					names = append(names, lock.Name)
+				}
+				if require.Equal(t, len(names) < len(want), page.More); !page.More {
+					break
+				}
+			}
+			require.Equal(t, want, names, "prefix %q, limit %d", prefix, limit)
+		}
+	}
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, List{Prefix: "d"})))
+}
+
+func TestAWatcherSeesOnlyVisibleLocksAndBeginsAgainWhenTheyChange(t *testing.T) {
+	c := newCluster(t, 1)
+	session := c.grantEach("a/1", "b/1", "c/1", "d/1")
+	c.setRules(giving(access.See, "a/", "c/"))
+	first := c.askAs(team, Watch{Limit: 1}).(Watched)
+	second := c.askAs(team, first.Next).(Watched)
+	require.Equal(t, []string{"present a/1 1", "present c/1 3"}, append(described(first), described(second)...))
+	require.True(t, second.Synced)
+
+	c.setRules(giving(access.See|access.Lock, "a/", "c/")) // other rules, and the same names
+	waiting := c.sendAs(team, c.leader(), second.Next)
+	c.askAs(team, lockfsm.Release{Name: "b/1", Token: 2})
+	c.askAs(team, lockfsm.Release{Name: "c/1", Token: 3})
+	c.until(func() bool { return c.answers[waiting] != nil })
+	third := c.answers[waiting].(Watched)
+	require.Equal(t, []string{"ended c/1 3"}, described(third))
+
+	c.setRules(giving(access.See, "d/"))
+	fourth := c.askAs(team, third.Next).(Watched)
+	require.Equal(t, ResetUnknownCursor, fourth.Reset)
+	require.Equal(t, []string{"present d/1 4"}, described(fourth))
+
+	c.askAs(team, lockfsm.Close{Session: session})
+	fifth := c.askAs(team, fourth.Next).(Watched)
+	require.Zero(t, fifth.Reset)
+	require.Equal(t, []string{"ended d/1 4"}, described(fifth))
+}
+
+func TestRulesThatOnlyReportServeEverythingAndTellWhatTheyWouldDeny(t *testing.T) {
+	c := newCluster(t, 1)
+	c.grantEach("a/1", "b/1")
+	rules := giving(access.See, "a/")
+	rules.ReportOnly = true
+	c.setRules(rules)
+	require.Len(t, c.askAs(team, List{}).(Listed).Locks, 2)
+	require.Len(t, c.askAs("", Watch{}).(Watched).Events, 2)
+
+	var out Output
+	s, from := c.leader().server, Origin{Address: "10.0.0.1:1", Identity: team}
+	s.Step(c.now, Call{ID: 1000, Request: History{Name: "b/1", Local: true}, From: from})
+	s.Drain(&out)
+	require.IsType(t, HistoryListed{}, out.Replies[0].Answer)
+	require.Equal(t, []Denied{{from, `cert:team lacks the right to see "b/1"`, true}}, out.Denied)
+	s.Drain(&out)
+	require.Empty(t, out.Denied)
+}
+
+func TestTheRightsOfOnlySoManyIdentitiesAreKept(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(giving(access.See, ""))
+	for i := range maxKnownIdentities + 1 {
+		c.askAs(fmt.Sprint("jwt:issuer/", i), Inspect{})
+	}
+	require.LessOrEqual(t, len(c.leader().server.gate.known), maxKnownIdentities)
+}
