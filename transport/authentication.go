@@ -34,9 +34,12 @@ type proof struct {
 	err          error // why all calls of the client are refused
 }
 
+// authenticates is false for nil, too: HTTP can serve probes and metrics without the service.
+func (c *Clients) authenticates() bool { return c != nil && c.config.Authenticate != nil }
+
 // prove authenticates a client. The state is nil without TLS.
 func (c *Clients) prove(address string, state *tls.ConnectionState, credential string) *proof {
-	if c.config.Authenticate == nil {
+	if !c.authenticates() {
 		return nil
 	}
 	var certificate *x509.Certificate
@@ -134,7 +137,7 @@ func (c *Clients) grpcContext(ctx context.Context) context.Context {
 
 // authenticationOptions authenticate the calls and streams of lockd.v1. Health checks and reflection stay open.
 func (c *Clients) authenticationOptions() []grpc.ServerOption {
-	if c.config.Authenticate == nil {
+	if !c.authenticates() {
 		return nil
 	}
 	contextFor := func(ctx context.Context, method string) context.Context {

@@ -218,7 +218,7 @@ func (f *framedConnection) receive(data []byte) error {
 
 // authenticate takes the client's credential from its first frame, and later checks that the result still stands.
 func (f *framedConnection) authenticate(frame []byte) error {
-	if f.proof != nil || f.clients.config.Authenticate == nil {
+	if f.proof != nil || !f.clients.authenticates() {
 		return f.proof.check()
 	}
 	var state *tls.ConnectionState

@@ -77,7 +77,7 @@ func NewHTTP(config HTTPConfig) *HTTP {
 	handler := splitRoutes(bodyLimiter{gateway, config.Clients, config.Clients.shortcuts()}, mux)
 	if requiresCertificate(config.TLS) {
 		config.TLS = optionalCertificate(config.TLS)
-		handler = certificateCheck{handler, public, gateway, config.Clients.config.Authenticate != nil}
+		handler = certificateCheck{handler, public, gateway, config.Clients.authenticates()}
 	}
 	handler = newBrowserCheck(config, handler, gateway)
 	slots := &httpSlots{pool: budget().Clients}

@@ -65,9 +65,15 @@ func unarySender(t *testing.T, connection *grpc.ClientConn) sender {
 }
 
 func jsonSender(t *testing.T, address string) sender {
+	return jsonSenderWith(t, address, http.Header{})
+}
+
+func jsonSenderWith(t *testing.T, address string, header http.Header) sender {
 	return func(request server.Request) server.Answer {
 		c := newUnaryCall(t, request)
-		response, err := http.DefaultTransport.RoundTrip(c.httpRequest(t, address))
+		sent := c.httpRequest(t, address)
+		sent.Header = header
+		response, err := http.DefaultTransport.RoundTrip(sent)
 		require.NoError(t, err)
 		body, err := io.ReadAll(response.Body)
 		require.NoError(t, err)

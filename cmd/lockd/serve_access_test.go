@@ -1,0 +1,65 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/certtest"
+	"lockd/internal/product/certificates"
+)
+
+func ruleFor(identity string) []byte {
+	return []byte("rules:\n  - {identities: ['" + identity + "'], rights: [see], prefixes: ['']}\n")
+}
+
+func serveWithRules(t *testing.T, rules string, members, clients certificates.Files) (node *child, web string) {
+	free := freeAddresses(t, 3)
+	return prepare(t, "serve", "--id", "1", "--data", t.TempDir(), "--peers", "1="+free[0], "--listen", free[1], "--http-listen", free[2],
+		"--peer-cert", members.Certificate, "--peer-key", members.Key, "--peer-ca", members.Authorities, "--access-rules", rules,
+		"--client-cert", clients.Certificate, "--client-key", clients.Key, "--client-ca", clients.Authorities).run(), free[2]
+}
+
+func TestAMemberWithRulesRefusesACAThatVouchesForMembersAndClients(t *testing.T) {
+	t.Parallel()
+	ours, theirs, directory := certtest.NewAuthority(t, "members"), certtest.NewAuthority(t, "clients"), t.TempDir()
+	members, clients := issue(t, ours, t.TempDir(), "member"), issue(t, theirs, t.TempDir(), "member")
+	members.Authorities = certtest.Write(t, directory, "both.pem", append(ours.PEM, theirs.PEM...))
+	node, _ := serveWithRules(t, certtest.Write(t, directory, "rules.yaml", ruleFor("cert:reader")), members, clients)
+	ended := node.wait()
+	require.Equal(t, exitUsage, ended.code)
+	require.Contains(t, ended.errors, `--peer-ca also accepts certificates of "CN=clients"`)
+}
+
+func TestSIGHUPPutsNewRulesInForceAndBadOnesLeaveTheOld(t *testing.T) {
+	t.Parallel()
+	authority, directory := certtest.NewAuthority(t, "clients"), t.TempDir()
+	node, web := serveWithRules(t, certtest.Write(t, directory, "rules.yaml", ruleFor("cert:other")),
+		issue(t, certtest.NewAuthority(t, "members"), t.TempDir(), "member"), issue(t, authority, t.TempDir(), "member"))
+	reader := &http.Client{Transport: &http.Transport{TLSClientConfig: authority.Config(t, "reader", authority)}}
+	says := func(path, text string) func() bool {
+		return func() bool {
+			response, err := reader.Get("https://" + web + path)
+			if err != nil {
+				return false
+			}
+			defer response.Body.Close()
+			body, err := io.ReadAll(response.Body)
+			return err == nil && strings.Contains(string(body), text)
+		}
+	}
+	await(t, says("/v1/locks", "cert:reader lacks the right to see any name"))
+
+	certtest.Write(t, directory, "rules.yaml", ruleFor("cert:reader"))
+	node.Send(syscall.SIGHUP)
+	await(t, says("/v1/locks", `"locks"`))
+
+	certtest.Write(t, directory, "rules.yaml", ruleFor("without a source"))
+	node.Send(syscall.SIGHUP)
+	await(t, says("/metrics", "lockd_access_reload_failures_total 1"))
+	require.True(t, says("/v1/locks", `"locks"`)())
+}

@@ -1,0 +1,53 @@
+package daemon
+
+import (
+	"bytes"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/server"
+)
+
+func TestAClientInALoopNeitherFloodsTheAuditLogNorHidesOthers(t *testing.T) {
+	var text bytes.Buffer
+	audit, now := &auditLog{logger: slog.New(slog.NewTextHandler(&text, nil))}, time.Now()
+	deny := func(identity string) { audit.denied(now, server.Denied{From: server.Origin{Identity: identity}}) }
+	for range 1000 {
+		deny("cert:loop")
+	}
+	deny("cert:other")
+	require.Equal(t, auditLinesEach, strings.Count(text.String(), "identity=cert:loop"))
+	require.Contains(t, text.String(), "identity=cert:other")
+
+	for i := range 1000 {
+		deny(fmt.Sprint("jwt:issuer/", i))
+	}
+	require.Equal(t, auditLines, strings.Count(text.String(), "\n"))
+	require.EqualValues(t, 2001, audit.denials())
+
+	text.Reset()
+	now = now.Add(auditWindow)
+	audit.flush(now)
+	require.Contains(t, text.String(), fmt.Sprint(`msg="further denials were not logged" count=`, 2001-auditLines))
+	deny("cert:loop")
+	require.Contains(t, text.String(), "identity=cert:loop")
+}
+
+func TestAccessRulesNeedMembersThatAClientCannotPassFor(t *testing.T) {
+	open := Config{AccessRules: "rules.yaml", PeerAddress: "0.0.0.0:7401"}
+	require.ErrorContains(t, open.validateAccess(), "a client could pass as a member")
+
+	encrypted, mutual, local, unruled := open, open, open, open
+	encrypted.PeerTLS, mutual.PeerTLS = &tls.Config{}, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}
+	local.PeerAddress, unruled.AccessRules = "127.0.0.1:7401", ""
+	require.Error(t, encrypted.validateAccess())
+	require.NoError(t, mutual.validateAccess())
+	require.NoError(t, local.validateAccess())
+	require.NoError(t, unruled.validateAccess())
+}
