@@ -15,9 +15,9 @@ import (
 // sessionDrills take about as long as one drill of the lock machine.
 const sessionDrills = 8
 
-// runDrills drills the lock machine (package lockdrill), sessions (contract), the encodings (codec), and watches and
-// histories (watching). That comes last, so that a bug which shows in the cluster is reported from there, with its
-// history.
+// runDrills drills the lock machine (package lockdrill), sessions (contract), the encodings (codec), and watches,
+// histories and access rules (watching). That comes last, so that a bug which shows in the cluster is reported from
+// there, with its history.
 func (j *judge) runDrills() {
 	j.drillWatching()
 	if !j.world.knobs.Scrutiny {
@@ -30,6 +30,9 @@ func (j *judge) runDrills() {
 		return contract.Drill(d, sessionSteps(steps))
 	})
 	j.drill("the encodings", Encoding, 1, func(d draw.Draws, _ *trace.Steps) error { return codec.Drill(d) })
+	j.drill("access rules", Protocol, 1, func(d draw.Draws, steps *trace.Steps) error {
+		return watching.DrillRights(d, &watching.Reached{}, steps)
+	})
 }
 
 // watchingShare is the chance in a million that a run with drills has those of watches and histories. They take longer

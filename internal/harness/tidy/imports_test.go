@@ -52,7 +52,7 @@ var allowedImports = map[string][]string{
 		"lockd/internal/product/leadersearch", "lockd/internal/product/operation",
 		"lockd/wire/lockdv1", "lockd/client/session", "lockd/linearizability", "lockd/schedule", "lockd/internal/harness/lockmodel",
 		"lockd/internal/harness/lockdrill"},
-	"lockd/sim/internal/watching": {"lockd/internal/harness/lockmodel", "lockd/internal/harness/trace", "lockd/raft", "lockd/lockfsm", "lockd/server",
+	"lockd/sim/internal/watching": {"lockd/internal/product/access", "lockd/internal/harness/lockmodel", "lockd/internal/harness/trace", "lockd/raft", "lockd/lockfsm", "lockd/server",
 		"lockd/sim/draw", "lockd/sim/internal/codec"},
 	"lockd/sim/internal/codec": {"lockd/raft", "lockd/lockfsm", "lockd/wire", "lockd/sim/draw"},
 	// The layers below the lock workload know no lock types, so that another state machine can run on them.

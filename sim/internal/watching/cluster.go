@@ -25,6 +25,8 @@ type cluster struct {
 	cut              bool // no message reaches or leaves follower
 	err              error
 
+	caller   string // the identity of the next calls
+	denied   []server.Denied
 	lastCall server.CallID
 	waiting  map[server.CallID]func(server.Answer)
 	sessions []lockfsm.Request // the last request of each
@@ -95,7 +97,7 @@ func (c *cluster) demand(holds bool, format string, arguments ...any) {
 // send makes a call, which the member takes at the next settle.
 func (c *cluster) send(m *member, request server.Request, answered func(server.Answer)) server.CallID {
 	c.lastCall++
-	c.waiting[c.lastCall], m.inbox = answered, append(m.inbox, server.Call{ID: c.lastCall, Request: request})
+	c.waiting[c.lastCall], m.inbox = answered, append(m.inbox, server.Call{ID: c.lastCall, Request: request, From: server.Origin{Identity: c.caller}})
 	return c.lastCall
 }
 
@@ -166,6 +168,7 @@ func (c *cluster) run(m *member) bool {
 	if m == c.leader {
 		c.note(out.Events)
 	}
+	c.denied = append(c.denied, out.Denied...)
 	c.deliver(out.Replies)
 	return true
 }

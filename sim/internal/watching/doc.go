@@ -4,4 +4,6 @@
 // cluster is too small and too short-lived for: more watchers than the pace allows for, cursors that are thousands of
 // events old, and histories that overflow. The limits here are those of docs/limits.md. They are stated a second time
 // on purpose, so that a change in the server is noticed.
+//
+// DrillRights checks what a member with access rules denies, and what it shows to whom.
 package watching

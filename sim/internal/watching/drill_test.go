@@ -14,6 +14,7 @@ func TestTheServerPassesItsDrillsAndTheyReachEverything(t *testing.T) {
 	for seed := range uint64(150) {
 		require.NoError(t, DrillWatches(draw.New(seed, "watches"), &reached, nil), "seed %d", seed)
 		require.NoError(t, DrillHistories(draw.New(seed, "histories"), &reached, nil), "seed %d", seed)
+		require.NoError(t, DrillRights(draw.New(seed, "rights"), &reached, nil), "seed %d", seed)
 	}
 	t.Logf("%+v", reached)
 	for field, count := range reflect.ValueOf(reached).Fields() {

@@ -15,6 +15,7 @@ import (
 type Reached struct {
 	Paced, OutOfTurn, Overloaded, Behind, FarBack, Relocated, Large int // watches
 	Overflowed, Forgotten, Spared                                   int // histories
+	Denied, Hidden, RepeatedWithoutRight                            int // rights
 }
 
 // farBack is more events than a member looks through in one step.
