@@ -235,8 +235,8 @@ def run_program(source, **variables):
 
 @pytest.fixture(autouse=True)
 def _no_settings(monkeypatch):
-    for name in "LOCKD_URLS", "LOCKD_ENDPOINTS", "LOCKD_TLS", "LOCKD_TLS_CA", "LOCKD_TLS_CERT", "LOCKD_TLS_KEY":
-        monkeypatch.delenv(name, raising=False)
+    for name in "URLS", "ENDPOINTS", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE":
+        monkeypatch.delenv("LOCKD_" + name, raising=False)
 
 
 @pytest.fixture

@@ -11,10 +11,10 @@ from lockd import _outbox, _system
 from test_support import Bench, host, items
 
 VECTORS = json.loads((pathlib.Path(__file__).resolve().parents[1] / "vectors.json").read_text())
-ERRORS = {"busy": lockd.Busy, "refused": lockd.Error, "unavailable": lockd.Unavailable}
+ERRORS = {"busy": lockd.Busy, "denied": lockd.Denied, "refused": lockd.Error, "unavailable": lockd.Unavailable}
 
 # In version 2 these statuses mean that version 1 is to be used. test_scheduler.py covers that.
-V1_ONLY = {400, 404, 501}
+V1_ONLY = {400, 403, 404, 501}
 
 
 class Script:

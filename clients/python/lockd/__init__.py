@@ -5,7 +5,7 @@ with lockd.lock("video/17") as lock:  # or: async with
 """
 
 from ._client import Client
-from ._errors import Busy, Error, Lost, Revoked, Unavailable
+from ._errors import Busy, Denied, Error, Lost, Revoked, Unavailable
 from ._events import Event, Revocation
 from ._lock import Lock, current_lock
 from ._queries import Holder
@@ -14,6 +14,7 @@ from ._watch import Watch
 __all__ = [
     "Busy",
     "Client",
+    "Denied",
     "Error",
     "Event",
     "Holder",

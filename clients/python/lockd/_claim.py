@@ -38,6 +38,7 @@ class Claim(Caller):
     def start(self) -> None:
         if not self._reactor.can_answer():
             raise RuntimeError("a lock can't be acquired in a finalizer, or while the interpreter shuts down")
+        self._cluster.refresh_credential()
         self._reactor.post(self._cluster, lambda scheduler, time: scheduler.acquire(self.ticket, time))
 
     def accept(self) -> int:

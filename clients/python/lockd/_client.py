@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -25,12 +26,20 @@ class Client:
     Args:
         urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
         tls: the context for `https://`; by default from the variables LOCKD_TLS*.
+        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE.
         owner: the default for the `owner` of its locks.
     """
 
-    def __init__(self, urls: Sequence[str] = "", *, tls: ssl.SSLContext | None = None, owner: str = "") -> None:
+    def __init__(
+        self,
+        urls: Sequence[str] = "",
+        *,
+        tls: ssl.SSLContext | None = None,
+        credential_file: str | os.PathLike[str] | None = None,
+        owner: str = "",
+    ) -> None:
         self._owner = check_owner(owner)
-        self._cluster = Cluster(read_settings(urls, tls))
+        self._cluster = Cluster(read_settings(urls, tls, credential_file))
 
     def __repr__(self) -> str:
         return f"<lockd.Client {','.join(map(str, self._cluster.addresses))}>"
@@ -58,6 +67,7 @@ class Client:
 
         Raises:
             Unavailable: every member has failed, and none has answered within 5 seconds.
+            Denied: the client may not see the lock.
         """
         waiter = blocking_waiter()
         query = self._ask(name, waiter)
@@ -117,6 +127,7 @@ class Client:
             raise RuntimeError("the client is closed")
         if not reactor.can_answer():
             raise RuntimeError("a holder can't be asked for in a finalizer, or while the interpreter shuts down")
+        self._cluster.refresh_credential()
         reactor.post(self._cluster, lambda scheduler, time: scheduler.query(query, time))
         return query
 

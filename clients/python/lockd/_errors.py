@@ -15,6 +15,12 @@ class Busy(Error):
     __module__ = "lockd"
 
 
+class Denied(Error):
+    """The servers know no identity of this client, or their access rules don't give it the right."""
+
+    __module__ = "lockd"
+
+
 class Lost(Error):
     """The lock was lost before it was released."""
 

@@ -51,12 +51,12 @@ class Connection:
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         yield from self._run_tls(self._tls.do_handshake)
 
-    def exchange(self, call: Call) -> Steps[Response]:
-        return (yield from self._read_body(*(yield from self._request(call))))
+    def exchange(self, call: Call, credential: str) -> Steps[Response]:
+        return (yield from self._read_body(*(yield from self._request(call, credential))))
 
-    def open_stream(self, call: Call) -> Steps[Response]:
+    def open_stream(self, call: Call, credential: str) -> Steps[Response]:
         """If the status is 200, it leaves the body to `read_stream`."""
-        status, persistent, headers = yield from self._request(call)
+        status, persistent, headers = yield from self._request(call, credential)
         if status != 200:
             return (yield from self._read_body(status, persistent, headers))
         self._chunk_left = 0 if b"chunked" in headers.get(b"transfer-encoding", b"") else None
@@ -77,10 +77,10 @@ class Connection:
             self._chunk_left -= len(piece)
         return Response(200, piece)
 
-    def _request(self, call: Call) -> Steps[tuple[int, bool, dict[bytes, bytes]]]:
+    def _request(self, call: Call, credential: str) -> Steps[tuple[int, bool, dict[bytes, bytes]]]:
         """Returns the status, whether the version keeps connections, and the headers that frame the body."""
         self.reusable, self.received = False, 0
-        yield from self._send(_encode(call))
+        yield from self._send(_encode(call, credential))
         status = 100
         while status < 200:  # skips informational responses
             head = yield from self._read_until(b"\r\n\r\n")
@@ -191,9 +191,11 @@ def _chunk_size(line: bytes) -> int:
     return int(line.partition(b";")[0], 16)
 
 
-def _encode(call: Call) -> bytes:
+def _encode(call: Call, credential: str) -> bytes:
     address = call.member.address
     target = f"{address.prefix}{call.path} HTTP/1.1\r\nHost: {address.authority}\r\n"
+    if credential:
+        target += f"Authorization: Bearer {credential}\r\n"
     if not call.body:
         return f"GET {target}\r\n".encode()
     return (

@@ -7,6 +7,7 @@ import contextvars
 import functools
 import inspect
 import itertools
+import os
 import ssl
 import types
 from collections.abc import Callable, Coroutine, Sequence
@@ -32,7 +33,7 @@ _current: contextvars.ContextVar[Lock] = contextvars.ContextVar("lockd.current_l
 
 
 class Lock:
-    """One grant of a lock. All locks with the same `urls` and `tls` share a default client.
+    """One grant of a lock. All locks with the same `urls`, `tls` and `credential_file` share a default client.
 
     Args:
         name: 1 to 255 bytes of UTF-8 without control characters.
@@ -40,6 +41,7 @@ class Lock:
         wait: seconds to wait for the lock. 0 tries once, and None has no limit.
         urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
         tls: the context for `https://`; by default from the variables LOCKD_TLS*.
+        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE.
         owner: free text that says who holds the lock; by default the host and the process ID.
         value: free text that is shown with the lock.
         at_least: seconds after the grant for which the lock stays taken, even if it is released.
@@ -59,6 +61,7 @@ class Lock:
         wait: float | None = None,
         urls: Sequence[str] = "",
         tls: ssl.SSLContext | None = None,
+        credential_file: str | os.PathLike[str] | None = None,
         owner: str = "",
         value: str = "",
         at_least: float = 0,
@@ -69,7 +72,7 @@ class Lock:
         self._prepare(
             lambda: (
                 make_request(name, ttl, wait, at_least, owner, value, at_most),
-                _shared_cluster(read_settings(urls, tls)),
+                _shared_cluster(read_settings(urls, tls, credential_file)),
             ),
             on_lost,
         )
@@ -108,6 +111,7 @@ class Lock:
         Raises:
             Busy: the lock was not granted within `wait`.
             Unavailable: no server answered, or the service has reached a limit.
+            Denied: the client has no valid identity, or no right to the lock.
             Error: the servers refuse the request.
         """
         self._use()

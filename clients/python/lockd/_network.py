@@ -10,6 +10,7 @@ import ssl
 from collections.abc import Callable, Collection
 from typing import Any, NamedTuple
 
+from ._credential import Credential, is_loopback
 from ._http import READ, WRITE, Connection, Steps
 from ._members import Member
 from ._protocol import Call, Response, Stream
@@ -75,11 +76,30 @@ class Lookup:
         wake()
 
 
+class Reread:
+    """Reads a credential's file on a thread of its own, because the disk may block."""
+
+    def __init__(self, credential: Credential, wake: Callable[[], None]) -> None:
+        self.done = False
+        try:
+            start_thread(self._run, credential, wake)
+        except RuntimeError:  # no thread can be started, as while the interpreter exits
+            self.done = True
+
+    def _run(self, credential: Credential, wake: Callable[[], None]) -> None:
+        try:
+            credential.refresh(force=True)
+        finally:
+            self.done = True
+            wake()
+
+
 class Exchange:
     """A call in flight."""
 
-    def __init__(self, call: Call, finish: Callable[[Call, Response], None]) -> None:
+    def __init__(self, call: Call, credential: Credential | None, finish: Callable[[Call, Response], None]) -> None:
         self.call = call
+        self.credential = credential
         self.finish = finish
         self.failures = call.member.failures
         self.connection: Connection | None = None
@@ -107,21 +127,26 @@ class Network:
         self._finished: list[tuple[Exchange, Response]] = []
         self._kept: list[Kept] = []  # oldest first
         self._lookups: dict[Member, Lookup] = {}
+        self._rereads: dict[Credential, Reread] = {}
         self._streams: dict[Stream, Exchange] = {}  # those that are between two reads need no thread
 
     def is_idle(self) -> bool:
         return not (self._exchanges or self._finished or self._kept)
 
-    def start(self, call: Call, tls: TLS | None, finish: Callable[[Call, Response], None]) -> None:
+    def start(
+        self, call: Call, tls: TLS | None, credential: Credential | None, finish: Callable[[Call, Response], None]
+    ) -> None:
         """Starts a call. A later `run` passes its result to `finish`."""
-        exchange = Exchange(call, finish)
-        exchange.steps = self._perform(exchange, tls)
+        exchange = Exchange(call, credential, finish)
+        exchange.steps = self._authenticate(exchange, tls, self._perform)
         self._exchanges[exchange] = None
         self._advance(exchange)
 
-    def read(self, stream: Stream, tls: TLS | None, finish: Callable[[Call, Response], None]) -> None:
+    def read(
+        self, stream: Stream, tls: TLS | None, credential: Credential | None, finish: Callable[[Call, Response], None]
+    ) -> None:
         """Is `start` for the head of a stream, and then for each piece. The stream is kept until `hang_up`."""
-        exchange = self._streams.setdefault(stream, Exchange(stream, finish))
+        exchange = self._streams.setdefault(stream, Exchange(stream, credential, finish))
         exchange.finish, exchange.steps = finish, self._read(exchange, stream, tls)
         self._exchanges[exchange] = None
         self._advance(exchange)
@@ -200,17 +225,47 @@ class Network:
         del self._exchanges[exchange]
         self._finished.append((exchange, response))
 
-    def _perform(self, exchange: Exchange, tls: TLS | None) -> Steps[Response]:
+    def _authenticate(
+        self, exchange: Exchange, tls: TLS | None, request: Callable[[Exchange, TLS | None, str], Steps[Response]]
+    ) -> Steps[Response]:
+        """Makes the request with the credential, and once more if that is refused and the file has another one."""
+        if not (credential := exchange.credential):
+            return (yield from request(exchange, tls, ""))
+        if credential.is_due():
+            self._reread(credential)  # for later calls
+        sent = credential.value
+        response = yield from request(exchange, tls, sent)
+        if response.status == 401:
+            exchange.disconnect()  # only an exchange without a socket can wait for a thread
+            reread = self._reread(credential)
+            while not reread.done:
+                yield LOOKUP
+            if credential.value != sent:
+                sent = credential.value
+                response = yield from request(exchange, tls, sent)
+        if response.status == 200:
+            return response
+        # A proxy's error page may quote the request, and errors quote that page.
+        return response._replace(body=response.body.replace(sent.encode(), b"[credential]"))
+
+    def _reread(self, credential: Credential) -> Reread:
+        # Exchanges share a read in progress, so a disk that hangs costs one thread for each client.
+        self._rereads = {key: reread for key, reread in self._rereads.items() if not reread.done}
+        if credential not in self._rereads:
+            self._rereads[credential] = Reread(credential, self._wake)
+        return self._rereads[credential]
+
+    def _perform(self, exchange: Exchange, tls: TLS | None, credential: str) -> Steps[Response]:
         if connection := self._take_kept(exchange.call.member):
             exchange.connection = connection
             try:
-                return (yield from connection.exchange(exchange.call))
+                return (yield from connection.exchange(exchange.call, credential))
             except OSError:
                 if connection.received:
                     raise
             exchange.disconnect()  # the server may have closed it while it was idle, which is no fault
         connection = yield from self._connect(exchange, tls)
-        return (yield from connection.exchange(exchange.call))
+        return (yield from connection.exchange(exchange.call, credential))
 
     def _read(self, exchange: Exchange, stream: Stream, tls: TLS | None) -> Steps[Response]:
         if exchange.connection:
@@ -221,8 +276,11 @@ class Network:
         while now() < stream.sent:
             yield LOOKUP
         exchange.paused = False
+        return (yield from self._authenticate(exchange, tls, self._open_stream))
+
+    def _open_stream(self, exchange: Exchange, tls: TLS | None, credential: str) -> Steps[Response]:
         connection = yield from self._connect(exchange, tls)
-        return (yield from connection.open_stream(stream))
+        return (yield from connection.open_stream(exchange.call, credential))
 
     def _take_kept(self, member: Member) -> Connection | None:
         for index in reversed(range(len(self._kept))):
@@ -237,6 +295,8 @@ class Network:
     def _connect(self, exchange: Exchange, tls: TLS | None) -> Steps[Connection]:
         member = exchange.call.member
         lookup = yield from self._look_up(member, tls)
+        if exchange.credential and not lookup.context and not all(is_loopback(each[4][0]) for each in lookup.targets):
+            raise ConnectionError(f"{member.address.host} is not a loopback address, so the credential needs TLS")
         first = member.failures % len(lookup.targets)  # a silent target must not be the first for ever
         targets = lookup.targets[first:] + lookup.targets[:first]
         while True:

@@ -6,7 +6,7 @@ import json
 import math
 from typing import Any, NamedTuple
 
-from ._errors import Error
+from ._errors import Denied, Error
 from ._events import Revocation, decode_revocation
 from ._members import Member
 from ._ticket import NO_ID, Phase, Ticket
@@ -63,6 +63,8 @@ class Failure(Exception):
         return self.status == 501 or (400 <= self.status < 500 and self.status not in (408, 429))
 
     def as_error(self, member: Member, feature: str) -> Error:
+        if self.status in (401, 403):
+            return Denied(f"{member.address}: {self}")
         if self.status in (404, 501):
             return Error(f"{member.address} does not support {feature}: upgrade every lockd server ({self})")
         return Error(f"{member.address}: {self}")
@@ -78,6 +80,7 @@ class Answer(NamedTuple):
     next: float
     message: str
     revocation: Revocation | None
+    denied: bool
 
 
 class Sent(NamedTuple):
@@ -178,7 +181,9 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
     ttl = sent.ticket.request.ttl
     message = _message(item) if state in _REFUSALS else ""
     revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
-    return Answer(state, id, token, min(lease, ttl), min(next, ttl / 2), message, revocation)
+    return Answer(
+        state, id, token, min(lease, ttl), min(next, ttl / 2), message, revocation, item.get("code") == "DENIED"
+    )
 
 
 def _message(body: dict[str, Any]) -> str:

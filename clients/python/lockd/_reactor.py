@@ -15,6 +15,7 @@ import sys
 import traceback
 from collections.abc import Callable
 
+from ._credential import Credential
 from ._log import Log
 from ._network import Bell, Network
 from ._protocol import Call, Response
@@ -30,9 +31,16 @@ class Cluster:
     def __init__(self, settings: Settings) -> None:
         self.addresses = parse_addresses(settings)
         self.tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
+        file = settings.credential_file
+        self.credential = Credential(file, self.addresses) if file else None
         self.closed = False
         # A scheduler belongs to the reactor that has made it, so a forked child never sees its parent's tickets.
         self.scheduler: tuple[Reactor, Scheduler] | None = None
+
+    def refresh_credential(self) -> None:
+        """Is for callers, so that a new request has the file's present content, and no renewal waits for a disk."""
+        if self.credential:
+            self.credential.refresh()
 
 
 class Reactor:
@@ -152,7 +160,7 @@ class Reactor:
         wake_at = math.inf
         for cluster, scheduler in list(self._busy.items()):
             for call in scheduler.calls(now()):
-                self._network.start(call, cluster.tls, functools.partial(self._finish, cluster))
+                self._network.start(call, cluster.tls, cluster.credential, functools.partial(self._finish, cluster))
             if scheduler.is_idle():
                 del self._busy[cluster]
             else:

@@ -11,7 +11,7 @@ import logging
 import math
 from collections.abc import Callable, Sequence
 
-from ._errors import Busy, Error, Unavailable
+from ._errors import Busy, Denied, Error, Unavailable
 from ._members import RETRY_PAUSE, Members
 from ._outbox import HoldCall, Outbox
 from ._protocol import Answer, Call, Failure, Response, Sent, decode_batch, decode_single
@@ -189,7 +189,7 @@ class Scheduler:
             self._on_answer(call, sent, answer, now)
 
     def _on_failure(self, call: HoldCall, failure: Failure, now: float) -> None:
-        if call.batch and failure.is_final:
+        if call.batch and failure.is_final and failure.status != 401:  # `/v1/hold` needs the same credential
             self._fall_back(call, now)
             if not call.tickets():
                 return
@@ -199,6 +199,9 @@ class Scheduler:
         self._outbox.evacuate(call.member, now)
         for ticket in call.tickets():
             ticket.call = None
+            if ticket.phase is Phase.ENDING and failure.status == 401:
+                # The servers are up, and keep the lock for its whole TTL unless a new credential comes.
+                self._expiries.set(ticket, ticket.ending_since + ticket.request.ttl)
             if ticket.phase is Phase.WAITING and failure.is_final:
                 self._fail(ticket, failure.as_error(call.member, ticket.request.batch_option or "/v1/hold"), now)
             else:
@@ -260,7 +263,8 @@ class Scheduler:
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         if answer.state == "INVALID":
-            self._fail(ticket, Error(f"lockd refuses the lock {ticket.request.name!r}: {answer.message}"), now)
+            kind = Denied if answer.denied else Error
+            self._fail(ticket, kind(f"lockd refuses the lock {ticket.request.name!r}: {answer.message}"), now)
         elif answer.state == "BUSY":
             self._fail(ticket, self._why_not(ticket), now)
             _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
@@ -362,6 +366,7 @@ class Scheduler:
         self._tickets[ticket] = None
         self._unschedule(ticket)
         ticket.phase, ticket.item, ticket.since, ticket.limit = Phase.ENDING, "", self.members.failures, ""
+        ticket.ending_since = now
         self._outbox.add(ticket)
         self._expiries.set(ticket, now + min(ticket.request.ttl, MAX_RELEASE_TIME))
         if not ticket.accepted:

@@ -1,4 +1,4 @@
-"""Addresses and TLS, from arguments and the environment."""
+"""Addresses, TLS and the credential's file, from arguments and the environment."""
 
 from __future__ import annotations
 
@@ -37,16 +37,26 @@ class TLSFiles(NamedTuple):
     key: str = ""
 
 
+class CredentialFile(NamedTuple):
+    path: str
+    setting: str  # the argument or variable that has named it
+
+
 class Settings(NamedTuple):
     urls: str
     tls: ssl.SSLContext | TLSFiles | None
+    credential_file: CredentialFile | None = None
 
 
-def read_settings(urls: Iterable[str] | None, tls: ssl.SSLContext | None) -> Settings:
+def read_settings(
+    urls: Iterable[str] | None, tls: ssl.SSLContext | None, credential_file: str | os.PathLike[str] | None
+) -> Settings:
     if tls and not isinstance(tls, ssl.SSLContext) and not hasattr(tls, "wrap_bio"):  # gevent replaces the class
         raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
     return Settings(
-        join_urls(urls) or os.getenv("LOCKD_URLS", "").strip() or _dev_urls(), tls or _tls_from_environment()
+        join_urls(urls) or os.getenv("LOCKD_URLS", "").strip() or _dev_urls(),
+        tls or _tls_from_environment(),
+        _find_credential_file(credential_file),
     )
 
 
@@ -95,6 +105,16 @@ def _warn_of_endpoints() -> None:
         "client needs the HTTP addresses in LOCKD_URLS",
         DEV_URLS,
     )
+
+
+def _find_credential_file(given: str | os.PathLike[str] | None) -> CredentialFile | None:
+    if given is not None and not isinstance(given, (str, os.PathLike)):
+        raise TypeError(f"credential_file must be a path, not {type(given).__name__}")
+    if not (path := given or os.getenv("LOCKD_CREDENTIAL_FILE")):
+        return None
+    # The program may change its directory. Symbolic links are not resolved, because a rotation replaces them.
+    absolute = os.fspath(path) if os.path.isabs(path) else os.path.join(os.getcwd(), path)
+    return CredentialFile(absolute, "credential_file" if given else "LOCKD_CREDENTIAL_FILE")
 
 
 def _tls_from_environment() -> TLSFiles | None:

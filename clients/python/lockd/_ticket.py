@@ -62,6 +62,7 @@ class Ticket:
         self.call: object = None  # the latest call in flight that carries the ticket
         self.started = 0.0
         self.granted_at = math.inf
+        self.ending_since = math.inf
         self.wants_spare = False
         self.queued = False  # known to be in the servers' queue
         self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock

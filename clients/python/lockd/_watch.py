@@ -41,7 +41,7 @@ class Read:
 class Watch:
     """An iterator of events, for `for` and for `async for`. `Client.watch` makes it.
 
-    Iterating raises Error if the servers refuse the watch, or need an upgrade.
+    Iterating raises Denied if the client may not watch, and Error if the servers refuse the watch or need an upgrade.
     """
 
     def __init__(self, cluster: Cluster, prefix: str, cursor: str) -> None:
@@ -134,6 +134,8 @@ def _start_read(cluster: Cluster, feed: Feed, waiter: Waiter) -> Read:
     previous = feed.stream
     stream, read = feed.next_read(now()), Read(waiter)
     stream.owner = cluster
+    if stream is not previous:
+        cluster.refresh_credential()
 
     def start(network: Network) -> None:
         if previous is not stream or feed.closed:
@@ -141,7 +143,7 @@ def _start_read(cluster: Cluster, feed: Feed, waiter: Waiter) -> Read:
         if feed.closed or cluster.closed:
             read.finish(stream, Response(0))
         else:
-            network.read(stream, cluster.tls, read.finish)
+            network.read(stream, cluster.tls, cluster.credential, read.finish)
 
     read.reactor.use_network(start)
     return read

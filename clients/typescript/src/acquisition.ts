@@ -2,7 +2,7 @@ import { AsyncResource } from "node:async_hooks";
 import { runIsolated } from "./callbacks.js";
 import type { Channel, Operation } from "./channel.js";
 import { Now } from "./clock.js";
-import { LockError, messageOf, Revoked } from "./errors.js";
+import { errorOf, LockError, messageOf, Revoked } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { News, Request } from "./messages.js";
 import { onAbort } from "./signals.js";
@@ -48,7 +48,7 @@ export class Acquisition implements Operation {
     } else if (news.type === "lost") {
       if (this.#lose(news.reason, news.revocation)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
     } else {
-      if (news.problem) this.#abandon(new LockError(news.problem.code, `${this.#name}: ${news.problem.detail}`));
+      if (news.problem) this.#abandon(errorOf(this.#name, news.problem));
       this.#end.resolve();
     }
   }

@@ -1,3 +1,4 @@
+import type { Credential } from "./credential.js";
 import type { Command, News, Report, Settings } from "./messages.js";
 import { type Tenant, Thread } from "./thread.js";
 
@@ -19,6 +20,7 @@ export class Channel implements Tenant {
 
   constructor(
     private readonly settings: Settings,
+    private readonly credential: Credential | undefined,
     readonly warn: (message: string) => void,
   ) {}
 
@@ -26,7 +28,7 @@ export class Channel implements Tenant {
   begin(operation: Operation): number {
     if (!this.#scheduler) {
       const thread = Thread.get();
-      this.#scheduler = { thread, client: thread.open(this, this.settings, this.#member) };
+      this.#scheduler = { thread, client: thread.open(this, this.settings, this.#member, this.credential?.snapshot()) };
     }
     const id = ++this.#lastId;
     this.#operations.set(id, operation);
@@ -61,6 +63,7 @@ export class Channel implements Tenant {
 
   receive(report: Report): void {
     if (report.type === "warning") this.warn(report.message);
+    else if (report.type === "credential") this.credential?.adopt(report.value);
     else if (report.type === "idle") this.#retire(report.member);
     else this.#deliver(report);
   }

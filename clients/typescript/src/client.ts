@@ -3,8 +3,8 @@ import { Acquisition } from "./acquisition.js";
 import { checkFunction, checkLabel, checkName, checkObject, checkRequest, checkWatch } from "./arguments.js";
 import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
-import { LockError } from "./errors.js";
-import { findSettings } from "./settings.js";
+import { errorOf, LockError } from "./errors.js";
+import { findCredential, findSettings } from "./settings.js";
 import type { ClientOptions, Holder, Lock, LockOptions, Watch, WatchOptions, Work } from "./types.js";
 import { type Host, Watcher } from "./watcher.js";
 
@@ -21,8 +21,9 @@ export class Client implements AsyncDisposable {
     const warn = warnerFor(options.logger);
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
     const settings = findSettings(options, warn);
-    this.#channel = new Channel(settings, warn);
-    this.#host = { settings, warn, closed: this.#closed.signal };
+    const credential = findCredential(options, settings, warn);
+    this.#channel = new Channel(settings, credential, warn);
+    this.#host = { settings, credential, warn, closed: this.#closed.signal };
   }
 
   /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
@@ -53,7 +54,7 @@ export class Client implements AsyncDisposable {
       const id = this.#channel.begin({
         receive(news) {
           if (news.type !== "ended") return;
-          if (news.problem) reject(new LockError(news.problem.code, `${name}: ${news.problem.detail}`));
+          if (news.problem) reject(errorOf(name, news.problem));
           else resolve(news.holder);
         },
         interrupt: (reason) => reject(new LockError("unavailable", `${name}: ${reason}`)),

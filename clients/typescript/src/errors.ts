@@ -1,3 +1,4 @@
+import type { Problem } from "./messages.js";
 import type { Revocation } from "./types.js";
 
 export type Code = "busy" | "lost" | "refused" | "unavailable";
@@ -25,6 +26,18 @@ export class Revoked extends LockError implements Revocation {
     this.reason = reason;
     this.atMostMs = atMostMs;
   }
+}
+
+/** The servers know no identity of this client, or their rules don't give it the right. Its code is "refused". */
+export class Denied extends LockError {
+  constructor(detail: string) {
+    super("refused", detail);
+  }
+}
+
+/** Returns the error for a problem with `subject`. */
+export function errorOf(subject: string, { code, detail, denied }: Problem): LockError {
+  return denied ? new Denied(`${subject}: ${detail}`) : new LockError(code, `${subject}: ${detail}`);
 }
 
 /** Returns the message of anything that was thrown. */

@@ -2,6 +2,7 @@
 
 import net from "node:net";
 import tls from "node:tls";
+import { type Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Settings } from "./messages.js";
 import { loadTls } from "./tls.js";
@@ -16,6 +17,7 @@ export class Endpoint {
   constructor(
     url: string,
     private readonly files: Settings["tls"],
+    readonly credential?: Credential,
   ) {
     this.#url = new URL(url);
     this.#prefix = url.slice(this.#url.origin.length);
@@ -26,25 +28,35 @@ export class Endpoint {
     const isSecure = this.#url.protocol === "https:";
     const host = this.#url.hostname.replace(/^\[|\]$/g, "");
     const port = Number(this.#url.port) || (isSecure ? 443 : 80);
-    return isSecure
-      ? tls.connect({ host, port, servername: net.isIP(host) ? undefined : host, ...loadTls(this.files) })
-      : net.connect({ host, port });
+    if (isSecure) {
+      return tls.connect({ host, port, servername: net.isIP(host) ? undefined : host, ...loadTls(this.files) });
+    }
+    const socket = net.connect({ host, port });
+    // The settings allow the name "localhost", but the resolver decides what that means.
+    return socket.on("lookup", (error, address) => {
+      if (error || !this.credential || isLoopback(address)) return;
+      socket.destroy(new Error(`${host} is not a loopback address, so the credential needs TLS`));
+    });
   }
 
-  encode({ path, body }: HttpRequest): string {
-    const target = `${this.#prefix}${path} HTTP/1.1\r\nHost: ${this.#url.host}\r\n`;
+  encode({ path, body }: HttpRequest, credential: string | undefined): string {
+    const authorization = credential ? `Authorization: Bearer ${credential}\r\n` : "";
+    const target = `${this.#prefix}${path} HTTP/1.1\r\nHost: ${this.#url.host}\r\n${authorization}`;
     if (!body) return `GET ${target}\r\n`;
     return `POST ${target}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
   }
 }
 
-export function toReply({ status, body }: Response): Reply {
+export function toReply({ status, body }: Response, credential: string | undefined): Reply {
+  // A proxy's error page may quote the request, and errors quote that page.
+  const content =
+    credential && status !== 200 ? body.toString().replaceAll(credential, "[credential]") : body.toString();
   try {
-    return { status, json: JSON.parse(body.toString()) };
+    return { status, json: JSON.parse(content) };
   } catch {
     // A proxy's page may name the cause, such as a missing client certificate.
-    const text = body
-      .toString("utf8", 0, 1024)
+    const text = content
+      .slice(0, 1024)
       .replace(/(<[^<>]*>|\s)+/g, " ")
       .trim()
       .slice(0, 120);

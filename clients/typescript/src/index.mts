@@ -1,6 +1,6 @@
 // The ES module wraps the CommonJS build, so a program that loads both has one worker thread and one LockError.
 
-import { Client, holder, LockError, lock, Revoked, using, watch } from "./index.js";
+import { Client, Denied, holder, LockError, lock, Revoked, using, watch } from "./index.js";
 
 export type {
   ClientOptions,
@@ -13,5 +13,5 @@ export type {
   WatchEvent,
   WatchOptions,
 } from "./index.js";
-export { Client, holder, LockError, lock, Revoked, using, watch };
-export default { Client, holder, LockError, lock, Revoked, using, watch };
+export { Client, Denied, holder, LockError, lock, Revoked, using, watch };
+export default { Client, Denied, holder, LockError, lock, Revoked, using, watch };

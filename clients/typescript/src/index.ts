@@ -2,7 +2,7 @@
 
 import { Client } from "./client.js";
 import { holder, lock, using, watch } from "./defaults.js";
-import { LockError, Revoked } from "./errors.js";
+import { Denied, LockError, Revoked } from "./errors.js";
 
 export type {
   ClientOptions,
@@ -15,5 +15,5 @@ export type {
   WatchEvent,
   WatchOptions,
 } from "./types.js";
-export { Client, holder, LockError, lock, Revoked, using, watch };
-export default { Client, holder, LockError, lock, Revoked, using, watch };
+export { Client, Denied, holder, LockError, lock, Revoked, using, watch };
+export default { Client, Denied, holder, LockError, lock, Revoked, using, watch };

@@ -11,6 +11,14 @@ export interface Settings {
   tls: { ca?: Pem; cert?: Pem; key?: Pem };
 }
 
+export interface CredentialFile {
+  path: string;
+  /** The option or variable that has named it. */
+  setting: string;
+  /** Its last good content. */
+  value?: string;
+}
+
 export interface Request {
   name: string;
   ttlMs: number;
@@ -24,6 +32,8 @@ export interface Request {
 export interface Problem {
   code: Code;
   detail: string;
+  /** The refusal is for want of an identity or a right. */
+  denied?: boolean;
 }
 
 /** A command for one client's scheduler. `id` names an operation: a lock, a query, or the closing of the client. */
@@ -49,11 +59,13 @@ export type News =
 export type Report =
   | News
   | { type: "warning"; message: string }
+  /** The credential's file has changed. The next scheduler needs this value if the file can't be read then. */
+  | { type: "credential"; value: string }
   /** The scheduler has nothing to do and may be dropped. Its successor should begin with `member`. */
   | { type: "idle"; member: number };
 
 export type Order =
-  | { type: "open"; client: number; settings: Settings; member: number }
+  | { type: "open"; client: number; settings: Settings; member: number; credential?: CredentialFile }
   | { type: "command"; client: number; command: Command }
   | { type: "drop"; client: number }
   /** The process is about to exit. The worker notifies `done` when it has no ticket left to release. */

@@ -1,8 +1,9 @@
-// Finds a client's addresses and TLS settings in its options and in the environment.
+// Finds a client's addresses, TLS settings and credential in its options and in the environment.
 
 import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { checkObject, wrongType } from "./arguments.js";
+import { Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Pem, Settings } from "./messages.js";
 import { loadTls } from "./tls.js";
@@ -13,7 +14,7 @@ export const DEV_ADDRESSES = ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:742
 const PEM_HEADER = "-----BEGIN ";
 
 /** Returns the variables on which a client's settings depend. An empty variable counts as absent. */
-export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert" | "key", string>> {
+export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert" | "key" | "credentialFile", string>> {
   const { env } = process;
   return {
     urls: env.LOCKD_URLS || undefined,
@@ -21,6 +22,7 @@ export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert"
     ca: env.LOCKD_TLS_CA || undefined,
     cert: env.LOCKD_TLS_CERT || undefined,
     key: env.LOCKD_TLS_KEY || undefined,
+    credentialFile: env.LOCKD_CREDENTIAL_FILE || undefined,
   };
 }
 
@@ -40,6 +42,24 @@ export function findSettings(options: ClientOptions, warn: (message: string) => 
   if (options.tls && plain) throw new TypeError(`lockd: tls is given, but ${plain} does not use it`);
   if (urls.some((url) => url.startsWith("https:"))) checkTls(tls);
   return { urls, tls };
+}
+
+export function findCredential(
+  { credentialFile: given }: ClientOptions,
+  { urls }: Settings,
+  warn: (message: string) => void,
+): Credential | undefined {
+  if (given != null && typeof given !== "string") throw wrongType("credentialFile", "a path", given);
+  const path = given || readEnvironment().credentialFile;
+  if (!path) return undefined;
+  const setting = given ? "credentialFile" : "LOCKD_CREDENTIAL_FILE";
+  for (const url of urls) {
+    const { protocol, hostname } = new URL(url);
+    if (protocol === "https:" || hostname === "localhost" || isLoopback(hostname)) continue;
+    const rule = "a credential is sent over plain HTTP only to loopback addresses";
+    throw new TypeError(`lockd: ${setting} is set, but ${url} does not use TLS: ${rule}`);
+  }
+  return new Credential({ path: resolve(path), setting }, warn);
 }
 
 export function splitAddresses(urls: unknown): string[] {

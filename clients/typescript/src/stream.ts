@@ -16,15 +16,17 @@ const CRLF = "\r\n";
 export class Stream {
   readonly #socket: Socket;
   readonly #source: AsyncIterator<Buffer>;
+  readonly #credential: string | undefined;
   #buffer: Buffer = Buffer.alloc(0);
   #isChunked = false;
   #silence: NodeJS.Timeout | undefined;
 
-  constructor(endpoint: Endpoint, request: HttpRequest) {
+  constructor(endpoint: Endpoint, request: HttpRequest, credential: string | undefined) {
+    this.#credential = credential;
     this.#socket = endpoint.connect();
     this.#socket.on("error", () => {}); // the next read reports it
     this.#socket.unref(); // the timer keeps the process alive, and only while a caller waits
-    this.#socket.write(endpoint.encode(request));
+    this.#socket.write(endpoint.encode(request, credential));
     this.#source = this.#socket[Symbol.asyncIterator]();
   }
 
@@ -64,7 +66,7 @@ export class Stream {
   async #readReply(): Promise<Reply> {
     for (let isClosed = false; ; isClosed = !(await this.#receive())) {
       const response = parseResponse(this.#buffer, isClosed);
-      if (response) return toReply(response);
+      if (response) return toReply(response, this.#credential);
       if (isClosed) throw new Error("the connection was closed before the answer");
     }
   }

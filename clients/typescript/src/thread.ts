@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { steady } from "./clock.js";
 import { messageOf } from "./errors.js";
-import type { FromWorker, Order, Report, Settings, ToWorker } from "./messages.js";
+import type { CredentialFile, FromWorker, Order, Report, Settings, ToWorker } from "./messages.js";
 
 /** How long an exiting process waits for the release of its spare tickets and of the waits that it has given up. */
 const EXIT_WAIT_MS = 250;
@@ -42,10 +42,10 @@ export class Thread {
   }
 
   /** Starts a scheduler, and returns the number by which orders name it. */
-  open(tenant: Tenant, settings: Settings, member: number): number {
+  open(tenant: Tenant, settings: Settings, member: number, credential?: CredentialFile): number {
     const client = ++this.#lastClient;
     this.#tenants.set(client, tenant);
-    this.post({ type: "open", client, settings, member });
+    this.post({ type: "open", client, settings, member, credential });
     return client;
   }
 

@@ -8,6 +8,11 @@ export interface ClientOptions {
    * defaults are `LOCKD_TLS_CA`, `LOCKD_TLS_CERT` and `LOCKD_TLS_KEY`.
    */
   tls?: { ca?: string | Uint8Array; cert?: string | Uint8Array; key?: string | Uint8Array };
+  /**
+   * The path of a file with the bearer credential, which is read again when it changes. The default is
+   * `LOCKD_CREDENTIAL_FILE`. It needs TLS, except for loopback addresses.
+   */
+  credentialFile?: string;
   /** The `owner` of locks that name none. The default is the host's name and the process ID. */
   owner?: string;
   /** Receives warnings, such as that of a failed release. The default is `process.emitWarning`. */

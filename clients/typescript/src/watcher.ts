@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { LockError } from "./errors.js";
+import type { Credential } from "./credential.js";
+import { errorOf } from "./errors.js";
 import { parseEvent, watchRequest } from "./events.js";
 import { describe, Endpoint } from "./http.js";
 import type { Settings } from "./messages.js";
@@ -14,6 +15,7 @@ const MAX_PAUSE_MS = 1000;
 /** What a watch needs of its client. */
 export interface Host {
   settings: Settings;
+  credential?: Credential;
   warn(message: string): void;
   /** Aborts when the client is closed. */
   closed: AbortSignal;
@@ -93,9 +95,17 @@ export class Watcher implements Watch {
   async *#followMember(): AsyncGenerator<WatchEvent, Failure> {
     let comment = ""; // a member ends its stream with one that says why
     try {
-      const endpoint = new Endpoint(this.#members.current.url, this.host.settings.tls);
-      this.#stream = new Stream(endpoint, watchRequest(this.prefix, this.#cursor));
-      const reply = await this.#stream.open();
+      const { settings, credential } = this.host;
+      const endpoint = new Endpoint(this.#members.current.url, settings.tls, credential);
+      const request = watchRequest(this.prefix, this.#cursor);
+      const sent = credential?.current();
+      this.#stream = new Stream(endpoint, request, sent);
+      let reply = await this.#stream.open();
+      if (reply?.status === 401 && !this.#isStopped && credential?.differsFrom(sent)) {
+        this.#stream.close();
+        this.#stream = new Stream(endpoint, request, credential.current());
+        reply = await this.#stream.open();
+      }
       if (reply) return parseFailure(reply);
       for await (const line of this.#stream.lines()) {
         if (this.#isStopped) break;
@@ -119,12 +129,12 @@ export class Watcher implements Watch {
   }
 
   /** Moves on to the next member after a pause, or throws if the watch can't go on. */
-  async #recover({ kind, message }: Failure): Promise<void> {
+  async #recover({ kind, message, denial }: Failure): Promise<void> {
     const members = this.#members;
     const what = `the watch of ${JSON.stringify(this.prefix)}`;
     // During an upgrade, some members refuse what others serve, and those others may fail for a moment.
     if (kind === "refusal" && ++this.#refusals >= members.all.length) {
-      throw new LockError("refused", `${what}: ${members.current.url}: ${message}`);
+      throw errorOf(what, { code: "refused", detail: `${members.current.url}: ${message}`, denied: Boolean(denial) });
     }
     members.fail(members.current, message, 0);
     this.#failures++;

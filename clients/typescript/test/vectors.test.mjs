@@ -64,7 +64,8 @@ function run(vector, protocol, sleepless) {
   assert.deepEqual(simulation.calls, []);
 
   const { problem } = simulation.news(id, "ended");
-  assert.equal(problem?.code ?? (simulation.news(id, "lost") ? "lost" : "held"), vector.outcome);
+  const failure = problem?.denied ? "denied" : problem?.code;
+  assert.equal(failure ?? (simulation.news(id, "lost") ? "lost" : "held"), vector.outcome);
   assert.equal(simulation.news(id, "granted")?.token ?? "0", vector.token);
   const said = problem?.detail ?? simulation.news(id, "lost")?.reason;
   for (const word of vector.says) assert.ok(said.includes(word), said);
@@ -72,7 +73,7 @@ function run(vector, protocol, sleepless) {
 
 /** After a refusal of /v2/hold the client turns to /v1/hold, so those scripts apply only there. */
 function hasRefusal({ holds }) {
-  return holds.some(({ answer }) => [400, 404, 501].includes(answer.status));
+  return holds.some(({ answer }) => [400, 403, 404, 501].includes(answer.status));
 }
 
 for (const vector of vectors) {

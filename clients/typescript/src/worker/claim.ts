@@ -140,6 +140,7 @@ export class Claim implements Job {
     const retryAt = this.#context.now.steady + RETRY_MS;
     this.#deferral = undefined;
     if (this.#state === "holding") this.#callAt(retryAt, "renewal");
+    else if (failure.denial) this.#giveUp({ code: "refused", detail: failure.message, denied: true });
     else if (failure.kind === "refusal") this.#giveUp({ code: "refused", detail: this.#explainRefusal(failure) });
     else this.#retry(failure, retryAt);
   }
@@ -159,7 +160,7 @@ export class Claim implements Job {
     if (answer.state === "HELD") {
       this.#grant(answer, sent);
     } else if (answer.state === "INVALID") {
-      this.#giveUp({ code: "refused", detail: answer.message });
+      this.#giveUp({ code: "refused", detail: answer.message, ...(answer.denied && { denied: true }) });
     } else if (answer.state === "BUSY") {
       this.#refuseAsBusy();
     } else if (answer.state === "WAITING" && this.mayQueue) {

@@ -19,9 +19,14 @@ export class Connections {
 
   constructor(private readonly endpoint: Endpoint) {}
 
-  /** Makes the request, and calls `done` exactly once. The timeout runs from the lookup to the last byte. */
+  /**
+   * Makes the request, once more if its credential is refused and the file has another one, and calls `done` exactly
+   * once. The timeout runs from the lookup to the last byte.
+   */
   send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
-    const text = this.endpoint.encode(request);
+    const { credential } = this.endpoint;
+    let sent = credential?.current();
+    let mayResend = true;
     let connection: Connection | undefined;
     const timer = setTimeout(() => {
       connection?.close();
@@ -40,10 +45,16 @@ export class Connections {
         return finish({ status: 0, error: describe(error) });
       }
       const used = connection;
-      used.exchange(text, (outcome) => {
+      used.exchange(this.endpoint.encode(request, sent), (outcome) => {
         if ("status" in outcome) {
           this.#keep(used, outcome);
-          finish(toReply(outcome));
+          if (outcome.status === 401 && mayResend && credential?.differsFrom(sent)) {
+            mayResend = false;
+            sent = credential.current();
+            attempt(this.#takeIdle());
+          } else {
+            finish(toReply(outcome, sent));
+          }
         } else if (kept && outcome.wasSilent) {
           attempt(undefined); // a server may close a kept connection at any time, which is no fault of the member
         } else {

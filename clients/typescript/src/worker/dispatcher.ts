@@ -227,7 +227,8 @@ export class Dispatcher {
   #fail(flight: Flight, reply: Reply): void {
     const { now, members } = this.context;
     const failure = parseFailure(reply);
-    const fallsBack = flight.isBatch && failure.kind === "refusal";
+    // `/v1/hold` needs the same credential.
+    const fallsBack = flight.isBatch && failure.kind === "refusal" && failure.denial !== "identity";
     if (fallsBack) this.#fallBack();
     if (!fallsBack || flight.jobs.some((job) => job.needsBatch)) {
       members.fail(flight.member, failure.message, now.steady);

@@ -3,7 +3,7 @@
 
 import { parentPort } from "node:worker_threads";
 import { Now, steady } from "../clock.js";
-import type { FromWorker, ToWorker } from "../messages.js";
+import type { FromWorker, Report, ToWorker } from "../messages.js";
 import { Runner } from "./runner.js";
 
 /** A worker without clients is kept for this long, because starting another one is slow. */
@@ -31,8 +31,9 @@ function receive(order: ToWorker): void {
   if (order.type === "command") {
     runners.get(order.client)?.command(order.command);
   } else if (order.type === "open") {
-    const { client, settings, member } = order;
-    runners.set(client, new Runner(settings, member, now, (reports) => post({ type: "reports", client, reports })));
+    const { client, settings, member, credential } = order;
+    const report = (reports: Report[]) => post({ type: "reports", client, reports });
+    runners.set(client, new Runner(settings, member, credential, now, report));
     clearTimeout(lingering);
   } else if (order.type === "drop") {
     runners.get(order.client)?.stop();

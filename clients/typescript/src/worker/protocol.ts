@@ -42,6 +42,7 @@ export interface Answer {
   nextMs: number;
   message: string;
   revocation?: Revocation;
+  denied?: boolean;
 }
 
 /** A GET, or with a body a POST. */
@@ -62,6 +63,8 @@ export interface Failure {
   /** "refusal" would be repeated by every member, "limit" passes with time, and "fault" is this member's. */
   kind: "refusal" | "limit" | "fault";
   message: string;
+  /** What the caller lacks, if that is the cause of a refusal. */
+  denial?: "identity" | "right";
 }
 
 export function batchRequest(encodedItems: string[], wait: boolean): HttpRequest {
@@ -91,7 +94,9 @@ export function parseAnswer(json: unknown, item: Item): Answer | undefined {
   const { state, ticket = NONE, token = NONE, leaseMs = 0, nextMs = 0, message, code, revocation } = fieldsOf(json);
   if (!isNumeral(ticket) || !isNumeral(token) || !isDuration(leaseMs) || !isDuration(nextMs)) return undefined;
   const answer = { state: textOf(state), ticket, token, leaseMs, nextMs, message: textOf(message ?? code) };
-  return fits(answer, item) ? { ...answer, revocation: parseRevocation(revocation) } : undefined;
+  return fits(answer, item)
+    ? { ...answer, revocation: parseRevocation(revocation), denied: code === "DENIED" }
+    : undefined;
 }
 
 /** Never fails: a LOST must end the lease, whatever else its answer says. */
@@ -137,6 +142,8 @@ export function parseFailure({ status, json, error }: Reply): Failure {
   if (status === 404 || status === 501) {
     return { kind: "refusal", message: `the call is not supported, upgrade every lockd server: ${text}` };
   }
+  if (status === 401) return { kind: "refusal", message: text, denial: "identity" };
+  if (status === 403) return { kind: "refusal", message: text, denial: "right" };
   if (status === 429) return { kind: "limit", message: text };
   return { kind: status >= 400 && status < 500 && status !== 408 ? "refusal" : "fault", message: text };
 }

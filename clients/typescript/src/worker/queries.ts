@@ -72,7 +72,7 @@ export class Queries {
       member.error = undefined;
       this.#end(query, answer);
     } else if (failure.kind === "refusal") {
-      this.#end(query, { problem: { code: "refused", detail: failure.message } });
+      this.#end(query, { problem: { code: "refused", detail: failure.message, denied: Boolean(failure.denial) } });
     } else {
       members.fail(member, failure.message, now.steady);
       query.outage.add(failure, now.steady);

@@ -19,7 +19,10 @@ export interface Ending {
   onSettled?: () => void;
 }
 
-/** The tickets that are being ended. A release that fails is retried until its ticket has expired, or for a minute. */
+/**
+ * The tickets that are being ended. A release that fails is retried until its ticket has expired, but for a minute at
+ * most unless its credential is refused.
+ */
 export class Releases {
   readonly #pending = new Set<Release>();
 
@@ -49,6 +52,7 @@ class Release implements Job {
   readonly #outage: Outage;
   readonly #retry = new Timer(() => this.dispatcher.submit(this, "prompt"));
   readonly #deadline = new Timer(() => this.#giveUp(this.#outage.describe()));
+  readonly #expiresAt: number;
   #backoffMs = RETRY_MS;
 
   constructor(
@@ -58,6 +62,7 @@ class Release implements Job {
     private readonly onDone: () => void,
   ) {
     this.#outage = new Outage(context.members);
+    this.#expiresAt = context.now.steady + ending.request.ttlMs;
     context.agenda.set(this.#deadline, context.now.steady + Math.min(ending.request.ttlMs, MAX_RETRY_TIME_MS));
     dispatcher.submit(this, "prompt");
   }
@@ -83,6 +88,8 @@ class Release implements Job {
   failed(failure: Failure): void {
     const { agenda, now } = this.context;
     this.#outage.add(failure, now.steady);
+    // The servers are up, and keep the lock for its whole TTL unless a new credential comes.
+    if (failure.denial === "identity") agenda.set(this.#deadline, this.#expiresAt);
     if (!this.#outage.isTotal) {
       this.dispatcher.submit(this, "prompt");
       return;

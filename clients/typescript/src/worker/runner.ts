@@ -1,6 +1,7 @@
 import type { Instant } from "../clock.js";
+import { Credential } from "../credential.js";
 import { Endpoint } from "../http.js";
-import type { Command, Report, Settings } from "../messages.js";
+import type { Command, CredentialFile, Report, Settings } from "../messages.js";
 import { Connections } from "./connections.js";
 import { Scheduler } from "./scheduler.js";
 
@@ -17,11 +18,14 @@ export class Runner {
   constructor(
     settings: Settings,
     member: number,
+    file: CredentialFile | undefined,
     private readonly now: () => Instant,
     private readonly report: (reports: Report[]) => void,
   ) {
     this.#scheduler = new Scheduler(settings.urls, member, now());
-    this.#connections = settings.urls.map((url) => new Connections(new Endpoint(url, settings.tls)));
+    const warn = (message: string) => report([{ type: "warning", message }]);
+    const credential = file && new Credential(file, warn, (value) => report([{ type: "credential", value }]));
+    this.#connections = settings.urls.map((url) => new Connections(new Endpoint(url, settings.tls, credential)));
   }
 
   command(command: Command): void {

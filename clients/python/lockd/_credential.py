@@ -1,0 +1,91 @@
+"""The bearer credential, from a file that may be replaced while the client runs."""
+
+from __future__ import annotations
+
+import codecs
+import ipaddress
+import os
+import re
+import stat
+from collections.abc import Iterable
+
+from ._log import logger
+from ._settings import Address, CredentialFile
+from ._system import now
+
+MAX_SIZE = 8 * 1024
+CHECK_INTERVAL = 1.0
+
+_PRINTABLE = re.compile(rb"[!-~]+")
+
+
+class Credential:
+    """Has the last good content of the file. Any thread may refresh it, without a mutex."""
+
+    def __init__(self, file: CredentialFile, addresses: Iterable[Address]) -> None:
+        for address in addresses:
+            if not (address.secure or address.host == "localhost" or is_loopback(address.host)):
+                raise ValueError(
+                    f"{file.setting} is set, but {address} does not use TLS: "
+                    "a credential is sent over plain HTTP only to loopback addresses"
+                )
+        self._file = file
+        self._checked_at = now()
+        self._failing = False
+        try:
+            self._state = self._load(None)
+        except (OSError, ValueError) as error:
+            raise ValueError(self._explain(error)) from None
+
+    @property
+    def value(self) -> str:
+        return self._state[1]
+
+    def is_due(self) -> bool:
+        return now() >= self._checked_at + CHECK_INTERVAL
+
+    def refresh(self, *, force: bool = False) -> None:
+        """Reads the file if it has changed. `force` also finds a change within one tick of the file system's clock."""
+        self._checked_at = now()
+        try:
+            self._state = self._load(None if force else self._state)
+            self._failing = False
+        except (OSError, ValueError) as error:  # a rotation may be half done
+            if not self._failing:
+                self._failing = True
+                logger.warning("keeping the previous credential, because %s", self._explain(error))
+
+    def _load(self, known: tuple[object, str] | None) -> tuple[object, str]:
+        """Returns the version with the value, so that threads which race never pair a new version with an old value."""
+        info = os.stat(self._file.path)
+        version = info.st_dev, info.st_ino, info.st_size, info.st_mtime_ns, info.st_ctime_ns
+        if known and known[0] == version:
+            return known
+        if not stat.S_ISREG(info.st_mode):  # opening a pipe would block
+            raise ValueError("it is not a regular file")
+        with open(self._file.path, "rb") as file:
+            return version, _parse(file.read(MAX_SIZE + 1))
+
+    def _explain(self, error: Exception) -> str:
+        # The path is not quoted, because it may be the credential itself, given by mistake.
+        why = error.strerror if isinstance(error, OSError) else error
+        return f"the file that {self._file.setting} names can't be used: {why}"
+
+
+def is_loopback(host: str) -> bool:
+    """Returns whether the host is a literal loopback address."""
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
+def _parse(content: bytes) -> str:
+    if len(content) > MAX_SIZE:
+        raise ValueError("it is larger than 8 KiB")
+    content = content.removeprefix(codecs.BOM_UTF8).strip()
+    if not content:
+        raise ValueError("it is empty")
+    if not _PRINTABLE.fullmatch(content):
+        raise ValueError("a credential must be one line of printable ASCII without spaces")
+    return content.decode()
