@@ -96,6 +96,9 @@ var errAnonymous = errors.New(access.Identified().Denial(""))
 func (g *gatekeeper) authenticate(address string, certificate *x509.Certificate, credential string) (string, func() bool, error) {
 	policy, now := g.files.Current(), time.Now()
 	identity, until, err := policy.Authenticate(credentials.Shown{Certificate: certificate, Bearer: credential}, now)
+	if err != nil {
+		until = now.Add(time.Second) // a JWT may not be valid yet
+	}
 	stands := func() bool { return g.files.Current() == policy && (until.IsZero() || time.Now().Before(until)) }
 	served := policy.Rules.ReportOnly && (certificate != nil || !g.certified)
 	if err == nil && (identity != "" || served) { // the server reports each call without an identity

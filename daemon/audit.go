@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
@@ -12,8 +14,8 @@ import (
 	"lockd/wire"
 )
 
-// Within auditWindow, at most auditLines denials are logged, and at most auditLinesEach for one identity. So a client
-// in a loop can neither flood the log nor hide the denials of others.
+// Within auditWindow, at most auditLines denials are logged, and at most auditLinesEach for one identity, or for one
+// host without an identity. So a client in a loop can neither flood the log nor hide the denials of others.
 const (
 	auditLines     = 200
 	auditLinesEach = 10
@@ -26,7 +28,7 @@ type auditLog struct {
 
 	mutex     sync.Mutex
 	windowEnd time.Time
-	logged    map[string]int // by identity, in the present window
+	logged    map[string]int // by caller, in the present window
 	lines     int            // the sum over logged
 	omitted   int
 	total     uint64 // denials since the start
@@ -41,11 +43,13 @@ func (a *auditLog) denied(now time.Time, d server.Denied) {
 	defer a.mutex.Unlock()
 	a.advance(now)
 	a.total++
-	if a.lines >= auditLines || a.logged[d.From.Identity] >= auditLinesEach {
+	host, _, _ := net.SplitHostPort(d.From.Address)
+	caller := cmp.Or(d.From.Identity, host)
+	if a.lines >= auditLines || a.logged[caller] >= auditLinesEach {
 		a.omitted++
 		return
 	}
-	a.logged[d.From.Identity]++
+	a.logged[caller]++
 	a.lines++
 	outcome := "refused"
 	if d.Served {

@@ -25,7 +25,14 @@ func TestAClientInALoopNeitherFloodsTheAuditLogNorHidesOthers(t *testing.T) {
 	require.Equal(t, auditLinesEach, strings.Count(text.String(), "identity=cert:loop"))
 	require.Contains(t, text.String(), "identity=cert:other")
 
-	for i := range 1000 {
+	for port := range 100 {
+		audit.denied(now, server.Denied{From: server.Origin{Address: fmt.Sprint("10.0.0.1:", port)}})
+	}
+	audit.denied(now, server.Denied{From: server.Origin{Address: "10.0.0.2:1"}})
+	require.Equal(t, auditLinesEach, strings.Count(text.String(), "address=10.0.0.1:"))
+	require.Contains(t, text.String(), "address=10.0.0.2:1")
+
+	for i := range 899 {
 		deny(fmt.Sprint("jwt:issuer/", i))
 	}
 	require.Equal(t, auditLines, strings.Count(text.String(), "\n"))

@@ -39,6 +39,10 @@ type gate struct {
 func (s *Server) setRules(rules *access.Rules) {
 	s.gate.rules, s.gate.known = rules, map[string]*access.Rights{}
 	s.noteOtherRules()
+	for _, w := range s.watchers.all() { // they have waited with their old rights
+		s.watchers.remove(w)
+		s.start(w.asked)
+	}
 }
 
 func (s *Server) noteOtherRules() { s.gate.otherRulesThrough = s.node.Status().Last }
@@ -75,7 +79,7 @@ func (s *Server) authorize(c Call) bool {
 	}
 	acquire, numbered := numberedAcquire(c.Request)
 	mayBeRetry := numbered && c.From.Identity != ""
-	if _, executed := s.machine.Answer(acquire); mayBeRetry && executed {
+	if first, executed := s.machine.Answer(acquire); mayBeRetry && executed && first.Status != lockfsm.SequenceReused {
 		return true // it gets its first answer, and changes nothing
 	}
 	if mayBeRetry && !s.gate.rules.ReportOnly && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {

@@ -96,6 +96,7 @@ func TestWhoHasLostItsRightsGetsItsFirstAnswersAndGivesBack(t *testing.T) {
 	require.Equal(t, granted, c.askAs(team, hold).(Holding).Token)
 	require.Equal(t, Unauthenticated, denialOf(c.askAs("", acquire(session, 1, "a"))))
 	require.Equal(t, Forbidden, denialOf(c.askAs(team, acquire(session, 2, "c"))))
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, acquire(session, 1, "c"))), "the number of another request")
 	require.Equal(t, Forbidden, denialOf(c.askAs(team, lockfsm.Open{TTL: time.Hour})))
 
 	hold.Token = granted
@@ -195,8 +196,10 @@ func TestAWatcherSeesOnlyVisibleLocksAndBeginsAgainWhenTheyChange(t *testing.T) 
 	third := c.answers[waiting].(Watched)
 	require.Equal(t, []string{"ended c/1 3"}, described(third))
 
+	waiting = c.sendAs(team, c.leader(), third.Next)
 	c.setRules(giving(access.See, "d/"))
-	fourth := c.askAs(team, third.Next).(Watched)
+	c.until(func() bool { return c.answers[waiting] != nil })
+	fourth := c.answers[waiting].(Watched)
 	require.Equal(t, ResetUnknownCursor, fourth.Reset)
 	require.Equal(t, []string{"present d/1 4"}, described(fourth))
 

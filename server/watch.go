@@ -71,6 +71,7 @@ type watcher struct {
 	reset ResetCause
 	room  int // for events in its answer
 
+	asked   Call            // to start it again when the access rules change
 	visible access.Prefixes // the names that its caller may see, if it has a sight
 
 	found     []uint64 // the numbers in the buffer of the events for its answer
@@ -111,7 +112,7 @@ func (s *Server) handleWatch(call Call, request Watch) {
 		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
 	default:
 		w := &watcher{Watch: request, call: call.ID, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
-		s.restrict(w, call.From)
+		s.restrict(w, call)
 		s.watchers.add(w)
 		s.locate(w)
 	}
@@ -119,12 +120,13 @@ func (s *Server) handleWatch(call Call, request Watch) {
 
 // restrict limits a watcher to the names that its caller may see. If these have changed since its last answer, its copy
 // of the state lacks locks or has some that get no more events, so it begins again.
-func (s *Server) restrict(w *watcher, from Origin) {
+func (s *Server) restrict(w *watcher, call Call) {
+	w.asked = call
 	if s.gate.rules == nil {
 		return
 	}
 	before := w.sight
-	w.visible = s.gate.visible(from, w.Prefix)
+	w.visible = s.gate.visible(call.From, w.Prefix)
 	if w.sight = "\n" + strings.Join(w.visible, "\n"); before != "" && before != w.sight {
 		w.reset = ResetUnknownCursor
 	}

@@ -274,6 +274,16 @@ func (c *ruledCluster) watchOverHTTP(ctx context.Context, node *daemon.Daemon, s
 	return response
 }
 
+func TestAnOverlongNameOrCredentialGetsAShortDenial(t *testing.T) {
+	t.Parallel()
+	c, long := startRuled(t, 1, rulesWithSecrets(callers...)), strings.Repeat("\x01", 2<<20)
+	denied := framedSender(c.framed(c.Nodes[1], "retired"))(server.Show{Name: long}).(server.Refusal)
+	require.Equal(t, server.Forbidden, denied.Denial)
+	require.Less(t, len(denied.Detail), 2<<10)
+	require.Equal(t, server.Refusal{Reason: server.Invalid, Denial: server.Unauthenticated, Detail: "the credential has more than 8192 bytes"},
+		framedSender(c.framed(c.Nodes[1], long))(server.Inspect{}))
+}
+
 func TestLongLivedConnectionsEndWhenTheirCredentialIsNoLongerValid(t *testing.T) {
 	t.Parallel()
 	c := startRuled(t, 1, rulesWithSecrets("see", "see-too", "lock"))

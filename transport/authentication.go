@@ -5,8 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,6 +18,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"lockd/internal/product/connlimit"
 	"lockd/server"
 )
 
@@ -34,11 +38,19 @@ type proof struct {
 	err          error // why all calls of the client are refused
 }
 
+// maxCredential bounds the credential that a connection keeps, in bytes.
+const maxCredential = 8 << 10
+
+var (
+	errLongCredential = fmt.Errorf("the credential has more than %d bytes", maxCredential)
+	errOutlived       = errors.New("the certificate with which this connection was made has expired: connect again")
+)
+
 // authenticates is false for nil, too: HTTP can serve probes and metrics without the service.
 func (c *Clients) authenticates() bool { return c != nil && c.config.Authenticate != nil }
 
 // prove authenticates a client. The state is nil without TLS.
-func (c *Clients) prove(address string, state *tls.ConnectionState, credential string) *proof {
+func (c *Clients) prove(slot *connlimit.Slot, address string, state *tls.ConnectionState, credential string) *proof {
 	if !c.authenticates() {
 		return nil
 	}
@@ -46,10 +58,21 @@ func (c *Clients) prove(address string, state *tls.ConnectionState, credential s
 	if state != nil && len(state.VerifiedChains) > 0 {
 		certificate = state.VerifiedChains[0][0]
 	}
+	if certificate != nil && credential == "" && time.Now().After(certificate.NotAfter) {
+		// A connection keeps the certificate of its handshake. A denial would be repeated for as long as the client
+		// uses this connection, although it has long had a new certificate.
+		slot.Close()
+		return failedProof(errOutlived)
+	}
+	if len(credential) > maxCredential {
+		return failedProof(errLongCredential)
+	}
 	p := &proof{authenticate: func() (string, func() bool, error) { return c.config.Authenticate(address, certificate, credential) }}
 	p.identity, p.stands, p.err = p.authenticate()
 	return p
 }
+
+func failedProof(err error) *proof { return &proof{err: err, stands: func() bool { return true }} }
 
 // origin describes the client at an address.
 func (p *proof) origin(address string) server.Origin {
@@ -63,6 +86,9 @@ func (p *proof) origin(address string) server.Origin {
 func (p *proof) refusal() (_ server.Refusal, refused bool) {
 	if p == nil || p.err == nil {
 		return server.Refusal{}, false
+	}
+	if p.err == errOutlived { // it may still reach the client, which is to try again
+		return server.Refusal{Reason: server.Stopping, Detail: p.err.Error()}, true
 	}
 	return server.Refusal{Reason: server.Invalid, Denial: server.Unauthenticated, Detail: p.err.Error()}, true
 }
@@ -121,7 +147,8 @@ func bearerIn(values []string) (credential string) {
 
 // httpContext returns the context in which an HTTP request calls the service.
 func (c *Clients) httpContext(r *http.Request) context.Context {
-	return withProof(r.Context(), r.RemoteAddr, c.prove(r.RemoteAddr, r.TLS, bearerIn(r.Header["Authorization"])))
+	ctx := r.Context()
+	return withProof(ctx, r.RemoteAddr, c.prove(slotIn(ctx), r.RemoteAddr, r.TLS, bearerIn(r.Header["Authorization"])))
 }
 
 // grpcContext is the same for a call of gRPC.
@@ -131,8 +158,8 @@ func (c *Clients) grpcContext(ctx context.Context) context.Context {
 	if secure, is := from.AuthInfo.(credentials.TLSInfo); is {
 		state = &secure.State
 	}
-	address := from.Addr.String()
-	return withProof(ctx, address, c.prove(address, state, bearerIn(metadata.ValueFromIncomingContext(ctx, "authorization"))))
+	address, credential := from.Addr.String(), bearerIn(metadata.ValueFromIncomingContext(ctx, "authorization"))
+	return withProof(ctx, address, c.prove(slotIn(ctx), address, state, credential))
 }
 
 // authenticationOptions authenticate the calls and streams of lockd.v1. Health checks and reflection stay open.

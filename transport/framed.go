@@ -225,7 +225,9 @@ func (f *framedConnection) authenticate(frame []byte) error {
 	if secure, is := f.connection.(interface{ ConnectionState() tls.ConnectionState }); is {
 		state = new(secure.ConnectionState())
 	}
-	f.proof = f.clients.prove(f.from.Address, state, wire.CredentialIn(frame))
+	credential := wire.CredentialIn(frame)
+	f.slot.Hold(min(len(credential), maxCredential))
+	f.proof = f.clients.prove(f.slot, f.from.Address, state, credential)
 	f.from = f.proof.origin(f.from.Address)
 	return nil
 }

@@ -131,6 +131,12 @@ func TestADenialNamesTheIdentityAndTheRight(t *testing.T) {
 	}
 }
 
+func TestADenialIsShortWhateverTheName(t *testing.T) {
+	name := strings.Repeat("\x01", 1<<20)
+	require.Less(t, len(On(name, See).Denial("cert:a")), 2<<10)
+	require.Less(t, len(Under(name, See).Denial("cert:a")), 2<<10)
+}
+
 func TestRightsAreParsedByTheirNames(t *testing.T) {
 	for _, right := range []Right{Lock, See, Revoke, Manage} {
 		parsed, err := ParseRight(right.String())

@@ -50,6 +50,9 @@ func (n Need) isMetOn(prefixes Prefixes) bool {
 	return prefixes.Cover(n.name) // only the empty prefix covers the empty name
 }
 
+// maxQuoted is more characters than a valid name has. Rights are checked first, so a name may still have megabytes.
+const maxQuoted = 256
+
 // Denial is the sentence for a caller that does not meet the need.
 func (n Need) Denial(identity Identity) string {
 	if identity == "" {
@@ -60,11 +63,11 @@ func (n Need) Denial(identity Identity) string {
 	case n.anyOf == Manage:
 		return lacks + " the cluster"
 	case n.scope == onName:
-		return fmt.Sprintf("%s %q", lacks, n.name)
+		return fmt.Sprintf("%s %.*q", lacks, maxQuoted, n.name)
 	case n.scope == throughout:
 		return lacks + " all names"
 	case n.name != "":
-		return fmt.Sprintf("%s any name that begins with %q", lacks, n.name)
+		return fmt.Sprintf("%s any name that begins with %.*q", lacks, maxQuoted, n.name)
 	case n.anyOf&Manage != 0:
 		return fmt.Sprintf("%s has no right in this cluster", identity)
 	}

@@ -83,6 +83,17 @@ func (s *Slot) OnEvict(closeConnection func()) {
 	}
 }
 
+// Close closes the connection, whose owner then releases the slot.
+func (s *Slot) Close() {
+	if s == nil {
+		return
+	}
+	s.pool.mutex.Lock()
+	closeConnection := s.close
+	s.pool.mutex.Unlock()
+	closeConnection()
+}
+
 // Release frees the slot. It is idempotent.
 func (s *Slot) Release() {
 	if s == nil {

@@ -1,0 +1,56 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/internal/product/connlimit"
+)
+
+type closeRecorder struct{ closed bool }
+
+func (c *closeRecorder) Close() error {
+	c.closed = true
+	return nil
+}
+
+// The client may have renewed its certificate long ago. A denial on its old connection would cost it its locks.
+func TestAConnectionThatHasOutlivedItsCertificateIsClosedAndNotDenied(t *testing.T) {
+	clients := &Clients{config: ClientsConfig{Authenticate: func(string, *x509.Certificate, string) (string, func() bool, error) {
+		return "cert:a", func() bool { return true }, nil
+	}}}
+	for left, want := range map[time.Duration]codes.Code{time.Hour: codes.OK, -time.Second: codes.Unavailable} {
+		var connection closeRecorder
+		ctx := context.WithValue(t.Context(), slotKey{}, connlimit.NewPool(10).Admit(&connection))
+		request := httptest.NewRequestWithContext(ctx, "GET", "/v1/status", nil)
+		request.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{NotAfter: time.Now().Add(left)}}}}
+		require.Equal(t, want, status.Code(proofIn(clients.httpContext(request)).admit()))
+		require.Equal(t, want != codes.OK, connection.closed)
+	}
+}
+
+func TestAClientIsAuthenticatedAgainOnlyWhenItsProofNoLongerStands(t *testing.T) {
+	stands, asked, failure := true, 0, error(nil)
+	clients := &Clients{config: ClientsConfig{Authenticate: func(string, *x509.Certificate, string) (string, func() bool, error) {
+		asked++
+		return "jwt:issuer/a", func() bool { return stands }, failure
+	}}}
+	proof := clients.prove(nil, "127.0.0.1:1", nil, "credential")
+	require.NoError(t, proof.check())
+	require.Equal(t, 1, asked)
+
+	stands = false
+	require.NoError(t, proof.check(), "the result is the same")
+	failure = errors.New("the JWT has expired")
+	require.EqualError(t, proof.check(), "rpc error: code = Unauthenticated desc = the JWT has expired: connect again")
+	require.Equal(t, 3, asked)
+}
