@@ -75,7 +75,10 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	c.leaders.known = make(chan struct{})
 	var err error
 	c.endpoints, err = parseEndpoints(endpoints, settings.dial != nil || len(settings.dialing) > 0)
-	if err := errors.Join(c.settings.check(), c.settings.openCertificates(), err); err != nil {
+	if err := errors.Join(c.settings.check(), c.settings.openCertificates(), c.settings.openCredential(), err); err != nil {
+		return nil, err
+	}
+	if err := c.settings.checkEndpointsForCredential(c.endpoints); err != nil {
 		return nil, err
 	}
 	c.checkUnit("WithServerTimeout", settings.timeout)

@@ -111,6 +111,20 @@ func (c *connections) replace() {
 	c.closeAll()
 }
 
+// closeRPC closes the connection of gRPC, which makes a new one for its next call.
+func (c *connections) closeRPC() {
+	if c == nil {
+		return
+	}
+	c.mutex.Lock()
+	connection := c.rpc
+	c.rpc = nil
+	c.mutex.Unlock()
+	if connection != nil {
+		_ = connection.Close() // the reader notices
+	}
+}
+
 // closeAll closes the connections. New ones are made when they are needed. The caller holds the mutex.
 //
 // Close waits for the reader of the connection, which may be handling the very answer that led here. So it runs in a

@@ -37,6 +37,11 @@ var (
 	// usually ErrLost. If calls are nested, test for it at each level: an outer work function that returns this error
 	// from an inner call has failed.
 	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
+	// ErrDenied means that the servers' access rules do not allow the request: the client has shown no valid
+	// certificate or credential (see WithCredentialFile), or its identity lacks a right. Every such error wraps a
+	// *RefusedError with the servers' explanation. An open session retries while its credential is not accepted; if it
+	// is lost for that reason, the error matches both ErrLost and ErrDenied.
+	ErrDenied = errors.New("the access rules do not allow the request")
 	// ErrUnknownOutcome means that the request was sent and its outcome will never be known.
 	ErrUnknownOutcome = errors.New("the outcome is not known")
 	// ErrClosed means that the caller has closed the session or the client.
@@ -60,6 +65,8 @@ type RefusedError struct {
 	Status    lockfsm.Status // the reason, if the lock state machine refused the request
 	Reason    server.Reason  // the reason, if a server refused it before it reached the state machine
 	Detail    string         // a human-readable explanation; may be empty
+
+	denial server.Denial // nonzero if access rules have refused the request
 }
 
 func (e *RefusedError) Error() string {
@@ -86,18 +93,22 @@ func title(operation, subject string) string {
 	return fmt.Sprintf("%s %q", operation, subject)
 }
 
-// Why returns the reason as text, such as "busy", "stale token" or "disk full".
+// Why returns the reason as text, such as "busy", "stale token" or "disk full". For a denial it is
+// "unauthenticated" or "forbidden".
 func (e *RefusedError) Why() string {
 	word := lockdv1.Result_Status(e.Status).String()
 	if e.Reason != 0 {
 		word = lockdv1.Refusal_Reason(e.Reason).String()
 	}
+	if e.denial != 0 {
+		word = lockdv1.Refusal_Denial(e.denial).String()
+	}
 	return strings.ToLower(strings.ReplaceAll(word, "_", " "))
 }
 
 // Is reports whether the refusal matches target. A busy lock matches ErrBusy, a wait that timed out matches
-// ErrTimedOut, an unknown session matches ErrLost, and a request that some members are too old for matches
-// errors.ErrUnsupported.
+// ErrTimedOut, an unknown session matches ErrLost, a denial matches ErrDenied, and a request that some members are too
+// old for matches errors.ErrUnsupported.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:
@@ -106,6 +117,8 @@ func (e *RefusedError) Is(target error) bool {
 		return e.Status == lockfsm.TimedOut
 	case ErrLost:
 		return e.Status == lockfsm.UnknownSession
+	case ErrDenied:
+		return e.denial != 0
 	case errors.ErrUnsupported:
 		return e.Status == lockfsm.Unsupported
 	}
@@ -140,6 +153,9 @@ func (e *OutOfTimeError) Unwrap() error { return e.Cause }
 
 // fromSession converts an error of package session to one of this package.
 func fromSession(operation, subject string, err error) error {
+	if denial, ok := errors.AsType[*RefusedError](err); ok { // see asForbidden
+		return denial.about(operation, subject)
+	}
 	refusal := &RefusedError{Operation: operation, Subject: subject}
 	if invalid, ok := errors.AsType[*session.InvalidError](err); ok {
 		refusal.Reason, refusal.Detail = server.Invalid, invalid.Detail

@@ -70,7 +70,7 @@ func (l *link) openFramed(ctx context.Context) (channel, error) {
 	if err := l.backoff.blocked(); err != nil {
 		return nil, err
 	}
-	connection, err := l.dialFramed(ctx)
+	connection, preface, err := l.dialWithPreface(ctx)
 	l.backoff.note(err)
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (l *link) openFramed(ctx context.Context) (channel, error) {
 		_ = connection.Close() // the reader notices
 		l.connections.remove(f)
 	})
-	if err := f.greet(); err != nil {
+	if err := f.greet(preface); err != nil {
 		_ = connection.Close() // it is of no use
 		l.connections.remove(f)
 		return nil, greetingError(ctx, err)
@@ -102,6 +102,18 @@ func greetingError(ctx context.Context, err error) error {
 		return errNoAnswer
 	}
 	return fmt.Errorf("%w: %w", errNoFrames, err)
+}
+
+// dialWithPreface connects, and returns what has to be sent first.
+func (l *link) dialWithPreface(ctx context.Context) (connection net.Conn, preface []byte, err error) {
+	if connection, err = l.dialFramed(ctx); err != nil {
+		return nil, nil, err
+	}
+	if preface, err = l.preface(connection); err != nil {
+		_ = connection.Close() // it is of no use
+		return nil, nil, err
+	}
+	return connection, preface, nil
 }
 
 // dialFramed connects. With TLS, the server must agree to a framed connection in the handshake.
@@ -137,12 +149,12 @@ func (l *link) dialFramed(ctx context.Context) (net.Conn, error) {
 // roomForRead is the size of the read buffer.
 const roomForRead = 4 << 10
 
-// greet sends the greeting and waits for its answer.
-func (f *framed) greet() error {
+// greet sends the preface and the greeting, and waits for the answer.
+func (f *framed) greet(preface []byte) error {
 	if err := f.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
 		return err
 	}
-	if _, err := f.Write(wire.AppendFrame([]byte(wire.FramedPreface), greetingFrame)); err != nil {
+	if _, err := f.Write(wire.AppendFrame(preface, greetingFrame)); err != nil {
 		return err
 	}
 	room := make([]byte, roomForRead)

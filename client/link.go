@@ -43,6 +43,8 @@ type link struct {
 	backoff     dialBackoff // of framed connections
 	hinted      uint64      // leaders.hints at the last hint to this leader, guarded by its mutex
 
+	denied atomic.Pointer[deniedStream] // the latest stream that was not authenticated, or nil
+
 	mutex    sync.Mutex
 	streams  []*stream // if there is none, the next call opens one
 	works    bool      // the latest stream was answered
@@ -57,6 +59,9 @@ func (c *Client) newLink(kind linkKind, endpoint session.Endpoint, address strin
 	l := &link{client: c, kind: kind, endpoint: endpoint, address: address}
 	if kind == toEndpoint {
 		l.connections = new(connections)
+	}
+	if file := c.settings.credential; file != nil {
+		options = append(options, grpc.WithPerRPCCredentials(bearer{file, address}))
 	}
 	var err error
 	// The name is resolved anew by each attempt to connect, not by a resolver that keeps addresses.
@@ -141,7 +146,9 @@ func (l *link) input(correlation session.Correlation, reply wire.Reply) (session
 		l.connections.leaderAnswered()
 		return session.Answer{Correlation: correlation, Result: answer}, nil
 	case server.Refusal:
-		l.client.recentErrors.add(l.address, refusedCommand(answer))
+		if answer.Denial == 0 { // a denial explains no other call's wait
+			l.client.recentErrors.add(l.address, refusedCommand(answer))
+		}
 		refusal := session.Refusal{Correlation: correlation, Reason: reasons[answer.Reason], Leader: session.Nowhere, Detail: answer.Detail}
 		switch answer.Reason {
 		case server.NotLeader, server.Stopping, server.Unknown:
@@ -153,7 +160,7 @@ func (l *link) input(correlation session.Correlation, reply wire.Reply) (session
 }
 
 func refusedCommand(refusal server.Refusal) *RefusedError {
-	return &RefusedError{Operation: "command", Reason: refusal.Reason, Detail: refusal.Detail}
+	return refusedBy("command", "", refusal)
 }
 
 var reasons = map[server.Reason]session.Reason{

@@ -101,6 +101,9 @@ func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, e
 	if ctx.Err() == nil {
 		return about(operation, m.name, err)
 	}
+	if denied := m.session.withDenial(err); errors.Is(denied, ErrDenied) {
+		return &OutOfTimeError{Operation: title(operation, m.name), Cause: denied}
+	}
 	if refusal := a.refusal(); refusal != nil {
 		return &OutOfTimeError{Operation: title(operation, m.name), Cause: err, Trouble: refusal}
 	}
@@ -125,6 +128,9 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 	case session.Refused:
 		return &RefusedError{Operation: operation, Subject: m.name, Status: e.Result.Status}
 	case session.Rejected:
+		if why := m.session.reason(); e.Err == session.ErrLost && errors.Is(why, ErrDenied) {
+			return about(operation, m.name, why)
+		}
 		return fromSession(operation, m.name, e.Err)
 	case session.Lost:
 		if e.Revocation != nil {
@@ -164,7 +170,7 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 	}
 	event, err := g.attempt.released(ctx)
 	if err != nil {
-		return about(operation, m.name, err)
+		return about(operation, m.name, m.session.withDenial(err))
 	}
 	switch event.(type) {
 	case session.Released:

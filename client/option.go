@@ -39,6 +39,9 @@ type settings struct {
 	tlsFiles     *TLSFiles
 	certificates *certificates.Reloader // of these files
 
+	credentialPath *string
+	credential     *credentialFile // at that path
+
 	clock         func() time.Duration
 	timerInterval time.Duration
 	statusTimeout time.Duration
@@ -78,9 +81,10 @@ func WithDrift(partsPerMillion int) Option {
 	return func(s *settings) { s.drift = int64(partsPerMillion) }
 }
 
-// WithLogger logs broken connections, lost sessions, problems with certificate files, and requests that are retried
-// because a server is overloaded or its disk is full. By default these are not logged. A warning about a duration that
-// seems to lack its unit, as in AtLeast(30), goes to this logger, or to slog.Default if none is set.
+// WithLogger logs broken connections, lost sessions, problems with the files of certificates and credentials, and
+// requests that are retried because a server is overloaded, has a full disk or does not accept the credential. By
+// default these are not logged. A warning about a duration that seems to lack its unit, as in AtLeast(30), goes to this
+// logger, or to slog.Default if none is set.
 func WithLogger(logger *slog.Logger) Option {
 	return func(s *settings) { s.logger, s.ownLogger = logger, logger }
 }

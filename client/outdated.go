@@ -41,7 +41,7 @@ func (c *Client) askNewer(ctx context.Context, operation, subject string, reques
 // version does not know the request, and calls it invalid.
 func (m *Mutex) explainOptions(ctx context.Context, err error) error {
 	refusal, is := errors.AsType[*RefusedError](err)
-	if !is || m.atLeast == 0 && m.atMost == 0 {
+	if !is || refusal.denial != 0 || m.atLeast == 0 && m.atMost == 0 {
 		return err
 	}
 	if refusal.Reason == server.Invalid {

@@ -24,6 +24,12 @@ type tunnel struct {
 
 func (t *tunnel) Read(data []byte) (int, error) { return t.reader.Read(data) }
 
+// RemoteAddr is no TCP address, so that a proxy on this machine does not pass as a server on it.
+func (t *tunnel) RemoteAddr() net.Addr { return beyondProxy{t.Conn.RemoteAddr()} }
+
+// beyondProxy stands for the unknown address to which a proxy has connected.
+type beyondProxy struct{ net.Addr }
+
 // dialThrough connects to the address through an HTTP proxy.
 func dialThrough(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
 	host := proxy.Host

@@ -141,13 +141,20 @@ func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	return err
 }
 
-// Status returns how the server at endpoint sees itself and the cluster. It asks once and does not retry.
+// Status returns how the server at endpoint sees itself and the cluster. It asks once, and again only if it is denied
+// and the client's credential or certificate may have changed.
 func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected, error) {
 	at := slices.Index(c.endpoints, strings.TrimSpace(endpoint))
 	if at < 0 {
 		return server.Inspected{}, fmt.Errorf("client: %s is not among the endpoints", endpoint)
 	}
-	answer, _, _, err := invoking(&lockdv1.StatusRequest{})(ctx, c.links[at])
+	u := &unaryCall{try: invoking(&lockdv1.StatusRequest{}), shown: c.settings.credential.cached()}
+	answer, _, _, err := u.try(ctx, c.links[at])
+	if refusal, refused := answer.(server.Refusal); refused && u.retriesDenial(c.links[at], refusal) {
+		if again, _, _, _ := u.try(ctx, c.links[at]); again != nil {
+			answer = again
+		}
+	}
 	if answer == nil {
 		return server.Inspected{}, fmt.Errorf("status of %w", &EndpointError{Endpoint: endpoint, Err: err})
 	}
@@ -225,7 +232,7 @@ func query[Answer server.Answer](ctx context.Context, c *Client, operation, subj
 func as[Answer server.Answer](operation string, answer server.Answer, err error) (Answer, error) {
 	expected, is := answer.(Answer)
 	if refusal, refused := answer.(server.Refusal); err == nil && refused {
-		return expected, &RefusedError{Operation: operation, Reason: refusal.Reason, Detail: refusal.Detail}
+		return expected, refusedBy(operation, "", refusal)
 	}
 	if err == nil && !is {
 		err = fmt.Errorf("the server answered with a %T instead of a %T", answer, expected)

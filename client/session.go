@@ -35,6 +35,8 @@ type Session struct {
 	err     error         // the reason; set before done is closed
 	ended   chan struct{} // closed after the last step
 
+	denial atomic.Pointer[RefusedError] // why a connection was not authenticated, until the next answer; or nil
+
 	mutex    sync.Mutex // held during a step; guards the fields below
 	logic    *session.Session
 	output   session.Output
@@ -47,6 +49,9 @@ type Session struct {
 	revoked       []*RevokedError // of the grants that may not be unlocked yet, the oldest first
 	timer         *time.Timer
 	timerAt       time.Duration // when the timer fires, by the client's clock, or session.Never
+
+	forbidden       *RefusedError // the denial that the present step delivers, or nil
+	reauthenticated bool          // the Open was repeated after a denial
 }
 
 // sessionStatus is the state of a session after its latest step, for all goroutines to compare with the clock.
@@ -175,7 +180,8 @@ func (s *Session) Changes() <-chan State { return s.changes }
 func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Err returns why the session has ended: ErrLost, ErrClosedByOthers (which matches ErrLost) or ErrClosed. It returns
-// nil while the session is alive. Like State, it reads the clock.
+// nil while the session is alive. Like State, it reads the clock. If the session was lost because the servers no longer
+// accepted the client's credential, the error matches ErrLost and ErrDenied.
 func (s *Session) Err() error {
 	if s.State() == StateLost {
 		s.step(session.Timeout{}) // a process that was stopped may not have noticed yet

@@ -40,6 +40,9 @@ func (s *Session) advance(now time.Duration, input session.Input) {
 	if s.over {
 		return
 	}
+	if _, answered := input.(session.Answer); answered && s.denial.Load() != nil {
+		s.denial.Store(nil)
+	}
 	s.logic.Step(now, input)
 	s.logic.Drain(&s.output)
 	s.endRevoked()
@@ -99,7 +102,7 @@ func (s *Session) tell(event session.Event) {
 	case session.Ended:
 		s.end()
 	default:
-		s.answer(event)
+		s.answer(s.asForbidden(event))
 	}
 }
 
@@ -111,7 +114,7 @@ func (s *Session) changed(state State) {
 	case StateHeld:
 		s.open()
 	case StateLost:
-		why := ErrLost
+		why := s.withDenial(ErrLost)
 		if s.logic.Dismissed() {
 			why = ErrClosedByOthers
 		}

@@ -32,6 +32,7 @@ type stream struct {
 	timeout time.Duration // for a followed leader to identify itself
 	begun   time.Time     // used by the reader only; zero once the server has answered
 	wake    chan struct{} // signals that calls are queued
+	shown   string        // the credential when the stream was opened
 
 	// The link's mutex guards these.
 	calls            uint64
@@ -54,7 +55,11 @@ type pendingCall struct {
 func (s *stream) run(ctx context.Context) {
 	greeted, err := s.serve(ctx)
 	s.cancel(nil)
-	s.link.streamFailed(greeted)
+	denial, denied := errors.AsType[*RefusedError](err) // no other refusal ends a stream
+	if denied {
+		s.link.denied.Store(&deniedStream{s.shown, time.Now()})
+	}
+	s.link.streamFailed(greeted || denied && s.link.kind == throughRelay)
 	if cause := context.Cause(ctx); cause == errNoAnswer {
 		err = cause
 	}
@@ -70,6 +75,9 @@ func (s *stream) run(ctx context.Context) {
 		concerned[pending.session] = true
 	}
 	s.link.mutex.Unlock()
+	if denied {
+		s.reportDenial(denial, concerned)
+	}
 	for one := range concerned {
 		one.step(session.Disconnected{Endpoint: s.link.endpoint})
 	}
@@ -131,6 +139,9 @@ func (s *stream) queued() int {
 // anything else is sent.
 func (s *stream) open(ctx context.Context) (channel, error) {
 	l := s.link
+	if err := s.chooseCredential(ctx); err != nil {
+		return nil, err
+	}
 	if l.kind == toLeader {
 		limit := time.AfterFunc(s.timeout, func() { s.cancel(errNoAnswer) })
 		defer limit.Stop()
@@ -144,6 +155,9 @@ func (s *stream) open(ctx context.Context) (channel, error) {
 		return nil, err
 	}
 	replies, err := wire.DecodeReplies(frame)
+	if err == nil {
+		err = authenticationError(replies...)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -218,6 +232,9 @@ func (s *stream) setDelivering(delivering bool) {
 // deliver passes replies to the sessions that wait for them.
 func (s *stream) deliver(replies []wire.Reply) error {
 	for _, reply := range replies {
+		if err := authenticationError(reply); err != nil {
+			return err
+		}
 		if reply.ID == greeting.ID {
 			s.measureLatency()
 			s.link.client.updateMembers(reply.Answer)
@@ -231,9 +248,14 @@ func (s *stream) deliver(replies []wire.Reply) error {
 		if err != nil {
 			return err
 		}
+		refusal, refused := reply.Answer.(server.Refusal)
+		if refusal.Denial != 0 {
+			pending.session.forbid(input, refusedCommand(refusal))
+			continue
+		}
 		pending.session.step(input)
 		// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.
-		if refusal, refused := reply.Answer.(server.Refusal); refused {
+		if refused {
 			s.link.client.logRefusal(s.link.address, refusal)
 		}
 	}

@@ -36,6 +36,9 @@ type unaryCall struct {
 	misses        int           // failed attempts since the last hint
 	hints         int           // followed hints to a leader
 	maybeExecuted bool          // an attempt may have been executed, or may still be
+
+	shown           string // the credential when the latest attempt began
+	reauthenticated bool   // the call was repeated after a denial
 }
 
 // ask makes a unary call, at any endpoint that answers it.
@@ -63,6 +66,7 @@ func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, done bool, err error) {
 	attempt, cancel := context.WithTimeout(ctx, u.timeout)
 	defer cancel()
+	u.shown = u.client.settings.credential.cached()
 	answer, leader, sent, err := u.try(attempt, at)
 	if answer == nil {
 		if !hasEnded(ctx) {
@@ -101,7 +105,13 @@ func hasEnded(ctx context.Context) bool {
 
 // refused chooses the next endpoint after a refusal. It returns an error if the refusal is final.
 func (u *unaryCall) refused(at *link, refusal server.Refusal, leader wire.Address) error {
-	why := u.refusal(0, refusal.Reason, refusal.Detail)
+	why := refusedBy(u.operation, u.subject, refusal)
+	if u.retriesDenial(at, refusal) {
+		return nil
+	}
+	if refusal.Denial != 0 {
+		return why
+	}
 	u.client.recentErrors.add(at.address, why)
 	switch refusal.Reason {
 	case server.NotLeader, server.Stopping:

@@ -13,7 +13,7 @@ import (
 // warnings keeps the client from repeating its warnings with every request.
 type warnings struct {
 	units       sync.Map     // the names of the arguments that checkUnit has warned about
-	nextRefusal atomic.Int64 // when logRefusal logs again, by the client's clock
+	nextRefusal atomic.Int64 // when logRetry logs again, by the client's clock
 }
 
 // checkUnit warns once about a duration that is so short that its unit was probably forgotten, as in AtLeast(30). That
@@ -35,11 +35,14 @@ const refusalInterval = time.Minute
 
 // logRefusal reports a refusal for lack of capacity. The session will retry the request, while the caller just waits.
 func (c *Client) logRefusal(address string, refusal server.Refusal) {
-	if refusal.Reason != server.Overloaded && refusal.Reason != server.DiskFull {
-		return
+	if refusal.Reason == server.Overloaded || refusal.Reason == server.DiskFull {
+		c.logRetry(address, refusedCommand(refusal))
 	}
+}
+
+func (c *Client) logRetry(address string, refusal *RefusedError) {
 	now, next := c.settings.clock(), c.warnings.nextRefusal.Load()
 	if int64(now) >= next && c.warnings.nextRefusal.CompareAndSwap(next, int64(now+refusalInterval)) {
-		c.settings.logger.Warn("request refused, retrying", "endpoint", address, "error", refusedCommand(refusal))
+		c.settings.logger.Warn("request refused, retrying", "endpoint", address, "error", refusal)
 	}
 }

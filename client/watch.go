@@ -33,9 +33,9 @@ func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.cursor = c
 // watch goes on at the next server, for as long as it takes. Meanwhile no EventProgress arrives. Events may be late, so
 // never conclude from them that you hold a lock.
 //
-// An error is the last element of the sequence. It matches the context's error, ErrClosed, or errors.ErrUnsupported if
-// the servers are too old; or it is a *RefusedError for an invalid prefix or cursor. Each loop over the sequence is a
-// watch of its own.
+// An error is the last element of the sequence. It matches the context's error, ErrClosed, ErrDenied, or
+// errors.ErrUnsupported if the servers are too old; or it is a *RefusedError for an invalid prefix or cursor. Each loop
+// over the sequence is a watch of its own.
 func (c *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := &watch{call: unaryCall{client: c, operation: "watch", subject: prefix}, yield: yield}
@@ -67,6 +67,7 @@ func (w *watch) run(ctx context.Context) error {
 	}
 	for {
 		at := c.links[c.guess.Load()]
+		w.call.shown = c.settings.credential.cached()
 		err := w.receive(ctx, at)
 		if err == errLoopEnded {
 			return err
@@ -106,7 +107,7 @@ func (w *watch) receive(ctx context.Context, at *link) error {
 }
 
 func (w *watch) deliver(events []*lockdv1.Event) error {
-	w.call.misses, w.unknown = 0, 0
+	w.call.misses, w.unknown, w.call.reauthenticated = 0, 0, false
 	w.call.client.recentErrors.clear()
 	for _, m := range events {
 		w.cursor = m.GetCursor()
@@ -123,6 +124,8 @@ func (w *watch) failed(ctx context.Context, at *link, err error) error {
 	answer, _ := wire.AnswerIn(nil, err)
 	refusal, refused := answer.(server.Refusal)
 	switch {
+	case refusal.Denial != 0:
+		return w.call.refused(at, refusal, wire.Address{})
 	case status.Code(err) == codes.InvalidArgument:
 		return w.call.refusal(0, server.Invalid, status.Convert(err).Message())
 	case status.Code(err) == codes.Unimplemented:

@@ -1,0 +1,131 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// maxCredentialFile limits the file of a credential, in bytes. Many proxies refuse longer headers.
+const maxCredentialFile = 8 << 10
+
+// WithCredentialFile makes the client show the bearer credential in a file, a secret or a JWT, to servers that have
+// access rules. The file has at most 8 KiB; white space around the credential is ignored. New fails if it can't be
+// used.
+//
+// Each new connection and each call without a session uses the present content, so the file may be replaced while locks
+// are held. While it is missing or unusable, the client keeps the last credential and logs the problem (see
+// WithLogger). Without TLS, the credential is sent only to loopback addresses and Unix sockets.
+func WithCredentialFile(path string) Option {
+	return func(s *settings) { s.credentialPath = &path }
+}
+
+// credentialFile holds the last usable content of a file. It is nil for a client without a credential, and its methods
+// then return the empty string.
+type credentialFile struct {
+	path   string
+	logger *slog.Logger
+	latest atomic.Pointer[credentialVersion]
+
+	mutex   sync.Mutex // held while reading, so that an older content never replaces a newer one
+	failing bool       // the latest read has failed, and that was logged
+}
+
+// credentialVersion is a credential and the file from which it was read.
+type credentialVersion struct {
+	credential string
+	file       fs.FileInfo
+}
+
+// openCredential reads the file for the first time, if there is one.
+func (s *settings) openCredential() error {
+	if s.credentialPath == nil {
+		return nil
+	}
+	first, err := readCredential(*s.credentialPath)
+	if err != nil {
+		return fmt.Errorf("client: credential file: %w", err)
+	}
+	s.credential = &credentialFile{path: *s.credentialPath, logger: s.logger}
+	s.credential.latest.Store(first)
+	return nil
+}
+
+// cached returns the credential without looking at the file.
+func (f *credentialFile) cached() string {
+	if f == nil {
+		return ""
+	}
+	return f.latest.Load().credential
+}
+
+// present returns the credential, and reads the file only if it seems to have changed. Stat follows symbolic links, by
+// which Kubernetes replaces files.
+func (f *credentialFile) present() string {
+	known := f.latest.Load()
+	now, err := os.Stat(f.path)
+	if err == nil && os.SameFile(now, known.file) && now.Size() == known.file.Size() && now.ModTime().Equal(known.file.ModTime()) {
+		return known.credential
+	}
+	return f.reread()
+}
+
+// reread returns the credential after reading the file, because two writes may have the same modification time. A pipe
+// is read only once: opening it again could block for ever.
+func (f *credentialFile) reread() string {
+	if f == nil || !f.latest.Load().file.Mode().IsRegular() {
+		return f.cached()
+	}
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	version, err := readCredential(f.path)
+	if err == nil {
+		f.latest.Store(version)
+	} else if !f.failing {
+		f.logger.Warn("the credential file can't be used, keeping the last credential", "error", err)
+	}
+	f.failing = err != nil
+	return f.cached()
+}
+
+// readCredential returns an *fs.PathError if the file can't be used.
+func readCredential(path string) (*credentialVersion, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	info, err := file.Stat() // before the read, so that a write during it counts as a change
+	if err != nil {
+		return nil, err
+	}
+	content, err := io.ReadAll(io.LimitReader(file, maxCredentialFile+1))
+	if err != nil {
+		return nil, err
+	}
+	credential, err := parseCredential(string(content))
+	if err != nil {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return &credentialVersion{credential, info}, nil
+}
+
+// parseCredential drops what editors add to a file. Its errors quote nothing of the content.
+func parseCredential(content string) (string, error) {
+	credential := strings.TrimSpace(strings.TrimPrefix(content, "\ufeff"))
+	switch {
+	case len(content) > maxCredentialFile:
+		return "", fmt.Errorf("the file is larger than the limit of %d KiB: is it the right one?", maxCredentialFile>>10)
+	case credential == "":
+		return "", errors.New("the file is empty")
+	case strings.ContainsFunc(credential, func(r rune) bool { return r < ' ' || r > '~' }):
+		return "", errors.New("the file has characters that a header can't carry: a credential is one line of printable ASCII")
+	}
+	return credential, nil
+}

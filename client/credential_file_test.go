@@ -1,0 +1,77 @@
+package client
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func writeCredential(t *testing.T, content string) string {
+	path := filepath.Join(t.TempDir(), "credential")
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func TestNewRefusesAnUnusableCredentialFile(t *testing.T) {
+	for content, says := range map[string]string{
+		"":                              "is empty",
+		"\ufeff \r\n":                   "is empty",
+		strings.Repeat("hidden", 2<<10): "8 KiB",
+		"hidden\nhidden":                "header can't carry",
+		"hidden\u00e4":                  "header can't carry",
+		"\xff\xfeh\x00i\x00":            "header can't carry",
+	} {
+		path := writeCredential(t, content)
+		_, err := New([]string{"127.0.0.1:1"}, WithCredentialFile(path))
+		require.ErrorContains(t, err, says)
+		require.ErrorContains(t, err, path)
+		require.NotContains(t, err.Error(), "hidden")
+	}
+	_, err := New([]string{"127.0.0.1:1"}, WithCredentialFile(filepath.Join(t.TempDir(), "missing")))
+	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestTheCredentialFollowsALinkAndOutlastsAGap(t *testing.T) {
+	link := filepath.Join(t.TempDir(), "link")
+	require.NoError(t, os.Symlink(writeCredential(t, "\ufeff one\r\n"), link))
+	s := newSettings([]Option{WithCredentialFile(link)})
+	require.NoError(t, s.openCredential())
+	first := s.credential.latest.Load()
+	require.Equal(t, "one", s.credential.present())
+	require.Same(t, first, s.credential.latest.Load(), "an unchanged file is not read")
+
+	require.NoError(t, os.Remove(link))
+	require.Equal(t, "one", s.credential.present())
+	require.NoError(t, os.Symlink(writeCredential(t, ""), link))
+	require.Equal(t, "one", s.credential.present())
+	require.NoError(t, os.WriteFile(link, []byte("two"), 0o600))
+	require.Equal(t, "two", s.credential.present())
+}
+
+// New does not connect.
+func TestNewRefusesARemoteEndpointForACredentialWithoutTLS(t *testing.T) {
+	credential := WithCredentialFile(writeCredential(t, "hidden"))
+	for _, endpoint := range []string{"192.0.2.1:7400", "[2001:db8::1]:7400"} {
+		_, err := New([]string{"127.0.0.1:1", endpoint}, credential)
+		require.ErrorIs(t, err, errNeedsTLS)
+	}
+	c, err := New([]string{"127.0.0.2:1", "[::1]:1", "localhost:1", "0.0.0.0:1"}, credential)
+	require.NoError(t, err)
+	require.NoError(t, c.Close())
+}
+
+func TestAProxyOnThisMachineIsNotLocal(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+	connection, err := net.Dial("tcp", listener.Addr().String())
+	require.NoError(t, err)
+	defer connection.Close()
+	require.True(t, staysLocal("lockd.test:7400", connection.RemoteAddr()))
+	require.False(t, staysLocal("lockd.test:7400", (&tunnel{Conn: connection}).RemoteAddr()))
+	require.False(t, staysLocal("192.0.2.1:7400", connection.RemoteAddr()), "the caller's dialer has used a proxy")
+}

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockd/client/session"
+	"lockd/server"
+	"lockd/wire"
+)
+
+// A denial is of one of two kinds. Forbidden is about one request, and is final. Unauthenticated is about a connection,
+// which will never be served. So the stream ends, and live sessions repeat their requests as after any broken
+// connection: a Release that ended as rejected would leave its lock with a session that lives on.
+
+// deniedPause is the minimum time from a stream that was not authenticated to the next one with the same credential.
+// Each session has a backoff of its own, but a thousand of them would still connect without a break.
+const deniedPause = 100 * time.Millisecond
+
+// refusedBy converts the refusal of a server to an error.
+func refusedBy(operation, subject string, refusal server.Refusal) *RefusedError {
+	return &RefusedError{Operation: operation, Subject: subject, Reason: refusal.Reason, Detail: refusal.Detail, denial: refusal.Denial}
+}
+
+// about returns the same refusal for another operation.
+func (e *RefusedError) about(operation, subject string) *RefusedError {
+	renamed := *e
+	renamed.Operation, renamed.Subject = operation, subject
+	return &renamed
+}
+
+// authenticationError returns an error if one of the replies says that their connection is not authenticated.
+func authenticationError(replies ...wire.Reply) error {
+	for _, reply := range replies {
+		if refusal, is := reply.Answer.(server.Refusal); is && refusal.Denial == server.Unauthenticated {
+			return refusedBy("connect", "", refusal)
+		}
+	}
+	return nil
+}
+
+// refreshIdentity prepares the next attempt after one that was not authenticated, and that began with the credential
+// shown. It reports whether the next one may fare better.
+func (l *link) refreshIdentity(shown string) bool {
+	settings := &l.client.settings
+	if settings.credential != nil {
+		return settings.credential.reread() != shown
+	}
+	config := settings.tlsNow()
+	if config == nil || len(config.Certificates) == 0 && config.GetClientCertificate == nil {
+		return false
+	}
+	l.connections.closeRPC() // it keeps the certificate of its handshake, which may have expired and been replaced
+	return true
+}
+
+// retriesDenial reports whether a call is tried again after a denial, which happens once at most.
+func (u *unaryCall) retriesDenial(at *link, refusal server.Refusal) bool {
+	if refusal.Denial != server.Unauthenticated || u.reauthenticated {
+		return false
+	}
+	u.reauthenticated = at.refreshIdentity(u.shown)
+	return u.reauthenticated
+}
+
+// deniedStream describes a stream that was not authenticated.
+type deniedStream struct {
+	credential string
+	at         time.Time
+}
+
+// chooseCredential reads the credential for a new stream, and pauses if the server has just refused it.
+func (s *stream) chooseCredential(ctx context.Context) error {
+	file := s.link.client.settings.credential
+	s.shown = file.reread()
+	last := s.link.denied.Load()
+	if last == nil || last.credential != s.shown || time.Since(last.at) >= deniedPause {
+		return nil
+	}
+	select {
+	case <-time.After(deniedPause - time.Since(last.at)):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	s.shown, s.begun = file.reread(), time.Now()
+	return nil
+}
+
+// reportDenial tells the sessions that had calls on a stream that it was not authenticated.
+func (s *stream) reportDenial(denial *RefusedError, concerned map[*Session]bool) {
+	refreshed, retrying := s.link.refreshIdentity(s.shown), false
+	for one := range concerned {
+		// A server of another cluster may answer at a leader's address. The endpoint that has named it decides.
+		retrying = one.unauthenticated(denial, refreshed, s.link.kind != toLeader) || retrying
+	}
+	if retrying && !refreshed {
+		s.link.client.logRetry(s.link.address, denial)
+	}
+}
+
+// unauthenticated records a denial. If that is decisive, it ends a session that is being opened, except for the first
+// time that the identity was refreshed. It reports whether the session is open, and so goes on trying.
+func (s *Session) unauthenticated(denial *RefusedError, refreshed, decisive bool) (retries bool) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.denial.Store(denial)
+	switch {
+	case s.logic.State() != session.Opening:
+		return !s.over
+	case !decisive:
+	case refreshed && !s.reauthenticated:
+		s.reauthenticated = true
+	default:
+		s.failOpening(denial)
+	}
+	return false
+}
+
+// failOpening makes NewSession return a denial. The caller holds the mutex.
+func (s *Session) failOpening(denial *RefusedError) {
+	if s.err == nil {
+		s.err = denial.about(opening, "")
+	}
+	s.advance(s.client.settings.clock(), session.Close{})
+}
+
+// forbid is the step for the refusal of a request for which the client lacks the right.
+func (s *Session) forbid(refusal session.Input, denial *RefusedError) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.logic.State() == session.Opening {
+		s.failOpening(denial)
+		return
+	}
+	s.forbidden = denial
+	s.advance(s.client.settings.clock(), refusal)
+	s.forbidden = nil
+}
+
+// asForbidden puts the denial of the present step into the event that ends its request, which package session takes for
+// an invalid one. The outcome is known even after a retry: the servers give an executed request its first answer.
+func (s *Session) asForbidden(event session.Event) session.Event {
+	if s.forbidden == nil || s.reason() != nil {
+		return event
+	}
+	switch e := event.(type) {
+	case session.Rejected:
+		return session.Rejected{Handle: e.Handle, Err: s.forbidden}
+	case session.Unknown:
+		return session.Rejected{Handle: e.Handle, Err: s.forbidden}
+	}
+	return event
+}
+
+// withDenial adds to an error that the servers have not authenticated the session since their last answer, if so.
+func (s *Session) withDenial(err error) error {
+	if denial := s.denial.Load(); denial != nil && !errors.Is(err, ErrDenied) && !errors.Is(err, ErrClosed) {
+		return fmt.Errorf("%w: %w", err, denial)
+	}
+	return err
+}
