@@ -127,7 +127,11 @@ func runSupervised(command *supervise.Command, reached *client.Client, session *
 		if revoked, is := errors.AsType[*client.RevokedError](context.Cause(held)); is {
 			return fail(exitLost, "the lock %q was %v; %s", mutex.Name(), revoked.Revocation, fate)
 		}
-		return fail(exitLost, "the lock %q was lost: %s; %s", mutex.Name(), explainLoss(lost, ttl, context.Cause(held)), fate)
+		cause := context.Cause(held)
+		if cause == nil && !lost.Stalled {
+			cause = findDenial(reached, mutex)
+		}
+		return fail(exitLost, "the lock %q was lost: %s; %s", mutex.Name(), explainLoss(lost, ttl, cause), fate)
 	}
 	if errors.Is(err, supervise.ErrWatchdogKilled) {
 		return fail(exitSignal+int(syscall.SIGKILL), "%w, and so %s", err, fate)
@@ -140,6 +144,7 @@ func runSupervised(command *supervise.Command, reached *client.Client, session *
 
 // untilPassedOn returns a context that ends if the lock turns out to have passed on when its revocation is reported, as
 // after lockd revoke --now. The report does not say that, so the servers are asked. Nothing waits for their answer.
+// Check needs no right that the holder lacks, unlike Show.
 func untilPassedOn(reached *client.Client, mutex *client.Mutex) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	held, token := mutex.Context(), mutex.Token()
@@ -147,7 +152,7 @@ func untilPassedOn(reached *client.Client, mutex *client.Mutex) (context.Context
 		if !errors.Is(context.Cause(held), client.ErrRevoked) {
 			return
 		}
-		if holder, err := reached.Holder(ctx, mutex.Name()); err == nil && holder.Token != token {
+		if checked, err := reached.Check(ctx, mutex.Name(), token); err == nil && uint64(checked.Current) != token {
 			cancel()
 		}
 	})
@@ -166,11 +171,26 @@ func leaseLeft(session *client.Session, mutex *client.Mutex) time.Duration {
 	return 0
 }
 
+// denialTimeout bounds the search for the cause of a loss, which delays the exit if no server answers.
+const denialTimeout = 250 * time.Millisecond
+
+// findDenial returns the error of a call that shows whether the servers still accept the client. The command is ended
+// before the lease is, so the session may not have named a cause yet.
+func findDenial(reached *client.Client, mutex *client.Mutex) error {
+	ctx, cancel := context.WithTimeout(context.Background(), denialTimeout)
+	defer cancel()
+	_, err := reached.Check(ctx, mutex.Name(), mutex.Token())
+	return err
+}
+
 // explainLoss says why the lease was lost.
 func explainLoss(lost *supervise.LostError, ttl time.Duration, cause error) string {
 	switch {
 	case errors.Is(cause, client.ErrReleasedByOthers), errors.Is(cause, client.ErrClosedByOthers):
 		return cause.Error()
+	case isUnauthenticated(cause):
+		refused, _ := errors.AsType[*client.RefusedError](cause)
+		return "the servers denied its renewal: " + refused.Detail
 	case lost.Stalled:
 		return fmt.Sprintf("lockd itself did not run for most of its TTL of %v", ttl)
 	}
@@ -251,7 +271,7 @@ func wait(ctx context.Context, mutex *client.Mutex, servers *serverFlags, reques
 
 // explainWait tells a session that was lost in the queue from one that was lost while it held the lock.
 func explainWait(err error) error {
-	if errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrRevoked) {
+	if errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrRevoked) && !errors.Is(err, client.ErrDenied) {
 		return fail(exitUnavailable, "no server answered while waiting for the lock: %w", err)
 	}
 	return err

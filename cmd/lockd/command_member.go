@@ -68,7 +68,11 @@ The exit code is 69 if no leader is found.`,
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
 		return servers.ask(func(ctx context.Context, reached *client.Client) error {
-			leader, found := leaderOf(inspectAll(ctx, reached))
+			inspections := inspectAll(ctx, reached)
+			if err := denialOf(inspections); err != nil {
+				return err
+			}
+			leader, found := leaderOf(inspections)
 			if !found {
 				return fail(exitUnavailable, "no leader found: none of %s leads", strings.Join(reached.Endpoints(), ", "))
 			}
@@ -287,7 +291,7 @@ type changedMembers struct {
 func (c memberChange) make(wanted raft.Change) error {
 	return c.servers.ask(func(ctx context.Context, reached *client.Client) error {
 		// Most of --timeout is left for the change, which may succeed although no server has told its view.
-		if view, found := viewMembers(ctx, reached, min(statusTimeout, time.Duration(*c.servers.timeout)/4)); found {
+		if view, found, _ := viewMembers(ctx, reached, min(statusTimeout, time.Duration(*c.servers.timeout)/4)); found {
 			c.warn(view, wanted)
 		}
 		return c.carryOut(ctx, reached, wanted)

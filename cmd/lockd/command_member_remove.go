@@ -65,7 +65,10 @@ func (c memberChange) shrink(ctx context.Context, reached *client.Client, first 
 // awaitSettledView returns a view whose membership is committed, and not in the middle of a change.
 func awaitSettledView(ctx context.Context, reached *client.Client) (memberView, error) {
 	for {
-		view, found := viewMembers(ctx, reached, statusTimeout)
+		view, found, err := viewMembers(ctx, reached, statusTimeout)
+		if err != nil {
+			return view, err
+		}
 		if found && !view.Node.Membership.Joint() && view.Node.Since <= view.Node.Commit {
 			return view, nil
 		}

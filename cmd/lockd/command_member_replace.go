@@ -171,7 +171,10 @@ func (c memberChange) replace(ctx context.Context, reached *client.Client, r rep
 
 // plan looks at the cluster, and returns the next step.
 func (r replacement) plan(ctx context.Context, reached *client.Client, timeout time.Duration) (memberView, replaceStep, error) {
-	view, found := viewMembers(ctx, reached, min(timeout, longestStatus))
+	view, found, err := viewMembers(ctx, reached, min(timeout, longestStatus))
+	if err != nil {
+		return view, replaceStep{}, err
+	}
 	if !found {
 		return view, waitStep("no server at --endpoints knows a leader"), nil
 	}
@@ -190,5 +193,5 @@ func (c memberChange) attempt(ctx context.Context, reached *client.Client, chang
 // or by an entry that the view lacked. The next view tells.
 func isOutdated(err error) bool {
 	refused, is := errors.AsType[*client.RefusedError](err)
-	return is && refused.Reason == server.Invalid || errors.Is(err, client.ErrUnknownOutcome)
+	return is && refused.Reason == server.Invalid && !errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrUnknownOutcome)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -53,7 +54,8 @@ until the lease that it was promised has run out, so the old and the new work ne
 lock is available at the latest, and does not wait for that.
 
 The command looks up the current grant, and revokes only that one. Pass the token that lockd show has printed as --token
-to be sure that it is the grant that you saw: the command is then safe to repeat.
+to be sure that it is the grant that you saw: the command is then safe to repeat. With access rules, looking up the grant
+needs the right see; with --token, the right revoke is enough.
 
 A Go client or a lockd lock from before 0.3.0 loses its whole session. The command warns if that has other locks.
 
@@ -113,7 +115,7 @@ func operatorName() string {
 
 // revoke looks at the grant first, to warn of other locks that its holder loses.
 func revoke(ctx context.Context, reached *client.Client, name string, options client.RevokeOptions, warn func(string)) (revoked, error) {
-	holder, err := reached.Holder(ctx, name)
+	holder, err := lookUpGrant(ctx, reached, name, options.Token)
 	if err != nil {
 		return revoked{}, err
 	}
@@ -132,6 +134,18 @@ func revoke(ctx context.Context, reached *client.Client, name string, options cl
 	answer, err := reached.Revoke(ctx, name, options)
 	r.Over, r.Left, r.AvailableAt = answer.Over, length(answer.Left), moment(time.Now().Add(answer.Left))
 	return r, err
+}
+
+// lookUpGrant returns the holder. It is empty for a caller who names the token and lacks the right see.
+func lookUpGrant(ctx context.Context, reached *client.Client, name string, token uint64) (client.Holder, error) {
+	holder, err := reached.Holder(ctx, name)
+	switch {
+	case !errors.Is(err, client.ErrDenied) || isUnauthenticated(err):
+		return holder, err
+	case token == 0:
+		return holder, fmt.Errorf("%w: lockd revoke needs the right see to look up the current token, or else --token", err)
+	}
+	return client.Holder{}, nil
 }
 
 func alsoLostWarning(locks int) string {

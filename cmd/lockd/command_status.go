@@ -53,6 +53,9 @@ type nodeRow struct {
 	Disk            measured       `json:"disk,omitempty"`
 	Links           []measuredLink `json:"links,omitempty"`
 	ElectionTimeout measured       `json:"election_timeout,omitempty"`
+	// Access is what the member does about access rules, and AccessRules their digest.
+	Access      accessMode `json:"access,omitempty"`
+	AccessRules string     `json:"access_rules,omitempty"`
 }
 
 type unreachedMember struct {
@@ -79,18 +82,24 @@ type clusterStatus struct {
 	Others []otherMember `json:"others,omitempty"`
 	// Slow says which disks and links are slow, what that means, and what to do.
 	Slow []string `json:"slow,omitempty"`
+	// Access is what the members that have answered do about access rules; empty: none has answered.
+	Access accessMode `json:"access,omitempty"`
 
-	leaderError error // of asking a leader that is not among the endpoints
+	accessText  string // says the same to people
+	denial      error  // why the servers do not tell their status; nil if one does
+	leaderError error  // of asking a leader that is not among the endpoints
 }
 
 func newStatus() *cobra.Command {
 	command := &cobra.Command{
 		Use: "status", Short: "Show the leader, and the state of each server", Args: takes(),
 		Long: `Show the leader, and the state of each server at --endpoints. The other members follow, as the leader sees them.
-Warnings name members that can't be reached, damaged logs, and slow disks and links.
+Warnings name members that can't be reached, damaged logs, and slow disks and links. A line says whether the servers
+have access rules and enforce them, or warns that their rules differ.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
-the typical round-trip time to each other member. The exit code is 69 if no leader is known.
+the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the
+request.
 
 Before you stop a member, use --await-spare. If a leader is known, the exit code is then 0 only if one more voter
 may fail, and 75 otherwise.`,
@@ -105,6 +114,8 @@ may fail, and 75 otherwise.`,
 		switch err := printer.print(found, found.text); {
 		case err != nil:
 			return err
+		case found.denial != nil:
+			return found.denial
 		case found.Leader == 0:
 			return quietExit(exitUnavailable)
 		case command.Flags().Changed("await-spare") && !found.hasSpare():
@@ -168,7 +179,8 @@ func summarize(endpoints []string, inspections []inspection) clusterStatus {
 		found.Nodes = append(found.Nodes, nodeOf(endpoint, inspections[i], lags))
 	}
 	found.listOthers(best, lags)
-	found.Slow = explainSlow(inspections)
+	found.Slow, found.denial = explainSlow(inspections), denialOf(inspections)
+	found.describeAccess(inspections)
 	return found
 }
 
@@ -215,6 +227,7 @@ func nodeOf(endpoint string, i inspection, lags map[raft.ID]number) nodeRow {
 		MissingFirst: number(node.Hole.First), MissingLast: number(node.Hole.Last), InDoubt: node.Doubt, RolledBack: node.RolledBack, Removed: number(node.Removed),
 		Version: int(i.answer.Version), Supports: int(i.answer.Supports),
 		Disk: measured(node.Sync), Links: linksOf(&node), ElectionTimeout: measured(node.ElectionTimeout),
+		Access: accessOf(i.answer), AccessRules: i.answer.AccessRules,
 	}
 	if lag, known := lags[node.ID]; known {
 		r.Lag = &lag

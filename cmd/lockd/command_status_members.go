@@ -33,7 +33,7 @@ func (f *serverFlags) awaitSpare(wait time.Duration) (clusterStatus, error) {
 	}
 	defer reached.Close()
 	for end := time.Now().Add(wait); ; {
-		if found := f.status(ctx, reached); found.hasSpare() || time.Now().After(end) {
+		if found := f.status(ctx, reached); found.hasSpare() || found.denial != nil || time.Now().After(end) {
 			return found, nil
 		}
 		select {

@@ -15,7 +15,7 @@ func (s clusterStatus) text(table io.Writer) {
 	for _, cells := range s.rows() {
 		row(table, cells...)
 	}
-	for _, warning := range slices.Concat(s.unreachedWarnings(), s.capacityWarnings(), s.repairWarnings()) {
+	for _, warning := range slices.Concat(s.unreachedWarnings(), s.capacityWarnings(), s.repairWarnings(), s.accessNotes()) {
 		row(table)
 		for line := range strings.SplitSeq(warning, "\n") {
 			row(table, line)

@@ -24,6 +24,7 @@ const (
 	exitSystem      = 71
 	exitLost        = 74
 	exitLater       = 75
+	exitDenied      = 77
 	exitNotRunnable = 126
 	exitNotFound    = 127
 	exitSignal      = 128
@@ -33,8 +34,10 @@ const (
 var exitCodes = []commandline.ExitCode{
 	{Code: 0, Meaning: "Success. For check: the token is the lock's current one."},
 	{Code: exitNo, Meaning: "Another client holds the lock (lock and acquire with -n or -w; " +
-		"lock --conflict-exit-code changes this code), or the token is not the lock's current one (check)."},
+		"lock --conflict-exit-code changes this code), the token is not the lock's current one (check), " +
+		"or the rules do not give the right (access test)."},
 	{Code: exitUsage, Meaning: "A flag, variable, configuration key or argument is invalid. " +
+		"For access test also: the rules file can't be used. " +
 		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
 	{Code: exitRefused, Meaning: "The servers refused the request: the token is not the holder's, the session has expired " +
 		"or was closed, the lock was revoked (renew, acquire), nobody holds it (revoke), or a member's version is too old for the request."},
@@ -45,6 +48,8 @@ var exitCodes = []commandline.ExitCode{
 	{Code: exitLost, Meaning: "For lock: the lock was lost or revoked while the command ran, and the command was stopped."},
 	{Code: exitLater, Meaning: "The servers refused the request for now, because a limit is reached " +
 		"or a disk is full. Try again later."},
+	{Code: exitDenied, Meaning: "The servers' access rules denied the request: the client has shown no valid credential " +
+		"or certificate, or its identity lacks a right."},
 	{Code: exitNotRunnable, Meaning: "For lock: the command can't be executed."},
 	{Code: exitNotFound, Meaning: "For lock: the command was not found."},
 	{Code: exitSignal, PlusSignal: true, Meaning: "lockd was interrupted by signal n."},
@@ -123,6 +128,9 @@ func lastRefusal(err error) *client.RefusedError {
 }
 
 func refusalCode(refused *client.RefusedError) int {
+	if errors.Is(refused, client.ErrDenied) {
+		return exitDenied
+	}
 	switch refused.Reason {
 	case server.Invalid:
 		return exitUsage
@@ -156,6 +164,9 @@ func oneLine(err error) string {
 }
 
 func hint(err error) string {
+	if isUnauthenticated(err) {
+		return identityHint
+	}
 	if refused, is := errors.AsType[*client.RefusedError](err); is {
 		return statusHints[refused.Status]
 	}

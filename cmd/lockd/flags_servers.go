@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -21,11 +23,12 @@ var defaultEndpoints = []string{"127.0.0.1:7400", "127.0.0.1:7410", "127.0.0.1:7
 
 // serverFlags is how a client command finds the servers.
 type serverFlags struct {
-	endpoints *[]string
-	timeout   *durationFlag
-	secure    *bool
-	files     certificates.Files
-	refusals  refusalNotes // of the client that dial makes
+	endpoints      *[]string
+	timeout        *durationFlag
+	secure         *bool
+	files          certificates.Files
+	credentialFile string
+	refusals       refusalNotes // of the client that dial makes
 }
 
 func newServerFlags(command *cobra.Command) *serverFlags {
@@ -40,6 +43,7 @@ func newServerFlags(command *cobra.Command) *serverFlags {
 	flags.StringVar(&f.files.Authorities, "tls-ca", "", "`file` with the CA certificates that verify the servers (default: the system's CAs)")
 	flags.StringVar(&f.files.Certificate, "tls-cert", "", "`file` with the client certificate to present to the servers")
 	flags.StringVar(&f.files.Key, "tls-key", "", "`file` with the private key of --tls-cert")
+	flags.StringVar(&f.credentialFile, "credential-file", "", "`file` with the secret or JWT to present to servers that have access rules; needs TLS, except on loopback")
 	return f
 }
 
@@ -56,7 +60,13 @@ func (f *serverFlags) dial(options ...client.Option) (*client.Client, error) {
 			Authorities: f.files.Authorities, Certificate: f.files.Certificate, Key: f.files.Key,
 		}))
 	}
+	if f.credentialFile != "" {
+		options = append(options, client.WithCredentialFile(f.credentialFile))
+	}
 	reached, err := client.New(*f.endpoints, options...)
+	if unusable, is := errors.AsType[*fs.PathError](err); is { // the other files were read above
+		return nil, usageError("--credential-file: %w", unusable)
+	}
 	if err != nil {
 		return nil, usageError("--endpoints: %w", err)
 	}

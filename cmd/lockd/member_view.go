@@ -17,8 +17,9 @@ import (
 type memberView struct{ server.Inspected }
 
 // viewMembers returns the leader's view as soon as it answers, so that a dead machine among the endpoints costs no
-// time. Otherwise it returns that of a follower that knows a leader, after at most the timeout.
-func viewMembers(ctx context.Context, reached *client.Client, timeout time.Duration) (view memberView, found bool) {
+// time. Otherwise it returns that of a follower that knows a leader, after at most the timeout. The error is a
+// denial, which waiting does not cure.
+func viewMembers(ctx context.Context, reached *client.Client, timeout time.Duration) (view memberView, found bool, denial error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	endpoints := reached.Endpoints()
@@ -29,20 +30,22 @@ func viewMembers(ctx context.Context, reached *client.Client, timeout time.Durat
 			inspections <- inspection{answer, err}
 		}()
 	}
+	var all []inspection
 	for range endpoints {
 		i := <-inspections
+		all = append(all, i)
 		switch seen := (memberView{i.answer}); {
 		case i.err != nil || seen.Node.Removed != 0:
 		case seen.Node.Role == raft.Leader:
 			// A leader that hears no majority may be deposed, and would call healthy members silent.
 			if seen.spare(seen.voters()) >= 0 {
-				return seen, true
+				return seen, true, nil
 			}
 		case seen.Node.Leader != 0 && (!found || seen.Node.Since > view.Node.Since):
 			view, found = seen, true
 		}
 	}
-	return view, found
+	return view, found, denialOf(all)
 }
 
 // health is what a view knows of a member.

@@ -101,10 +101,12 @@ c:1       -       unreachable: refused
 member 3 can't be reached by member 2: c:2: refused
 
 no other voter may fail or be restarted now: the cluster would stop
+
+access rules: none; the cluster serves whoever may connect
 `, `{"leader":"2","leader_address":"b:1","term":"5","members":3,"sessions":4,"locks":3,"waiters":2,"grants":"11","version":1,"spare":0,"nodes":[`+
-		`{"endpoint":"a:1","member":"1","role":"follower","term":"5","commit":"10","applied":"9","lag":"1","version":1,"supports":2},`+
-		`{"endpoint":"b:1","member":"2","role":"leader","term":"5","commit":"10","applied":"9","lag":"0","version":1,"supports":2,"unreached":[{"member":"3","address":"c:2","cause":"c:2: refused"}]},`+
-		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}]}`)
+		`{"endpoint":"a:1","member":"1","role":"follower","term":"5","commit":"10","applied":"9","lag":"1","version":1,"supports":2,"access":"none"},`+
+		`{"endpoint":"b:1","member":"2","role":"leader","term":"5","commit":"10","applied":"9","lag":"0","version":1,"supports":2,"unreached":[{"member":"3","address":"c:2","cause":"c:2: refused"}],"access":"none"},`+
+		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}],"access":"none"}`)
 }
 
 func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {
@@ -126,7 +128,7 @@ func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {
 		require.Contains(t, text, "\n"+line+"\n")
 	}
 	require.Contains(t, printed(t, "json", func(p *printer) error { return p.print(status, status.text) }),
-		`"disk":"0.004200s","links":[{"member":"2","round_trip":"0.400000s"},{"member":"3","round_trip":"0.000830s"},{"member":"4"}],"election_timeout":"0.300000s"}`)
+		`"disk":"0.004200s","links":[{"member":"2","round_trip":"0.400000s"},{"member":"3","round_trip":"0.000830s"},{"member":"4"}],"election_timeout":"0.300000s","access":"none"}`)
 }
 
 func TestALeaderOfAnEarlierTermIsNotBelieved(t *testing.T) {

@@ -5,7 +5,8 @@ import "strings"
 // tlsHints map parts of an error's text to advice, because gRPC passes on only the text. The first match counts: an
 // alert of the server also arrives as an error in reading its preface.
 var tlsHints = []struct{ symptom, hint string }{
-	{"remote error: tls: certificate required", "the servers require a client certificate from a CA that they trust (--tls-cert, --tls-key)"},
+	{"remote error: tls: certificate required", "the servers require a client certificate from a CA that they trust (--tls-cert, --tls-key); " +
+		"a credential (--credential-file) is enough only if they have access rules"},
 	{"remote error: tls: expired certificate", "the client certificate has expired or is not valid yet (--tls-cert)"},
 	{"remote error: tls: unknown certificate", "the servers do not accept the client certificate (--tls-cert)"},
 	{"remote error: tls: bad certificate", "the servers do not accept the client certificate (--tls-cert)"},

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/daemon"
+	"lockd/internal/harness/lockdtest"
+	"lockd/raft"
+)
+
+// guarded is a member with access rules. Each identity is named after its only right, and its secret is hidden-RIGHT.
+type guarded struct {
+	*lockdtest.Server
+	t         *testing.T
+	directory string
+}
+
+func startGuarded(t *testing.T) guarded {
+	g := guarded{t: t, directory: t.TempDir()}
+	rules := g.writeRules("lock", "see", "revoke")
+	g.Server = lockdtest.New(t, 1, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
+	require.Zero(t, g.ask("see", "list").code) // it waits for a leader
+	return g
+}
+
+func (g guarded) write(name, content string) string {
+	path := filepath.Join(g.directory, name)
+	require.NoError(g.t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func (g guarded) writeRules(rights ...string) string {
+	secrets, rules := "secrets:\n", "rules:\n"
+	for _, right := range rights {
+		secrets += fmt.Sprintf("  - {name: %s, sha256: \"%x\"}\n", right, sha256.Sum256([]byte("hidden-"+right)))
+		rules += fmt.Sprintf("  - {identities: [\"secret:%s\"], rights: [%s], prefixes: [\"\"]}\n", right, right)
+	}
+	return g.write("access.yaml", secrets+rules)
+}
+
+// ask runs a command with one right, or without a credential.
+func (g guarded) ask(right string, arguments ...string) outcome {
+	environment := []string{"LOCKD_ENDPOINTS=" + g.Endpoints()[0]}
+	if right != "" {
+		environment = append(environment, "LOCKD_CREDENTIAL_FILE="+g.write(right, "hidden-"+right))
+	}
+	return lockd(environment, arguments...)
+}
+
+// hold starts a lockd lock that has only the right lock, and returns its token. Its command ignores SIGTERM.
+func (g guarded) hold(ttl string) (*child, string) {
+	holder := startAt(g.t, g.Endpoints(), "lock", "--credential-file", g.write("holder", "hidden-lock"), "--ttl", ttl, "film",
+		"--", "sh", "-c", "trap '' TERM; echo $LOCKD_TOKEN; exec sleep 60")
+	return holder, strings.TrimSpace(holder.Line())
+}
+
+func TestEveryDeniedCommandExitsWith77(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	needRights := []string{
+		"lock film -- true", "acquire -n film", "check film 1", "show film", "list", "history film", "watch", "sessions",
+		"transfer-leader", "init", "member remove 2", "snapshot save " + filepath.Join(g.directory, "snapshot"),
+		"member replace --incarnation 1f 1 2=" + g.Members[1],
+	}
+	for _, command := range needRights {
+		o := g.ask("revoke", strings.Fields(command)...)
+		require.Equal(t, exitDenied, o.code, "%s: %s", command, o.errors)
+		require.Contains(t, o.errors, "secret:revoke", command)
+		require.NotContains(t, o.errors, "--credential-file", command)
+	}
+	for _, command := range append(needRights, "status", "status --await-spare 1h", "member list", "renew 1", "release film 1", "revoke film --reason x") {
+		for _, right := range []string{"", "unknown"} {
+			o := g.ask(right, strings.Fields(command)...)
+			require.Equal(t, exitDenied, o.code, "%s: %s", command, o.errors)
+			require.Regexp(t, "--credential-file.*--tls-cert", o.errors, command)
+			require.NotContains(t, o.out+o.errors, "hidden")
+		}
+	}
+}
+
+func TestAnUnusableCredentialFileNamesItsFlag(t *testing.T) {
+	o := ask(t, "list", "--credential-file", filepath.Join(t.TempDir(), "missing"))
+	require.Equal(t, exitUsage, o.code)
+	require.Contains(t, o.errors, "--credential-file: open ")
+}
+
+// The holder finds out that its lock has passed on, and so does not give its command the rest of the lease.
+func TestLockAndRevokeWorkWithOneRight(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	holder, token := g.hold("36s")
+	o := g.ask("revoke", "revoke", "film", "--reason", "stuck")
+	require.Equal(t, exitDenied, o.code)
+	require.Contains(t, o.errors, "needs the right see")
+	o = g.ask("revoke", "revoke", "film", "--reason", "stuck", "--now", "--token", token)
+	require.Zero(t, o.code, o.errors)
+	require.Equal(t, exitLost, holder.wait().code)
+	o = g.ask("lock", "acquire", "film")
+	require.Zero(t, o.code, o.errors)
+}
+
+func TestALockThatIsLostToADenialSaysSo(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	holder, _ := g.hold("3s")
+	g.writeRules("see")
+	g.Nodes[1].ReloadAccessRules()
+	o := holder.wait()
+	require.Equal(t, exitLost, o.code)
+	require.Contains(t, o.errors, "the servers denied its renewal")
+}
+
+func TestStatusSaysWhetherRulesAreEnforced(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	require.Contains(t, g.ask("lock", "status").out, "access rules: enforced")
+	require.Regexp(t, `"access":"enforced","access_rules":"\w+".*"access":"enforced"`, g.ask("lock", "status", "--output", "json").out)
+	require.Contains(t, ask(t, "status").out, "serves whoever may connect")
+}
+
+func TestStatusWarnsIfRulesDiffer(t *testing.T) {
+	member := func(id raft.ID, digest string, reportOnly bool) inspection {
+		i := inspected(id, raft.Follower, 1)
+		i.answer.AccessRules, i.answer.ReportOnly = digest, reportOnly
+		return i
+	}
+	for says, c := range map[string]struct {
+		second inspection
+		mode   accessMode
+	}{
+		"access rules: report only":       {member(2, "aa", true), accessReportOnly},
+		"member 2: rules bb, report-only": {member(2, "bb", true), accessMixed},
+		"member 2: rules aa, enforced":    {member(2, "aa", false), accessMixed},
+		"member 2: no rules":              {member(2, "", false), accessMixed},
+	} {
+		status := summarize([]string{"a:1", "b:1"}, []inspection{member(1, "aa", true), c.second})
+		require.Equal(t, c.mode, status.Access)
+		require.Contains(t, printed(t, "text", func(p *printer) error { return p.print(status, status.text) }), says)
+	}
+}
