@@ -91,11 +91,11 @@ func TestAnUnusableCredentialFileNamesItsFlag(t *testing.T) {
 	require.Contains(t, o.errors, "--credential-file: open ")
 }
 
-// The holder finds out that its lock has passed on, and so does not give its command the rest of the lease.
+// After a revocation the holder asks whether its lock has passed on. That question must not be denied.
 func TestLockAndRevokeWorkWithOneRight(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)
-	holder, token := g.hold("36s")
+	holder, token := g.hold("6s")
 	o := g.ask("revoke", "revoke", "film", "--reason", "stuck")
 	require.Equal(t, exitDenied, o.code)
 	require.Contains(t, o.errors, "needs the right see")
@@ -104,6 +104,7 @@ func TestLockAndRevokeWorkWithOneRight(t *testing.T) {
 	require.Equal(t, exitLost, holder.wait().code)
 	o = g.ask("lock", "acquire", "film")
 	require.Zero(t, o.code, o.errors)
+	require.NotContains(t, g.Logs[1].String(), "secret:lock lacks")
 }
 
 func TestALockThatIsLostToADenialSaysSo(t *testing.T) {
