@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -18,26 +19,28 @@ import (
 // errNeedsTLS is the error of a connection on which others could read the credential.
 var errNeedsTLS = errors.New("without TLS, a credential is sent only to a loopback address")
 
-// checkEndpointsForCredential finds the endpoints that will never get the credential. Names are judged by their
-// connections. So are all endpoints if there are gRPC options, which may bring TLS.
+// checkEndpointsForCredential finds the endpoints that will never get the credential. If there are gRPC options, which
+// may bring TLS, they are judged by their connections instead.
 func (s *settings) checkEndpointsForCredential(endpoints []string) error {
 	if s.credential == nil || s.tlsNow() != nil || len(s.dialing) > 0 {
 		return nil
 	}
 	for _, address := range endpoints {
-		if isRemoteIP(address) {
+		if !namesThisMachine(address) {
 			return fmt.Errorf("client: endpoint %s: %w", address, errNeedsTLS)
 		}
 	}
 	return nil
 }
 
-// isRemoteIP reports whether the host of an address is an IP address other than loopback. Connections to the
+// namesThisMachine reports whether an address is a Unix socket, localhost or a loopback address. Connections to the
 // unspecified address go to loopback.
-func isRemoteIP(address string) bool {
+func namesThisMachine(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
-	ip, err := netip.ParseAddr(host)
-	return err == nil && !ip.Unmap().IsLoopback() && !ip.Unmap().IsUnspecified()
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap().IsLoopback() || ip.Unmap().IsUnspecified()
+	}
+	return strings.HasPrefix(address, "unix:") || strings.EqualFold(host, "localhost")
 }
 
 // staysLocal reports whether a connection that was dialled to address, and has reached remote, stays on this machine.
@@ -45,9 +48,9 @@ func isRemoteIP(address string) bool {
 func staysLocal(address string, remote net.Addr) bool {
 	switch remote := remote.(type) {
 	case *net.TCPAddr:
-		return remote.IP.IsLoopback() && !isRemoteIP(address)
+		return remote.IP.IsLoopback() && namesThisMachine(address)
 	case *net.UnixAddr:
-		return !isRemoteIP(address)
+		return namesThisMachine(address)
 	}
 	return false
 }

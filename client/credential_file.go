@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -49,10 +50,17 @@ func (s *settings) openCredential() error {
 		return nil
 	}
 	first, err := readCredential(*s.credentialPath)
+	if unopened, is := errors.AsType[*fs.PathError](err); is && unopened.Op == "open" {
+		unopened.Path = "the file" // its name may be the credential itself, given by mistake
+	}
 	if err != nil {
 		return fmt.Errorf("client: credential file: %w", err)
 	}
-	s.credential = &credentialFile{path: *s.credentialPath, logger: s.logger}
+	path, err := filepath.Abs(*s.credentialPath) // the program may change its directory
+	if err != nil {
+		return fmt.Errorf("client: credential file: %w", err)
+	}
+	s.credential = &credentialFile{path: path, logger: s.logger}
 	s.credential.latest.Store(first)
 	return nil
 }

@@ -33,6 +33,17 @@ func TestNewRefusesAnUnusableCredentialFile(t *testing.T) {
 	}
 	_, err := New([]string{"127.0.0.1:1"}, WithCredentialFile(filepath.Join(t.TempDir(), "missing")))
 	require.ErrorIs(t, err, os.ErrNotExist)
+	require.NotContains(t, err.Error(), "missing", "it may be the credential itself")
+}
+
+func TestARelativeCredentialFileOutlastsAChangeOfDirectory(t *testing.T) {
+	path := writeCredential(t, "one")
+	t.Chdir(filepath.Dir(path))
+	s := newSettings([]Option{WithCredentialFile(filepath.Base(path))})
+	require.NoError(t, s.openCredential())
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile(path, []byte("second"), 0o600))
+	require.Equal(t, "second", s.credential.present())
 }
 
 func TestTheCredentialFollowsALinkAndOutlastsAGap(t *testing.T) {
@@ -55,7 +66,7 @@ func TestTheCredentialFollowsALinkAndOutlastsAGap(t *testing.T) {
 // New does not connect.
 func TestNewRefusesARemoteEndpointForACredentialWithoutTLS(t *testing.T) {
 	credential := WithCredentialFile(writeCredential(t, "hidden"))
-	for _, endpoint := range []string{"192.0.2.1:7400", "[2001:db8::1]:7400"} {
+	for _, endpoint := range []string{"192.0.2.1:7400", "[2001:db8::1]:7400", "lockd.test:7400"} {
 		_, err := New([]string{"127.0.0.1:1", endpoint}, credential)
 		require.ErrorIs(t, err, errNeedsTLS)
 	}
@@ -71,7 +82,8 @@ func TestAProxyOnThisMachineIsNotLocal(t *testing.T) {
 	connection, err := net.Dial("tcp", listener.Addr().String())
 	require.NoError(t, err)
 	defer connection.Close()
-	require.True(t, staysLocal("lockd.test:7400", connection.RemoteAddr()))
-	require.False(t, staysLocal("lockd.test:7400", (&tunnel{Conn: connection}).RemoteAddr()))
+	require.True(t, staysLocal("localhost:7400", connection.RemoteAddr()))
+	require.False(t, staysLocal("localhost:7400", (&tunnel{Conn: connection}).RemoteAddr()))
 	require.False(t, staysLocal("192.0.2.1:7400", connection.RemoteAddr()), "the caller's dialer has used a proxy")
+	require.False(t, staysLocal("lockd.test:7400", connection.RemoteAddr()), "or may have")
 }

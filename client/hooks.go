@@ -12,6 +12,12 @@ import (
 func init() {
 	clienthook.WithClock = func(clock func() time.Duration) any { return Option(func(s *settings) { s.clock = clock }) }
 	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
+	clienthook.Denial = func(s any) error {
+		if denial := s.(*Session).denial.Load(); denial != nil {
+			return denial
+		}
+		return nil
+	}
 }
 
 // noticeExpiry implements clienthook.NoticeExpiry.

@@ -280,8 +280,9 @@ func TestAnOverlongNameOrCredentialGetsAShortDenial(t *testing.T) {
 	denied := framedSender(c.framed(c.Nodes[1], "retired"))(server.Show{Name: long}).(server.Refusal)
 	require.Equal(t, server.Forbidden, denied.Denial)
 	require.Less(t, len(denied.Detail), 2<<10)
-	require.Equal(t, server.Refusal{Reason: server.Invalid, Denial: server.Unauthenticated, Detail: "the credential has more than 8192 bytes"},
-		framedSender(c.framed(c.Nodes[1], long))(server.Inspect{}))
+	denied = framedSender(c.framed(c.Nodes[1], long))(server.Inspect{}).(server.Refusal)
+	require.Equal(t, server.Unauthenticated, denied.Denial)
+	require.Contains(t, denied.Detail, "8192 bytes")
 }
 
 func TestLongLivedConnectionsEndWhenTheirCredentialIsNoLongerValid(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -23,7 +22,8 @@ import (
 )
 
 // Authenticator finds out who the client at an address is, from the verified certificate of its connection and its
-// bearer credential. Either may be missing. The text of an error is sent to the client.
+// bearer credential. Either may be missing. It must refuse a credential of more than 8 KiB, which is cut after the
+// next byte. The text of an error is sent to the client.
 //
 // It is asked again only when stands returns false, because the proof has expired or the rules have changed. Stands is
 // called for each frame, so it must be cheap. It is not nil, even with an error.
@@ -41,10 +41,7 @@ type proof struct {
 // maxCredential bounds the credential that a connection keeps, in bytes.
 const maxCredential = 8 << 10
 
-var (
-	errLongCredential = fmt.Errorf("the credential has more than %d bytes", maxCredential)
-	errOutlived       = errors.New("the certificate with which this connection was made has expired: connect again")
-)
+var errOutlived = errors.New("the certificate with which this connection was made has expired: connect again")
 
 // authenticates is false for nil, too: HTTP can serve probes and metrics without the service.
 func (c *Clients) authenticates() bool { return c != nil && c.config.Authenticate != nil }
@@ -62,17 +59,15 @@ func (c *Clients) prove(slot *connlimit.Slot, address string, state *tls.Connect
 		// A connection keeps the certificate of its handshake. A denial would be repeated for as long as the client
 		// uses this connection, although it has long had a new certificate.
 		slot.Close()
-		return failedProof(errOutlived)
+		return &proof{err: errOutlived, stands: func() bool { return true }}
 	}
 	if len(credential) > maxCredential {
-		return failedProof(errLongCredential)
+		credential = strings.Clone(credential[:maxCredential+1])
 	}
 	p := &proof{authenticate: func() (string, func() bool, error) { return c.config.Authenticate(address, certificate, credential) }}
 	p.identity, p.stands, p.err = p.authenticate()
 	return p
 }
-
-func failedProof(err error) *proof { return &proof{err: err, stands: func() bool { return true }} }
 
 // origin describes the client at an address.
 func (p *proof) origin(address string) server.Origin {

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/internal/product/connlimit"
+	"lockd/internal/product/credentials"
 )
 
 type closeRecorder struct{ closed bool }
@@ -36,6 +38,16 @@ func TestAConnectionThatHasOutlivedItsCertificateIsClosedAndNotDenied(t *testing
 		require.Equal(t, want, status.Code(proofIn(clients.httpContext(request)).admit()))
 		require.Equal(t, want != codes.OK, connection.closed)
 	}
+}
+
+func TestAConnectionKeepsOnlyTheBeginningOfAnOverlongCredential(t *testing.T) {
+	kept := 0
+	clients := &Clients{config: ClientsConfig{Authenticate: func(_ string, _ *x509.Certificate, credential string) (string, func() bool, error) {
+		kept = len(credential)
+		return "", nil, nil
+	}}}
+	clients.prove(nil, "127.0.0.1:1", nil, strings.Repeat("x", 1<<20))
+	require.Equal(t, credentials.MaxBearer+1, kept)
 }
 
 func TestAClientIsAuthenticatedAgainOnlyWhenItsProofNoLongerStands(t *testing.T) {

@@ -185,7 +185,7 @@ def test_a_refused_release_is_retried_for_the_whole_ttl(bench):
     while calls := bench.next_calls():
         for call in calls:
             assert items(call)[0]["action"] == "RELEASE"
-            bench.respond(call, 401, {"message": "expired"})
+            bench.respond(call, 401, {"message": "expired", "details": [{"denial": "UNAUTHENTICATED"}]})
             last = bench.now
     assert 99 <= last <= 100
 

@@ -354,7 +354,7 @@ def test_waiters_leave_a_member_that_has_failed(bench):
 # Old servers.
 
 
-@pytest.mark.parametrize("status", [400, 404, 405, 501])
+@pytest.mark.parametrize("status", [400, 401, 404, 405, 501])
 def test_old_servers_get_a_call_for_each_ticket_for_a_minute(bench, status):
     bench.acquire("a")
     bench.acquire("b")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/clienthook"
 	"lockd/internal/product/signals"
 	"lockd/internal/product/supervise"
 )
@@ -127,10 +129,8 @@ func runSupervised(command *supervise.Command, reached *client.Client, session *
 		if revoked, is := errors.AsType[*client.RevokedError](context.Cause(held)); is {
 			return fail(exitLost, "the lock %q was %v; %s", mutex.Name(), revoked.Revocation, fate)
 		}
-		cause := context.Cause(held)
-		if cause == nil && !lost.Stalled {
-			cause = findDenial(reached, mutex)
-		}
+		// The command is ended before the lease is, so the lock's context may not name a cause yet.
+		cause := cmp.Or(context.Cause(held), clienthook.Denial(session))
 		return fail(exitLost, "the lock %q was lost: %s; %s", mutex.Name(), explainLoss(lost, ttl, cause), fate)
 	}
 	if errors.Is(err, supervise.ErrWatchdogKilled) {
@@ -169,18 +169,6 @@ func leaseLeft(session *client.Session, mutex *client.Mutex) time.Duration {
 		return revoked.Left()
 	}
 	return 0
-}
-
-// denialTimeout bounds the search for the cause of a loss, which delays the exit if no server answers.
-const denialTimeout = 250 * time.Millisecond
-
-// findDenial returns the error of a call that shows whether the servers still accept the client. The command is ended
-// before the lease is, so the session may not have named a cause yet.
-func findDenial(reached *client.Client, mutex *client.Mutex) error {
-	ctx, cancel := context.WithTimeout(context.Background(), denialTimeout)
-	defer cancel()
-	_, err := reached.Check(ctx, mutex.Name(), mutex.Token())
-	return err
 }
 
 // explainLoss says why the lease was lost.

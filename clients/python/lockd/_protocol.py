@@ -53,9 +53,10 @@ class Response(NamedTuple):
 class Failure(Exception):
     """A call has brought no usable answer."""
 
-    def __init__(self, message: str, status: int = 200) -> None:
+    def __init__(self, message: str, status: int = 200, *, unauthenticated: bool = False) -> None:
         super().__init__(message)
         self.status = status
+        self.unauthenticated = unauthenticated  # by lockd itself; a 401 may also come from a proxy
 
     @property
     def is_final(self) -> bool:
@@ -148,8 +149,14 @@ def decode_object(response: Response) -> dict[str, Any]:
     if not isinstance(body, dict):
         raise Failure(f"HTTP {response.status} without a JSON object: {response.body[:80]!r}", response.status)
     if response.status != 200:
-        raise Failure(_message(body) or f"HTTP {response.status}", response.status)
+        message = _message(body) or f"HTTP {response.status}"
+        raise Failure(message, response.status, unauthenticated=_denial(body) == "UNAUTHENTICATED")
     return body
+
+
+def _denial(body: dict[str, Any]) -> object:
+    details = body.get("details")
+    return details[0].get("denial") if isinstance(details, list) and details and isinstance(details[0], dict) else None
 
 
 def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:

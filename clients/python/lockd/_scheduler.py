@@ -189,7 +189,7 @@ class Scheduler:
             self._on_answer(call, sent, answer, now)
 
     def _on_failure(self, call: HoldCall, failure: Failure, now: float) -> None:
-        if call.batch and failure.is_final and failure.status != 401:  # `/v1/hold` needs the same credential
+        if call.batch and failure.is_final and not failure.unauthenticated:  # `/v1/hold` needs the same credential
             self._fall_back(call, now)
             if not call.tickets():
                 return

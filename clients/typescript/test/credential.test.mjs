@@ -158,7 +158,7 @@ test("a refused release is retried for the whole TTL", () => {
     while (simulation.calls.length > 0) {
       const call = simulation.calls.shift();
       if (call.tickets[0].action) last = call.at;
-      simulation.reply(call, { status: 401 });
+      simulation.reply(call, { status: 401, json: { details: [{ denial: "UNAUTHENTICATED" }] } });
     }
   });
   assert.ok(last >= 99_000 && last <= 100_000, String(last));

@@ -376,6 +376,13 @@ describe("old servers", () => {
     assert.equal(simulation.next().path, "/v2/hold");
   });
 
+  test("the 401 of a proxy that knows only /v1/ leads there", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a");
+    simulation.reply(simulation.one(), { status: 401, json: { message: "log in" } });
+    assert.equal(simulation.next().path, "/v1/hold");
+  });
+
   test("waiters don't delay other requests", () => {
     const simulation = new Simulation();
     for (const index of range(100)) simulation.acquire(`n${index}`);

@@ -80,7 +80,7 @@ var allowedImports = map[string][]string{
 	"lockd/cmd/lockd": {"lockd/internal/product/memory", "lockd/internal/product/smallfile", "lockd/internal/product/logqueue", "lockd/client", "lockd/daemon", "lockd/lockfsm", "lockd/raft", "lockd/server", "lockd/wal", "lockd/wire", "lockd/wire/lockdv1",
 		"lockd/internal/product/atomicfile", "lockd/internal/product/boottime", "lockd/internal/product/certificates", "lockd/internal/product/plaintext", "lockd/internal/product/processors", "lockd/internal/product/signals", "lockd/internal/product/spelling",
 		"lockd/internal/product/commandline", "lockd/internal/product/pki", "lockd/internal/product/supervise", "lockd/internal/product/owner",
-		"lockd/internal/product/access", "lockd/internal/product/credentials"},
+		"lockd/internal/product/access", "lockd/internal/product/clienthook", "lockd/internal/product/credentials"},
 	"lockd/cmd/chaos": nil,
 	"lockd/trials": {"lockd/client", "lockd/fence", "lockd/raft", "lockd/server", "lockd/linearizability", "lockd/schedule",
 		"lockd/internal/product/certificates", "lockd/internal/product/pki",

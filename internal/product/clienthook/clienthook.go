@@ -1,5 +1,5 @@
-// Package clienthook gives package clienttest access to a client's clock, which the API of package client does not
-// offer. Package client sets the variables when it is initialized. It imports this package, so its types appear as any.
+// Package clienthook gives package clienttest and the command line what the API of package client does not offer.
+// Package client sets the variables when it is initialized. It imports this package, so its types appear as any.
 package clienthook
 
 import "time"
@@ -11,4 +11,6 @@ var (
 	// returns the IDs of those that are lost or closed, and that the servers may still have. open is false if the
 	// client is closed, and so has forgotten its sessions.
 	NoticeExpiry func(client any) (sessions []uint64, open bool)
+	// Denial returns why the servers have not authenticated a *client.Session since their last answer, or nil.
+	Denial func(session any) error
 )

@@ -34,7 +34,7 @@ func (p *Policy) Authenticate(shown Shown, now time.Time) (identity access.Ident
 
 func (p *Policy) identifyBearer(bearer string, now time.Time) (access.Identity, time.Time, error) {
 	if len(bearer) > MaxBearer {
-		return "", time.Time{}, fmt.Errorf("the credential has %d bytes, and the maximum is %d", len(bearer), MaxBearer)
+		return "", time.Time{}, fmt.Errorf("the credential has more than %d bytes", MaxBearer)
 	}
 	bearer = strings.TrimSpace(bearer)
 	sum := sha256.Sum256([]byte(bearer))

@@ -82,5 +82,5 @@ func TestTheLengthOfACredentialIsBounded(t *testing.T) {
 	longest := strings.Repeat("a", MaxBearer)
 	policy := policyOf(t, adminRule+"secrets:\n"+secretItem("fits", longest)+secretItem("long", longest+"a"))
 	requireIdentity(t, policy, Shown{Bearer: longest}, "secret:fits", time.Time{})
-	requireRefused(t, policy, Shown{Bearer: longest + "a"}, "the maximum is 8192")
+	requireRefused(t, policy, Shown{Bearer: longest + "a"}, "more than 8192 bytes")
 }

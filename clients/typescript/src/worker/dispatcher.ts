@@ -14,6 +14,7 @@ import {
   type Failure,
   type HttpRequest,
   type Item,
+  isUnauthenticated,
   MAX_ITEM_BYTES,
   MAX_ITEMS,
   NONE,
@@ -228,7 +229,7 @@ export class Dispatcher {
     const { now, members } = this.context;
     const failure = parseFailure(reply);
     // `/v1/hold` needs the same credential.
-    const fallsBack = flight.isBatch && failure.kind === "refusal" && failure.denial !== "identity";
+    const fallsBack = flight.isBatch && failure.kind === "refusal" && !isUnauthenticated(reply);
     if (fallsBack) this.#fallBack();
     if (!fallsBack || flight.jobs.some((job) => job.needsBatch)) {
       members.fail(flight.member, failure.message, now.steady);

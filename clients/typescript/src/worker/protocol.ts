@@ -134,6 +134,12 @@ export function parseHolder(json: unknown, wanted: string): { holder?: Holder } 
   };
 }
 
+/** Returns whether lockd itself has found no valid identity. A 401 may also come from a proxy. */
+export function isUnauthenticated({ json }: Reply): boolean {
+  const { details } = fieldsOf(json);
+  return Array.isArray(details) && fieldsOf(details[0]).denial === "UNAUTHENTICATED";
+}
+
 /** Describes a reply that brought no usable answer. */
 export function parseFailure({ status, json, error }: Reply): Failure {
   const { message, state } = fieldsOf(json);
