@@ -48,7 +48,7 @@ class Script:
         for step in self.vector["unholds"]:
             call = self.bench.next_call()
             assert (host(call), self.released(call), self.held()) == (f"m{step['member']}", step["ticket"], False)
-            self.respond(call, step["status"], {"state": "RELEASED", "ticket": step["ticket"]})
+            self.respond(call, step["status"], step.get("body", {"state": "RELEASED", "ticket": step["ticket"]}))
         assert self.bench.next_calls() == []
 
     def check_outcome(self):

@@ -54,11 +54,11 @@ function run(vector, protocol, sleepless) {
     assert.deepEqual(simulation.calls, [], "the work may still be running");
   }
   simulation.command("release", id);
-  for (const { member, ticket, status } of vector.unholds) {
+  for (const { member, ticket, status, body } of vector.unholds) {
     const [call, item] = protocol.next(simulation);
     const actual = [call.member.index, item.action, item.ticket, simulation.isHeld(id)];
     assert.deepEqual(actual, [member, "RELEASE", ticket, false]);
-    simulation.reply(call, { status, json: protocol.wrap(released) });
+    simulation.reply(call, { status, json: body ?? protocol.wrap(released) });
   }
   simulation.pass(1e6);
   assert.deepEqual(simulation.calls, []);
