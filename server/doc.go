@@ -59,6 +59,12 @@
 // A node accepts nothing that its binary can't read, neither from other members nor from its own disk. It reports that
 // it is Outdated, and does nothing more.
 //
+// # Rights
+//
+// If the shell has given it access rules, a node checks each call against the need in the table of operations, in the
+// step in which the call starts (access.go). It believes the identity in the call's Origin. A denial is final, so an
+// Acquire that was executed under earlier rules is never denied: its retry gets the first answer.
+//
 // # Bounds
 //
 // The calls in flight and the bytes proposed are bounded. Beyond the bounds, calls are refused as Overloaded. So are

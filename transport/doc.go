@@ -46,6 +46,12 @@
 // The slot is charged with the memory that the connection holds (memory.go), and large listings are encoded one at a
 // time (pages.go).
 //
+// # Identities
+//
+// If the node has access rules, the member that takes a call finds out who its client is (authentication.go), and
+// refuses a client without an identity. The identity travels in the Call, and with a relayed call to the leader. Which
+// rights it has is left to the node.
+//
 // # Relaying
 //
 // Only the leader executes commands, but a client behind a load balancer reaches any member. So a member that does not
