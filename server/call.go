@@ -11,7 +11,7 @@ import (
 type CallID uint64
 
 // Request is what a call asks for: one of the lockfsm commands Open, Renew, Close, Acquire, Release, Cancel and
-// Revoke, by value, a Hold, an Unhold or a HoldBatch, a Watch or a History, or one of the queries below.
+// Revoke, by value, a Hold, an Unhold or a HoldBatch, a Watch, a History or a WhoAmI, or one of the queries below.
 type Request any
 
 // Check, Show, List and Sessions have a field Lease. If it is set, the leader's lease is enough to confirm the answer

@@ -85,6 +85,7 @@ func defineQueries() {
 	define((*Server).handleWatch, func(w Watch) traits {
 		return traits{Path: operation.Local, Retry: operation.Idempotent, Needs: access.Under(w.Prefix, access.See), Streams: true}
 	})
+	queryFrom((*Server).whoAmI, func(WhoAmI) traits { return traits{Path: operation.Local, Needs: access.Identified()} })
 	define((*Server).handleInspect, func(Inspect) traits { // clients find the leader with it, also to give a lock back
 		return traits{Path: operation.Local, Retry: operation.Idempotent, Needs: toKeep}
 	})

@@ -180,6 +180,7 @@ var allowedCallers = []struct {
 	{lockfsm.Close{Session: unknownSession.Session}, callers},
 	{server.Unhold{Ticket: unknownSession.Session}, callers},
 	{server.Inspect{}, callers},
+	{server.WhoAmI{}, callers},
 	{server.Check{Name: "team/1", Token: 1}, []string{"lock", "see", "reader"}},
 	{server.Show{Name: "team/1"}, []string{"see", "reader"}},
 	{server.History{Name: "team/1"}, []string{"see", "reader"}},

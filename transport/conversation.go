@@ -356,6 +356,8 @@ func weightOf(answer server.Answer) int {
 		return max(len(a.Items), 1)
 	case server.HistoryListed:
 		return 1 + len(a.Grants)
+	case server.Caller:
+		return 1 + len(a.Lock) + len(a.See) + len(a.Revoke)
 	case lockfsm.Result:
 		return 1 + len(a.Notices.All())
 	}

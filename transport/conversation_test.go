@@ -146,12 +146,13 @@ func TestEachItemOfABatchCountsAsACallAndAsAReply(t *testing.T) {
 	require.Len(t, calls, fitting)
 }
 
-func TestAFrameOfTheLongestNoticesOrHistoriesStaysSmall(t *testing.T) {
+func TestAFrameOfTheLongestNoticesHistoriesOrRightsStaysSmall(t *testing.T) {
 	owner := strings.Repeat("o", lockfsm.MaxOwner)
 	revocation := lockfsm.Revocation{Name: strings.Repeat("n", lockfsm.MaxName), By: owner, Reason: strings.Repeat("r", lockfsm.MaxReason)}
 	notices := lockfsm.Notices(slices.Repeat([]lockfsm.Revocation{revocation}, lockfsm.MaxNotices))
 	grants := slices.Repeat([]server.Grant{{Owner: owner, Revocation: &revocation}}, server.MaxHistory+1)
-	for _, answer := range []server.Answer{lockfsm.Result{Notices: &notices}, server.HistoryListed{Grants: grants}} {
+	caller := server.Caller{See: slices.Repeat([]string{revocation.Name}, 256)}
+	for _, answer := range []server.Answer{lockfsm.Result{Notices: &notices}, server.HistoryListed{Grants: grants}, caller} {
 		for frame := range frames(slices.Repeat([]wire.Reply{{Answer: answer}}, maxFrameReplies)) {
 			require.Less(t, len(wire.EncodeReplies(nil, frame)), MaxResponse/4)
 		}

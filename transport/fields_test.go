@@ -57,6 +57,7 @@ func relayExemptions() fieldtest.Exemptions {
 	exempt := maps.Clone(calltest.Exemptions)
 	maps.DeleteFunc(exempt, func(path, _ string) bool { return strings.HasPrefix(path, "server.Inspected.") })
 	exempt["server.Inspect"] = "every member answers it for itself"
+	exempt["server.WhoAmI"] = "every member answers it by its own rules"
 	exempt["server.History"] = "every member answers a local one for itself"
 	return exempt
 }

@@ -168,6 +168,10 @@ func (s operationsService) History(ctx context.Context, m *lockdv1.HistoryReques
 	return response, unsupportedIfUnknown(err)
 }
 
+func (s operationsService) WhoAmI(ctx context.Context, m *lockdv1.WhoAmIRequest) (*lockdv1.WhoAmIResponse, error) {
+	return unary[*lockdv1.WhoAmIResponse](ctx, s.clients, m)
+}
+
 // unsupportedIfUnknown gives a call that was relayed to a leader which lacks its method the same refusal as a newer
 // leader gives while another member is old.
 func unsupportedIfUnknown(err error) error {

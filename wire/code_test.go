@@ -198,6 +198,8 @@ func throughUnary(r Reply) (server.Answer, Address) {
 		return AnswerIn(Response[*lockdv1.RevokeResponse](r.Answer, r.Leader))
 	case server.HistoryListed:
 		return AnswerIn(Response[*lockdv1.HistoryResponse](r.Answer, r.Leader))
+	case server.Caller:
+		return AnswerIn(Response[*lockdv1.WhoAmIResponse](r.Answer, r.Leader))
 	case server.Initialized:
 		return AnswerIn(Response[*lockdv1.InitResponse](r.Answer, r.Leader))
 	case server.Shown:

@@ -196,6 +196,7 @@ var requestDraws = []func(*rapid.T) server.Request{
 		return server.Sessions{After: draw[lockfsm.SessionID](t, "after"), Limit: drawSize(t, "limit"), Lease: rapid.Bool().Draw(t, "lease")}
 	},
 	func(t *rapid.T) server.Request { return server.Inspect{} },
+	func(t *rapid.T) server.Request { return server.WhoAmI{} },
 	func(t *rapid.T) server.Request { return server.Transfer{To: draw[raft.ID](t, "to")} },
 	func(t *rapid.T) server.Request {
 		id := func(t *rapid.T) raft.ID { return draw[raft.ID](t, "id") }
@@ -219,6 +220,10 @@ var answerDraws = []func(*rapid.T) server.Answer{
 	},
 	func(t *rapid.T) server.Answer {
 		return server.HistoryListed{Grants: drawSlice(t, "grants", drawGrant), Revision: draw[uint64](t, "revision")}
+	},
+	func(t *rapid.T) server.Answer {
+		text := func(t *rapid.T) string { return rapid.String().Draw(t, "text") }
+		return server.Caller{Identity: text(t), See: drawSlice(t, "see", text), Manage: rapid.Bool().Draw(t, "manage")}
 	},
 	func(t *rapid.T) server.Answer { return server.Initialized{Last: draw[lockfsm.Token](t, "last")} },
 	func(t *rapid.T) server.Answer { return drawResult(t) },

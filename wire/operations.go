@@ -42,6 +42,8 @@ func init() {
 
 	defineEmptyRequest[server.Inspect, lockdv1.StatusRequest]()
 	defineAnswer(inspectedToProto, inspectedFromProto)
+	defineEmptyRequest[server.WhoAmI, lockdv1.WhoAmIRequest]()
+	defineAnswer(callerToProto, callerFromProto)
 	defineRequest(transferToProto, transferFromProto)
 	defineAnswer(transferredToProto, transferredFromProto)
 	defineCheckedRequest(alwaysValid(initToProto), initFromProto)

@@ -898,6 +898,7 @@ const (
 	Operations_Revoke_FullMethodName        = "/lockd.v1.Operations/Revoke"
 	Operations_History_FullMethodName       = "/lockd.v1.Operations/History"
 	Operations_Watch_FullMethodName         = "/lockd.v1.Operations/Watch"
+	Operations_WhoAmI_FullMethodName        = "/lockd.v1.Operations/WhoAmI"
 )
 
 // OperationsClient is the client API for Operations service.
@@ -925,6 +926,9 @@ type OperationsClient interface {
 	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
 	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
+	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
+	// right, and no leader.
+	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
 }
 
 type operationsClient struct {
@@ -1004,6 +1008,16 @@ func (c *operationsClient) Watch(ctx context.Context, in *WatchRequest, opts ...
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Operations_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 
+func (c *operationsClient) WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WhoAmIResponse)
+	err := c.cc.Invoke(ctx, Operations_WhoAmI_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OperationsServer is the server API for Operations service.
 // All implementations must embed UnimplementedOperationsServer
 // for forward compatibility.
@@ -1029,6 +1043,9 @@ type OperationsServer interface {
 	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
 	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
+	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
+	// right, and no leader.
+	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
 	mustEmbedUnimplementedOperationsServer()
 }
 
@@ -1056,6 +1073,9 @@ func (UnimplementedOperationsServer) History(context.Context, *HistoryRequest) (
 }
 func (UnimplementedOperationsServer) Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error {
 	return status.Error(codes.Unimplemented, "method Watch not implemented")
+}
+func (UnimplementedOperationsServer) WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WhoAmI not implemented")
 }
 func (UnimplementedOperationsServer) mustEmbedUnimplementedOperationsServer() {}
 func (UnimplementedOperationsServer) testEmbeddedByValue()                    {}
@@ -1179,6 +1199,24 @@ func _Operations_Watch_Handler(srv interface{}, stream grpc.ServerStream) error 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Operations_WatchServer = grpc.ServerStreamingServer[WatchResponse]
 
+func _Operations_WhoAmI_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WhoAmIRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).WhoAmI(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_WhoAmI_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).WhoAmI(ctx, req.(*WhoAmIRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Operations_ServiceDesc is the grpc.ServiceDesc for Operations service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1205,6 +1243,10 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "History",
 			Handler:    _Operations_History_Handler,
+		},
+		{
+			MethodName: "WhoAmI",
+			Handler:    _Operations_WhoAmI_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -63,5 +63,8 @@ func (r *Rules) RightsOf(identity Identity) *Rights {
 	return &Rights{identity, manage, newPrefixes(prefixes[Lock]), newPrefixes(prefixes[See]), newPrefixes(prefixes[Revoke])}
 }
 
+// OnNames returns the names on which the identity has each right.
+func (r *Rights) OnNames() (lock, see, revoke Prefixes) { return r.lock, r.see, r.revoke }
+
 // Visible returns the names that begin with a prefix, and that the identity may see.
 func (r *Rights) Visible(prefix string) Prefixes { return r.see.within(prefix) }

@@ -1,0 +1,22 @@
+package wire
+
+import (
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+func callerToProto(a server.Caller) *lockdv1.WhoAmIResponse {
+	return &lockdv1.WhoAmIResponse{
+		Identity: readable(a.Identity), HasRules: a.HasRules, Enforced: a.Enforced,
+		Lock: each(a.Lock, readable), See: each(a.See, readable), Revoke: each(a.Revoke, readable),
+		Truncated: a.Truncated, Manage: a.Manage,
+	}
+}
+
+func callerFromProto(m *lockdv1.WhoAmIResponse) server.Caller {
+	return server.Caller{
+		Identity: m.GetIdentity(), HasRules: m.GetHasRules(), Enforced: m.GetEnforced(),
+		Lock: m.GetLock(), See: m.GetSee(), Revoke: m.GetRevoke(),
+		Truncated: m.GetTruncated(), Manage: m.GetManage(),
+	}
+}
