@@ -108,6 +108,13 @@ func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error
 	return uint64(answer.Last), err
 }
 
+// DisableRules lets members serve clients without access rules again. The leader's rules must only report, and must
+// give the caller the right to manage all the same.
+func (c *Client) DisableRules(ctx context.Context) error {
+	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
+	return err
+}
+
 // Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those
 // of Grab. If a lock of the session was revoked, the session is not renewed, and the error wraps a *RevokedError. Stop
 // the work then, and call Release.

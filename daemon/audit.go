@@ -100,6 +100,8 @@ func actionOf(request server.Request) string {
 		return fmt.Sprintf("change members: add %v, promote %v, remove %v", added, r.Promote, r.Remove)
 	case server.Backup:
 		return "download a snapshot"
+	case server.DisableRules:
+		return "stop requiring access rules"
 	case server.Init:
 		return "bootstrap the cluster"
 	}
@@ -131,7 +133,9 @@ func (l *loop) auditAction(id server.CallID, answer server.Answer) {
 		}
 		outcome = reasonNames[a.Reason] + ": " + a.Detail
 	case lockfsm.Result:
-		outcome = "refused: " + wire.Code(a.Status).String() // only a refusal of a Revoke is a Result
+		if a.Status != lockfsm.OK {
+			outcome = "refused: " + wire.Code(a.Status).String()
+		}
 	case server.Revoked:
 		if a.Over {
 			outcome = "the grant had ended before"
@@ -140,9 +144,12 @@ func (l *loop) auditAction(id server.CallID, answer server.Answer) {
 	l.gatekeeper.audit.action(call.From, actionOf(call.Request), outcome)
 }
 
-// auditDenials logs what the rules have denied in this turn.
+// auditDenials logs what the rules have denied in this turn, and what only the right to revoke has allowed.
 func (l *loop) auditDenials() {
 	for _, denied := range l.output.Denied {
 		l.gatekeeper.audit.denied(time.Now(), denied)
+	}
+	for _, override := range l.output.Overrides {
+		l.gatekeeper.audit.action(override.From, override.Action, "allowed for another identity by the right to revoke")
 	}
 }

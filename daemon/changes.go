@@ -29,11 +29,8 @@ func (l *loop) noteLeadership() {
 	}
 	before := l.leadership
 	l.leadership = now
-	if (before.leader != 0) != (now.leader != 0) {
-		l.setServing(now.leader != 0)
-	}
 	if before.leader != now.leader {
-		l.setLeader(now.leader)
+		l.routeClients()
 	}
 	switch {
 	case now.leader == 0:
@@ -45,6 +42,16 @@ func (l *loop) noteLeadership() {
 	case now.leader != before.leader || now.term != before.term:
 		l.logger.Info("became follower", "term", uint64(now.term), "leader", uint64(now.leader))
 	}
+}
+
+// routeClients tells the service for clients whether their calls would be served, and where to relay them.
+func (l *loop) routeClients() {
+	leader := l.leadership.leader
+	if l.lacksRules {
+		leader = 0
+	}
+	l.setServing(leader != 0)
+	l.setLeader(leader)
 }
 
 // noteElectionTime passes on how long an election may take. Calls wait for a leader accordingly.

@@ -33,9 +33,11 @@ type loop struct {
 	lockLog         lockLog
 	lockMeters      lockMeters
 
-	gatekeeper *gatekeeper
-	policy     *credentials.Policy              // whose rules the server has; nil: none
-	actions    map[server.CallID]transport.Call // the administrative calls in flight, for the audit log
+	gatekeeper    *gatekeeper
+	policy        *credentials.Policy              // whose rules the server has; nil: none
+	actions       map[server.CallID]transport.Call // the administrative calls in flight, for the audit log
+	lacksRules    bool                             // as last passed on
+	setLacksRules func(bool)
 
 	began       time.Duration // the zero of the server's clock
 	heartbeat   time.Duration
@@ -236,6 +238,7 @@ func (l *loop) carryOut() {
 	if l.output.Snapshot != nil {
 		l.saver.order(*l.output.Snapshot)
 	}
+	l.noteLackOfRules()
 	l.noteLeadership()
 	l.noteElectionTime()
 	l.noteHole()
@@ -255,6 +258,8 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 	var leader wire.Address
 	switch a := answer.(type) {
 	case server.Refusal:
+		a = l.blameRelay(a)
+		answer = a
 		if a.Leader != 0 {
 			leader = l.clientAddresses.of(a.Leader)
 		}

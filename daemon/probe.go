@@ -53,6 +53,9 @@ func (d *Daemon) Ready(ctx context.Context) error {
 	if err != nil {
 		return d.withRefusals(err)
 	}
+	if v.lacksRules {
+		return errLacksRules
+	}
 	if err := d.checkParticipation(&v.status); err != nil {
 		return err
 	}
@@ -83,6 +86,8 @@ func (d *Daemon) checkLeader(ctx context.Context) error {
 	switch leader := v.status.Leader; {
 	case err != nil:
 		return err
+	case v.lacksRules:
+		return errLacksRules
 	case v.status.Role == raft.Leader:
 		return nil
 	case leader == 0:

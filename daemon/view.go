@@ -23,6 +23,7 @@ type view struct {
 	locks                  lockMeters
 	callers                int
 	renewals               uint64
+	lacksRules             bool
 }
 
 // viewRequest asks the loop for a view of the server. The channel must have room for it.
@@ -40,7 +41,7 @@ func (l *loop) answerObservers() {
 func (l *loop) view() view {
 	_, limit := l.server.Node().SmallestBudget()
 	return view{
-		stateBytes: l.server.Machine().Bytes(), stateLimit: limit,
+		stateBytes: l.server.Machine().Bytes(), stateLimit: limit, lacksRules: l.lacksRules,
 		statistics: l.server.Statistics(), depths: l.server.Depths(), status: l.server.Node().Status(),
 		behind: l.server.Behind(), oldestGrant: l.server.Machine().OldestGrant(), locks: l.lockMeters,
 		counts: l.server.Machine().Counts(), version: l.server.Machine().Version(), callers: len(l.callers), renewals: l.renewals,

@@ -8,6 +8,7 @@ const (
 	requestBytes = 128 + MaxName
 	minimumBytes = 128 + MaxOwner
 	revokedBytes = 128
+	usageBytes   = 128
 	noticeBytes  = 128 + MaxName
 	maximumBytes = revokedBytes + noticeBytes // so the state does not grow when a maximum time ends
 )
@@ -26,18 +27,15 @@ func (m *Machine) Bytes() int64 {
 // renewals, repetitions of executed requests, and releases and cancels. The exception is a Release or Cancel that gives
 // nothing back, in a session that stores many answers and acknowledges none: a loop of those would fill any memory.
 func (m *Machine) Growth(command Command) int64 {
+	command, by, _ := Unwrap(command)
 	switch c := command.(type) {
 	case Open:
-		if _, repeated := m.sessionByNonce.get(numberKey(c.Nonce)); !repeated {
-			return sessionBytes
+		if m.OpenedWith(c.Nonce, by.Identity) == 0 {
+			return sessionBytes + identityBytes(by.Identity)
 		}
 	case Acquire:
-		s, lives := m.sessions.get(sessionKey(c.Session))
-		// A holder repeats its acknowledged Acquire to learn whether another client has released the lock.
-		forgotten := c.Sequence != 0 && c.Sequence <= max(s.acknowledged, c.Acknowledged)
-		mayLive := lives || uint64(c.Session) > m.revision // an entry that is not applied here may have opened it
-		if mayLive && !forgotten && !m.stores(c.Session, c.Sequence) {
-			return max(0, acquireBytes(c)-m.acknowledgedBytes(c.Request))
+		if c.Session != 0 && !m.isDecided(c.Request) {
+			return max(0, m.acquireBytes(c)-m.acknowledgedBytes(c.Request))
 		}
 	case Revoke:
 		return revokedBytes + noticeBytes + 2*int64(len(c.By)+len(c.Reason))
@@ -53,9 +51,22 @@ func (m *Machine) Growth(command Command) int64 {
 	return 0
 }
 
+// isDecided reports whether an Acquire would be answered without being executed: it is repeated, or its session has
+// ended. Session zero stands for one that is yet to be opened.
+func (m *Machine) isDecided(r Request) bool {
+	s, lives := m.sessions.get(sessionKey(r.Session))
+	// A holder repeats its acknowledged Acquire to learn whether another client has released the lock.
+	forgotten := r.Sequence != 0 && r.Sequence <= max(s.acknowledged, r.Acknowledged)
+	ended := !lives && r.Session != 0 && uint64(r.Session) <= m.revision // an entry that is not applied here may open it
+	return ended || forgotten || m.stores(r.Session, r.Sequence)
+}
+
 // acquireBytes returns what an Acquire adds to the state if it waits.
-func acquireBytes(c Acquire) int64 {
+func (m *Machine) acquireBytes(c Acquire) int64 {
 	bytes := waiterBytes + requestBytes + minimumBytes + textBytes(c.Name, c.Value)
+	if c.AtLeast != 0 {
+		bytes += identityBytes(m.identityOf(c.Session))
+	}
 	if c.AtMost != 0 {
 		bytes += maximumBytes
 	}
@@ -87,3 +98,11 @@ func (m *Machine) hoards(r Request) bool {
 }
 
 func textBytes(name string, value []byte) int64 { return int64(len(name) + len(value)) }
+
+// identityBytes returns what it takes that a session or a minimum time belongs to an identity.
+func identityBytes(identity string) int64 {
+	if identity == "" {
+		return 0
+	}
+	return usageBytes + int64(len(identity))
+}

@@ -1,6 +1,7 @@
 package lockfsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -41,7 +42,7 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("minimum time of place %d of lock %q: %s", at.place, at.name, broken)
 		}
 	}
-	return m.checkRevocations()
+	return cmp.Or(m.checkRevocations(), m.checkIdentities())
 }
 
 // checkSizes finds what the checks of single records can't. Each record has its entry in the indexes, so an index that
@@ -49,7 +50,7 @@ func (m *Machine) Check() error {
 // locks with one token.
 func (m *Machine) checkSizes() string {
 	var named, bounded, waiters, requests int
-	text := m.revocationTextBytes()
+	text := m.revocationTextBytes() + m.identityTextBytes()
 	for at := range m.requests.all() {
 		if m.Ending(at.session) {
 			requests++
@@ -114,7 +115,7 @@ func (m *Machine) checkEnding(id SessionID, owner string) string {
 }
 
 func (m *Machine) checkSession(id SessionID, s session) string {
-	byNonce, _ := m.sessionByNonce.get(numberKey(s.nonce))
+	byNonce := m.OpenedWith(s.nonce, m.identityOf(id))
 	_, expires := m.sessionsByDeadline.get(expiryKey{s.deadline, id})
 	switch {
 	case id == 0 || uint64(id) > m.revision || generation(id) != generation(m.revision):
@@ -236,7 +237,7 @@ func (m *Machine) checkWaiter(at queueKey, w waiter) string {
 
 func (m *Machine) checkMinimum(at queueKey, asked minimum) string {
 	l, held := m.locks.get(nameKey(at.name))
-	_, waits := m.queue.get(at)
+	w, waits := m.queue.get(at)
 	holds := held && l.place == at.place
 	switch {
 	case !waits && !holds:
@@ -247,6 +248,8 @@ func (m *Machine) checkMinimum(at queueKey, asked minimum) string {
 		return "its owner is not allowed"
 	case asked.owner != "" && (waits || l.session != 0):
 		return "it names an owner, and the lock is not kept"
+	case !validIdentity(asked.identity), waits && asked.identity != m.identityOf(w.session), holds && asked.identity != m.holderIdentity(at.name, &l):
+		return "its identity is not allowed, or is not that of its session"
 	}
 	return ""
 }

@@ -129,6 +129,18 @@ type Upgrade struct {
 	To Version
 }
 
+// Attributed is a client's command together with its caller: see "Identities" in the package's overview. Command is an
+// Open, Renew, Close, Acquire, Release, Cancel or Revoke. It needs AccessVersion.
+type Attributed struct {
+	By      Caller
+	Command Command
+}
+
+// RequireRules records whether members need access rules to serve clients. It needs AccessVersion.
+type RequireRules struct {
+	Required bool
+}
+
 func (Open) isCommand()     {}
 func (Renew) isCommand()    {}
 func (Close) isCommand()    {}
@@ -141,3 +153,6 @@ func (Revoke) isCommand()   {}
 func (Stamp) isCommand()    {}
 func (Clock) isCommand()    {}
 func (Upgrade) isCommand()  {}
+
+func (Attributed) isCommand()   {}
+func (RequireRules) isCommand() {}

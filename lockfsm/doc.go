@@ -53,7 +53,7 @@
 //
 // Release ends the grant that has the given token, or nothing. The name must be that of the lock held under the token;
 // a caller that confuses two locks gets WrongName. If the request names a session, that session must live, but it need
-// not be the holder's: the token is the proof, and a process may hand token and release over to another process. The
+// not be the holder's: a process may hand token and release over to another one (but see Identities). The
 // session only serves to find the stored answer when the request is repeated.
 //
 // Cancel takes back an Acquire whose outcome the caller need not know. A waiter leaves its queue, a grant that still
@@ -93,6 +93,20 @@
 //
 // A revoked grant has no minimum time, and a kept lock that is revoked is freed at once. An Acquire may ask for a
 // maximum time, AtMost, which counts from its grant. Its end is a revocation like any other.
+//
+// # Identities
+//
+// A leader with access rules proposes each command of a client as an Attributed, with its Caller. A session belongs to
+// the identity that has opened it, and so do its nonce, its waiters and its locks, also while they are revoked or kept.
+// The machine objects if another identity names the session or releases such a lock, and if a new session, lock or
+// waiter would exceed the caller's Quota. Unless the caller has waived the objection, the answer is Denied.
+//
+// The leader could not decide this before it proposes. Sessions and tokens are predictable, so a command may name one
+// that an entry just ahead of it in the log creates.
+//
+// A session that was opened without an identity belongs to nobody until it ends, and every caller may use it. A command
+// that is not attributed may use every session. After RequireRules such commands are denied instead, so a leader
+// without rules changes nothing for its clients, even before it has applied that entry.
 //
 // # Exactly once
 //
@@ -165,6 +179,6 @@
 //
 // # What is absent
 //
-// Shared locks and semaphores; authorization. The server decides whether a command may be proposed and by whom, and who
-// gets the answer and the events.
+// Shared locks and semaphores; rights on names. The server decides whether a command may be proposed and by whom, and
+// who gets the answer and the events.
 package lockfsm

@@ -22,6 +22,9 @@ const (
 	kindUpgrade  kind = 10
 	kindRevoke   kind = 11
 	kindStamp    kind = 12
+
+	kindAttributed   kind = 13
+	kindRequireRules kind = 14
 )
 
 // upgradeSize is the length of an encoded Upgrade. Its bytes are the same in all versions, so that a member which does
@@ -44,10 +47,27 @@ const upgradeSize = 3
 // tokens are large numbers.
 //
 // From version 4 on, an Acquire has its minimum time. From version 7 on it has its maximum time, a Renew its second
-// list, and a Close its flag; a flag is a byte, 0 or 1. Encode panics if the version does not support the command.
+// list, and a Close its flag; a flag is a byte, 0 or 1. The command in an Attributed has no version byte of its own.
+// Encode panics if the version does not support the command.
 func (v Version) Encode(dst []byte, command Command) []byte {
 	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))
+	if a, is := command.(Attributed); is {
+		assert(comesFromClients(a.Command) && validIdentity(a.By.Identity), "only a client's command is attributed, to a valid identity")
+		return v.appendCommand(appendCaller(append(dst, byte(kindAttributed)), a.By), a.Command)
+	}
+	return v.appendCommand(dst, command)
+}
+
+func appendCaller(dst []byte, by Caller) []byte {
+	dst = appendText(dst, by.Identity)
+	for _, limit := range [...]int{by.Quota.Sessions, by.Quota.Locks, by.Quota.Waiters} {
+		dst = binary.AppendVarint(dst, int64(limit))
+	}
+	return append(dst, byte(by.Waived))
+}
+
+func (v Version) appendCommand(dst []byte, command Command) []byte {
 	switch c := command.(type) {
 	case Open:
 		dst = binary.AppendUvarint(append(dst, byte(kindOpen)), c.Nonce)
@@ -83,6 +103,8 @@ func (v Version) Encode(dst []byte, command Command) []byte {
 		return append(dst, byte(kindClock))
 	case Upgrade:
 		return append(dst, byte(kindUpgrade), byte(c.To))
+	case RequireRules:
+		return appendFlag(append(dst, byte(kindRequireRules)), c.Required)
 	}
 	panic(fmt.Sprintf("lockfsm: there is no encoding for a command of type %T", command))
 }
@@ -155,13 +177,32 @@ func (v Version) appendDelta(dst []byte, number, other uint64) []byte {
 // Decode decodes a command that Encode wrote in any supported version. The command shares no memory with data. The
 // error is a *FormatError. It wraps a *VersionError if a newer binary can read the command.
 func Decode(data []byte) (Command, error) {
-	r := newReader("command", data)
-	r.readVersion()
-	command := r.command(kind(r.byte()))
-	if err := r.end(); err != nil {
+	command, by, attributed, err := decode(data)
+	switch {
+	case err != nil:
 		return nil, err
+	case attributed:
+		return Attributed{by, command}, nil
 	}
 	return command, nil
+}
+
+// decode returns a command as Unwrap would, which saves Apply an allocation.
+func decode(data []byte) (command Command, by Caller, attributed bool, err error) {
+	r := newReader("command", data)
+	r.readVersion()
+	k := kind(r.byte())
+	if attributed = k == kindAttributed && r.version >= version8; attributed {
+		by, k = r.caller(), kind(r.byte())
+	}
+	if command = r.command(k); attributed && !(comesFromClients(command) && validIdentity(by.Identity)) {
+		r.fail(ErrInvariant)
+	}
+	return command, by, attributed, r.end()
+}
+
+func (r *reader) caller() Caller {
+	return Caller{Identity: r.text(), Quota: Quota{int(r.signed()), int(r.signed()), int(r.signed())}, Waived: Objections(r.byte())}
 }
 
 func (r *reader) command(k kind) Command {
@@ -194,6 +235,10 @@ func (r *reader) command(k kind) Command {
 	case kindStamp:
 		if r.version >= version7 {
 			return Stamp{At: UnixTime(r.signed())}
+		}
+	case kindRequireRules:
+		if r.version >= version8 {
+			return RequireRules{Required: r.flag()}
 		}
 	}
 	r.fail(ErrKind)

@@ -11,7 +11,9 @@ import (
 )
 
 // everyCommand has one command of each kind.
-var everyCommand = slices.Concat(oldestCommands, []Command{Revoke{Name: "a", Token: 9}, Stamp{At: 5}})
+var everyCommand = slices.Concat(oldestCommands, []Command{
+	Revoke{Name: "a", Token: 9}, Stamp{At: 5}, Attributed{Caller{Identity: "i"}, Close{Session: 5}}, RequireRules{true},
+})
 
 // oldestCommands has one command of each kind that version 1 has.
 var oldestCommands = []Command{
@@ -173,7 +175,7 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		cause error
 	}{
 		{"nothing", "", ErrTruncated},
-		{"a version from the future", "0809", ErrVersion},
+		{"a version from the future", "7f09", ErrVersion},
 		{"an upgrade to a version from the future", "010a08", ErrVersion},
 		{"no version", "0009", ErrVersion},
 		{"a version without anything after it", "01", ErrTruncated},

@@ -45,6 +45,7 @@ func (m *Machine) clearSessions(sessions []SessionID, cause Cause, applied *Appl
 	for _, id := range sessions {
 		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) && m.deleteNotices(id, math.MaxUint64, limit, applied) {
 			m.ending.delete(sessionKey(id))
+			m.deleteIdentity(id)
 		}
 	}
 }

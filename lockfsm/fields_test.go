@@ -24,7 +24,12 @@ func TestEveryCommandIsListed(t *testing.T) {
 func filledCommands() (commands []Command) {
 	f := fieldtest.NewFiller(Newest)
 	for _, command := range everyCommand {
-		commands = append(commands, fieldtest.Fill(f, command))
+		if _, wraps := command.(Attributed); !wraps {
+			commands = append(commands, fieldtest.Fill(f, command))
+		}
+		if comesFromClients(command) {
+			commands = append(commands, Attributed{fieldtest.Fill(f, Caller{}), fieldtest.Fill(f, command)})
+		}
 	}
 	unlimited := fieldtest.Fill(f, Acquire{})
 	unlimited.AtMost = 0

@@ -63,6 +63,7 @@ func (s Status) Limit() string {
 // does. It returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL, InvalidWait, InvalidAtLeast, InvalidAtMost,
 // InvalidReason, ZeroToken, or WrongName for a Cancel whose target can't be an earlier request.
 func Validate(command Command) Status {
+	command, _, _ = Unwrap(command)
 	switch c := command.(type) {
 	case Open:
 		return validateOpen(c)

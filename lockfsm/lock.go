@@ -21,6 +21,9 @@ func (m *Machine) acquire(c Acquire, applied *Applied) Result {
 		return answer.result(c.Session)
 	}
 	m.takeFromEnded(c.Name, applied)
+	if m.refuses(m.quotaOfAcquire(c, m.caller), applied) {
+		return Result{Status: Denied}
+	}
 	result := m.grantOrEnqueue(c)
 	m.storeAnswer(c.Request, draft, result)
 	return result
@@ -70,6 +73,7 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.lockByToken.set(tokenKey(token), name)
 	m.locksBySession.set(heldKey{w.session, token}, struct{}{})
 	m.textBytes += textBytes(name, w.value)
+	m.usages.charge(m.identityOf(w.session), usage{locks: 1})
 	m.startMaximum(name, place)
 	m.totals.grants++
 	e := m.record(EventGranted, 0)
@@ -102,6 +106,7 @@ func (m *Machine) endGrant(name string) lock {
 	vacant := m.lock(name)
 	assert(vacant != nil && vacant.token != 0, "only a held lock is vacated")
 	m.lockByToken.delete(tokenKey(vacant.token))
+	m.usages.charge(m.holderIdentity(name, vacant), usage{locks: -1})
 	m.removeHolder(name, vacant)
 	m.deleteMinimum(name, *vacant)
 	m.textBytes -= textBytes(name, vacant.value)
@@ -136,6 +141,7 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
+	m.usages.charge(m.identityOf(w.session), usage{waiters: 1})
 	m.describeWait(m.record(EventQueued, 0), name, place, &w)
 }
 
@@ -160,7 +166,7 @@ func (m *Machine) endWait(name string, place Place, why Status, applied *Applied
 	w, found := m.queue.get(queueKey{name, place})
 	assert(found, "only a queued waiter leaves a queue")
 	m.dequeue(queueKey{name, place}, w)
-	m.minimums.delete(queueKey{name, place})
+	m.dropMinimum(queueKey{name, place})
 	m.maximums.delete(queueKey{name, place})
 	m.lock(name).waiters--
 	applied.Work++
@@ -176,6 +182,7 @@ func (m *Machine) dequeue(at queueKey, w waiter) {
 		m.waitersByDeadline.delete(deadlineKey{w.until, at.place})
 	}
 	m.textBytes -= textBytes(at.name, w.value)
+	m.usages.charge(m.identityOf(w.session), usage{waiters: -1})
 	if s := m.session(w.session); s != nil {
 		s.waiting--
 	}
@@ -189,7 +196,7 @@ func (m *Machine) settle(name string, place Place, w waiter, result Result, appl
 	m.settledLocks = append(m.settledLocks, name)
 }
 
-// release ends the grant that has the token, whichever session asks: the token is the proof. A session gives the lock
+// release ends the grant that has the token, whichever session of its identity asks. A session gives the lock
 // back, which is then kept for the rest of its minimum time. A release without a session is an operator's, and frees
 // the lock at once.
 func (m *Machine) release(c Release, applied *Applied) Result {
@@ -201,6 +208,8 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 	result := Result{Status: m.checkRelease(c), Session: c.Session}
 	switch {
 	case result.Status != OK:
+	case m.refuses(m.objectToRelease(c.Name), applied):
+		return Result{Status: Denied}
 	case c.Session == 0:
 		m.free(c.Name, CauseForced, applied)
 	default:

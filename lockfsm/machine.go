@@ -15,6 +15,8 @@ type Machine struct {
 	step          int // the size of the entry's steps
 	cachedSession cachedSession
 	cachedLock    cachedLock
+	caller        Caller // of the command, if that is attributed
+	attributed    bool
 }
 
 // maxTime is the latest cluster time. It leaves room for every deadline that is counted from it.
@@ -36,14 +38,14 @@ func New() *Machine {
 // leader proposes. The machine is unchanged, and the replica must stop: if it skipped an entry that others apply, their
 // states would differ.
 func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied *Applied) error {
-	decoded, err := Decode(command)
+	decoded, by, attributed, err := decode(command)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
 	if written := Version(command[0]); written > m.version {
 		return fmt.Errorf("entry %d is a command of version %d, and version %d is in force", index, written, m.version)
 	}
-	m.step = m.stepOf(decoded)
+	m.step, m.caller, m.attributed = m.stepOf(decoded), by, attributed
 	m.begin(index, at, applied)
 	m.digest = hashText(m.digest, command)
 	if !endsSessions(decoded) {
@@ -81,7 +83,7 @@ func (m *Machine) begin(index uint64, at time.Duration, applied *Applied) {
 	assert(at >= m.time && at <= maxTime, "cluster time never falls along the log")
 	m.revision, m.time = index, at
 	m.cachedSession, m.cachedLock = cachedSession{}, cachedLock{}
-	m.events = applied.Events[:0]
+	m.events, applied.Objections = applied.Events[:0], 0
 	applied.Renewals, applied.Settled, applied.Ended, applied.Work = applied.Renewals[:0], applied.Settled[:0], applied.Ended[:0], 0
 	m.endWaits(applied)
 }
@@ -91,9 +93,12 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 	if status := Validate(command); status != OK {
 		return refuse(command, status)
 	}
+	if m.refuses(m.objectTo(command), applied) {
+		return Result{Status: Denied}, ""
+	}
 	switch c := command.(type) {
 	case Open:
-		return m.open(c), ""
+		return m.open(c, applied), ""
 	case Renew:
 		return m.renew(c, applied), ""
 	case Close:
@@ -117,6 +122,9 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 		return Result{Status: OK}, ""
 	case Upgrade:
 		return m.upgrade(c), ""
+	case RequireRules:
+		m.rulesRequired = c.Required
+		return Result{Status: OK}, ""
 	}
 	panic(fmt.Sprintf("lockfsm: a command of type %T was decoded and can't be executed", command))
 }
@@ -161,7 +169,7 @@ func (m *Machine) finish(subject string, applied *Applied) {
 // repeated, so that no answer names an outdated holder as the current one. A kept or revoked lock has no holder for the
 // session that repeats its Acquire, also if that was acknowledged: the session would believe that it still holds it.
 func (m *Machine) complete(result *Result, subject string) {
-	if subject != "" {
+	if subject != "" && result.Status != Denied {
 		if l := m.lock(subject); l != nil {
 			if held := m.afterEnd(subject, *l); held.session != 0 || held.token != result.Token && result.Status != SequenceForgotten {
 				result.Current = held.token

@@ -6,15 +6,27 @@ import "time"
 //
 // Invariants: length is above zero, and at most MaxTTL. owner is empty unless the lock is kept.
 type minimum struct {
-	length time.Duration // counted from the grant
-	owner  string        // of a kept lock: that of the holder's session, which may have ended
+	length   time.Duration // counted from the grant
+	owner    string        // of a kept lock: that of the holder's session, which may have ended
+	identity string        // of the Acquire's session, to which the lock still belongs while it is kept
 }
 
 // addMinimum stores the minimum time that an Acquire has asked for, if any. It applies from the grant on.
 func (m *Machine) addMinimum(c Acquire, place Place) {
 	if c.AtLeast != 0 {
-		m.minimums.set(queueKey{c.Name, place}, minimum{length: c.AtLeast})
+		m.setMinimum(queueKey{c.Name, place}, minimum{length: c.AtLeast, identity: m.identityOf(c.Session)})
 	}
+}
+
+func (m *Machine) setMinimum(at queueKey, asked minimum) {
+	m.minimums.set(at, asked)
+	m.textBytes += identityBytes(asked.identity)
+}
+
+func (m *Machine) dropMinimum(at queueKey) (minimum, bool) {
+	asked, found := m.minimums.delete(at)
+	m.textBytes -= identityBytes(asked.identity)
+	return asked, found
 }
 
 // giveBack ends a lock's grant, once its minimum time is over.
@@ -65,7 +77,7 @@ func (m *Machine) endMinimums(applied *Applied) {
 
 // deleteMinimum forgets the minimum time of a grant that ends.
 func (m *Machine) deleteMinimum(name string, ended lock) {
-	asked, found := m.minimums.delete(queueKey{name, ended.place})
+	asked, found := m.dropMinimum(queueKey{name, ended.place})
 	if found && ended.session == 0 {
 		m.keptByEnd.delete(deadlineKey{ended.since + asked.length, ended.place})
 	}

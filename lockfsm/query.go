@@ -148,6 +148,8 @@ func (m *Machine) sessionView(id SessionID, s session) SessionView {
 		Held:    s.held,
 		Tokens:  s.tokens,
 		Waiting: s.waiting,
+
+		Identity: m.identityOf(id),
 	}
 }
 

@@ -14,6 +14,9 @@ func Restore(data []byte) (*Machine, error) {
 	r.readVersion()
 	m.version = r.version
 	m.readHeader(r)
+	if r.version >= version8 {
+		readTree(r, m.readIdentity)
+	}
 	readTree(r, m.readSession)
 	if r.version >= version6 {
 		readTree(r, m.readEnding)
@@ -32,6 +35,7 @@ func Restore(data []byte) (*Machine, error) {
 	if err := r.end(); err != nil {
 		return nil, err
 	}
+	m.usages = m.countUsages()
 	if err := m.Check(); err != nil {
 		return nil, &FormatError{What: r.what, Offset: len(data), Cause: fmt.Errorf("%w: %w", ErrInvariant, err)}
 	}
@@ -68,6 +72,13 @@ func (m *Machine) readHeader(r *reader) {
 	if r.version >= version7 {
 		m.totals.revocations, m.origin = r.unsigned(), UnixTime(r.signed())
 	}
+	m.rulesRequired = r.version >= version8 && r.flag()
+}
+
+func (m *Machine) readIdentity(r *reader) (sessionKey, bool) {
+	id, identity := SessionID(r.unsigned()), r.text()
+	m.addIdentity(id, identity)
+	return sessionKey(id), identity != ""
 }
 
 func (m *Machine) readSession(r *reader) (sessionKey, bool) {
@@ -86,7 +97,7 @@ func (m *Machine) readSession(r *reader) (sessionKey, bool) {
 	m.sessions.set(id, s)
 	m.sessionsByDeadline.set(expiryKey{s.deadline, SessionID(id)}, struct{}{})
 	if s.nonce != 0 {
-		m.sessionByNonce.set(numberKey(s.nonce), SessionID(id))
+		m.sessionByNonce.set(nonceKey{s.nonce, m.identityOf(SessionID(id))}, SessionID(id))
 	}
 	return id, true
 }
@@ -181,7 +192,10 @@ func (m *Machine) readRequest(r *reader) (requestKey, bool) {
 func (m *Machine) readMinimum(r *reader) (queueKey, bool) {
 	at := queueKey{name: r.text(), place: Place(r.unsigned())}
 	asked := minimum{length: time.Duration(r.signed()), owner: r.text()}
-	m.minimums.set(at, asked)
+	if r.version >= version8 {
+		asked.identity = r.text()
+	}
+	m.setMinimum(at, asked)
 	if l, found := m.locks.get(nameKey(at.name)); found && l.place == at.place && l.session == 0 {
 		m.keptByEnd.set(deadlineKey{l.since + asked.length, at.place}, at.name)
 	}

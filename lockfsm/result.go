@@ -41,6 +41,9 @@ const (
 	// NotRenewed answers a renewal that understands revocations, if its session has more of them than one answer holds.
 	// The client acts on those that it was told, and renews again at once.
 	NotRenewed Status = 33
+	// Denied says that one of Applied.Objections stands. The answer is not stored, and the request's number is not used
+	// up. No client is ever sent this status: older ones would not know it.
+	Denied Status = 34
 )
 
 // Result is the answer to a command.
@@ -75,7 +78,7 @@ type Settled struct {
 // Renewal is the answer to a Renew for one session.
 type Renewal struct {
 	Session SessionID
-	Status  Status // OK, UnknownSession or NotRenewed
+	Status  Status // OK, UnknownSession, NotRenewed or Denied
 }
 
 // Applied is what one entry did. The next Apply reuses its slices.
@@ -86,4 +89,6 @@ type Applied struct {
 	Ended    []SessionID // sessions that the entry ended
 	Events   []Event     // in the order in which they have happened
 	Work     int         // how many waits, grants and answers of ended sessions the entry has ended
+
+	Objections Objections // to the command, or to some session of a Renew; also those that its caller has waived
 }

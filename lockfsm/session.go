@@ -1,10 +1,14 @@
 package lockfsm
 
 // open creates a session whose ID is the index of the entry.
-func (m *Machine) open(c Open) Result {
-	if id, found := m.sessionByNonce.get(numberKey(c.Nonce)); found {
+func (m *Machine) open(c Open, applied *Applied) Result {
+	identity := m.caller.Identity
+	if id := m.OpenedWith(c.Nonce, identity); id != 0 {
 		known, _ := m.sessions.get(sessionKey(id))
 		return Result{Status: OK, Session: id, TTL: known.ttl, Revision: uint64(id)}
+	}
+	if m.refuses(m.quotaOfOpen(m.caller), applied) {
+		return Result{Status: Denied}
 	}
 	if m.sessions.len() >= MaxSessions {
 		return Result{Status: TooManySessions}
@@ -15,9 +19,17 @@ func (m *Machine) open(c Open) Result {
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.set(expiryKey{opened.deadline, id}, struct{}{})
 	if c.Nonce != 0 {
-		m.sessionByNonce.set(numberKey(c.Nonce), id)
+		m.sessionByNonce.set(nonceKey{c.Nonce, identity}, id)
 	}
+	m.addIdentity(id, identity)
+	m.usages.charge(identity, usage{sessions: 1})
 	return Result{Status: OK, Session: id, TTL: c.TTL}
+}
+
+// OpenedWith returns the live session that an identity has opened with a nonce, or zero.
+func (m *Machine) OpenedWith(nonce uint64, identity string) SessionID {
+	id, _ := m.sessionByNonce.get(nonceKey{nonce, identity})
+	return id
 }
 
 // cachedSession is the result of the last session lookup. Most entries look up one session half a dozen times.
@@ -49,6 +61,9 @@ func (m *Machine) renew(c Renew, applied *Applied) Result {
 // renewSession moves a session's deadline only if the answer can tell its client of every revocation that it has not
 // acknowledged. A client that does not understand revocations extends its lease on every status but UnknownSession.
 func (m *Machine) renewSession(id SessionID, nextRevocation uint64, applied *Applied) Status {
+	if m.refuses(m.objectToUseOf(id), applied) {
+		return Denied
+	}
 	s := m.sessions.edit(sessionKey(id))
 	if s == nil {
 		return UnknownSession
@@ -112,8 +127,9 @@ func (m *Machine) removeSession(id SessionID, applied *Applied) {
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.delete(expiryKey{s.deadline, id})
 	if s.nonce != 0 {
-		m.sessionByNonce.delete(numberKey(s.nonce))
+		m.sessionByNonce.delete(nonceKey{s.nonce, m.identityOf(id)})
 	}
+	m.usages.charge(m.identityOf(id), usage{sessions: -1})
 	m.ending.set(sessionKey(id), s.owner)
 	applied.Ended = append(applied.Ended, id)
 }

@@ -25,6 +25,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	frozen.maximums = m.maximums.clone()
 	frozen.revoked = m.revoked.clone()
 	frozen.notices = m.notices.clone()
+	frozen.identities = m.identities.clone()
 	return &Snapshot{frozen}
 }
 
@@ -53,7 +54,9 @@ func (s *Snapshot) Encode() []byte {
 //	version   byte      the one in force
 //	header              revision, time, last token, digest, totals (five numbers);
 //	                    from version 6 on: the time of the first grant, the size of a step;
-//	                    from version 7 on: the number of revocations, the time of day at cluster time zero
+//	                    from version 7 on: the number of revocations, the time of day at cluster time zero;
+//	                    from version 8 on: whether access rules are required
+//	owners    number    from version 8 on: how many, then each: session, identity
 //	sessions  number    how many, then each: id, nonce, TTL, deadline, owner, acknowledged;
 //	                    from version 6 on: the refused number, and the acknowledged mark then;
 //	                    from version 7 on: whether its client understands revocations
@@ -63,7 +66,8 @@ func (s *Snapshot) Encode() []byte {
 //	waiters   number    how many, then each: name, place, session, sequence, since, until, value
 //	requests  number    how many, then each: session, sequence, fingerprint, kind, status, name,
 //	                    token, place, revision
-//	minimums  number    from version 4 on: how many, then each: name, place, length, owner
+//	minimums  number    from version 4 on: how many, then each: name, place, length, owner;
+//	                    from version 8 on: identity
 //	maximums  number    from version 7 on: how many, then each: name, place, length
 //	revoked   number    from version 7 on: how many, then each: place, until, revocation
 //	notices   number    from version 7 on: how many, then each: session, revocation
@@ -80,14 +84,15 @@ func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 		w.buffer = appendHeader(w.buffer, &s.primary)
 		if s.writeSessions(w) && writeTree(w, &s.locks, s.version.appendLock) &&
 			writeTree(w, &s.queue, appendWaiter) && writeTree(w, &s.requests, appendStoredRequest) &&
-			(s.version < version4 || writeTree(w, &s.minimums, appendMinimum)) && (s.version < version7 || s.writeRevocations(w)) {
+			(s.version < version4 || writeTree(w, &s.minimums, s.version.appendMinimum)) && (s.version < version7 || s.writeRevocations(w)) {
 			yield(w.buffer)
 		}
 	}
 }
 
 func (s *Snapshot) writeSessions(w *writer) bool {
-	return writeTree(w, &s.sessions, s.version.appendSession) && (s.version < version6 || writeTree(w, &s.ending, appendEnding))
+	return (s.version < version8 || writeTree(w, &s.identities, appendSessionText)) &&
+		writeTree(w, &s.sessions, s.version.appendSession) && (s.version < version6 || writeTree(w, &s.ending, appendSessionText))
 }
 
 func (s *Snapshot) writeRevocations(w *writer) bool {
@@ -136,6 +141,9 @@ func appendHeader(dst []byte, p *primary) []byte {
 	if p.version >= version7 {
 		dst = binary.AppendVarint(binary.AppendUvarint(dst, p.totals.revocations), int64(p.origin))
 	}
+	if p.version >= version8 {
+		dst = appendFlag(dst, p.rulesRequired)
+	}
 	return dst
 }
 
@@ -156,8 +164,8 @@ func (v Version) appendSession(dst []byte, id sessionKey, s session) []byte {
 	return dst
 }
 
-func appendEnding(dst []byte, id sessionKey, owner string) []byte {
-	return appendText(binary.AppendUvarint(dst, uint64(id)), owner)
+func appendSessionText(dst []byte, id sessionKey, text string) []byte {
+	return appendText(binary.AppendUvarint(dst, uint64(id)), text)
 }
 
 func (v Version) appendLock(dst []byte, name nameKey, l lock) []byte {
@@ -194,11 +202,15 @@ func appendStoredRequest(dst []byte, at requestKey, r request) []byte {
 	return binary.AppendUvarint(dst, r.revision)
 }
 
-func appendMinimum(dst []byte, at queueKey, asked minimum) []byte {
+func (v Version) appendMinimum(dst []byte, at queueKey, asked minimum) []byte {
 	dst = appendText(dst, at.name)
 	dst = binary.AppendUvarint(dst, uint64(at.place))
 	dst = binary.AppendVarint(dst, int64(asked.length))
-	return appendText(dst, asked.owner)
+	dst = appendText(dst, asked.owner)
+	if v >= version8 {
+		dst = appendText(dst, asked.identity)
+	}
+	return dst
 }
 
 func appendMaximum(dst []byte, at queueKey, length time.Duration) []byte {

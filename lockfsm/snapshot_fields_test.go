@@ -30,6 +30,7 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 	compareAndEmpty(audit, &sent.maximums, &restored.maximums)
 	compareAndEmpty(audit, &sent.revoked, &restored.revoked)
 	compareAndEmpty(audit, &sent.notices, &restored.notices)
+	compareAndEmpty(audit, &sent.identities, &restored.identities)
 	audit.Compare(sent.primary, restored.primary)
 }
 
@@ -38,6 +39,8 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 		"lockfsm.state.indexes":         "Restore rebuilds them, and Check compares them with the primary state",
 		"lockfsm.Machine.settledLocks":  "it is scratch space for one entry",
 		"lockfsm.Machine.events":        "it is scratch space for one entry",
+		"lockfsm.Machine.caller":        "it is scratch space for one entry",
+		"lockfsm.Machine.attributed":    "it is scratch space for one entry",
 		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",
 		"lockfsm.Machine.cachedLock":    "it is scratch space for one entry",
@@ -63,6 +66,7 @@ func filledMachine() *Machine {
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
 	m.sessions.set(fieldtest.Fill(f, sessionKey(0)), fieldtest.Fill(f, session{}))
+	m.identities.set(7, fieldtest.Fill(f, ""))
 	m.ending.set(8, fieldtest.Fill(f, ""))
 	m.locks.set(nameKey(inQueue.name), fieldtest.Fill(f, lock{}))
 	m.queue.set(inQueue, fieldtest.Fill(f, waiter{}))
@@ -83,6 +87,7 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	r.readVersion()
 	m.version = r.version
 	m.readHeader(r)
+	readTree(r, m.readIdentity)
 	readTree(r, m.readSession)
 	readTree(r, m.readEnding)
 	readTree(r, m.readLock)

@@ -229,7 +229,7 @@ func TestCheckComparesDerivedTrees(t *testing.T) {
 		"a free lock has waiters":                            func(m *Machine) { m.queue.set(queueKey{"free", 9}, waiter{session: 1, until: Forever}) },
 		"it is not found by its session and its deadline":    func(m *Machine) { m.waitersBySession.set(waitKey{2, 4}, "third") },
 		"it is not found by its token":                       func(m *Machine) { m.lockByToken.set(1, "third") },
-		"it is not found by its nonce and its deadline":      func(m *Machine) { m.sessionByNonce.set(5, 2) },
+		"it is not found by its nonce and its deadline":      func(m *Machine) { m.sessionByNonce.set(nonceKey{nonce: 5}, 2) },
 		"it miscounts its locks, waiters or requests":        func(m *Machine) { m.sessions.edit(1).held++ },
 		"answers are stored for a session that has ended":    func(m *Machine) { m.requests.set(requestKey{77, 1}, request{}) },
 		"its holder's session has ended":                     func(m *Machine) { m.locks.edit("third").session = 77 },

@@ -35,11 +35,15 @@ type primary struct {
 	maximums tree[queueKey, time.Duration] // of the waiters and holders that have asked for one, until they are revoked
 	revoked  tree[queueKey, revokedGrant]  // whose locks are still unavailable
 	notices  tree[noticeKey, *Revocation]  // that the clients of the sessions have not acknowledged
+
+	// These are empty below version 8.
+	identities    tree[sessionKey, string] // of the live and ending sessions that belong to one
+	rulesRequired bool
 }
 
 // indexes are secondary indexes. They follow from the primary part and are rebuilt by Restore.
 type indexes struct {
-	sessionByNonce     tree[numberKey, SessionID] // sessions without a nonce are not in it
+	sessionByNonce     tree[nonceKey, SessionID] // sessions without a nonce are not in it
 	sessionsByDeadline tree[expiryKey, struct{}]
 	lockByToken        tree[tokenKey, string] // the name of the lock that is held under the token
 	locksBySession     tree[heldKey, struct{}]
@@ -47,7 +51,8 @@ type indexes struct {
 	waitersByDeadline  tree[deadlineKey, string]
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
 	revocationsByTime  tree[deadlineKey, string] // grants by the end of their maximum time, or of their wait once revoked
-	textBytes          int64                     // of the names and values of locks and waiters, and the texts of revocations
+	usages             usages
+	textBytes          int64 // of the names and values of locks and waiters, revocations and identities
 }
 
 // totals count what the machine has done since its first entry.
@@ -127,8 +132,11 @@ type (
 	sessionKey SessionID
 	tokenKey   Token
 	nameKey    string
-	numberKey  uint64
 
+	nonceKey struct {
+		nonce    uint64
+		identity string
+	}
 	queueKey struct {
 		name  string
 		place Place
@@ -161,8 +169,14 @@ type (
 
 func (k sessionKey) compare(other sessionKey) int { return cmp.Compare(k, other) }
 func (k tokenKey) compare(other tokenKey) int     { return cmp.Compare(k, other) }
-func (k numberKey) compare(other numberKey) int   { return cmp.Compare(k, other) }
 func (k nameKey) compare(other nameKey) int       { return strings.Compare(string(k), string(other)) }
+
+func (k nonceKey) compare(other nonceKey) int {
+	if order := cmp.Compare(k.nonce, other.nonce); order != 0 {
+		return order
+	}
+	return strings.Compare(k.identity, other.identity)
+}
 
 func (k queueKey) compare(other queueKey) int {
 	if order := strings.Compare(k.name, other.name); order != 0 {

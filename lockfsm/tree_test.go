@@ -12,15 +12,15 @@ import (
 type sorted []pair
 
 type pair struct {
-	key   numberKey
+	key   tokenKey
 	value int
 }
 
-func (s sorted) search(k numberKey) (int, bool) {
-	return slices.BinarySearchFunc(s, k, func(p pair, k numberKey) int { return p.key.compare(k) })
+func (s sorted) search(k tokenKey) (int, bool) {
+	return slices.BinarySearchFunc(s, k, func(p pair, k tokenKey) int { return p.key.compare(k) })
 }
 
-func (s sorted) set(k numberKey, value int) sorted {
+func (s sorted) set(k tokenKey, value int) sorted {
 	at, found := s.search(k)
 	if found {
 		s[at].value = value
@@ -29,7 +29,7 @@ func (s sorted) set(k numberKey, value int) sorted {
 	return slices.Insert(s, at, pair{k, value})
 }
 
-func (s sorted) delete(k numberKey) (sorted, bool) {
+func (s sorted) delete(k tokenKey) (sorted, bool) {
 	at, found := s.search(k)
 	if !found {
 		return s, false
@@ -37,7 +37,7 @@ func (s sorted) delete(k numberKey) (sorted, bool) {
 	return slices.Delete(s, at, at+1), true
 }
 
-type numbers = tree[numberKey, int]
+type numbers = tree[tokenKey, int]
 
 func pairs(t *numbers) sorted {
 	var all sorted
@@ -57,7 +57,7 @@ func requireSame(t require.TestingT, expected sorted, actual *numbers) {
 }
 
 // requireShape checks that every node has an allowed number of pairs, and that all leaves are equally deep.
-func requireShape(t require.TestingT, n *node[numberKey, int], root bool) (depth int) {
+func requireShape(t require.TestingT, n *node[tokenKey, int], root bool) (depth int) {
 	require.LessOrEqual(t, n.count, maxItems)
 	if !root {
 		require.GreaterOrEqual(t, n.count, minItems)
@@ -84,13 +84,13 @@ type clones struct {
 
 func (o *clones) step(t *rapid.T) {
 	at := rapid.IntRange(0, len(o.trees)-1).Draw(t, "tree")
-	from, many := numberKey(rapid.Uint64Range(0, 2000).Draw(t, "from")), numberKey(rapid.Uint64Range(1, 300).Draw(t, "many"))
-	stride := numberKey(rapid.SampledFrom([]uint64{1, 1, 7, 1999}).Draw(t, "stride"))
+	from, many := tokenKey(rapid.Uint64Range(0, 2000).Draw(t, "from")), tokenKey(rapid.Uint64Range(1, 300).Draw(t, "many"))
+	stride := tokenKey(rapid.SampledFrom([]uint64{1, 1, 7, 1999}).Draw(t, "stride"))
 	kind := rapid.IntRange(0, 6).Draw(t, "what")
 	for i := range many {
 		o.change(t, at, kind, (from+i*stride)%2000, int(i))
 	}
-	k := numberKey(rapid.Uint64Range(0, 2100).Draw(t, "probe"))
+	k := tokenKey(rapid.Uint64Range(0, 2100).Draw(t, "probe"))
 	switch kind {
 	case 4:
 		o.look(t, at, k)
@@ -102,7 +102,7 @@ func (o *clones) step(t *rapid.T) {
 	}
 }
 
-func (o *clones) change(t *rapid.T, at, kind int, k numberKey, value int) {
+func (o *clones) change(t *rapid.T, at, kind int, k tokenKey, value int) {
 	switch kind {
 	case 0, 1:
 		place := o.trees[at].set(k, value)
@@ -126,7 +126,7 @@ func (o *clones) change(t *rapid.T, at, kind int, k numberKey, value int) {
 	}
 }
 
-func (o *clones) look(t *rapid.T, at int, k numberKey) {
+func (o *clones) look(t *rapid.T, at int, k tokenKey) {
 	place, found := o.sorted[at].search(k)
 	value, here := o.trees[at].get(k)
 	require.Equal(t, found, here)
@@ -164,7 +164,7 @@ func TestTreeAgainstSlice(t *testing.T) {
 // A write after a clone copies only the path to the leaf, so a snapshot costs little.
 func TestCloneCopiesOnlyWhatIsWritten(t *testing.T) {
 	grown := &numbers{}
-	for k := range numberKey(10_000) {
+	for k := range tokenKey(10_000) {
 		grown.set(k, 0)
 	}
 	cloned := grown.clone()
@@ -189,10 +189,10 @@ func TestTreeEmptiedFromEitherEnd(t *testing.T) {
 	const size = 5003 // a prime: the stride comes to every key
 	for _, fromTheEnd := range []bool{false, true} {
 		shrinking := &numbers{}
-		for k := range numberKey(size) {
+		for k := range tokenKey(size) {
 			shrinking.set(k*1999%size, 0)
 		}
-		for k := range numberKey(size) {
+		for k := range tokenKey(size) {
 			if fromTheEnd {
 				k = size - 1 - k
 			}

@@ -15,7 +15,7 @@ type Version uint8
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
-	Newest = version7
+	Newest = version8
 )
 
 // HoldVersion is the first version in which all members know the call Hold of package server.
@@ -23,6 +23,9 @@ const HoldVersion = version5
 
 // RevocationVersion is the first version that has revocations, maximum times and times of day.
 const RevocationVersion = version7
+
+// AccessVersion is the first version in which sessions belong to identities, and access rules can be required.
+const AccessVersion = version8
 
 const (
 	version1 Version = 1
@@ -35,23 +38,23 @@ const (
 	// that found no room, and has Settings. Members tell each other their memory budgets, and that one was rolled back.
 	version6 Version = 6
 	version7 Version = 7 // see RevocationVersion
+	version8 Version = 8 // see AccessVersion
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older
 // binary would carry the command out without it.
 func (v Version) Supports(command Command) bool {
-	if v >= version7 {
-		return true
-	}
 	switch c := command.(type) {
 	case Acquire:
-		return c.AtMost == 0 && (c.AtLeast == 0 || v >= version4)
+		return (c.AtMost == 0 || v >= version7) && (c.AtLeast == 0 || v >= version4)
 	case Renew:
-		return len(c.NextRevocation) == 0
+		return len(c.NextRevocation) == 0 || v >= version7
 	case Close:
-		return !c.Forced
+		return !c.Forced || v >= version7
 	case Revoke, Stamp:
-		return false
+		return v >= version7
+	case Attributed, RequireRules:
+		return v >= version8
 	}
 	return true
 }

@@ -44,6 +44,8 @@ type SessionView struct {
 	Held    int           // locks it holds
 	Tokens  uint64        // the sum of their tokens
 	Waiting int           // its queued Acquires
+
+	Identity string // that the session belongs to; empty: it was opened without access rules
 }
 
 // Counts are the present sizes of the machine and totals since its first entry. The totals are part of the state.

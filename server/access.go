@@ -19,7 +19,7 @@ const (
 // Denied describes a call that the access rules do not allow, for the audit log.
 type Denied struct {
 	From   Origin
-	Detail string // names the missing right
+	Detail string // names the missing right, or the quota
 	Served bool   // the rules only report, so the call was executed all the same
 }
 
@@ -28,9 +28,11 @@ const maxKnownIdentities = 4096
 
 // gate holds the access rules of this member, which the shell passes to Step as an *access.Rules.
 type gate struct {
-	rules  *access.Rules // nil: every caller may do everything
-	known  map[string]*access.Rights
-	denied []Denied // in the present Drain
+	rules *access.Rules // nil: every caller may do everything
+	known map[string]*access.Rights
+
+	denied    []Denied   // in the present Drain
+	overrides []Override // likewise
 
 	// Entries up to here may have been proposed under other rules: before these came, or by an earlier leader.
 	otherRulesThrough raft.Index
@@ -39,13 +41,20 @@ type gate struct {
 func (s *Server) setRules(rules *access.Rules) {
 	s.gate.rules, s.gate.known = rules, map[string]*access.Rights{}
 	s.noteOtherRules()
-	for _, w := range s.watchers.all() { // they have waited with their old rights
+	s.restartWatchers()
+}
+
+// restartWatchers authorizes the watchers again, which have waited with their old rights.
+func (s *Server) restartWatchers() {
+	for _, w := range s.watchers.all() {
 		s.watchers.remove(w)
 		s.start(w.asked)
 	}
 }
 
 func (s *Server) noteOtherRules() { s.gate.otherRulesThrough = s.node.Status().Last }
+
+func (g *gate) enforces() bool { return g.rules != nil && !g.rules.ReportOnly }
 
 func (g *gate) rightsOf(identity string) *access.Rights {
 	rights := g.known[identity]
@@ -61,7 +70,7 @@ func (g *gate) rightsOf(identity string) *access.Rights {
 
 // visible returns the names with a prefix that a caller may see.
 func (g *gate) visible(from Origin, prefix string) access.Prefixes {
-	if g.rules == nil || g.rules.ReportOnly {
+	if !g.enforces() {
 		return access.Prefixes{prefix}
 	}
 	return g.rightsOf(from.Identity).Visible(prefix)
@@ -71,23 +80,36 @@ func (g *gate) visible(from Origin, prefix string) access.Prefixes {
 // command, so no command gets into the log under rules that are no longer in force.
 func (s *Server) authorize(c Call) bool {
 	if s.gate.rules == nil {
-		return true
+		return s.servesWithoutRules(c)
 	}
 	need := operation.Of(c.Request).Needs
 	if s.gate.rightsOf(c.From.Identity).Meet(need) {
 		return true
 	}
-	acquire, numbered := numberedAcquire(c.Request)
-	mayBeRetry := numbered && c.From.Identity != ""
-	if first, executed := s.machine.Answer(acquire); mayBeRetry && executed && first.Status != lockfsm.SequenceReused {
+	mayBeRetry, executed := s.findRetry(c)
+	if executed {
 		return true // it gets its first answer, and changes nothing
 	}
-	if mayBeRetry && !s.gate.rules.ReportOnly && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
+	if mayBeRetry && s.gate.enforces() && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
 		// A denial is final, so the caller would never learn of a grant that an earlier copy in the log brings it.
 		s.refuse(c.ID, Overloaded, "the leader has yet to apply the requests that were allowed by earlier access rules")
 		return false
 	}
 	return s.deny(c, need)
+}
+
+// findRetry reports whether the lock machine would remember the answer to a call, and whether it has that answer.
+func (s *Server) findRetry(c Call) (remembered, executed bool) {
+	if c.From.Identity == "" {
+		return false, false
+	}
+	if open, is := c.Request.(lockfsm.Open); is {
+		return open.Nonce != 0, s.machine.OpenedWith(open.Nonce, c.From.Identity) != 0
+	}
+	acquire, numbered := numberedAcquire(c.Request)
+	first, stored := s.machine.Answer(acquire)
+	canceledBefore := first.Status == lockfsm.Canceled && first.Place == 0 // that answer fits any name, and tells its holder
+	return numbered, stored && first.Status != lockfsm.SequenceReused && !canceledBefore
 }
 
 // numberedAcquire returns the Acquire that a request stands for, if the lock machine would remember its answer.
@@ -103,7 +125,8 @@ func numberedAcquire(request Request) (lockfsm.Acquire, bool) {
 
 // deny records that a caller does not meet a need, and reports whether its call is served all the same.
 func (s *Server) deny(c Call, need access.Need) (served bool) {
-	denied := Denied{From: c.From, Detail: need.Denial(access.Identity(c.From.Identity)), Served: s.gate.rules.ReportOnly}
+	_, disables := c.Request.(DisableRules)
+	denied := Denied{From: c.From, Detail: need.Denial(access.Identity(c.From.Identity)), Served: !s.gate.enforces() && !disables}
 	s.gate.denied = append(s.gate.denied, denied)
 	if denied.Served {
 		return true

@@ -27,8 +27,7 @@ func (c *cluster) setRules(rules *access.Rules) {
 }
 
 func (c *cluster) sendAs(identity string, m *member, request Request) CallID {
-	c.next++
-	m.inbox = append(m.inbox, Call{ID: c.next, Request: request, From: Origin{Identity: identity}})
+	c.queueAs(identity, m, request)
 	c.settle()
 	return c.next
 }

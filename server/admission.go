@@ -16,16 +16,8 @@ type limitRefusal struct {
 
 const crowded = "too many requests for sessions and locks are in flight at this member"
 
-func (s *Server) refuseAtLimit(id CallID, limit limitRefusal) {
-	if s.batches.parts[id] != nil {
-		s.reply(id, limit)
-		return
-	}
-	s.refuse(id, Overloaded, limit.why)
-}
-
 // obstacle says why the leader does not propose a command for now. If it does, the field why is empty.
-func (s *Server) obstacle(command lockfsm.Command) limitRefusal {
+func (s *Server) obstacle(command lockfsm.Command, by asker) limitRefusal {
 	if _, acquires := command.(lockfsm.Acquire); acquires {
 		if left := s.machine.Settings().GrantsFrom - s.machine.Time(); left > 0 {
 			return limitRefusal{codeRecovering, fmt.Sprintf(
@@ -33,10 +25,13 @@ func (s *Server) obstacle(command lockfsm.Command) limitRefusal {
 				max(left.Round(time.Second), time.Second))}
 		}
 	}
+	if why := s.overQuota(command, by); why != "" {
+		return limitRefusal{codeQuota, why}
+	}
 	if s.crowdsOut(command) {
 		return limitRefusal{codeTooManyCalls, crowded}
 	}
-	return limitRefusal{codeMemoryLimit, s.lackOfMemory(command)}
+	return limitRefusal{codeMemoryLimit, s.lackOfMemory(command, by)}
 }
 
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
@@ -68,7 +63,7 @@ func addsToState(command lockfsm.Command) bool {
 }
 
 // lackOfMemory says that a command might let the state outgrow the smallest budget of any voter. Empty: it fits.
-func (s *Server) lackOfMemory(command lockfsm.Command) string {
+func (s *Server) lackOfMemory(command lockfsm.Command, by asker) string {
 	member, budget := s.node.SmallestBudget()
 	// Commands that are proposed and not applied yet may add to the state as well.
 	used := s.machine.Bytes() + s.calls.growth + s.inheritedGrowth
@@ -81,7 +76,7 @@ func (s *Server) lackOfMemory(command lockfsm.Command) string {
 		// Even one that frees nothing lets its client go on, such as the Cancel of an Acquire that was refused here.
 		limit += budget / 2
 	}
-	growth := s.machine.Growth(command)
+	growth := s.machine.Growth(s.attributed(command, by))
 	if used > s.machine.Bytes() && s.isNew(command) {
 		growth = maxGrowth // what it frees by acknowledging answers, a command in flight may free already
 	}
@@ -101,7 +96,7 @@ func (s *Server) countInherited() {
 }
 
 // maxGrowth is more than any command adds to the state.
-const maxGrowth = fixedGrowth + lockfsm.MaxName + lockfsm.MaxValue
+const maxGrowth = fixedGrowth + lockfsm.MaxName + lockfsm.MaxValue + lockfsm.MaxIdentity
 
 // fixedGrowth is more than any command adds to the state beside the bytes of its entry.
 const fixedGrowth = 2048

@@ -125,11 +125,33 @@ func (s *Server) answer(index raft.Index) {
 		return
 	}
 	for i, r := range p.renewals {
-		if r.call != 0 {
-			s.reply(r.call, s.renewed(r, s.applied.Renewals[i].Status))
-		}
+		s.answerRenewal(r, s.applied.Renewals[i].Status)
 	}
-	s.answerProposal(p)
+	if p.renewals == nil {
+		s.answerProposal(p)
+	}
+}
+
+func (s *Server) answerRenewal(r renewal, status lockfsm.Status) {
+	var refusal Answer
+	if objections := s.objectionsToRenewal(r); objections != 0 {
+		refusal = s.settleObjections(r.by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
+	}
+	assertRefused(refusal, status)
+	switch {
+	case r.call == 0:
+	case refusal != nil:
+		s.reply(r.call, refusal)
+	default:
+		s.reply(r.call, s.renewed(r, status))
+	}
+}
+
+// assertRefused keeps the status Denied from clients. A released client would take it for a renewal.
+func assertRefused(refusal Answer, status lockfsm.Status) {
+	if (refusal != nil) != (status == lockfsm.Denied) {
+		panic("server: a command is refused for an objection if the lock machine has denied it, and only then")
+	}
 }
 
 // ownResult returns the result of the last applied command. An entry ends minimum times both before and after its
@@ -146,14 +168,22 @@ func (s *Server) ownResult() lockfsm.Result {
 }
 
 func (s *Server) answerProposal(p proposal) {
-	result := s.ownResult()
+	result, refusal := s.ownResult(), s.settleObjections(p.by, p.command, s.applied.Objections)
+	assertRefused(refusal, result.Status)
+	if !p.by.learnsHolder(p.command) {
+		result.Current = 0
+	}
 	acquire, _ := p.command.(lockfsm.Acquire)
 	_, closes := p.command.(lockfsm.Close)
 	revoke, revokes := p.command.(lockfsm.Revoke)
 	switch {
 	case p.abandoned && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting):
 		s.withdraw(lockfsm.Withdraw{Name: acquire.Name, Place: lockfsm.Place(p.index)})
+	case p.hold != nil:
+		p.hold.refusal = refusal
 	case p.call == 0:
+	case refusal != nil:
+		s.reply(p.call, refusal)
 	case revokes:
 		s.reply(p.call, s.revoked(revoke, result))
 	case closes && s.machine.Ending(result.Session):

@@ -74,6 +74,7 @@ const (
 	codeDiskFull      ItemCode = "DISK_FULL"
 	codeRecovering    ItemCode = "RECOVERING"
 	codeDenied        ItemCode = "DENIED"
+	codeQuota         ItemCode = "QUOTA"
 )
 
 const (

@@ -156,6 +156,8 @@ type Inspected struct {
 	// empty if the member has none. ReportOnly says that they deny nothing.
 	AccessRules string
 	ReportOnly  bool
+	// RulesRequired says that a member without access rules serves no client, as far as this one has applied the log.
+	RulesRequired bool
 }
 
 // Unreached is a member that a node can't send to.
@@ -187,7 +189,7 @@ const (
 	Overloaded                   // a bound of this node is reached: try again later
 	Invalid                      // the request can never succeed as it is
 	DiskFull                     // this node's disk has no free space for the request
-	Stopping                     // this node is handing over and shutting down
+	Stopping                     // this node is handing over and shutting down, or lacks the access rules that are required
 	Unknown                      // the command may or may not take effect: repeat it with the same number
 )
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ func (s *Server) handleCall(c Call) {
 	}
 	s.statistics.Calls++
 	switch path := operation.Of(c.Request).Path; {
-	case path == operation.Local:
+	case path == operation.Local, s.LacksRules():
 		s.start(c)
 	case path == operation.Log && s.awaitsLeader():
 		s.deferCall(c)
@@ -68,10 +69,11 @@ func (s *Server) inFlight() int {
 }
 
 func (s *Server) refuse(id CallID, reason Reason, detail string) {
-	if detail == "" {
-		detail = defaultDetails[reason]
-	}
-	s.reply(id, Refusal{Reason: reason, Leader: s.leaderHint(), Detail: detail})
+	s.reply(id, s.refusal(reason, detail))
+}
+
+func (s *Server) refusal(reason Reason, detail string) Refusal {
+	return Refusal{Reason: reason, Leader: s.leaderHint(), Detail: cmp.Or(detail, defaultDetails[reason])}
 }
 
 // defaultDetails explain the reasons of refusals for which there is nothing more specific to say.
@@ -96,14 +98,14 @@ func (s *Server) leaderHint() raft.ID {
 func (s *Server) handleCommand(call Call, command lockfsm.Command) {
 	id := call.ID
 	if renew, is := command.(lockfsm.Renew); is {
-		s.renew(id, renew)
+		s.renew(call, renew)
 		return
 	}
 	if status := lockfsm.Validate(command); status != lockfsm.OK {
 		s.reply(id, lockfsm.Result{Status: status})
 		return
 	}
-	if !s.supports(command) {
+	if !s.supports(command) || s.awaitsOwnership(call) {
 		s.handleUnsupported(call)
 		return
 	}
@@ -111,18 +113,12 @@ func (s *Server) handleCommand(call Call, command lockfsm.Command) {
 		s.refuse(id, DiskFull, "")
 		return
 	}
-	p := proposal{call: id}
-	switch c := command.(type) {
-	case lockfsm.Acquire, lockfsm.Revoke:
-		p.command = command
-	case lockfsm.Close:
-		if !s.machine.Version().Supports(command) {
-			command = lockfsm.Close{Session: c.Session} // Forced is only for people
-		}
-		p.command = command
+	if c, closes := command.(lockfsm.Close); closes && !s.machine.Version().Supports(command) {
+		command = lockfsm.Close{Session: c.Session} // Forced is only for people
 	}
-	if limit := s.obstacle(command); limit.why != "" {
-		s.refuseAtLimit(id, limit)
+	p := proposal{call: id, command: command, by: s.gate.askerOf(call.From)}
+	if limit := s.obstacle(command, p.by); limit.why != "" {
+		s.reply(id, limit)
 		return
 	}
 	if s.tooManyWait(command) {
@@ -147,14 +143,15 @@ func (s *Server) tooManyWait(command lockfsm.Command) bool {
 	return waits || 4*s.calls.blocking >= 3*s.config.MaxCalls
 }
 
-// propose appends a command to the log, after a Stamp if one is due.
+// propose appends a command to the log, after a RequireRules or a Stamp if one is due.
 func (s *Server) propose(command lockfsm.Command, p proposal) error {
+	s.requireRules()
 	s.proposeStamp()
 	return s.appendCommand(command, p)
 }
 
 func (s *Server) appendCommand(command lockfsm.Command, p proposal) error {
-	s.encoded = s.machine.Version().Encode(s.encoded[:0], command)
+	s.encoded = s.machine.Version().Encode(s.encoded[:0], s.attributed(command, p.by))
 	index, err := s.node.Propose(s.now, s.encoded)
 	if err != nil {
 		return err

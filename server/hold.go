@@ -73,6 +73,7 @@ type holdCall struct {
 	atMost  time.Duration
 	ending  bool          // it is an Unhold
 	began   time.Duration // when the leader took it
+	refusal Answer        // of its Acquire, if the lock machine has objected
 }
 
 func (h *holdCall) acquire() lockfsm.Acquire {
@@ -139,10 +140,19 @@ func (s *Server) handleHold(call Call, request Hold) {
 		s.reply(id, lockfsm.Result{Status: limit})
 		return
 	}
-	asks := s.proposesAcquire(request)
-	if limit := s.obstacle(h.acquire()); limit.why != "" && asks {
-		s.refuseAtLimit(id, limit)
-		return
+	s.proposeHold(call, h)
+}
+
+// proposeHold proposes the commands of a valid Hold.
+func (s *Server) proposeHold(call Call, h *holdCall) {
+	id, asks := call.ID, s.proposesAcquire(h.Hold)
+	var p proposal
+	if asks {
+		p = proposal{command: h.acquire(), by: s.gate.askerOf(call.From), hold: h}
+		if limit := s.obstacle(p.command, p.by); limit.why != "" {
+			s.reply(id, limit)
+			return
+		}
 	}
 	s.holds[id] = h
 	if h.Ticket == 0 {
@@ -150,13 +160,13 @@ func (s *Server) handleHold(call Call, request Hold) {
 		return
 	}
 	if asks && !s.diskFull {
-		if err := s.propose(h.acquire(), proposal{}); err != nil {
+		if err := s.propose(p.command, p); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())
 			return
 		}
 	}
 	// A ticket acknowledges no revocation: it is told LOST for as long as it asks.
-	s.renew(id, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}, NextRevocation: []uint64{1}})
+	s.renew(call, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}, NextRevocation: []uint64{1}})
 }
 
 // proposesAcquire tells whether a Hold still has to ask for its lock. After that it only renews its ticket.
@@ -190,7 +200,7 @@ func (s *Server) handleUnhold(call Call, u Unhold) {
 	}
 	if item := s.batches.item(id); item != nil && item.Action == CancelTicket && !s.diskFull {
 		cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: u.Ticket}, Target: holdSequence}
-		if err := s.propose(cancel, proposal{}); err != nil {
+		if err := s.propose(cancel, proposal{command: cancel, by: s.gate.askerOf(call.From)}); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())
 			return
 		}
@@ -226,6 +236,8 @@ func (s *Server) standing(id CallID, h *holdCall, renewed bool) Answer {
 	switch {
 	case lives && acquired.Status == lockfsm.SequenceReused:
 		return Refusal{Reason: Invalid, Detail: "the ticket is for another request: send the same name, value and noWait in each call"}
+	case lives && !asked && h.refusal != nil:
+		return h.refusal
 	case !lives, !renewed, !asked, acquired.Status == lockfsm.Canceled:
 		return lost
 	case h.Token != 0 && h.Token != acquired.Token:

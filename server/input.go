@@ -22,7 +22,8 @@ type Origin struct {
 	Address string
 
 	// Identity is who the shell has found the caller to be, such as cert:video. It is empty if the caller has shown no
-	// credential, or if the member that took the call has no access rules.
+	// credential, or if the member that took the call has no access rules. It has at most lockfsm.MaxIdentity bytes
+	// of UTF-8 without control characters.
 	Identity string
 }
 
@@ -51,6 +52,8 @@ type Output struct {
 
 	// Denied are the calls of this Drain that the access rules do not allow.
 	Denied []Denied
+	// Overrides are the commands of this Drain that only the right to revoke has allowed.
+	Overrides []Override
 	// Membership says that the cluster's membership has changed. Server.Node has the new one.
 	Membership bool
 	// Snapshot, when not nil, is to be encoded and made durable, and then to be reported by raft.Snapshotted.

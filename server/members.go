@@ -29,6 +29,10 @@ func (s *Server) changeMembers(call Call, c ChangeMembers) {
 		s.refuse(id, DiskFull, "")
 		return
 	}
+	if s.leads() && !s.versionUpgrade.appliedAll { // those entries may require access rules
+		s.refuse(id, Overloaded, "the new leader has yet to apply the entries of earlier leaders")
+		return
+	}
 	_, err := s.node.Reconfigure(s.now, c.Change)
 	switch {
 	case err == nil:

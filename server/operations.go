@@ -96,6 +96,9 @@ func defineManagement() {
 	query((*Server).backUp, func(Backup) traits { // for emergencies: it trusts no clock
 		return traits{Needs: toManage, Streams: true}
 	})
+	define((*Server).disableRules, func(DisableRules) traits {
+		return traits{Path: operation.Log, Retry: operation.Idempotent, Needs: toManage, Since: lockfsm.AccessVersion}
+	})
 	define((*Server).transfer, func(Transfer) traits { return traits{Path: operation.Leader, Needs: toManage} })
 	define((*Server).changeMembers, func(ChangeMembers) traits { return traits{Path: operation.Leader, Needs: toManage} })
 }
@@ -185,7 +188,12 @@ func (s *Server) start(c Call) {
 }
 
 // readMachine answers a query from the lock machine.
-func (s *Server) readMachine(c Call) Answer { return handlers[reflect.TypeOf(c.Request)].read(s, c) }
+func (s *Server) readMachine(c Call) Answer {
+	if s.LacksRules() { // it has learned that while the query was confirmed
+		return s.refusal(Stopping, lacksRules)
+	}
+	return handlers[reflect.TypeOf(c.Request)].read(s, c)
+}
 
 // supports reports whether the version in force allows a request.
 func (s *Server) supports(request Request) bool {

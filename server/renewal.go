@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/lockfsm"
@@ -31,11 +32,12 @@ type renewal struct {
 	session lockfsm.SessionID
 	// nextRevocation is as in lockfsm.Renew.
 	nextRevocation uint64
+	by             asker
 }
 
 // renew accepts a renewal.
-func (s *Server) renew(id CallID, c lockfsm.Renew) {
-	switch {
+func (s *Server) renew(call Call, c lockfsm.Renew) {
+	switch id := call.ID; {
 	case len(c.Sessions) != 1 || len(c.NextRevocation) > 1:
 		s.refuse(id, Invalid, "a call renews one session")
 	case s.diskFull:
@@ -46,7 +48,7 @@ func (s *Server) renew(id CallID, c lockfsm.Renew) {
 		if len(r.waiting) == 0 || due < r.due {
 			r.due = due
 		}
-		added := renewal{call: id, session: c.Sessions[0]}
+		added := renewal{call: id, session: c.Sessions[0], by: s.gate.askerOf(call.From)}
 		if len(c.NextRevocation) > 0 {
 			added.nextRevocation = c.NextRevocation[0]
 		}
@@ -74,17 +76,30 @@ func (s *Server) renewalsDue() bool {
 	return len(r.waiting) > 0 && (s.now >= r.due || r.entryPending)
 }
 
+// proposeRenewals proposes one entry for each identity, because an entry has one caller. They all share a record.
 func (s *Server) proposeRenewals() {
 	batch := s.renewals.waiting
 	if len(batch) == 0 {
 		return
 	}
-	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch)}); err != nil {
+	slices.SortStableFunc(batch, func(a, b renewal) int { return strings.Compare(a.by.Identity, b.by.Identity) })
+	first := 0
+	for i := range batch {
+		if i+1 == len(batch) || batch[i+1].by.rights != batch[i].by.rights {
+			s.proposeRenew(batch[first : i+1])
+			first = i + 1
+		}
+	}
+	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
+}
+
+// proposeRenew proposes renewals that one identity has asked for under the same rules.
+func (s *Server) proposeRenew(batch []renewal) {
+	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: batch[0].by}); err != nil {
 		for _, r := range batch {
 			s.refuse(r.call, reasonOf(err), err.Error())
 		}
 	}
-	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
 }
 
 // renewCommand leaves out what the clients say of revocations if the version in force has none.

@@ -61,6 +61,7 @@ type Server struct {
 	pastGrants   pastGrants
 	stamps       stamps
 	gate         gate
+	requirement  requirement
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals     []lockfsm.Withdraw
 	orphans         orphans
@@ -206,6 +207,8 @@ func (s *Server) Drain(out *Output) {
 		*out = Output{Outdated: s.outdatedBy}
 		return
 	}
+	s.requireRules()
+	s.handOverWithoutRules()
 	s.dispatchHeld()
 	s.dispatchUnsupported()
 	s.proposeWithdrawals()
@@ -217,6 +220,9 @@ func (s *Server) Drain(out *Output) {
 	refused := len(s.withdrawals)
 	s.node.Drain(&s.output)
 	s.apply()
+	if s.LacksRules() {
+		s.restartWatchers()
+	}
 	s.answerQueries()
 	s.answerPages()
 	s.answerWatchers()
@@ -233,6 +239,7 @@ func (s *Server) Drain(out *Output) {
 	out.Queued = append(out.Queued[:0], s.queued...)
 	out.Events = s.events
 	out.Denied, s.gate.denied = s.gate.denied, nil
+	out.Overrides, s.gate.overrides = s.gate.overrides, nil
 	out.Snapshot = s.takeSnapshot()
 	out.Membership = s.output.Membership
 	clear(s.replies)
@@ -339,6 +346,9 @@ func (s *Server) reply(id CallID, answer Answer) {
 	if b := s.batches.parts[id]; b != nil {
 		s.answerPart(b, id, answer)
 		return
+	}
+	if limit, is := answer.(limitRefusal); is {
+		answer = s.refusal(Overloaded, limit.why)
 	}
 	s.replies = append(s.replies, Reply{id, answer})
 	if refusal, refused := answer.(Refusal); refused {

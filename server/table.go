@@ -43,8 +43,10 @@ type proposal struct {
 	abandoned bool
 	growth    int64
 	bytes     int
-	command   lockfsm.Command // kept for an Acquire, a Close, a Revoke, and the Withdraw of a wait that was to be resumed
+	command   lockfsm.Command // of a client, except for a Renew; or the Withdraw of a wait that was to be resumed
 	renewals  []renewal       // of a Renew
+	by        asker
+	hold      *holdCall // whose Acquire this is
 }
 
 // waiter is a call that waits for a lock.

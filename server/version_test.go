@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -156,7 +157,7 @@ func TestAnOldProgramThatIsSentWhatItCantReadStops(t *testing.T) {
 	var outdated *Outdated
 	require.ErrorAs(t, old.outdated, &outdated)
 	require.Equal(t, lockfsm.Newest, outdated.Needed)
-	require.ErrorContains(t, old.outdated, "install a lockd that supports version 7")
+	require.ErrorContains(t, old.outdated, fmt.Sprintf("install a lockd that supports version %d", lockfsm.Newest))
 	require.Less(t, old.server.node.Status().Last, entries, "nothing of it is in the log")
 	for _, e := range old.server.node.Entries(1) {
 		require.LessOrEqual(t, lockfsm.CommandNeeds(e.Data), lockfsm.Oldest)
@@ -229,7 +230,7 @@ func TestALearnerThatIsTooOldIsNotPromoted(t *testing.T) {
 		Message: &raft.Appended{Term: s.node.Term(), Match: 1, Version: uint8(lockfsm.Oldest)}}})
 	refusal := c.ask(leader, ChangeMembers{raft.Change{Promote: []raft.ID{4}}}).(Refusal)
 	require.Equal(t, Invalid, refusal.Reason)
-	require.Contains(t, refusal.Detail, "member 4: version 7 is needed, and the binary supports no more than version 1")
+	require.Contains(t, refusal.Detail, fmt.Sprintf("member 4: version %d is needed, and the binary supports no more than version 1", lockfsm.Newest))
 }
 
 func TestAProgramKnowsWhatItSupports(t *testing.T) {

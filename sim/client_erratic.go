@@ -64,7 +64,7 @@ func (e *erratic) drawRequest() server.Request {
 	d, model := e.draws, e.world.judge.model
 	which := d.Below(erraticSessions)
 	open := lockfsm.Open{Nonce: uint64(erraticNonces + which), TTL: erraticTTL, Owner: fmt.Sprint("erratic ", which)}
-	session, lives := model.OpenedWith(open.Nonce)
+	session, lives := model.OpenedWith(open.Nonce, "")
 	if !lives {
 		e.sequence[which] = 0
 		return open

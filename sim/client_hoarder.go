@@ -62,7 +62,7 @@ func (w *world) fillState() {
 }
 
 func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
-	session, open := w.judge.model.OpenedWith(h.nonce)
+	session, open := w.judge.model.OpenedWith(h.nonce, "")
 	switch {
 	case !open && w.Healed():
 		return nil

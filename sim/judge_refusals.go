@@ -116,7 +116,7 @@ const entryBytes = 64
 
 // mayLackMemory reports whether the state, with all that may be added to it, may fill the smallest budget.
 func (j *judge) mayLackMemory(m *member) bool {
-	const growth = 2048 + lockfsm.MaxName + lockfsm.MaxValue // of one command at most
+	const growth = 2048 + lockfsm.MaxName + lockfsm.MaxValue + lockfsm.MaxIdentity // of one command at most
 	budget, pending := j.world.knobs.budget, int64(m.Status().Last-m.serving.unsettled+2)
 	return budget > 0 && j.stateAt(m.serving.unsettled-1).bytes+pending*growth > budget
 }

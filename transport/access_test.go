@@ -188,6 +188,7 @@ var allowedCallers = []struct {
 	{server.List{Prefix: "team/"}, []string{"see", "reader"}},
 	{server.Sessions{}, []string{"reader"}},
 	{lockfsm.Revoke{Name: "team/1", Token: 1}, []string{"revoke"}},
+	{server.DisableRules{}, []string{"manage"}},
 	{server.Init{}, []string{"manage"}},
 	{server.Transfer{To: 20}, []string{"manage"}},
 	{server.ChangeMembers{}, []string{"manage"}},

@@ -111,6 +111,8 @@ type Clients struct {
 	closing chan struct{}
 	ended   sync.WaitGroup
 
+	lacksRules atomic.Bool // see SetLacksRules
+
 	snapshotTurn chan struct{} // full while a snapshot is sent
 	pageTurn     chan struct{} // full while a page of a listing is encoded
 }
@@ -193,6 +195,12 @@ func (c *Clients) SetLeader(leader raft.ID) {
 		c.relay.setLeader(leader)
 	}
 }
+
+// SetLacksRules says whether the node refuses all clients because it has no access rules (server.Server.LacksRules).
+// Their calls are then not relayed either, so that they soon try another member.
+func (c *Clients) SetLacksRules(lacks bool) { c.lacksRules.Store(lacks) }
+
+func (c *Clients) relays() bool { return c.relay != nil && !c.lacksRules.Load() }
 
 // SetLeaderTimeout replaces ClientsConfig.LeaderTimeout. How long an election may take depends on links and disks.
 func (c *Clients) SetLeaderTimeout(timeout time.Duration) {

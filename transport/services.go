@@ -168,6 +168,10 @@ func (s operationsService) History(ctx context.Context, m *lockdv1.HistoryReques
 	return response, unsupportedIfUnknown(err)
 }
 
+func (s operationsService) DisableRules(ctx context.Context, m *lockdv1.DisableRulesRequest) (*lockdv1.Result, error) {
+	return unary[*lockdv1.Result](ctx, s.clients, m)
+}
+
 func (s operationsService) WhoAmI(ctx context.Context, m *lockdv1.WhoAmIRequest) (*lockdv1.WhoAmIResponse, error) {
 	return unary[*lockdv1.WhoAmIResponse](ctx, s.clients, m)
 }

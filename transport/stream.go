@@ -23,7 +23,7 @@ type stream struct {
 func (c *Clients) Connect(stream grpc.BidiStreamingServer[lockdv1.ClientFrame, lockdv1.ServerFrame]) error {
 	c.streams.Add(1)
 	defer c.streams.Add(-1)
-	if c.relay != nil && asksForRelay(stream.Context()) && proofIn(stream.Context()).admit() == nil {
+	if c.relays() && asksForRelay(stream.Context()) && proofIn(stream.Context()).admit() == nil {
 		return c.connectToLeader(stream)
 	}
 	return c.converse(stream, nil)

@@ -59,11 +59,11 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 		}
 	}
 	response, err := local[Response](ctx, c, call.request)
-	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == operation.Local {
+	if err == nil || !c.relays() || isRelayed(ctx) || call.traits.Path == operation.Local {
 		return response, err
 	}
 	search := leaderSearch{leadersearch.New(request), c, unsequencedIn(ctx), time.Now()}
-	for search.shouldRetry(err) {
+	for search.shouldRetry(err) && c.relays() {
 		refusal, leadership := err, c.relay.leadership()
 		if to := c.relay.connectionTo(leadership); to != nil {
 			response, err = remote[Response](ctx, c.relay, to, call)
@@ -85,7 +85,7 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 // knownLeader returns the connection to the leader for a call that this node would only refuse. It is nil if this node
 // is to be asked first. That is so for all calls whose retries depend on the outcome of earlier attempts.
 func (c *Clients) knownLeader(ctx context.Context, call unaryCall) *relayConnection {
-	if c.relay == nil || call.traits.Path != operation.Log || call.traits.Retry != operation.Idempotent || isRelayed(ctx) {
+	if !c.relays() || call.traits.Path != operation.Log || call.traits.Retry != operation.Idempotent || isRelayed(ctx) {
 		return nil
 	}
 	return c.relay.connectionTo(c.relay.leadership())

@@ -72,6 +72,7 @@ func TestTheEnumsMirrorTheConstants(t *testing.T) {
 	} {
 		expected := constants(t, c.file, c.typeName)
 		expected["UNSPECIFIED"] = 0
+		delete(expected, "DENIED") // a server turns that status into a Refusal
 		require.Equal(t, expected, c.enum, c.typeName)
 	}
 }

@@ -197,6 +197,7 @@ var requestDraws = []func(*rapid.T) server.Request{
 	},
 	func(t *rapid.T) server.Request { return server.Inspect{} },
 	func(t *rapid.T) server.Request { return server.WhoAmI{} },
+	func(t *rapid.T) server.Request { return server.DisableRules{} },
 	func(t *rapid.T) server.Request { return server.Transfer{To: draw[raft.ID](t, "to")} },
 	func(t *rapid.T) server.Request {
 		id := func(t *rapid.T) raft.ID { return draw[raft.ID](t, "id") }

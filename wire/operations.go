@@ -44,6 +44,7 @@ func init() {
 	defineAnswer(inspectedToProto, inspectedFromProto)
 	defineEmptyRequest[server.WhoAmI, lockdv1.WhoAmIRequest]()
 	defineAnswer(callerToProto, callerFromProto)
+	defineEmptyRequest[server.DisableRules, lockdv1.DisableRulesRequest]()
 	defineRequest(transferToProto, transferFromProto)
 	defineAnswer(transferredToProto, transferredFromProto)
 	defineCheckedRequest(alwaysValid(initToProto), initFromProto)

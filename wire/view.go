@@ -54,7 +54,7 @@ func waiterFromProto(m *lockdv1.Waiter) lockfsm.WaiterView {
 func sessionToProto(s lockfsm.SessionView) *lockdv1.Session {
 	return &lockdv1.Session{
 		Session: uint64(s.Session), Owner: readable(s.Owner), Ttl: duration(s.TTL), Left: duration(s.Left),
-		Held: count(s.Held), Waiting: count(s.Waiting),
+		Held: count(s.Held), Waiting: count(s.Waiting), Identity: readable(s.Identity),
 	}
 }
 
@@ -62,7 +62,7 @@ func sessionFromProto(m *lockdv1.Session) lockfsm.SessionView {
 	return lockfsm.SessionView{
 		Session: lockfsm.SessionID(m.GetSession()), Owner: m.GetOwner(),
 		TTL: m.GetTtl().AsDuration(), Left: m.GetLeft().AsDuration(),
-		Held: size(m.GetHeld()), Waiting: size(m.GetWaiting()),
+		Held: size(m.GetHeld()), Waiting: size(m.GetWaiting()), Identity: m.GetIdentity(),
 	}
 }
 
@@ -81,6 +81,7 @@ func inspectedToProto(i server.Inspected) *lockdv1.StatusResponse {
 		LeaderAddress: i.LeaderClient, LeaderHttp: i.LeaderHTTP, Unreached: each(i.Unreached, unreachedToProto),
 		Removed: uint64(n.Removed), ElectionTimeout: duration(n.ElectionTimeout), ElectionTime: duration(n.ElectionTime),
 		Sync: duration(n.Sync), Links: each(n.Links, linkToProto), AccessRules: i.AccessRules, ReportOnly: i.ReportOnly,
+		RulesRequired: i.RulesRequired,
 	}
 }
 
@@ -92,7 +93,7 @@ func inspectedFromProto(m *lockdv1.StatusResponse) server.Inspected {
 		role = raft.Role(m.GetRole())
 	}
 	return server.Inspected{
-		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(),
+		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(), RulesRequired: m.GetRulesRequired(),
 		Node: raft.Status{
 			ID: raft.ID(m.GetId()), Role: role, Term: raft.Term(m.GetTerm()),
 			Vote: raft.ID(m.GetVote()), Leader: raft.ID(m.GetLeader()), Transfer: raft.ID(m.GetTransfer()),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,8 @@ type sessionRow struct {
 	Left    length `json:"left"`
 	Held    int    `json:"held"`
 	Waiting int    `json:"waiting"`
+
+	Identity string `json:"identity"` // empty without access rules
 }
 
 func newSessions() *cobra.Command {
@@ -80,9 +83,13 @@ func closeSessions(ctx context.Context, reached *client.Client, sessions []uint6
 
 func (p *printer) printSessions(sessions []sessionRow) error {
 	return p.print(map[string][]sessionRow{"sessions": sessions}, func(table io.Writer) {
-		row(table, "SESSION", "TTL", "LEFT", "HELD", "WAITING", "OWNER")
+		header := []any{"SESSION", "TTL", "LEFT", "HELD", "WAITING", "OWNER"}
+		if slices.ContainsFunc(sessions, func(s sessionRow) bool { return s.Identity != "" }) {
+			header = append(header, "IDENTITY")
+		}
+		row(table, header...)
 		for _, s := range sessions {
-			row(table, s.Session, s.TTL, s.Left, s.Held, s.Waiting, dash(s.Owner))
+			row(table, []any{s.Session, s.TTL, s.Left, s.Held, s.Waiting, dash(s.Owner), dash(s.Identity)}[:len(header)]...)
 		}
 	})
 }
@@ -99,7 +106,7 @@ func readSessions(ctx context.Context, reached *client.Client) ([]sessionRow, er
 			after = view.Session
 			sessions = append(sessions, sessionRow{
 				Session: number(view.Session), Owner: view.Owner, TTL: length(view.TTL), Left: length(view.Left),
-				Held: view.Held, Waiting: view.Waiting,
+				Held: view.Held, Waiting: view.Waiting, Identity: view.Identity,
 			})
 		}
 		if !page.More || len(page.Sessions) == 0 {

@@ -83,7 +83,8 @@ type clusterStatus struct {
 	// Slow says which disks and links are slow, what that means, and what to do.
 	Slow []string `json:"slow,omitempty"`
 	// Access is what the members that have answered do about access rules; empty: none has answered.
-	Access accessMode `json:"access,omitempty"`
+	Access        accessMode `json:"access,omitempty"`
+	RulesRequired bool       `json:"rules_required"`
 
 	accessText  string // says the same to people
 	denial      error  // why the servers do not tell their status; nil if one does

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/lockfsm"
 	"lockd/server"
 )
 
@@ -13,6 +14,7 @@ type accessMode string
 
 const (
 	accessOpen       accessMode = "none"
+	accessMissing    accessMode = "missing" // the cluster requires rules
 	accessReportOnly accessMode = "report-only"
 	accessEnforced   accessMode = "enforced"
 	accessMixed      accessMode = "mixed" // of a cluster whose members differ in their mode or their rules
@@ -21,11 +23,14 @@ const (
 var accessSentences = map[accessMode]string{
 	accessOpen:       "access rules: none; the cluster serves whoever may connect",
 	accessReportOnly: "access rules: report only; the cluster logs what they would deny, and serves it",
+	accessMissing:    "warning: the cluster requires access rules, and serves no client: restart its members with --access-rules",
 	accessEnforced:   "access rules: enforced",
 }
 
 func accessOf(seen server.Inspected) accessMode {
 	switch {
+	case seen.AccessRules == "" && seen.RulesRequired:
+		return accessMissing
 	case seen.AccessRules == "":
 		return accessOpen
 	case seen.ReportOnly:
@@ -38,6 +43,7 @@ func accessOf(seen server.Inspected) accessMode {
 // so any difference is worth a warning.
 func (s *clusterStatus) describeAccess(inspections []inspection) {
 	var descriptions []string
+	var version lockfsm.Version
 	members := map[string][]number{}
 	for _, i := range inspections {
 		if i.err != nil {
@@ -50,9 +56,14 @@ func (s *clusterStatus) describeAccess(inspections []inspection) {
 		if !slices.Contains(members[description], id) { // several endpoints may lead to one member
 			members[description] = append(members[description], id)
 		}
-		s.Access = accessOf(i.answer)
+		s.Access, version = accessOf(i.answer), max(version, i.answer.Version)
+		s.RulesRequired = s.RulesRequired || i.answer.RulesRequired
 	}
 	s.accessText = accessSentences[s.Access]
+	if s.Access == accessEnforced && version < lockfsm.AccessVersion {
+		s.accessText += fmt.Sprintf("\nwarning: sessions have no owners and no quotas until all members run, and support cluster version %d",
+			lockfsm.AccessVersion)
+	}
 	if len(descriptions) > 1 {
 		lines := []string{"warning: the access rules of the members differ; give all of them the same file"}
 		for _, description := range descriptions {
@@ -63,7 +74,10 @@ func (s *clusterStatus) describeAccess(inspections []inspection) {
 }
 
 func describeRules(seen server.Inspected) string {
-	if seen.AccessRules == "" {
+	switch accessOf(seen) {
+	case accessMissing:
+		return "no rules, although the cluster requires them, so no client is served"
+	case accessOpen:
 		return "no rules, so whoever may connect is served"
 	}
 	return fmt.Sprintf("rules %s, %s", seen.AccessRules, accessOf(seen))

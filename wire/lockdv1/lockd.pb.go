@@ -125,7 +125,7 @@ func (x HoldResponse_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use HoldResponse_State.Descriptor instead.
 func (HoldResponse_State) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17, 0}
 }
 
 type TicketRequest_Action int32
@@ -177,7 +177,7 @@ func (x TicketRequest_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketRequest_Action.Descriptor instead.
 func (TicketRequest_Action) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19, 0}
 }
 
 // A second enum with the name State would change the name of the first in the OpenAPI document.
@@ -244,7 +244,7 @@ func (x TicketResponse_Standing) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketResponse_Standing.Descriptor instead.
 func (TicketResponse_Standing) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21, 0}
 }
 
 // The numbers never change. Up to 2 they are successes; the others changed nothing.
@@ -383,7 +383,7 @@ func (x Result_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Result_Status.Descriptor instead.
 func (Result_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32, 0}
 }
 
 // All but UNKNOWN mean: not executed.
@@ -451,7 +451,7 @@ func (x Refusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Reason.Descriptor instead.
 func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 0}
 }
 
 // Why access rules have refused a call.
@@ -503,7 +503,7 @@ func (x Refusal_Denial) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Denial.Descriptor instead.
 func (Refusal_Denial) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33, 1}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 1}
 }
 
 type StatusResponse_Role int32
@@ -558,7 +558,7 @@ func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StatusResponse_Role.Descriptor instead.
 func (StatusResponse_Role) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48, 0}
 }
 
 // AcquireStrictRequest has the fields of an AcquireRequest, and those that later releases have added.
@@ -892,6 +892,42 @@ func (x *Revocation) GetAtMost() *durationpb.Duration {
 	return nil
 }
 
+type DisableRulesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DisableRulesRequest) Reset() {
+	*x = DisableRulesRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DisableRulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DisableRulesRequest) ProtoMessage() {}
+
+func (x *DisableRulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DisableRulesRequest.ProtoReflect.Descriptor instead.
+func (*DisableRulesRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
+}
+
 type WhoAmIRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -900,7 +936,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +948,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[4]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +961,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{4}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
 }
 
 type WhoAmIResponse struct {
@@ -948,7 +984,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -960,7 +996,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[5]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -973,7 +1009,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{5}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WhoAmIResponse) GetIdentity() string {
@@ -1043,7 +1079,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1091,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[6]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1104,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{6}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *HistoryRequest) GetName() string {
@@ -1100,7 +1136,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +1148,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +1161,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HistoryResponse) GetGrants() []*Grant {
@@ -1178,7 +1214,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1190,7 +1226,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1203,7 +1239,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Grant) GetToken() uint64 {
@@ -1281,7 +1317,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1329,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1342,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchRequest) GetPrefix() string {
@@ -1332,7 +1368,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1380,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1393,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchResponse) GetEvents() []*Event {
@@ -1416,7 +1452,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1428,7 +1464,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1441,7 +1477,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Event) GetKind() string {
@@ -1566,7 +1602,7 @@ type InitRequest struct {
 
 func (x *InitRequest) Reset() {
 	*x = InitRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1614,7 @@ func (x *InitRequest) String() string {
 func (*InitRequest) ProtoMessage() {}
 
 func (x *InitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1627,7 @@ func (x *InitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitRequest.ProtoReflect.Descriptor instead.
 func (*InitRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *InitRequest) GetAbove() uint64 {
@@ -1611,7 +1647,7 @@ type InitResponse struct {
 
 func (x *InitResponse) Reset() {
 	*x = InitResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +1659,7 @@ func (x *InitResponse) String() string {
 func (*InitResponse) ProtoMessage() {}
 
 func (x *InitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +1672,7 @@ func (x *InitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitResponse.ProtoReflect.Descriptor instead.
 func (*InitResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *InitResponse) GetLastToken() uint64 {
@@ -1668,7 +1704,7 @@ type HoldRequest struct {
 
 func (x *HoldRequest) Reset() {
 	*x = HoldRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1680,7 +1716,7 @@ func (x *HoldRequest) String() string {
 func (*HoldRequest) ProtoMessage() {}
 
 func (x *HoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1693,7 +1729,7 @@ func (x *HoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
 func (*HoldRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HoldRequest) GetName() string {
@@ -1754,7 +1790,7 @@ type UnholdRequest struct {
 
 func (x *UnholdRequest) Reset() {
 	*x = UnholdRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +1802,7 @@ func (x *UnholdRequest) String() string {
 func (*UnholdRequest) ProtoMessage() {}
 
 func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +1815,7 @@ func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnholdRequest.ProtoReflect.Descriptor instead.
 func (*UnholdRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UnholdRequest) GetTicket() uint64 {
@@ -1808,7 +1844,7 @@ type HoldResponse struct {
 
 func (x *HoldResponse) Reset() {
 	*x = HoldResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1856,7 @@ func (x *HoldResponse) String() string {
 func (*HoldResponse) ProtoMessage() {}
 
 func (x *HoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1869,7 @@ func (x *HoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldResponse.ProtoReflect.Descriptor instead.
 func (*HoldResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HoldResponse) GetState() HoldResponse_State {
@@ -1891,7 +1927,7 @@ type HoldBatchRequest struct {
 
 func (x *HoldBatchRequest) Reset() {
 	*x = HoldBatchRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +1939,7 @@ func (x *HoldBatchRequest) String() string {
 func (*HoldBatchRequest) ProtoMessage() {}
 
 func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +1952,7 @@ func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchRequest.ProtoReflect.Descriptor instead.
 func (*HoldBatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HoldBatchRequest) GetTickets() []*TicketRequest {
@@ -1955,7 +1991,7 @@ type TicketRequest struct {
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2003,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2016,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TicketRequest) GetName() string {
@@ -2065,7 +2101,7 @@ type HoldBatchResponse struct {
 
 func (x *HoldBatchResponse) Reset() {
 	*x = HoldBatchResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2113,7 @@ func (x *HoldBatchResponse) String() string {
 func (*HoldBatchResponse) ProtoMessage() {}
 
 func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2126,7 @@ func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchResponse.ProtoReflect.Descriptor instead.
 func (*HoldBatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HoldBatchResponse) GetTickets() []*TicketResponse {
@@ -2127,7 +2163,7 @@ type TicketResponse struct {
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2175,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2188,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TicketResponse) GetState() TicketResponse_Standing {
@@ -2224,7 +2260,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2272,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2285,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ClientFrame) GetCalls() []*Call {
@@ -2296,6 +2332,7 @@ type Call struct {
 	//	*Call_Revoke
 	//	*Call_History
 	//	*Call_WhoAmI
+	//	*Call_DisableRules
 	Request       isCall_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2303,7 +2340,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2352,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2365,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2543,6 +2580,15 @@ func (x *Call) GetWhoAmI() *WhoAmIRequest {
 	return nil
 }
 
+func (x *Call) GetDisableRules() *DisableRulesRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Call_DisableRules); ok {
+			return x.DisableRules
+		}
+	}
+	return nil
+}
+
 type isCall_Request interface {
 	isCall_Request()
 }
@@ -2636,6 +2682,10 @@ type Call_WhoAmI struct {
 	WhoAmI *WhoAmIRequest `protobuf:"bytes,23,opt,name=who_am_i,json=whoAmI,proto3,oneof"`
 }
 
+type Call_DisableRules struct {
+	DisableRules *DisableRulesRequest `protobuf:"bytes,24,opt,name=disable_rules,json=disableRules,proto3,oneof"`
+}
+
 func (*Call_OpenSession) isCall_Request() {}
 
 func (*Call_RenewSession) isCall_Request() {}
@@ -2680,6 +2730,8 @@ func (*Call_History) isCall_Request() {}
 
 func (*Call_WhoAmI) isCall_Request() {}
 
+func (*Call_DisableRules) isCall_Request() {}
+
 // ServerFrame packs the replies that are ready at one moment.
 type ServerFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2690,7 +2742,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2702,7 +2754,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2715,7 +2767,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ServerFrame) GetReplies() []*Reply {
@@ -2753,7 +2805,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +2817,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +2830,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -3041,7 +3093,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3105,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3118,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *OpenSessionRequest) GetTtl() *durationpb.Duration {
@@ -3103,7 +3155,7 @@ type RenewSessionRequest struct {
 
 func (x *RenewSessionRequest) Reset() {
 	*x = RenewSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3115,7 +3167,7 @@ func (x *RenewSessionRequest) String() string {
 func (*RenewSessionRequest) ProtoMessage() {}
 
 func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3128,7 +3180,7 @@ func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSessionRequest.ProtoReflect.Descriptor instead.
 func (*RenewSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RenewSessionRequest) GetSession() uint64 {
@@ -3156,7 +3208,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3168,7 +3220,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3233,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CloseSessionRequest) GetSession() uint64 {
@@ -3223,7 +3275,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3287,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3300,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AcquireRequest) GetName() string {
@@ -3317,7 +3369,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3329,7 +3381,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3342,7 +3394,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReleaseRequest) GetName() string {
@@ -3395,7 +3447,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3459,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3472,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CancelRequest) GetSession() uint64 {
@@ -3481,7 +3533,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3545,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3558,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Result) GetStatus() Result_Status {
@@ -3589,7 +3641,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3653,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3666,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Notices) GetRevocations() []*Revocation {
@@ -3648,7 +3700,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3660,7 +3712,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3673,7 +3725,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Refusal) GetCause() isRefusal_Cause {
@@ -3769,7 +3821,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3781,7 +3833,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3794,7 +3846,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -3831,7 +3883,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +3895,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +3908,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CheckRequest) GetName() string {
@@ -3895,7 +3947,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +3959,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +3972,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CheckResponse) GetValid() bool {
@@ -3966,7 +4018,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4030,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4043,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ShowRequest) GetName() string {
@@ -4041,7 +4093,7 @@ type ShowResponse struct {
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4053,7 +4105,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4066,7 +4118,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ShowResponse) GetLock() *Lock {
@@ -4126,7 +4178,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4138,7 +4190,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4151,7 +4203,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -4198,7 +4250,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4210,7 +4262,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4223,7 +4275,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListResponse) GetLocks() []*Lock {
@@ -4275,7 +4327,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4287,7 +4339,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4352,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListSessionsRequest) GetAfter() uint64 {
@@ -4336,7 +4388,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4400,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4413,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -4418,7 +4470,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4430,7 +4482,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4443,7 +4495,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Lock) GetName() string {
@@ -4546,7 +4598,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4558,7 +4610,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4571,7 +4623,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Waiter) GetPlace() uint64 {
@@ -4620,14 +4672,16 @@ type Session struct {
 	// How many locks it holds.
 	Held uint32 `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`
 	// In how many queues it stands.
-	Waiting       uint32 `protobuf:"varint,6,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Waiting uint32 `protobuf:"varint,6,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// The identity that it belongs to. Empty: it was opened without access rules.
+	Identity      string `protobuf:"bytes,7,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4639,7 +4693,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4652,7 +4706,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Session) GetSession() uint64 {
@@ -4697,6 +4751,13 @@ func (x *Session) GetWaiting() uint32 {
 	return 0
 }
 
+func (x *Session) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4705,7 +4766,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4717,7 +4778,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4730,7 +4791,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{46}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47}
 }
 
 type StatusResponse struct {
@@ -4796,14 +4857,16 @@ type StatusResponse struct {
 	// A digest of this member's access rules. Empty: it has none, and serves whoever may connect.
 	AccessRules string `protobuf:"bytes,34,opt,name=access_rules,json=accessRules,proto3" json:"access_rules,omitempty"`
 	// The rules deny nothing: what they would deny is only logged.
-	ReportOnly    bool `protobuf:"varint,35,opt,name=report_only,json=reportOnly,proto3" json:"report_only,omitempty"`
+	ReportOnly bool `protobuf:"varint,35,opt,name=report_only,json=reportOnly,proto3" json:"report_only,omitempty"`
+	// A member without access rules serves no client, as far as this one has applied the log.
+	RulesRequired bool `protobuf:"varint,36,opt,name=rules_required,json=rulesRequired,proto3" json:"rules_required,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4815,7 +4878,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4828,7 +4891,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StatusResponse) GetId() uint64 {
@@ -5076,6 +5139,13 @@ func (x *StatusResponse) GetReportOnly() bool {
 	return false
 }
 
+func (x *StatusResponse) GetRulesRequired() bool {
+	if x != nil {
+		return x.RulesRequired
+	}
+	return false
+}
+
 // Link is what a member knows of the way to another one, and of that one's disk.
 type Link struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -5090,7 +5160,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5102,7 +5172,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5115,7 +5185,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -5152,7 +5222,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5164,7 +5234,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5177,7 +5247,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{49}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -5215,7 +5285,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5227,7 +5297,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +5310,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{50}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Member) GetId() uint64 {
@@ -5283,7 +5353,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5365,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5378,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{51}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -5398,7 +5468,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5410,7 +5480,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5423,7 +5493,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -5492,7 +5562,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5504,7 +5574,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5517,7 +5587,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -5537,7 +5607,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5549,7 +5619,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5562,7 +5632,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -5586,7 +5656,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5598,7 +5668,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5611,7 +5681,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -5646,7 +5716,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +5728,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +5741,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -5696,7 +5766,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5708,7 +5778,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5721,7 +5791,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -5747,7 +5817,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5759,7 +5829,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5772,7 +5842,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -5869,7 +5939,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x122\n" +
-	"\aat_most\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06atMost\"\x0f\n" +
+	"\aat_most\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06atMost\"\x15\n" +
+	"\x13DisableRulesRequest\"\x0f\n" +
 	"\rWhoAmIRequest\"\xd9\x01\n" +
 	"\x0eWhoAmIResponse\x12\x1a\n" +
 	"\bidentity\x18\x01 \x01(\tR\bidentity\x12\x1b\n" +
@@ -6015,7 +6086,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
 	"credential\x18\x02 \x01(\tH\x00R\n" +
 	"credential\x88\x01\x01B\r\n" +
-	"\v_credential\"\x9e\n" +
+	"\v_credential\"\xe4\n" +
 	"\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12A\n" +
@@ -6042,7 +6113,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x0eacquire_strict\x18\x14 \x01(\v2\x1e.lockd.v1.AcquireStrictRequestH\x00R\racquireStrict\x121\n" +
 	"\x06revoke\x18\x15 \x01(\v2\x17.lockd.v1.RevokeRequestH\x00R\x06revoke\x124\n" +
 	"\ahistory\x18\x16 \x01(\v2\x18.lockd.v1.HistoryRequestH\x00R\ahistory\x123\n" +
-	"\bwho_am_i\x18\x17 \x01(\v2\x17.lockd.v1.WhoAmIRequestH\x00R\x06whoAmIB\t\n" +
+	"\bwho_am_i\x18\x17 \x01(\v2\x17.lockd.v1.WhoAmIRequestH\x00R\x06whoAmI\x12D\n" +
+	"\rdisable_rules\x18\x18 \x01(\v2\x1d.lockd.v1.DisableRulesRequestH\x00R\fdisableRulesB\t\n" +
 	"\arequest\"8\n" +
 	"\vServerFrame\x12)\n" +
 	"\areplies\x18\x01 \x03(\v2\x0f.lockd.v1.ReplyR\areplies\"\xd6\x06\n" +
@@ -6241,15 +6313,16 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\tR\x05owner\x12/\n" +
 	"\x05since\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05since\x12/\n" +
-	"\x05until\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05until\"\xc3\x01\n" +
+	"\x05until\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05until\"\xdf\x01\n" +
 	"\aSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12-\n" +
 	"\x04left\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
-	"\awaiting\x18\x06 \x01(\rR\awaiting\"\x0f\n" +
-	"\rStatusRequest\"\xb4\n" +
+	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x1a\n" +
+	"\bidentity\x18\a \x01(\tR\bidentity\"\x0f\n" +
+	"\rStatusRequest\"\xdb\n" +
 	"\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
@@ -6290,7 +6363,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"rolledBack\x12!\n" +
 	"\faccess_rules\x18\" \x01(\tR\vaccessRules\x12\x1f\n" +
 	"\vreport_only\x18# \x01(\bR\n" +
-	"reportOnly\"S\n" +
+	"reportOnly\x12%\n" +
+	"\x0erules_required\x18$ \x01(\bR\rrulesRequired\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +
@@ -6373,7 +6447,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05Holds\x12J\n" +
 	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
 	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
-	"/v1/unhold2\xc4\x04\n" +
+	"/v1/unhold2\xa3\x05\n" +
 	"\n" +
 	"Operations\x12J\n" +
 	"\x04Init\x12\x15.lockd.v1.InitRequest\x1a\x16.lockd.v1.InitResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/init\x12Y\n" +
@@ -6384,7 +6458,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\aHistory\x12\x18.lockd.v1.HistoryRequest\x1a\x19.lockd.v1.HistoryResponse\"\x13\x82\xd3\xe4\x93\x02\r\x12\v/v2/history\x12:\n" +
 	"\x05Watch\x12\x16.lockd.v1.WatchRequest\x1a\x17.lockd.v1.WatchResponse0\x01\x12O\n" +
 	"\x06WhoAmI\x12\x17.lockd.v1.WhoAmIRequest\x1a\x18.lockd.v1.WhoAmIResponse\"\x12\x82\xd3\xe4\x93\x02\f\x12\n" +
-	"/v2/whoamiB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
+	"/v2/whoami\x12]\n" +
+	"\fDisableRules\x12\x1d.lockd.v1.DisableRulesRequest\x1a\x10.lockd.v1.Result\"\x1c\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/v2/disable-rulesB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
 	file_lockd_v1_lockd_proto_rawDescOnce sync.Once
@@ -6399,7 +6474,7 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 }
 
 var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
 	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
@@ -6412,229 +6487,233 @@ var file_lockd_v1_lockd_proto_goTypes = []any{
 	(*RevokeRequest)(nil),          // 8: lockd.v1.RevokeRequest
 	(*RevokeResponse)(nil),         // 9: lockd.v1.RevokeResponse
 	(*Revocation)(nil),             // 10: lockd.v1.Revocation
-	(*WhoAmIRequest)(nil),          // 11: lockd.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),         // 12: lockd.v1.WhoAmIResponse
-	(*HistoryRequest)(nil),         // 13: lockd.v1.HistoryRequest
-	(*HistoryResponse)(nil),        // 14: lockd.v1.HistoryResponse
-	(*Grant)(nil),                  // 15: lockd.v1.Grant
-	(*WatchRequest)(nil),           // 16: lockd.v1.WatchRequest
-	(*WatchResponse)(nil),          // 17: lockd.v1.WatchResponse
-	(*Event)(nil),                  // 18: lockd.v1.Event
-	(*InitRequest)(nil),            // 19: lockd.v1.InitRequest
-	(*InitResponse)(nil),           // 20: lockd.v1.InitResponse
-	(*HoldRequest)(nil),            // 21: lockd.v1.HoldRequest
-	(*UnholdRequest)(nil),          // 22: lockd.v1.UnholdRequest
-	(*HoldResponse)(nil),           // 23: lockd.v1.HoldResponse
-	(*HoldBatchRequest)(nil),       // 24: lockd.v1.HoldBatchRequest
-	(*TicketRequest)(nil),          // 25: lockd.v1.TicketRequest
-	(*HoldBatchResponse)(nil),      // 26: lockd.v1.HoldBatchResponse
-	(*TicketResponse)(nil),         // 27: lockd.v1.TicketResponse
-	(*ClientFrame)(nil),            // 28: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 29: lockd.v1.Call
-	(*ServerFrame)(nil),            // 30: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 31: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 32: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 33: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 34: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 35: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 36: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 37: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 38: lockd.v1.Result
-	(*Notices)(nil),                // 39: lockd.v1.Notices
-	(*Refusal)(nil),                // 40: lockd.v1.Refusal
-	(*Failure)(nil),                // 41: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 42: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 43: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 44: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 45: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 46: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 47: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 48: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 49: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 50: lockd.v1.Lock
-	(*Waiter)(nil),                 // 51: lockd.v1.Waiter
-	(*Session)(nil),                // 52: lockd.v1.Session
-	(*StatusRequest)(nil),          // 53: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 54: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 55: lockd.v1.Link
-	(*Unreached)(nil),              // 56: lockd.v1.Unreached
-	(*Member)(nil),                 // 57: lockd.v1.Member
-	(*Counts)(nil),                 // 58: lockd.v1.Counts
-	(*Progress)(nil),               // 59: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 60: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 61: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 62: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 63: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 64: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 65: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 66: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 67: google.protobuf.Timestamp
+	(*DisableRulesRequest)(nil),    // 11: lockd.v1.DisableRulesRequest
+	(*WhoAmIRequest)(nil),          // 12: lockd.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),         // 13: lockd.v1.WhoAmIResponse
+	(*HistoryRequest)(nil),         // 14: lockd.v1.HistoryRequest
+	(*HistoryResponse)(nil),        // 15: lockd.v1.HistoryResponse
+	(*Grant)(nil),                  // 16: lockd.v1.Grant
+	(*WatchRequest)(nil),           // 17: lockd.v1.WatchRequest
+	(*WatchResponse)(nil),          // 18: lockd.v1.WatchResponse
+	(*Event)(nil),                  // 19: lockd.v1.Event
+	(*InitRequest)(nil),            // 20: lockd.v1.InitRequest
+	(*InitResponse)(nil),           // 21: lockd.v1.InitResponse
+	(*HoldRequest)(nil),            // 22: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 23: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 24: lockd.v1.HoldResponse
+	(*HoldBatchRequest)(nil),       // 25: lockd.v1.HoldBatchRequest
+	(*TicketRequest)(nil),          // 26: lockd.v1.TicketRequest
+	(*HoldBatchResponse)(nil),      // 27: lockd.v1.HoldBatchResponse
+	(*TicketResponse)(nil),         // 28: lockd.v1.TicketResponse
+	(*ClientFrame)(nil),            // 29: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 30: lockd.v1.Call
+	(*ServerFrame)(nil),            // 31: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 32: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 33: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 34: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 35: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 36: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 37: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 38: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 39: lockd.v1.Result
+	(*Notices)(nil),                // 40: lockd.v1.Notices
+	(*Refusal)(nil),                // 41: lockd.v1.Refusal
+	(*Failure)(nil),                // 42: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 43: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 44: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 45: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 46: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 47: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 48: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 49: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 50: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 51: lockd.v1.Lock
+	(*Waiter)(nil),                 // 52: lockd.v1.Waiter
+	(*Session)(nil),                // 53: lockd.v1.Session
+	(*StatusRequest)(nil),          // 54: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 55: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 56: lockd.v1.Link
+	(*Unreached)(nil),              // 57: lockd.v1.Unreached
+	(*Member)(nil),                 // 58: lockd.v1.Member
+	(*Counts)(nil),                 // 59: lockd.v1.Counts
+	(*Progress)(nil),               // 60: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 61: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 62: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 63: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 64: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 65: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 66: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 67: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 68: google.protobuf.Timestamp
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	66,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
-	66,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
-	66,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
-	66,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
-	66,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
-	15,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
-	67,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
-	67,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
-	66,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	67,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
+	67,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
+	67,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
+	67,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	67,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	16,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
+	68,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	68,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	67,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
 	10,  // 9: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
-	67,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	18,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	67,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	67,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	66,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	66,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	68,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	19,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	68,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	68,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	67,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	67,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
 	10,  // 16: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	66,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	67,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
 	0,   // 18: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
 	10,  // 19: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
-	25,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	26,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
 	1,   // 21: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	27,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	28,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
 	2,   // 23: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
 	10,  // 24: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
-	29,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	32,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	33,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	34,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	35,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	36,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	37,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	42,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	44,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	46,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	48,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	53,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	60,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	62,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	35,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	21,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	22,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	19,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	24,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	30,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	33,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	34,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	35,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	36,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	37,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	38,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	43,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	45,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	47,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	49,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	54,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	61,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	63,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	36,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	22,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	23,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	20,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	25,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
 	7,   // 44: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
 	8,   // 45: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
-	13,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
-	11,  // 47: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
-	31,  // 48: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	38,  // 49: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	43,  // 50: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	45,  // 51: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	47,  // 52: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	49,  // 53: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	54,  // 54: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	61,  // 55: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	63,  // 56: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	23,  // 57: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	20,  // 58: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	26,  // 59: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	9,   // 60: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
-	14,  // 61: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
-	12,  // 62: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
-	40,  // 63: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	66,  // 64: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	66,  // 65: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	66,  // 66: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	3,   // 67: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	66,  // 68: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	39,  // 69: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
-	10,  // 70: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
-	4,   // 71: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	38,  // 72: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	5,   // 73: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
-	40,  // 74: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	50,  // 75: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	51,  // 76: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	66,  // 77: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
-	50,  // 78: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	66,  // 79: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
-	52,  // 80: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	66,  // 81: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	66,  // 82: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	67,  // 83: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	66,  // 84: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
-	10,  // 85: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	66,  // 86: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	66,  // 87: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	66,  // 88: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	66,  // 89: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	6,   // 90: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	57,  // 91: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	66,  // 92: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	58,  // 93: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	59,  // 94: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	57,  // 95: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	57,  // 96: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	56,  // 97: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	66,  // 98: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	66,  // 99: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	55,  // 100: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	66,  // 101: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	66,  // 102: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	66,  // 103: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	57,  // 104: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	57,  // 105: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	57,  // 106: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	66,  // 107: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	57,  // 108: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	57,  // 109: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	57,  // 110: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	32,  // 111: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	33,  // 112: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	34,  // 113: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	35,  // 114: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	36,  // 115: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	37,  // 116: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	42,  // 117: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	44,  // 118: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	46,  // 119: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	48,  // 120: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	53,  // 121: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	60,  // 122: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	62,  // 123: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	64,  // 124: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	28,  // 125: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	21,  // 126: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	22,  // 127: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	19,  // 128: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	24,  // 129: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 130: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 131: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	13,  // 132: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	16,  // 133: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	11,  // 134: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	38,  // 135: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	38,  // 136: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	38,  // 137: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	38,  // 138: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	38,  // 139: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	38,  // 140: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	43,  // 141: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	45,  // 142: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	47,  // 143: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	49,  // 144: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	54,  // 145: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	61,  // 146: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	63,  // 147: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	65,  // 148: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	30,  // 149: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	23,  // 150: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	23,  // 151: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	20,  // 152: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	26,  // 153: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	38,  // 154: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 155: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	14,  // 156: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	17,  // 157: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	12,  // 158: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	135, // [135:159] is the sub-list for method output_type
-	111, // [111:135] is the sub-list for method input_type
-	111, // [111:111] is the sub-list for extension type_name
-	111, // [111:111] is the sub-list for extension extendee
-	0,   // [0:111] is the sub-list for field type_name
+	14,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	12,  // 47: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
+	11,  // 48: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
+	32,  // 49: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	39,  // 50: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	44,  // 51: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	46,  // 52: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	48,  // 53: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	50,  // 54: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	55,  // 55: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	62,  // 56: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	64,  // 57: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	24,  // 58: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	21,  // 59: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	27,  // 60: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	9,   // 61: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	15,  // 62: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	13,  // 63: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
+	41,  // 64: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	67,  // 65: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	67,  // 66: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	67,  // 67: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,   // 68: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	67,  // 69: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	40,  // 70: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	10,  // 71: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	4,   // 72: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	39,  // 73: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	5,   // 74: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
+	41,  // 75: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	51,  // 76: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	52,  // 77: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	67,  // 78: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	51,  // 79: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	67,  // 80: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	53,  // 81: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	67,  // 82: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	67,  // 83: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	68,  // 84: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	67,  // 85: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	10,  // 86: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	67,  // 87: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	67,  // 88: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	67,  // 89: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	67,  // 90: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	6,   // 91: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	58,  // 92: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	67,  // 93: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	59,  // 94: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	60,  // 95: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	58,  // 96: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	58,  // 97: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	57,  // 98: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	67,  // 99: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	67,  // 100: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	56,  // 101: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	67,  // 102: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	67,  // 103: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	67,  // 104: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	58,  // 105: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	58,  // 106: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	58,  // 107: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	67,  // 108: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	58,  // 109: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	58,  // 110: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	58,  // 111: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	33,  // 112: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	34,  // 113: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	35,  // 114: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	36,  // 115: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	37,  // 116: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	38,  // 117: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	43,  // 118: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	45,  // 119: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	47,  // 120: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	49,  // 121: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	54,  // 122: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	61,  // 123: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	63,  // 124: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	65,  // 125: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	29,  // 126: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	22,  // 127: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	23,  // 128: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	20,  // 129: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	25,  // 130: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 131: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 132: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	14,  // 133: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	17,  // 134: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 135: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	11,  // 136: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	39,  // 137: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	39,  // 138: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	39,  // 139: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	39,  // 140: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	39,  // 141: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	39,  // 142: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	44,  // 143: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	46,  // 144: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	48,  // 145: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	50,  // 146: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	55,  // 147: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	62,  // 148: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	64,  // 149: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	66,  // 150: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	31,  // 151: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	24,  // 152: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	24,  // 153: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	21,  // 154: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	27,  // 155: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	39,  // 156: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 157: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	15,  // 158: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	18,  // 159: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 160: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	39,  // 161: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	137, // [137:162] is the sub-list for method output_type
+	112, // [112:137] is the sub-list for method input_type
+	112, // [112:112] is the sub-list for extension type_name
+	112, // [112:112] is the sub-list for extension extendee
+	0,   // [0:112] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -6642,12 +6721,12 @@ func file_lockd_v1_lockd_proto_init() {
 	if File_lockd_v1_lockd_proto != nil {
 		return
 	}
-	file_lockd_v1_lockd_proto_msgTypes[8].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[11].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[16].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[20].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[9].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[12].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[17].OneofWrappers = []any{}
 	file_lockd_v1_lockd_proto_msgTypes[21].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[22].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[22].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[23].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
 		(*Call_CloseSession)(nil),
@@ -6670,8 +6749,9 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Call_Revoke)(nil),
 		(*Call_History)(nil),
 		(*Call_WhoAmI)(nil),
+		(*Call_DisableRules)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[24].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[25].OneofWrappers = []any{
 		(*Reply_Result)(nil),
 		(*Reply_Check)(nil),
 		(*Reply_Show)(nil),
@@ -6688,19 +6768,19 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Reply_WhoAmI)(nil),
 		(*Reply_Refusal)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[31].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[33].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[32].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[34].OneofWrappers = []any{
 		(*Refusal_Reason_)(nil),
 		(*Refusal_Result)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[43].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[44].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -899,6 +899,7 @@ const (
 	Operations_History_FullMethodName       = "/lockd.v1.Operations/History"
 	Operations_Watch_FullMethodName         = "/lockd.v1.Operations/Watch"
 	Operations_WhoAmI_FullMethodName        = "/lockd.v1.Operations/WhoAmI"
+	Operations_DisableRules_FullMethodName  = "/lockd.v1.Operations/DisableRules"
 )
 
 // OperationsClient is the client API for Operations service.
@@ -929,6 +930,9 @@ type OperationsClient interface {
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
+	// DisableRules records that members may serve clients without access rules. The leader's rules must only report, and
+	// must give the caller the right to manage all the same.
+	DisableRules(ctx context.Context, in *DisableRulesRequest, opts ...grpc.CallOption) (*Result, error)
 }
 
 type operationsClient struct {
@@ -1018,6 +1022,16 @@ func (c *operationsClient) WhoAmI(ctx context.Context, in *WhoAmIRequest, opts .
 	return out, nil
 }
 
+func (c *operationsClient) DisableRules(ctx context.Context, in *DisableRulesRequest, opts ...grpc.CallOption) (*Result, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Result)
+	err := c.cc.Invoke(ctx, Operations_DisableRules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OperationsServer is the server API for Operations service.
 // All implementations must embed UnimplementedOperationsServer
 // for forward compatibility.
@@ -1046,6 +1060,9 @@ type OperationsServer interface {
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
+	// DisableRules records that members may serve clients without access rules. The leader's rules must only report, and
+	// must give the caller the right to manage all the same.
+	DisableRules(context.Context, *DisableRulesRequest) (*Result, error)
 	mustEmbedUnimplementedOperationsServer()
 }
 
@@ -1076,6 +1093,9 @@ func (UnimplementedOperationsServer) Watch(*WatchRequest, grpc.ServerStreamingSe
 }
 func (UnimplementedOperationsServer) WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WhoAmI not implemented")
+}
+func (UnimplementedOperationsServer) DisableRules(context.Context, *DisableRulesRequest) (*Result, error) {
+	return nil, status.Error(codes.Unimplemented, "method DisableRules not implemented")
 }
 func (UnimplementedOperationsServer) mustEmbedUnimplementedOperationsServer() {}
 func (UnimplementedOperationsServer) testEmbeddedByValue()                    {}
@@ -1217,6 +1237,24 @@ func _Operations_WhoAmI_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Operations_DisableRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisableRulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).DisableRules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_DisableRules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).DisableRules(ctx, req.(*DisableRulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Operations_ServiceDesc is the grpc.ServiceDesc for Operations service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1247,6 +1285,10 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WhoAmI",
 			Handler:    _Operations_WhoAmI_Handler,
+		},
+		{
+			MethodName: "DisableRules",
+			Handler:    _Operations_DisableRules_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

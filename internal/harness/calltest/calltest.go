@@ -47,6 +47,7 @@ func Exchanges() []Exchange {
 		{server.List{}, server.Listed{}},
 		{server.Sessions{}, server.SessionsListed{}},
 		{server.Inspect{}, server.Inspected{}},
+		{server.DisableRules{}, lockfsm.Result{}},
 		{server.WhoAmI{}, server.Caller{}},
 		{server.Transfer{}, server.Transferred{}},
 		{server.ChangeMembers{}, server.MembersChanged{}},

@@ -26,8 +26,9 @@ type Source interface {
 type Reached struct {
 	Statuses     [256]int // of the answers and the renewals
 	Causes       [256]int // of the events
-	RevokedLocks int      // that were compared
-	KeptLocks    int      // that were compared
+	Objections   lockfsm.Objections
+	RevokedLocks int // that were compared
+	KeptLocks    int // that were compared
 }
 
 // drill applies one log to the machine, to a replica that is restored from a snapshot now and then, and to the model.
@@ -94,7 +95,7 @@ func (d *drill) begin(epoch lockfsm.Epoch) {
 }
 
 func (d *drill) step() {
-	d.apply(d.drawPause(), d.drawCommand())
+	d.apply(d.drawPause(), d.attribute(d.drawCommand()))
 	// The other checks read the whole state, so a large one gets fewer of them.
 	records := len(d.Holders) + len(d.Queue) + d.machine.Counts().Requests
 	if records < 64 {
@@ -147,6 +148,7 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 
 func (d *drill) noteReached(expected *lockfsm.Applied) {
 	d.reached.Statuses[expected.Result.Status]++
+	d.reached.Objections |= expected.Objections
 	for _, settled := range expected.Settled {
 		d.reached.Statuses[settled.Result.Status]++
 	}
@@ -159,7 +161,8 @@ func (d *drill) noteReached(expected *lockfsm.Applied) {
 }
 
 func sameEffects(a, b *lockfsm.Applied) bool {
-	return a.Result == b.Result && slices.Equal(a.Renewals, b.Renewals) && slices.Equal(a.Settled, b.Settled) &&
+	return a.Result == b.Result && a.Objections == b.Objections &&
+		slices.Equal(a.Renewals, b.Renewals) && slices.Equal(a.Settled, b.Settled) &&
 		slices.Equal(a.Ended, b.Ended) && lockmodel.SameEvents(a.Events, b.Events)
 }
 
@@ -175,6 +178,9 @@ func (d *drill) recoverCluster() {
 
 // endSessions closes every session and lets every minimum time pass. Nothing may be left then.
 func (d *drill) endSessions() {
+	if d.RulesRequired {
+		d.apply(0, lockfsm.RequireRules{})
+	}
 	for _, c := range d.workload.clients {
 		d.apply(0, lockfsm.Close{Session: c.session})
 	}

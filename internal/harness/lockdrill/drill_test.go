@@ -16,11 +16,12 @@ func TestDrillsReachEveryStatusButThoseOfTheLargestLimits(t *testing.T) {
 	for seed := range uint64(100) {
 		require.NoError(t, Run(draw.New(seed, "test"), reached, nil), "seed %d", seed)
 	}
-	for status := lockfsm.Busy; status <= lockfsm.NotRenewed; status++ {
+	for status := lockfsm.Busy; status <= lockfsm.Denied; status++ {
 		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks && status != lockfsm.Unsupported {
 			require.NotZero(t, reached.Statuses[status], "status %d", status)
 		}
 	}
+	require.Equal(t, 2*lockfsm.Unattributed-1, reached.Objections)
 	for cause := lockfsm.CauseReleased; cause.String() != "unknown"; cause++ {
 		require.NotZero(t, reached.Causes[cause], "cause %v", cause)
 	}

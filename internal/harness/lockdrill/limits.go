@@ -14,7 +14,8 @@ func (d *drill) expectGrowth(command lockfsm.Command) growth {
 		return growth{before: d.machine.Bytes()}
 	}
 	g := growth{before: d.machine.Bytes(), most: d.machine.Growth(command), needsMemory: d.NeedsMemory(command)}
-	acquire, _ := command.(lockfsm.Acquire)
+	bare, _, _ := lockfsm.Unwrap(command)
+	acquire, _ := bare.(lockfsm.Acquire)
 	mayFree := acquire.Acknowledged != 0
 	if g.most < 0 || g.most > 0 && !g.needsMemory || g.most == 0 && g.needsMemory && !mayFree {
 		d.fail("the Growth of %T%+v is %d; it needs memory: %v", command, command, g.most, g.needsMemory)
@@ -26,8 +27,8 @@ func (d *drill) expectGrowth(command lockfsm.Command) growth {
 // Acquire with a minimum time that waits, and whose answer is stored.
 func (d *drill) checkGrowth(g growth) {
 	grown := max(0, d.machine.Bytes()-g.before)
-	_, opens := d.command.(lockfsm.Open)
-	acquire, acquires := d.command.(lockfsm.Acquire)
+	_, opens := d.bareCommand().(lockfsm.Open)
+	acquire, acquires := d.bareCommand().(lockfsm.Acquire)
 	result := d.applied.Result
 	worst := acquire.Sequence != 0 && acquire.AtLeast > 0 && result.Status == lockfsm.Waiting && result.Revision == d.Revision && d.applied.Work == 0
 	if (opens || acquires || g.needsMemory) && grown > g.most || worst && grown != g.most {

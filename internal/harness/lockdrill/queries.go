@@ -13,6 +13,7 @@ func (d *drill) compareQueries() {
 	m, limit := d.machine, pick(d, 0, 1, 2, 3, 4, 100)
 	d.must("Check", m.Check())
 	d.same("the position", []any{m.Revision(), m.Time(), m.Last(), m.Version(), m.Settings()}, []any{d.Revision, d.Time, d.Last, d.Version, d.settings})
+	d.same("RulesRequired", m.RulesRequired(), d.RulesRequired)
 	d.same("Counts", m.Counts(), d.Counts())
 	d.same("Unnumbered", m.Unnumbered(nil), d.Unnumbered())
 	for range 3 {

@@ -20,6 +20,8 @@ type workload struct {
 	revokes bool // many locks are revoked instead of released
 	clients []client
 	sent    []lockfsm.Command // for repetitions
+
+	identities bool // most commands are attributed
 }
 
 type client struct {
@@ -28,7 +30,7 @@ type client struct {
 }
 
 func (d *drill) drawWorkload() workload {
-	w := workload{left: 1 + d.Below(600), names: 4, clients: make([]client, 2+d.Below(4))}
+	w := workload{left: 1 + d.Below(600), names: 4, clients: make([]client, 2+d.Below(4)), identities: d.oneIn(2)}
 	switch d.Below(12) {
 	case 8: // a session with more notices than a renewal tells of, or than an entry deletes
 		w.growing, w.names, w.revokes, w.clients = pick(d, 100, 150, 200, 1400), 4000, true, w.clients[:1]
@@ -57,7 +59,7 @@ func (d *drill) drawCommand() lockfsm.Command {
 	w := &d.workload
 	c := &w.clients[d.Below(len(w.clients))]
 	w.left, w.growing = w.left-1, max(0, w.growing-1)
-	if _, opened := d.command.(lockfsm.Open); opened && d.Sessions[c.session] == nil {
+	if _, opened := d.bareCommand().(lockfsm.Open); opened && d.Sessions[c.session] == nil {
 		*c = client{session: d.applied.Result.Session}
 	}
 	switch {

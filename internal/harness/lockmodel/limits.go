@@ -58,9 +58,13 @@ const hoardedAnswers = 64
 // NeedsMemory reports whether a server may refuse a command when memory is short. Machine.Growth must be zero for all
 // other commands.
 func (m *Model) NeedsMemory(command lockfsm.Command) bool {
+	a, attributed := command.(lockfsm.Attributed)
+	if attributed {
+		command = a.Command
+	}
 	switch c := command.(type) {
 	case lockfsm.Open:
-		return c.Nonce == 0 || m.nonces[c.Nonce] == 0
+		return c.Nonce == 0 || m.nonces[nonce{a.By.Identity, c.Nonce}] == 0
 	case lockfsm.Acquire:
 		s := m.Sessions[c.Session]
 		if s == nil && uint64(c.Session) <= m.Revision {

@@ -12,7 +12,11 @@ func (m *Model) acquire(c lockfsm.Acquire) answer {
 		return known
 	}
 	m.takeFromEnded(c.Name)
-	w := &Waiter{Acquire: c, Place: lockfsm.Place(m.Revision), owner: m.Sessions[c.Session].Owner, since: m.Time}
+	if m.deniesByQuota(c) {
+		return denied
+	}
+	s := m.Sessions[c.Session]
+	w := &Waiter{Acquire: c, Place: lockfsm.Place(m.Revision), owner: s.Owner, identity: s.Identity, since: m.Time}
 	result := lockfsm.Result{Session: c.Session, Place: w.Place}
 	switch {
 	case m.Holder(c.Name) == nil:
@@ -35,7 +39,11 @@ func (m *Model) release(c lockfsm.Release) answer {
 		}
 	}
 	m.takeFromEnded(c.Name)
-	return m.storeAnswer(c.Request, command, answerWith(m.releaseToken(c), c.Session, c.Name))
+	status := m.releaseToken(c)
+	if status == lockfsm.Denied {
+		return denied
+	}
+	return m.storeAnswer(c.Request, command, answerWith(status, c.Session, c.Name))
 }
 
 func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
@@ -45,13 +53,15 @@ func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
 			m.observer.Reached(StaleReleaseRefused)
 		}
 		return status
+	case c.Session != 0 && h.Session == 0:
+		return lockfsm.StaleToken // a kept lock was given back already
+	case c.Session != 0 && h.Revocation != nil && c.Session != h.Session:
+		return lockfsm.StaleToken // only the holder knows that its work is over
+	case m.deniesRelease(h):
+		return lockfsm.Denied
 	case c.Session == 0:
 		m.observer.ReleasedByOther(h)
 		m.free(h, lockfsm.CauseForced)
-	case h.Session == 0:
-		return lockfsm.StaleToken // a kept lock was given back already
-	case h.Revocation != nil && c.Session != h.Session:
-		return lockfsm.StaleToken // only the holder knows that its work is over
 	default:
 		if c.Session != h.Session {
 			m.observer.ReleasedByOther(h)
@@ -180,7 +190,7 @@ func (m *Model) grant(w *Waiter) *Holder {
 	m.counts.Grants++
 	h := &Holder{
 		Name: w.Name, Token: m.Last, Session: w.Session, Owner: w.owner, Minimum: w.AtLeast, Maximum: w.AtMost,
-		place: w.Place, Value: w.Value, since: m.Time, grantedAt: m.TimeOfDay(),
+		place: w.Place, Value: w.Value, since: m.Time, grantedAt: m.TimeOfDay(), Identity: w.identity,
 	}
 	m.Holders = append(m.Holders, h)
 	event := m.waitEvent(lockfsm.EventGranted, w)

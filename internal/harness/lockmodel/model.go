@@ -20,13 +20,15 @@ type Model struct {
 	Last     lockfsm.Token   // the highest token
 	Version  lockfsm.Version // in force
 
+	RulesRequired bool
+
 	Sessions map[lockfsm.SessionID]*Session // those that live
 	Holders  []*Holder                      // in the order of their tokens
 	Queue    []*Waiter                      // the waiters for all locks, in the order of their places
 
 	settings lockfsm.Settings
 	observer Observer
-	nonces   map[uint64]lockfsm.SessionID
+	nonces   map[nonce]lockfsm.SessionID
 	answers  map[answerKey]*storedAnswer
 	ending   []lockfsm.SessionID // sessions that have ended, and are not cleared yet
 	counts   lockfsm.Counts
@@ -36,6 +38,7 @@ type Model struct {
 	notices     map[lockfsm.SessionID]lockfsm.Notices // the revocations that each session has not acknowledged
 
 	// These describe the present entry.
+	caller        *lockfsm.Caller // nil: its command is not attributed
 	step, work    int
 	targetArrived bool // of a Cancel
 	applied       lockfsm.Applied
@@ -48,7 +51,9 @@ type Session struct {
 	Owner string
 	TTL   time.Duration
 
-	nonce        uint64
+	Identity string // that it belongs to, if any
+
+	nonce        nonce
 	deadline     time.Duration // cluster time
 	acknowledged lockfsm.Sequence
 	understands  bool // its last renewal has said that the client understands revocations
@@ -66,6 +71,8 @@ type Holder struct {
 	Minimum time.Duration
 	Maximum time.Duration
 	Value   []byte
+
+	Identity string // of its session, also after that has ended
 
 	// Revocation is set if the grant was revoked. Minimum and Maximum are zero then, and the lock passes on at the
 	// cluster time RevokedUntil at the latest.
@@ -85,8 +92,8 @@ type Waiter struct {
 	lockfsm.Acquire
 	Place lockfsm.Place
 
-	owner string
-	since time.Duration // cluster time
+	owner, identity string
+	since           time.Duration // cluster time
 }
 
 // until returns the cluster time at which the wait times out, or lockfsm.Forever.
@@ -109,7 +116,7 @@ func New(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings
 	}
 	return &Model{
 		Revision: uint64(epoch), Last: lockfsm.Token(epoch), Version: version, settings: settings, observer: observer,
-		Sessions: map[lockfsm.SessionID]*Session{}, nonces: map[uint64]lockfsm.SessionID{}, answers: map[answerKey]*storedAnswer{},
+		Sessions: map[lockfsm.SessionID]*Session{}, nonces: map[nonce]lockfsm.SessionID{}, answers: map[answerKey]*storedAnswer{},
 		notices: map[lockfsm.SessionID]lockfsm.Notices{},
 	}
 }
@@ -118,6 +125,10 @@ func New(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings
 // entry without one.
 func (m *Model) Apply(index uint64, at time.Duration, command lockfsm.Command) lockfsm.Applied {
 	m.Revision, m.Time = index, at
+	m.caller = nil
+	if a, is := command.(lockfsm.Attributed); is {
+		command, m.caller = a.Command, &a.By
+	}
 	m.step, m.work = m.Step(command), 0
 	m.applied, m.settledLocks = lockfsm.Applied{}, m.settledLocks[:0]
 	m.endOverdueWaits()
@@ -168,6 +179,9 @@ func (m *Model) execute(command lockfsm.Command) answer {
 	if refusal, invalid := validate(command); invalid {
 		return refusal
 	}
+	if session, fromClient := SessionIn(command); fromClient && m.deniesSession(session) {
+		return denied
+	}
 	switch c := command.(type) {
 	case nil:
 	case lockfsm.Open:
@@ -191,6 +205,8 @@ func (m *Model) execute(command lockfsm.Command) answer {
 		return answerWith(m.revoke(c), 0, c.Name)
 	case lockfsm.Stamp:
 		m.stamp = stamp{c.At, m.Time}
+	case lockfsm.RequireRules:
+		m.RulesRequired = c.Required
 	case lockfsm.Clock:
 		m.continueEnding()
 	case lockfsm.Upgrade:
@@ -205,13 +221,20 @@ func (m *Model) execute(command lockfsm.Command) answer {
 }
 
 func (m *Model) open(c lockfsm.Open) lockfsm.Result {
-	if id, known := m.nonces[c.Nonce]; known && c.Nonce != 0 {
+	key := nonce{number: c.Nonce}
+	if m.caller != nil {
+		key.identity = m.caller.Identity
+	}
+	if id, known := m.nonces[key]; known && c.Nonce != 0 {
 		return lockfsm.Result{Status: lockfsm.OK, Session: id, TTL: m.Sessions[id].TTL, Revision: uint64(id)}
+	}
+	if m.deniesByQuota(c) {
+		return denied.result
 	}
 	id := lockfsm.SessionID(m.Revision)
 	m.observer.Opened(id)
-	m.Sessions[id] = &Session{ID: id, Owner: c.Owner, TTL: c.TTL, nonce: c.Nonce, deadline: m.Time + c.TTL}
-	m.nonces[c.Nonce] = id
+	m.Sessions[id] = &Session{ID: id, Owner: c.Owner, TTL: c.TTL, Identity: key.identity, nonce: key, deadline: m.Time + c.TTL}
+	m.nonces[key] = id
 	return lockfsm.Result{Status: lockfsm.OK, Session: id, TTL: c.TTL}
 }
 
@@ -227,6 +250,9 @@ func (m *Model) renew(c lockfsm.Renew) {
 
 // renewSession moves a deadline only if the answer tells the client of all revocations that it has not acknowledged.
 func (m *Model) renewSession(id lockfsm.SessionID, nextRevocation uint64) lockfsm.Status {
+	if m.deniesSession(id) {
+		return lockfsm.Denied
+	}
 	s := m.Sessions[id]
 	if s == nil {
 		m.observer.Reached(RenewalTooLate)

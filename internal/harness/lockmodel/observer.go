@@ -46,6 +46,8 @@ const (
 	NoticeAcknowledged            // a renewal acknowledges a revocation
 	OldRenewalRefused             // a session with a notice is renewed by a client that does not understand revocations
 	TooManyNotices                // a renewal is answered with NotRenewed
+	StrangerDenied                // a command names another identity's session or lock
+	ObjectionWaived               // a command is executed in spite of an objection
 	Situations                    // the number of situations
 )
 

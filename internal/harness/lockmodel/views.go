@@ -20,9 +20,9 @@ func (m *Model) Holder(name string) *Holder {
 	return nil
 }
 
-// OpenedWith returns the live session that was opened with a nonce.
-func (m *Model) OpenedWith(nonce uint64) (id lockfsm.SessionID, found bool) {
-	id, found = m.nonces[nonce]
+// OpenedWith returns the live session that an identity has opened with a nonce.
+func (m *Model) OpenedWith(number uint64, identity string) (id lockfsm.SessionID, found bool) {
+	id, found = m.nonces[nonce{identity, number}]
 	return id, found
 }
 
@@ -155,7 +155,7 @@ func (m *Model) SessionViews(after lockfsm.SessionID, limit int) (views []lockfs
 			return views, true
 		}
 		s := m.Sessions[id]
-		view := lockfsm.SessionView{Session: id, Owner: s.Owner, TTL: s.TTL, Left: m.left(s.deadline)}
+		view := lockfsm.SessionView{Session: id, Owner: s.Owner, TTL: s.TTL, Left: m.left(s.deadline), Identity: s.Identity}
 		for _, h := range m.Holders {
 			if h.Session == id && h.Revocation == nil {
 				view.Held++

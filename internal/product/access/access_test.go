@@ -118,13 +118,12 @@ func TestNobodyMeetsANeedThatIsNotStatedAndNoNeedIsMetWithoutAnIdentity(t *testi
 
 func TestADenialNamesTheIdentityAndTheRight(t *testing.T) {
 	for need, want := range map[Need]string{
-		On("a/1", Lock):           `cert:a lacks the right to lock "a/1"`,
-		On("a/1", Lock|See):       `cert:a lacks the right to lock or see "a/1"`,
-		Under("a/", See):          `cert:a lacks the right to see any name that begins with "a/"`,
-		Under("", Lock):           `cert:a lacks the right to lock any name`,
-		Under("", OnNames|Manage): `cert:a has no right in this cluster`,
-		Throughout(See):           `cert:a lacks the right to see all names`,
-		Throughout(Manage):        `cert:a lacks the right to manage the cluster`,
+		On("a/1", Lock):     `cert:a lacks the right to lock "a/1"`,
+		On("a/1", Lock|See): `cert:a lacks the right to lock or see "a/1"`,
+		Under("a/", See):    `cert:a lacks the right to see any name that begins with "a/"`,
+		Under("", Lock):     `cert:a lacks the right to lock any name`,
+		Throughout(See):     `cert:a lacks the right to see all names`,
+		Throughout(Manage):  `cert:a lacks the right to manage the cluster`,
 	} {
 		require.Equal(t, want, need.Denial("cert:a"))
 		require.Contains(t, need.Denial(""), "neither a client certificate nor a credential")

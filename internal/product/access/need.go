@@ -68,8 +68,6 @@ func (n Need) Denial(identity Identity) string {
 		return lacks + " all names"
 	case n.name != "":
 		return fmt.Sprintf("%s any name that begins with %.*q", lacks, maxQuoted, n.name)
-	case n.anyOf&Manage != 0:
-		return fmt.Sprintf("%s has no right in this cluster", identity)
 	}
 	return lacks + " any name"
 }

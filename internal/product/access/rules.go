@@ -16,7 +16,8 @@ type Rule struct {
 
 // Rules are all rules of a member. They must not be changed once they are in use.
 type Rules struct {
-	List []Rule
+	List   []Rule
+	Quotas []QuotaRule
 	// ReportOnly says that calls are served even if the rules deny them. The denials are still reported.
 	ReportOnly bool
 }
@@ -42,6 +43,7 @@ type Rights struct {
 	identity          Identity
 	manage            bool
 	lock, see, revoke Prefixes
+	quota             Quota
 }
 
 // RightsOf collects the rights of an identity. Its cost grows with the number of rules, so keep the result.
@@ -60,7 +62,7 @@ func (r *Rules) RightsOf(identity Identity) *Rights {
 			}
 		}
 	}
-	return &Rights{identity, manage, newPrefixes(prefixes[Lock]), newPrefixes(prefixes[See]), newPrefixes(prefixes[Revoke])}
+	return &Rights{identity, manage, newPrefixes(prefixes[Lock]), newPrefixes(prefixes[See]), newPrefixes(prefixes[Revoke]), r.quotaOf(identity)}
 }
 
 // OnNames returns the names on which the identity has each right.

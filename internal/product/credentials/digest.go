@@ -17,6 +17,9 @@ func (p *Policy) digest() string {
 	for _, rule := range p.Rules.List {
 		facts = append(facts, fmt.Sprintf("rule %q %d %q", asSet(rule.Identities), rule.Rights, asSet(rule.Prefixes)))
 	}
+	for _, q := range p.Rules.Quotas {
+		facts = append(facts, fmt.Sprintf("quota %q %d %d %d", asSet(q.Identities), q.Sessions, q.Locks, q.Waiters))
+	}
 	for sum, identity := range p.secrets {
 		facts = append(facts, fmt.Sprintf("secret %q %x", identity, sum))
 	}

@@ -54,7 +54,7 @@ func parsePolicy(text string, read readFunc) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := parseFields(root, "the file", "report-only", "secrets", "issuers", "rules")
+	file, err := parseFields(root, "the file", "report-only", "secrets", "issuers", "rules", "quotas")
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,11 @@ func parsePolicy(text string, read readFunc) (*Policy, error) {
 	if p.issuers, err = parseIssuers(file, read); err != nil {
 		return nil, err
 	}
-	if p.Rules.List, err = parseRules(file, p.secrets, p.issuers); err != nil {
+	parser := ruleParser{secretNames: p.secrets.identities(), issuers: p.issuers}
+	if p.Rules.List, err = parser.rules(file); err != nil {
+		return nil, err
+	}
+	if p.Rules.Quotas, err = parser.quotas(file); err != nil {
 		return nil, err
 	}
 	p.Digest = p.digest()

@@ -17,7 +17,7 @@ type ruleParser struct {
 	patterns, prefixes int
 }
 
-func parseRules(file fields, secrets secrets, issuers issuers) ([]access.Rule, error) {
+func (p *ruleParser) rules(file fields) ([]access.Rule, error) {
 	items, err := file.boundedList("rules", maxRules)
 	if err != nil {
 		return nil, err
@@ -25,8 +25,7 @@ func parseRules(file fields, secrets secrets, issuers issuers) ([]access.Rule, e
 	if len(items) == 0 {
 		return nil, at(file.node, noRules)
 	}
-	parser := ruleParser{secretNames: secrets.identities(), issuers: issuers}
-	return parseEach(items, parser.rule)
+	return parseEach(items, p.rule)
 }
 
 func parseEach[T any](items []*yaml.Node, parse func(*yaml.Node) (T, error)) (list []T, err error) {

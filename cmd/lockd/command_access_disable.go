@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockd/client"
+)
+
+func newAccessDisable() *cobra.Command {
+	command := &cobra.Command{
+		Use: "disable", Short: "Let members serve clients without access rules again", Args: takes(),
+		Long: `Once a leader has enforced access rules, the cluster requires them, and a member that is started without them serves no
+client. To turn rules off, set report-only in the file of every member, run this command, and then restart the members
+without --access-rules, one at a time.
+
+The command needs the right to manage, although the rules only report. A leader that enforces rules later requires them
+again.`,
+	}
+	printer, servers := newPrinter(command), newServerFlags(command)
+	command.RunE = func(*cobra.Command, []string) error {
+		return servers.ask(func(ctx context.Context, reached *client.Client) error {
+			if err := reached.DisableRules(ctx); err != nil {
+				return err
+			}
+			return printer.print(map[string]bool{"rules_required": false}, func(table io.Writer) {
+				row(table, "access rules are no longer required; restart the members without them, one at a time")
+			})
+		})
+	}
+	return command
+}

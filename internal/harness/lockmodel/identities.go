@@ -1,0 +1,121 @@
+package lockmodel
+
+import "lockd/lockfsm"
+
+// This file is the model's part of "Identities" (package lockfsm). It counts what an identity has anew for each
+// command.
+
+// nonce is what a repeated Open has in common with the first one.
+type nonce struct {
+	identity string
+	number   uint64
+}
+
+// denied says nothing about any session or lock.
+var denied = answerWith(lockfsm.Denied, 0, "")
+
+// denies reports an objection, unless that is zero, and returns whether it stands.
+func (m *Model) denies(objection lockfsm.Objections) bool {
+	m.applied.Objections |= objection
+	switch {
+	case objection == 0:
+		return false
+	case m.caller != nil && m.caller.Waived&objection != 0:
+		m.observer.Reached(ObjectionWaived)
+		return false
+	case objection == lockfsm.ForeignSession, objection == lockfsm.ForeignLock:
+		m.observer.Reached(StrangerDenied)
+	}
+	return true
+}
+
+// deniesSession reports whether the present caller may not use a session, which need not exist.
+func (m *Model) deniesSession(id lockfsm.SessionID) bool {
+	if m.caller == nil {
+		return m.RulesRequired && m.denies(lockfsm.Unattributed)
+	}
+	s := m.Sessions[id]
+	return s != nil && s.Identity != "" && s.Identity != m.caller.Identity && m.denies(lockfsm.ForeignSession)
+}
+
+func (m *Model) deniesRelease(h *Holder) bool {
+	return m.caller != nil && h.Identity != "" && h.Identity != m.caller.Identity && m.denies(lockfsm.ForeignLock)
+}
+
+// SessionIn returns the session that a client's command names, if any. It returns false for a Renew, and for the
+// commands of leaders.
+func SessionIn(command lockfsm.Command) (lockfsm.SessionID, bool) {
+	switch c := command.(type) {
+	case lockfsm.Open, lockfsm.Revoke:
+		return 0, true
+	case lockfsm.Close:
+		return c.Session, true
+	case lockfsm.Acquire:
+		return c.Session, true
+	case lockfsm.Release:
+		return c.Session, true
+	case lockfsm.Cancel:
+		return c.Session, true
+	}
+	return 0, false
+}
+
+func (m *Model) deniesByQuota(command lockfsm.Command) bool {
+	return m.caller != nil && m.denies(m.quotaExceeded(command, *m.caller))
+}
+
+// OverQuota returns what Machine.OverQuota must return.
+func (m *Model) OverQuota(command lockfsm.Command, by lockfsm.Caller) lockfsm.Objections {
+	if acquire, is := command.(lockfsm.Acquire); is && acquire.Session == 0 {
+		acquire.Session = lockfsm.SessionID(m.Revision + 1) // it is yet to be opened
+		command = acquire
+	}
+	if !m.NeedsMemory(lockfsm.Attributed{By: by, Command: command}) {
+		return 0
+	}
+	return m.quotaExceeded(command, by)
+}
+
+// quotaExceeded returns the quota that a request exceeds if it is new.
+func (m *Model) quotaExceeded(command lockfsm.Command, by lockfsm.Caller) lockfsm.Objections {
+	has, quota := m.Usage(by.Identity), by.Quota
+	switch c := command.(type) {
+	case lockfsm.Open:
+		if quota.Sessions > 0 && has.Sessions >= quota.Sessions {
+			return lockfsm.SessionQuota
+		}
+	case lockfsm.Acquire:
+		if s := m.Sessions[c.Session]; s != nil && s.Identity != by.Identity {
+			views, _ := m.SessionViews(s.ID-1, 1)
+			has.Locks, has.Waiters = has.Locks+views[0].Held, has.Waiters+views[0].Waiting
+		}
+		free := m.Holder(c.Name) == nil
+		waits := !free && c.Wait != lockfsm.NoWait
+		if quota.Locks > 0 && (free && has.Locks >= quota.Locks || waits && has.Locks > quota.Locks) {
+			return lockfsm.LockQuota
+		}
+		if quota.Waiters > 0 && waits && has.Waiters >= quota.Waiters {
+			return lockfsm.WaiterQuota
+		}
+	}
+	return 0
+}
+
+// Usage counts what belongs to an identity.
+func (m *Model) Usage(identity string) (has lockfsm.Quota) {
+	count := func(number *int, owner string) {
+		if owner != "" && owner == identity {
+			*number++
+		}
+	}
+	for _, s := range m.Sessions {
+		count(&has.Sessions, s.Identity)
+	}
+	for _, h := range m.Holders {
+		count(&has.Locks, h.Identity)
+	}
+	for _, w := range m.Queue {
+		count(&has.Waiters, w.identity)
+	}
+	return has
+}

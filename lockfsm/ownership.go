@@ -1,0 +1,122 @@
+package lockfsm
+
+// MaxIdentity is the maximum length of an identity, in bytes.
+const MaxIdentity = 512
+
+// Caller says for whom a leader has proposed a command, and what its access rules allowed that caller then. The rules
+// themselves are not in the log, and may differ between members.
+type Caller struct {
+	Identity string // empty: the caller has none, and what it opens belongs to nobody
+	Quota    Quota
+	Waived   Objections // these are reported, and don't keep the command from being executed
+}
+
+// Objections is a set of reasons not to execute a command for its caller. The bits are stored in logs and never change.
+type Objections uint8
+
+// The objections.
+const (
+	ForeignSession Objections = 1 << iota // the session belongs to another identity
+	ForeignLock                           // the lock that a Release names belongs to another identity
+	SessionQuota
+	LockQuota
+	WaiterQuota
+	Unattributed // access rules are required, and the command is not Attributed
+)
+
+// Unwrap returns the command in an Attributed, and its caller. Any other command is returned as it is.
+func Unwrap(command Command) (_ Command, by Caller, attributed bool) {
+	if a, is := command.(Attributed); is {
+		return a.Command, a.By, true
+	}
+	return command, Caller{}, false
+}
+
+// comesFromClients tells whether a command is one that clients ask for. Only such a command can be Attributed.
+func comesFromClients(command Command) bool {
+	switch command.(type) {
+	case Open, Renew, Close, Acquire, Release, Cancel, Revoke:
+		return true
+	}
+	return false
+}
+
+// RulesRequired reports whether the last RequireRules has said so.
+func (m *Machine) RulesRequired() bool { return m.rulesRequired }
+
+// refuses records objections to the present command, and reports whether one of them stands.
+func (m *Machine) refuses(objections Objections, applied *Applied) bool {
+	applied.Objections |= objections
+	return objections&^m.caller.Waived != 0
+}
+
+// objectTo returns the objections that come before anything else is looked at, even the answer to a repeated request.
+// Those to a Renew are found for each of its sessions.
+func (m *Machine) objectTo(command Command) Objections {
+	switch c := command.(type) {
+	case Open, Revoke:
+		return m.objectToUseOf(0)
+	case Close:
+		return m.objectToUseOf(c.Session)
+	case Acquire:
+		return m.objectToUseOf(c.Session)
+	case Release:
+		return m.objectToUseOf(c.Session)
+	case Cancel:
+		return m.objectToUseOf(c.Session)
+	}
+	return 0
+}
+
+func (m *Machine) objectToUseOf(id SessionID) Objections {
+	switch {
+	case !m.attributed && m.rulesRequired:
+		return Unattributed
+	case m.isForeign(m.identityOf(id)) && !m.Ending(id):
+		return ForeignSession
+	}
+	return 0
+}
+
+// objectToRelease must be asked right before the grant ends. Tokens are predictable, so a Release may name one that
+// its own entry grants to a waiter.
+func (m *Machine) objectToRelease(name string) Objections {
+	if m.isForeign(m.holderIdentity(name, m.lock(name))) {
+		return ForeignLock
+	}
+	return 0
+}
+
+// isForeign tells whether what belongs to an identity is not the present caller's to change.
+func (m *Machine) isForeign(identity string) bool {
+	return m.attributed && identity != "" && identity != m.caller.Identity
+}
+
+// identityOf returns the identity that has opened a session which lives or is ending, if any.
+func (m *Machine) identityOf(id SessionID) string {
+	identity, _ := m.identities.get(sessionKey(id))
+	return identity
+}
+
+// holderIdentity returns the identity that a held, revoked or kept lock belongs to, if any.
+func (m *Machine) holderIdentity(name string, l *lock) string {
+	if l.session != 0 {
+		return m.identityOf(l.session)
+	}
+	asked, _ := m.minimums.get(queueKey{name, l.place})
+	return asked.identity
+}
+
+func (m *Machine) addIdentity(id SessionID, identity string) {
+	if identity != "" {
+		m.identities.set(sessionKey(id), identity)
+		m.textBytes += identityBytes(identity)
+	}
+}
+
+func (m *Machine) deleteIdentity(id SessionID) {
+	identity, _ := m.identities.delete(sessionKey(id))
+	m.textBytes -= identityBytes(identity)
+}
+
+func validIdentity(identity string) bool { return len(identity) <= MaxIdentity && printable(identity) }

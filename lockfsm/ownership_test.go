@@ -1,0 +1,110 @@
+package lockfsm
+
+import (
+	"encoding/hex"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+var shop, billing = Caller{Identity: "cert:shop"}, Caller{Identity: "cert:billing"}
+
+func tellOfOwners(t *testing.T) *story {
+	s := tell(t)
+	s.do(Upgrade{To: AccessVersion})
+	return s
+}
+
+func (s *story) as(by Caller, command Command) Result {
+	s.Helper()
+	return s.do(Attributed{by, command})
+}
+
+func (s *story) openAs(by Caller) Request {
+	return Request{Session: s.as(by, Open{TTL: time.Hour}).Session}
+}
+
+func (s *story) requireDenied(why Objections, by Caller, command Command) {
+	s.Helper()
+	result := s.as(by, command)
+	require.Equal(s, Result{Status: Denied, Last: s.machine.Last(), Revision: s.index}, result, "%#v", command)
+	require.Equal(s, why, s.applied.Objections)
+}
+
+func TestAnotherIdentityNeitherChangesNorReadsASession(t *testing.T) {
+	s := tellOfOwners(t)
+	session := s.openAs(shop).Session
+	first, later := Acquire{Request: Request{session, 1, 0}, Name: "a"}, Request{session, 2, 1}
+	token := s.as(shop, first).Token
+	for _, command := range []Command{first, Acquire{Request: later, Name: "b"}, Release{later, "a", token}, Cancel{later, 1}, Close{Session: session}} {
+		s.requireDenied(ForeignSession, billing, command)
+	}
+	s.later(time.Minute)
+	s.as(billing, Renew{Sessions: []SessionID{session}})
+	require.Equal(t, Denied, s.applied.Renewals[0].Status)
+	require.Equal(t, 59*time.Minute, s.machine.Lock("a").Left)
+	require.Equal(t, token, s.as(shop, first).Token, "the stranger has acknowledged nothing")
+}
+
+func TestAKeptLockStaysWithItsIdentityAndCountsForIt(t *testing.T) {
+	s := tellOfOwners(t)
+	session := s.openAs(shop)
+	release := Release{Name: "a", Token: s.as(shop, Acquire{Request: session, Name: "a", AtLeast: time.Hour}).Token}
+	s.as(shop, Close{Session: session.Session})
+	s.requireDenied(ForeignLock, billing, release)
+	limited, another := Caller{Identity: shop.Identity, Quota: Quota{Locks: 1}}, Acquire{Request: s.openAs(shop), Name: "b"}
+	s.requireDenied(LockQuota, limited, another)
+	require.Equal(t, OK, s.as(limited, release).Status)
+	require.Equal(t, OK, s.as(limited, another).Status)
+}
+
+func TestAReleaseCannotHitTheGrantThatItsOwnEntryMakes(t *testing.T) {
+	s := tellOfOwners(t)
+	s.machine.Configure(Settings{Step: 1})
+	stranger := s.openAs(billing)
+	s.as(billing, Acquire{Request: stranger, Name: "first"})
+	s.as(billing, Acquire{Request: stranger, Name: "a"})
+	s.as(shop, Acquire{Request: s.openAs(shop), Name: "a", Wait: Forever})
+	s.as(billing, Close{Session: stranger.Session}) // its step ends before the lock a
+	next := s.machine.Last() + 1
+	s.requireDenied(ForeignLock, billing, Release{Name: "a", Token: next})
+	require.Equal(t, next, s.machine.Current("a"))
+}
+
+func TestANonceBelongsToItsIdentity(t *testing.T) {
+	s, open := tellOfOwners(t), Open{Nonce: 1, TTL: time.Hour}
+	sessions := []SessionID{s.do(open).Session, s.as(shop, open).Session, s.as(billing, open).Session}
+	require.IsIncreasing(t, sessions)
+	require.Equal(t, sessions[1], s.as(Caller{Identity: shop.Identity, Quota: Quota{Sessions: 1}}, open).Session)
+}
+
+func TestNobodyAdoptsASessionWithoutAnIdentityOrEscapesItsQuotaInIt(t *testing.T) {
+	s := tellOfOwners(t)
+	session, limited := Request{Session: s.open()}, Caller{Identity: shop.Identity, Quota: Quota{Locks: 1}}
+	require.Equal(t, OK, s.as(limited, Acquire{Request: session, Name: "a"}).Status)
+	s.requireDenied(LockQuota, limited, Acquire{Request: session, Name: "b"})
+	require.Equal(t, OK, s.as(billing, Close{Session: session.Session}).Status)
+}
+
+func TestTheBytesOfIdentitiesNeverChange(t *testing.T) {
+	by := Caller{Identity: "i", Quota: Quota{1, 2, 3}, Waived: ForeignLock | WaiterQuota}
+	require.Equal(t, "080d016902040612030500", hex.EncodeToString(version8.Encode(nil, Attributed{by, Close{Session: 5}})))
+	require.Equal(t, "080e01", hex.EncodeToString(version8.Encode(nil, RequireRules{true})))
+	s := tellOfOwners(t)
+	s.do(RequireRules{true})
+	s.as(by, Acquire{Request: s.openAs(by), Name: "a", AtLeast: 1})
+	require.Equal(t, "08040001ebae9282e6cbc1ce7601000000000000000001010301690103008080c58bc6d1018080c58bc6d10100000000000001016101030400000000000101610402000169000000",
+		hex.EncodeToString(s.machine.Snapshot().Encode()))
+}
+
+func TestOnlyAClientsCommandWithAValidIdentityIsAttributed(t *testing.T) {
+	for what, text := range map[string]string{
+		"a Clock": "080d01690000000009", "twice": "080d0169000000000d016900000000030500",
+		"a line end": "080d010a00000000030500", "version 7": "070d016900000000030500",
+	} {
+		data, _ := hex.DecodeString(text)
+		_, err := Decode(data)
+		require.Error(t, err, what)
+	}
+}

@@ -1,0 +1,177 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+)
+
+// The lock machine decides whose a session or a lock is, and counts what each identity has. This file tells it who has
+// asked for a command, and turns its objections into refusals that clients of every version understand.
+
+// Override describes a command by which a caller with the right to revoke has used another identity's session, or
+// released its lock. It is for the audit log.
+type Override struct {
+	From   Origin
+	Action string
+}
+
+const (
+	foreign = lockfsm.ForeignSession | lockfsm.ForeignLock
+	quotas  = lockfsm.SessionQuota | lockfsm.LockQuota | lockfsm.WaiterQuota
+)
+
+// asker is who has asked for a command, with what the access rules allowed then. It is zero if the member has no rules,
+// and for the commands that a leader proposes by itself.
+type asker struct {
+	Origin
+	rights     *access.Rights
+	reportOnly bool
+}
+
+func (g *gate) askerOf(from Origin) asker {
+	if g.rules == nil {
+		return asker{}
+	}
+	return asker{from, g.rightsOf(from.Identity), g.rules.ReportOnly}
+}
+
+// overrides returns the objections that the right to revoke sets aside. A session may come to hold any lock, so its use
+// takes that right on all names.
+func (a asker) overrides(command lockfsm.Command) lockfsm.Objections {
+	if a.rights.Meet(access.Throughout(access.Revoke)) {
+		return foreign
+	}
+	if release, is := command.(lockfsm.Release); is && a.rights.Meet(access.On(release.Name, access.Revoke)) {
+		return lockfsm.ForeignLock
+	}
+	return 0
+}
+
+func (a asker) caller(command lockfsm.Command) lockfsm.Caller {
+	by := lockfsm.Caller{Identity: a.Identity, Quota: lockfsm.Quota(a.rights.Quota()), Waived: foreign | quotas}
+	if !a.reportOnly {
+		by.Waived = a.overrides(command)
+	}
+	return by
+}
+
+// attributes tells whether the log is to say who has asked for a command.
+func (s *Server) attributes(a asker) bool {
+	return a.rights != nil && s.machine.Version() >= lockfsm.AccessVersion
+}
+
+// awaitsOwnership tells whether a call would open a session that belongs to nobody, although the version that records
+// identities may be a moment away. That is so in the first moments of every new cluster.
+func (s *Server) awaitsOwnership(c Call) bool {
+	_, opens := c.Request.(lockfsm.Open)
+	return opens && s.gate.rules != nil && s.machine.Version() < lockfsm.AccessVersion && s.awaitsVersion()
+}
+
+// attributed returns a command as it is written into the log.
+func (s *Server) attributed(command lockfsm.Command, a asker) lockfsm.Command {
+	if !s.attributes(a) {
+		return command
+	}
+	return lockfsm.Attributed{By: a.caller(command), Command: command}
+}
+
+// overQuota says which quota a command exceeds by the entries that are applied, and reports that. Empty: none.
+func (s *Server) overQuota(command lockfsm.Command, a asker) string {
+	if !s.attributes(a) || a.reportOnly || !addsToState(command) {
+		return ""
+	}
+	if over := s.machine.OverQuota(command, a.caller(command)); over != 0 {
+		return s.gate.report(a, command, over)
+	}
+	return ""
+}
+
+// settleObjections reports the objections to an applied command. It returns the refusal for its caller, or nil if the
+// command was executed.
+func (s *Server) settleObjections(a asker, command lockfsm.Command, objections lockfsm.Objections) Answer {
+	if objections == 0 {
+		return nil
+	}
+	if objections&lockfsm.Unattributed != 0 {
+		return s.unattributed()
+	}
+	standing := objections &^ a.overrides(command)
+	if standing == 0 {
+		if _, renews := command.(lockfsm.Renew); !renews { // it takes nothing away, and is repeated every few seconds
+			s.gate.overrides = append(s.gate.overrides, Override{a.Origin, describeUse(command)})
+		}
+		return nil
+	}
+	switch detail := s.gate.report(a, command, standing); {
+	case a.reportOnly:
+		return nil
+	case standing&foreign != 0:
+		return Refusal{Reason: Invalid, Denial: Forbidden, Detail: detail}
+	default:
+		return limitRefusal{codeQuota, detail}
+	}
+}
+
+// objectionsToRenewal picks those for one session from the objections to the last applied entry.
+func (s *Server) objectionsToRenewal(r renewal) lockfsm.Objections {
+	if s.applied.Objections == lockfsm.ForeignSession {
+		if session, _ := s.machine.Session(r.session); session.Identity == "" || session.Identity == r.by.Identity {
+			return 0
+		}
+	}
+	return s.applied.Objections
+}
+
+// report records objections for the audit log, and returns their text.
+func (g *gate) report(a asker, command lockfsm.Command, objections lockfsm.Objections) string {
+	detail := a.explain(command, objections)
+	g.denied = append(g.denied, Denied{From: a.Origin, Detail: detail, Served: a.reportOnly})
+	return detail
+}
+
+// explain does not name the other identity, which the caller may have no right to know.
+func (a asker) explain(command lockfsm.Command, objections lockfsm.Objections) string {
+	const (
+		notOwner = "%s may not %s: the %s belongs to another identity, so that takes the right to revoke %s"
+		atQuota  = "%s has reached its quota (%s: %d): try again when it has fewer, or raise the quota in the access rules"
+	)
+	who, quota := cmp.Or(a.Identity, "a caller without an identity"), a.rights.Quota()
+	switch {
+	case objections&lockfsm.ForeignSession != 0:
+		return fmt.Sprintf(notOwner, who, describeUse(command), "session or ticket", "all names")
+	case objections&lockfsm.ForeignLock != 0:
+		return fmt.Sprintf(notOwner, who, describeUse(command), "lock", "it")
+	case objections&lockfsm.SessionQuota != 0:
+		return fmt.Sprintf(atQuota, who, "sessions", quota.Sessions)
+	case objections&lockfsm.LockQuota != 0:
+		return fmt.Sprintf(atQuota, who, "locks", quota.Locks)
+	}
+	return fmt.Sprintf(atQuota, who, "waiters", quota.Waiters)
+}
+
+// describeUse says what a command does with a session or a lock.
+func describeUse(command lockfsm.Command) string {
+	switch c := command.(type) {
+	case lockfsm.Renew:
+		return fmt.Sprintf("renew session %d", c.Sessions[0])
+	case lockfsm.Close:
+		return fmt.Sprintf("close session %d", c.Session)
+	case lockfsm.Acquire:
+		return fmt.Sprintf("acquire %q in session %d", c.Name, c.Session)
+	case lockfsm.Cancel:
+		return fmt.Sprintf("cancel a request of session %d", c.Session)
+	case lockfsm.Release:
+		return fmt.Sprintf("release %q, token %d", c.Name, c.Token)
+	}
+	panic(fmt.Sprintf("server: a %T uses nothing that belongs to an identity", command))
+}
+
+// learnsHolder tells whether the answer to a command may have its lock's current token. A Release needs no right, and
+// must not serve as a Check of any name.
+func (a asker) learnsHolder(command lockfsm.Command) bool {
+	release, is := command.(lockfsm.Release)
+	return !is || a.rights == nil || a.reportOnly || a.rights.Meet(access.On(release.Name, access.OnNames))
+}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+const stranger = "cert:stranger"
+
+// sharing lets every identity lock the names under team/.
+func sharing(quota access.Quota) *access.Rules {
+	all := []access.Pattern{"cert:*"}
+	return &access.Rules{
+		List:   []access.Rule{{Identities: all, Rights: access.Lock, Prefixes: []string{"team/"}}},
+		Quotas: []access.QuotaRule{{Identities: all, Quota: quota}},
+	}
+}
+
+// queueAs makes a call that the member takes together with the next ones.
+func (c *cluster) queueAs(identity string, m *member, request Request) CallID {
+	c.next++
+	m.inbox = append(m.inbox, Call{ID: c.next, Request: request, From: Origin{Identity: identity}})
+	return c.next
+}
+
+func (c *cluster) openAs(identity string) lockfsm.SessionID {
+	return c.askAs(identity, lockfsm.Open{TTL: time.Hour}).(lockfsm.Result).Session
+}
+
+func TestASessionIsProtectedBeforeItsOpenIsApplied(t *testing.T) {
+	c := newCluster(t, 3)
+	c.setRules(sharing(access.Quota{}))
+	guessed := lockfsm.SessionID(c.leader().server.node.Status().Last + 1)
+	opened := c.queueAs(team, c.leader(), lockfsm.Open{TTL: time.Hour})
+	require.Equal(t, Forbidden, denialOf(c.askAs(stranger, lockfsm.Close{Session: guessed})))
+	require.Equal(t, guessed, c.answers[opened].(lockfsm.Result).Session)
+}
+
+func TestTheRenewalsOfOneIdentityShareAnEntry(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(sharing(access.Quota{}))
+	ours, theirs, leader := c.openAs(team), c.openAs(stranger), c.leader()
+	before, denials := leader.entries, map[CallID]Denial{}
+	for range 3 {
+		denials[c.queueAs(team, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ours}})] = 0
+		denials[c.queueAs(stranger, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{theirs}})] = 0
+		denials[c.queueAs(stranger, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ours}})] = Forbidden
+	}
+	c.settle()
+	for id, denial := range denials {
+		require.Equal(t, denial, denialOf(c.answers[id]))
+	}
+	require.Equal(t, before+2, leader.entries)
+}
+
+func TestATicketThatLosesTheRaceForAQuotaGoesOnLater(t *testing.T) {
+	c := newCluster(t, 3)
+	c.setRules(sharing(access.Quota{Locks: 1}))
+	first, second := Hold{Name: "team/1", Ticket: c.openAs(team)}, Hold{Name: "team/2", Ticket: c.openAs(team)}
+	c.queueAs(team, c.leader(), first)
+	refused := c.askAs(team, HoldBatch{Items: []BatchItem{{Hold: second}}}).(BatchAnswered).Items[0]
+	require.Equal(t, []any{HoldDeferred, codeQuota}, []any{refused.State, refused.Code})
+	require.Contains(t, refused.Message, "cert:team has reached its quota (locks: 1)")
+
+	before := c.leader().entries
+	require.Equal(t, Overloaded, c.askAs(team, second).(Refusal).Reason)
+	require.Equal(t, before, c.leader().entries, "a client in a loop writes nothing")
+	require.Equal(t, HoldHeld, c.askAs(team, first).(Holding).State)
+	c.askAs(team, Unhold{Ticket: first.Ticket})
+	require.Equal(t, HoldHeld, c.askAs(team, second).(Holding).State)
+}
+
+func TestCallsThatNeedNoRightDoNotTellWhoHoldsAName(t *testing.T) {
+	c := newCluster(t, 1)
+	token := c.grant(c.open(time.Hour), 1, "other/1")
+	c.setRules(sharing(access.Quota{}))
+	require.Zero(t, c.askAs(team, lockfsm.Release{Name: "other/1", Token: token + 1}).(lockfsm.Result).Current)
+	session := c.openAs(team)
+	c.askAs(team, lockfsm.Cancel{Request: lockfsm.Request{Session: session}, Target: 1})
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, acquire(session, 1, "other/1"))))
+}
+
+func TestTheFirstSessionOfANewClusterHasAnOwner(t *testing.T) {
+	c := newCluster(t, 3)
+	for _, m := range c.members {
+		m.server, _ = New(serverConfig(m.id), initialState(3), c.now)
+	}
+	c.setRules(sharing(access.Quota{}))
+	c.until(func() bool { return c.leader() != nil })
+	require.Equal(t, lockfsm.Oldest, c.leader().server.machine.Version())
+	session, _ := c.leader().server.machine.Session(c.openAs(team))
+	require.Equal(t, team, session.Identity)
+}
+
+func TestLeadershipReachesTheOnlyMemberWithRules(t *testing.T) {
+	c := newCluster(t, 5)
+	ruled := c.leader()
+	ruled.inbox = append(ruled.inbox, giving(access.Manage))
+	c.pass(2 * heartbeat)
+	for _, m := range c.followers() {
+		term := ruled.server.node.Term()
+		c.askAs(team, Transfer{To: m.id})
+		c.pass(2 * electionTimeout)
+		require.Equal(t, ruled.id, c.leader().id)
+		require.Greater(t, ruled.server.node.Term(), term+1)
+	}
+}
+
+func TestALeaderWithoutRulesServesNobodyEvenBeforeItKnowsThatTheyAreRequired(t *testing.T) {
+	c := newFarCluster(t, 3, 10*time.Millisecond)
+	ruled := c.leader()
+	ruled.inbox = append(ruled.inbox, sharing(access.Quota{}))
+	c.sendAs(team, ruled, lockfsm.Open{TTL: time.Hour})
+	session := lockfsm.SessionID(ruled.server.node.Status().Last)
+	ruled.cut = true // the others get both entries, and no commit
+	c.until(func() bool { return c.leader() != nil })
+	next := c.leader()
+	require.False(t, next.server.LacksRules())
+	calls := []CallID{
+		c.send(next, lockfsm.Close{Session: session}), c.send(next, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}),
+		c.send(next, Backup{}), c.send(next, DisableRules{}), c.send(next, ChangeMembers{raft.Change{Remove: []raft.ID{ruled.id}}}),
+	}
+	c.pass(electionTimeout)
+	for i, id := range calls {
+		require.IsType(t, Refusal{}, c.answers[id], "call %d", i)
+	}
+	require.True(t, next.server.LacksRules())
+	require.Equal(t, 1, next.server.machine.Counts().Sessions)
+}

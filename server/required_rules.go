@@ -1,0 +1,101 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// Each member reads its access rules from a file of its own. So that one member which is started without the file does
+// not open the whole cluster, the log records that rules are required.
+
+// DisableRules asks the leader to record that members may serve clients without access rules. Its rules must only
+// report, and must give the caller the right to manage all the same. The answer is a lockfsm.Result.
+type DisableRules struct{}
+
+const lacksRules = "this cluster requires access rules, and this member was started without them"
+
+// requirement is a leader's state for keeping access rules required.
+type requirement struct {
+	recordedIn raft.Term // the term in which this leader has proposed that they are required, unless it took that back
+
+	// Of a member that lacks them.
+	handOverAt time.Duration
+	handedTo   raft.ID
+}
+
+// LacksRules reports whether the cluster requires access rules and this member has none. It then refuses every request
+// but Inspect as Stopping, so that clients turn to another member.
+func (s *Server) LacksRules() bool { return s.gate.rules == nil && s.machine.RulesRequired() }
+
+// servesWithoutRules reports whether a member without rules may start a call, and refuses it if not.
+func (s *Server) servesWithoutRules(c Call) bool {
+	if _, inspects := c.Request.(Inspect); inspects || !s.LacksRules() {
+		return true
+	}
+	s.refuse(c.ID, Stopping, lacksRules)
+	return false
+}
+
+// requireRules comes before each other proposal, so whatever is opened under enforced rules is protected from the
+// start. It writes one entry in each term, because a new leader's machine may not show yet what the log says.
+func (s *Server) requireRules() {
+	r := &s.requirement
+	if s.gate.enforces() && s.leads() && r.recordedIn != s.leaderTerm && s.machine.Version() >= lockfsm.AccessVersion && !s.diskFull &&
+		s.appendCommand(lockfsm.RequireRules{Required: true}, proposal{}) == nil { // else the proposal that follows fails, too
+		r.recordedIn = s.leaderTerm
+	}
+}
+
+func (s *Server) disableRules(call Call, _ DisableRules) {
+	switch {
+	case s.gate.rules == nil: // so it can't tell who is asking
+		s.refuse(call.ID, Invalid, "the leader has no access rules")
+	case s.gate.enforces():
+		s.refuse(call.ID, Invalid, "the leader enforces its access rules, and would require them again at once: "+
+			"first set report-only on all members")
+	case !s.supports(call.Request):
+		s.handleUnsupported(call)
+	case s.diskFull:
+		s.refuse(call.ID, DiskFull, "")
+	default:
+		s.requirement.recordedIn = 0
+		if err := s.propose(lockfsm.RequireRules{}, proposal{call: call.ID}); err != nil {
+			s.refuse(call.ID, reasonOf(err), err.Error())
+		}
+	}
+}
+
+// unattributed is the refusal of a command that this leader proposed before it knew that rules are required.
+func (s *Server) unattributed() Refusal {
+	if s.gate.rules == nil {
+		return s.refusal(Stopping, lacksRules)
+	}
+	return s.refusal(Overloaded, "the new leader had not applied the whole log yet")
+}
+
+// handOverWithoutRules gives up a leadership under which no session can renew. A member does not know which others have
+// rules, so it tries them in turn. The best successor might be another one without rules, which would hand back.
+func (s *Server) handOverWithoutRules() {
+	r := &s.requirement
+	if !s.LacksRules() || !s.leads() || s.now < r.handOverAt {
+		return
+	}
+	var voters []raft.ID
+	for _, f := range s.node.Followers() {
+		if f.Active && !f.Learner {
+			voters = append(voters, f.ID)
+		}
+	}
+	if len(voters) == 0 {
+		return
+	}
+	slices.Sort(voters)
+	next, _ := slices.BinarySearch(voters, cmp.Or(r.handedTo, s.config.Raft.ID)+1)
+	if to := voters[next%len(voters)]; s.handOver(to) == nil {
+		r.handedTo, r.handOverAt = to, s.now+s.node.ElectionTimeout()
+	}
+}
