@@ -46,9 +46,17 @@ func (s *Server) setRules(rules *access.Rules) {
 
 // restartWatchers authorizes the watchers again, which have waited with their old rights.
 func (s *Server) restartWatchers() {
-	for _, w := range s.watchers.all() {
+	waiting := s.watchers.byDue
+	s.watchers.byDue = nil
+	for _, w := range waiting {
+		if w.call == 0 {
+			continue
+		}
 		s.watchers.remove(w)
 		s.start(w.asked)
+		if again := s.watchers.calls[w.asked.ID]; again != nil {
+			again.due = w.due // its client takes a late progress mark for a broken connection
+		}
 	}
 }
 

@@ -44,8 +44,11 @@ func (s *Server) servesWithoutRules(c Call) bool {
 // start. It writes one entry in each term, because a new leader's machine may not show yet what the log says.
 func (s *Server) requireRules() {
 	r := &s.requirement
-	if s.gate.enforces() && s.leads() && r.recordedIn != s.leaderTerm && s.machine.Version() >= lockfsm.AccessVersion && !s.diskFull &&
-		s.appendCommand(lockfsm.RequireRules{Required: true}, proposal{}) == nil { // else the proposal that follows fails, too
+	if !s.gate.enforces() || !s.leads() || r.recordedIn == s.leaderTerm || s.machine.Version() < lockfsm.AccessVersion || s.diskFull {
+		return
+	}
+	s.proposeStamp()
+	if s.appendCommand(lockfsm.RequireRules{Required: true}, proposal{}) == nil { // else the proposal that follows fails, too
 		r.recordedIn = s.leaderTerm
 	}
 }

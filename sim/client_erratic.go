@@ -49,7 +49,7 @@ func (e *erratic) act() {
 		if e.last == nil || !storm && !d.Chance(draw.Million/8) {
 			e.last = e.drawRequest()
 		}
-		leader.submit(&call{request: e.last, erratic: true})
+		leader.submit(&call{request: e.last, erratic: true, identity: erraticIdentity})
 		if id, boot := leader.lastCall, leader.Boot(); d.Chance(draw.Million / 4) {
 			w.after(d.Exponential(draw.Pick(d, w.knobs.SyncTime, 300*millisecond)), func() {
 				if leader.Boot() == boot && !leader.Paused() {
@@ -65,6 +65,9 @@ func (e *erratic) drawRequest() server.Request {
 	which := d.Below(erraticSessions)
 	open := lockfsm.Open{Nonce: uint64(erraticNonces + which), TTL: erraticTTL, Owner: fmt.Sprint("erratic ", which)}
 	session, lives := model.OpenedWith(open.Nonce, "")
+	if !lives {
+		session, lives = model.OpenedWith(open.Nonce, erraticIdentity)
+	}
 	if !lives {
 		e.sequence[which] = 0
 		return open

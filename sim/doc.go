@@ -80,6 +80,8 @@
 // In "repair" members restart with damaged files while they hear no leader (knobs_repair.go).
 // "Revocations", and a share of the runs of "default" and "versions", have revocations, maximum times, watchers and
 // wrong wall clocks, and clients that don't understand revocations beside those that do (knobs_revocation.go).
+// In "access" the members get access rules, each client has an identity (member_access.go), and an intruder uses the
+// numbers of the others (client_intruder.go).
 //
 // # Oracles
 //

@@ -22,6 +22,8 @@ func (j *judge) checkAnswer(m *member, c *call, reply server.Reply) {
 	case c == nil && !slices.Contains(m.serving.hungUp, reply.Call):
 		j.fail(Reply, "server %d answers call %d twice, or after its caller has hung up: %+v", m.id, reply.Call, reply.Answer)
 	case c == nil:
+	case c.identity == intruderIdentity:
+		m.countRefusedItem(reply.Answer)
 	case refused:
 		j.checkRefusal(m, reply.Call, c, refusal)
 	default:

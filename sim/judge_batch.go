@@ -113,7 +113,9 @@ func (j *judge) wrongDeferral(m *member, c *call, item server.BatchItem, answer 
 	faulty := !m.calmSince(c)
 	switch answer.Code {
 	case "TOO_MANY_CALLS":
-		reached = faulty || j.mayHaveBeenCrowded(c, grows)
+		reached = faulty || j.mayHaveBeenCrowded(c, grows) || j.isRefusedByRules(c, "")
+	case "QUOTA":
+		reached = grows && j.isRefusedByRules(c, answer.Message)
 	case "MEMORY_LIMIT":
 		reached = grows && j.world.knobs.budget > 0
 	case "RECOVERING":

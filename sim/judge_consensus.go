@@ -24,6 +24,7 @@ func (j *judge) Proposed(at consensus.Member, e *raft.Entry) {
 		j.proposals[id] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.world.Now()}
 		j.checkTimeEntry(m, e)
 		j.checkEntryNeeded(m, e)
+		j.world.intruder.noteProposed(e)
 		if j.world.orchestrator != nil && e.Kind == raft.KindMembers {
 			j.checkReplacement(m, e)
 			j.world.nemesis.onMembershipProposed(m)

@@ -33,6 +33,12 @@ func (j *judge) runDrills() {
 	j.drill("access rules", Protocol, 1, func(d draw.Draws, steps *trace.Steps) error {
 		return watching.DrillRights(d, &watching.Reached{}, steps)
 	})
+	if j.world.knobs.hasRules() {
+		j.drill("owners and quotas", Protocol, 1, func(d draw.Draws, steps *trace.Steps) error {
+			return watching.DrillOwners(d, &watching.Reached{}, steps)
+		})
+		j.drill("required rules", Protocol, 1, watching.DrillRequirement)
+	}
 }
 
 // watchingShare is the chance in a million that a run with drills has those of watches and histories. They take longer

@@ -29,6 +29,8 @@ func (j *judge) checkEntryNeeded(m *member, e *raft.Entry) {
 		needless = pending(is[lockfsm.Expire]) || pending(is[lockfsm.Clock])
 	case lockfsm.Clock:
 		needless = pending(is[lockfsm.Clock])
+	case lockfsm.RequireRules:
+		needless = pending(is[lockfsm.RequireRules])
 	case lockfsm.Renew:
 		needless = j.couldHaveWaited(m, e, c)
 	}
@@ -70,6 +72,10 @@ func (j *judge) couldHaveWaited(m *member, e *raft.Entry, renew lockfsm.Renew) b
 	if m.stopping || m.serving.handovers.asked || m.Status().Transfer != 0 || len(m.serving.hungUp) > 0 {
 		return false
 	}
+	for _, later := range before[2:] { // renewals that have waited together take one entry for each identity
+		other, _ := commandIn(&later).(lockfsm.Renew)
+		renew.Sessions = append(renew.Sessions, other.Sessions...)
+	}
 	gap := e.Time - before[0].Time
 	return gap < min(k.renewalDelay, k.heartbeat) && !slices.ContainsFunc(renew.Sessions, func(id lockfsm.SessionID) bool {
 		views, _ := j.model.SessionViews(id-1, 1)
@@ -81,10 +87,11 @@ func mayWait(s lockfsm.SessionView, gap time.Duration) bool {
 	return gap < s.TTL/64 && s.TTL*3/5 < s.Left && s.Left < s.TTL*3/4
 }
 
-// commandIn returns the command of an entry, or nil.
+// commandIn returns the command of an entry without its caller, or nil.
 func commandIn(e *raft.Entry) (command lockfsm.Command) {
 	if e.Kind == raft.KindCommand {
 		command, _ = lockfsm.Decode(e.Data)
+		command, _, _ = lockfsm.Unwrap(command)
 	}
 	return command
 }

@@ -23,6 +23,7 @@ var guarantees = map[Oracle]string{
 	ExactlyOnce:  "every command does and answers what the lock model says, repeated or not",
 	EarlyExpiry:  "no session expires before its TTL has passed in true time, within the drift",
 	MinimumTime:  "no lock is free or passes on before its minimum time is over in true time, within the drift",
+	Ownership:    "once access rules are required, no session or lock is used or changed by an identity without the right",
 	Revocation:   "a revoked lock passes on only when its holder no longer counts on it, and no maximum time ends early",
 	Watching:     "a watcher gets the events of the log in order, none missed and none twice, and they reproduce the state",
 	LockHistory:  "the history of a lock has its last grants as the log has them, and all that have ended after its horizon",

@@ -25,6 +25,9 @@ type lockJudge struct {
 	renewals      map[lockfsm.SessionID]renewal
 	grants        map[lockfsm.Token]grant // all grants ever made
 	grantSpans    map[lockfsm.Token]*trace.Span
+
+	openedBy   map[lockfsm.SessionID]string // the identity of each session that has ever had one
+	erraticHas lockfsm.Quota
 }
 
 // renewal bounds, in true time, when a session was last renewed.
@@ -47,7 +50,7 @@ type grant struct {
 func newLockJudge(w *world) *lockJudge {
 	l := &lockJudge{
 		world: w, replica: w.firstMachine(), renewals: map[lockfsm.SessionID]renewal{}, grants: map[lockfsm.Token]grant{},
-		grantSpans: map[lockfsm.Token]*trace.Span{},
+		grantSpans: map[lockfsm.Token]*trace.Span{}, openedBy: map[lockfsm.SessionID]string{},
 	}
 	l.Model = lockmodel.New(w.epoch, l.replica.Version(), l.replica.Settings(), l)
 	return l
@@ -70,25 +73,29 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 		l.compare(expected, nil)
 		return l.state(expected)
 	}
-	command, err := lockfsm.Decode(e.Data)
+	logged, err := lockfsm.Decode(e.Data)
 	if err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d is no command: %v", e.Index, err)
 	}
 	if written := lockfsm.Version(e.Data[0]); written > l.Version {
 		l.world.judge.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, l.Version)
 	}
-	l.world.judge.checkTicketEnd(command)
+	command, _, _ := lockfsm.Unwrap(logged)
 	step, bytesBefore := l.Step(command), l.replica.Bytes()
-	expected := l.Apply(index, e.Time, command)
 	if err := l.replica.Apply(index, e.Time, e.Data, &l.applied); err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
+	if l.checkOwnership(logged); l.applied.Result.Status != lockfsm.Denied {
+		l.world.judge.checkTicketEnd(command)
+	}
+	expected := l.Apply(index, e.Time, logged)
 	if closed, is := command.(lockfsm.Close); is && slices.Contains(expected.Ended, closed.Session) {
 		l.world.judge.noteClosed(closed.Session)
 	}
 	l.world.judge.checkRevocations(l.applied.Events)
 	l.compare(expected, command)
 	l.checkLimits(step)
+	l.checkQuota()
 	l.checkAdmitted(command, bytesBefore)
 	if withdraw, is := command.(lockfsm.Withdraw); is {
 		l.world.judge.checkWithdrawal(withdraw, e.Term)
@@ -218,4 +225,6 @@ var modelProbes = [lockmodel.Situations]probe{
 	lockmodel.NoticeAcknowledged:  revocationAcknowledged,
 	lockmodel.OldRenewalRefused:   renewalRefused,
 	lockmodel.TooManyNotices:      renewalRefused,
+	lockmodel.StrangerDenied:      strangerDenied,
+	lockmodel.ObjectionWaived:     objectionWaived,
 }

@@ -43,6 +43,8 @@ const (
 	MinimumTime Oracle = "minimum-time"
 	// A revoked lock passes on only when its holder no longer counts on it, and no maximum time ends early.
 	Revocation Oracle = "revocation"
+	// Once access rules are required, no session or lock is used or changed by an identity without the right.
+	Ownership Oracle = "ownership"
 	// A watcher gets the events of the log in order, none missed and none twice, and they reproduce the state.
 	Watching Oracle = "watch"
 	// The history of a lock has its last grants as the log has them, and all that have ended after its horizon.
@@ -84,7 +86,7 @@ var early = []Oracle{TimeBound, Reason, Status, Encoding, Protocol}
 var Judges = []Oracle{
 	Election, Completeness, Matching, StateMachine, Monotonic, Loyalty, Stability, Removal, Leasing, Durability,
 	Tokens, Exclusion, FirstCome, DeadSession, ExactlyOnce, EarlyExpiry, MinimumTime, Bounded, Belief, Reply, InForce, Fencing, Linearizable, Sweep,
-	Revocation, Watching, LockHistory, Admission, TimeBound, Reason, Status, Encoding, Protocol, Guarantees,
+	Revocation, Ownership, Watching, LockHistory, Admission, TimeBound, Reason, Status, Encoding, Protocol, Guarantees,
 }
 
 // violation is the panic of a check that failed. It ends the run.

@@ -37,7 +37,7 @@ func (j *judge) hasReason(m *member, id server.CallID, c *call, r server.Refusal
 		}
 		return !accepts || mayBeReplaced(c.request)
 	case server.Overloaded:
-		return j.isAtLimit(m, c)
+		return j.isRefusedByRules(c, r.Detail) || j.isAtLimit(m, c)
 	case server.Invalid:
 		return c.refused == server.Invalid || c.erratic || j.mayBeInvalid(m, c)
 	case server.Stopping:

@@ -54,11 +54,12 @@ type serving struct {
 type arrival struct {
 	traits     operation.Traits
 	at         moment
-	committed  raft.Index    // by any member
-	ownCommit  raft.Index    // as this member knew
-	lag        int           // entries and calls that were ahead of it
-	mustWait   time.Duration // it must not be refused for want of a leader before then
-	idleAt     time.Duration // when the member was first idle afterwards; zero: not yet
+	committed  raft.Index      // by any member
+	ownCommit  raft.Index      // as this member knew
+	version    lockfsm.Version // in force, as this member knew
+	lag        int             // entries and calls that were ahead of it
+	mustWait   time.Duration   // it must not be refused for want of a leader before then
+	idleAt     time.Duration   // when the member was first idle afterwards; zero: not yet
 	stopping   bool
 	crowdedOut bool // there was no room for it
 	sameLeader bool // the member has known one leader until its answer
@@ -75,6 +76,10 @@ func (m *member) noteArrival(c *call) {
 	c.arrival = arrival{
 		traits: operation.Of(c.request), at: moment{w.Now(), m.Now()}, committed: w.consensus.LastCommitted(), lag: m.inFlight() + c.weight() - 1 + s.abandoned,
 		ownCommit: m.Status().Commit, mustWait: s.holdsUntil, stopping: m.stopping, crowdedOut: m.isCrowdedOut(c.request),
+		version: m.server.Machine().Version(),
+	}
+	if _, opens := c.request.(lockfsm.Open); opens && w.knobs.hasRules() {
+		c.traits.Since = lockfsm.AccessVersion // it waits for that version as if it needed it
 	}
 	if s.leader != 0 {
 		leader := w.members[s.leader-1].Status()

@@ -43,6 +43,7 @@ type knobs struct {
 	topology
 	variety
 	oversight
+	sharing
 
 	drift         int64 // that the protocol allows, in parts of a million
 	maxDrift      int64 // that the clocks have at most
@@ -103,6 +104,7 @@ func drawKnobs(c Config) knobs {
 	k.drawDirectWrites(c)
 	k.drawVariety(c)
 	k.drawOversight(c)
+	k.drawSharing(c)
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	return k
 }
@@ -135,7 +137,7 @@ func (k *knobs) drawProfile(c Config, d draw.Draws) {
 	case BeyondDisks:
 		k.useProduction()
 		k.destroyDisks(d)
-	case Versions, Quiet, Crowded, Long, Revocations:
+	case Versions, Quiet, Crowded, Long, Revocations, Access:
 	case CatchUp:
 		k.fallBehind(draw.New(c.Seed, CatchUp))
 	case Slow:

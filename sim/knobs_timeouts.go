@@ -24,7 +24,7 @@ func (k *knobs) drawTimeouts(c Config) {
 	d := draw.New(c.Seed, "timeouts")
 	every, longest := draw.Pick(d, 0, 200*millisecond, second, second), draw.Pick(d, 0, 2*k.election, 3*second, 3*second)
 	switch c.Profile {
-	case Swarm, MembersChange, Versions, CatchUp, Slow, Disks, Leases, BeyondLeases, Retuned, Quiet, Crowded, Revocations:
+	case Swarm, MembersChange, Versions, CatchUp, Slow, Disks, Leases, BeyondLeases, Retuned, Quiet, Crowded, Revocations, Access:
 		if k.farthest(environment.MaxMembers) == 0 { // with distant members no leader lasts without measurements
 			k.measure, k.longest = every, longest
 		}

@@ -47,6 +47,7 @@ type member struct {
 	inside           [windows]bool // at the last drain
 	shutdown
 	forming
+	ruled
 }
 
 func newMember(w *world, place int) *member {
@@ -80,6 +81,7 @@ func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, ti
 	m.serving.unsettled, m.serving.counted.snapshotAt = stored.Snapshot.Index+1, stored.Snapshot.Index
 	m.serving.restoredAt = stored.Snapshot.Index
 	w.judge.noteStarted(m)
+	m.resetRules()
 	m.noteMixedVersions()
 	m.followMembership()
 	return m.server.Node(), election
@@ -108,6 +110,7 @@ func (m *member) Input(input any) {
 	if m.world.Log() != nil {
 		m.traceInput(input)
 	}
+	m.followRules()
 	if f, is := input.(forged); is {
 		m.dropForged(f)
 	} else {

@@ -25,6 +25,7 @@ type call struct {
 	traced  trace.ID      // its last event, if the run is recorded
 	arrival               // for the judge
 
+	identity string              // of a call that has come on no connection and no line; empty: the operator's
 	answered func(server.Answer) // gets the answer to an operator's call; nil: only the judge reads it
 }
 
@@ -62,7 +63,7 @@ func (m *member) submit(c *call) {
 		m.noteArrival(c)
 	}
 	m.serving.furtherItems += c.weight() - 1
-	m.Step(server.Call{ID: m.lastCall, Request: c.request})
+	m.Step(server.Call{ID: m.lastCall, Request: c.request, From: server.Origin{Identity: m.world.identityOf(c)}})
 }
 
 // hangUp tells the server that a caller is gone.

@@ -81,6 +81,11 @@ const (
 	ticketRevoked
 	revocationAcknowledged
 	renewalRefused
+	strangerDenied
+	objectionWaived
+	sessionGuessed
+	quotaReached
+	leaderWithoutRules
 	revokedLockReturned
 	revokedLeaseOver
 	revocationForced
@@ -172,6 +177,11 @@ var probeNames = [probes]string{
 	ticketRevoked:          "a ticket is told of a revocation",
 	revocationAcknowledged: "a renewal acknowledges a revocation",
 	renewalRefused:         "a renewal is refused because of a revocation",
+	strangerDenied:         "the use of another identity's session or lock is denied",
+	objectionWaived:        "a command is executed in spite of an owner or a quota",
+	sessionGuessed:         "the intruder names a session that is being opened",
+	quotaReached:           "a call is refused at a quota",
+	leaderWithoutRules:     "a member without the required rules leads",
 	revokedLockReturned:    "a revoked lock is given back",
 	revokedLeaseOver:       "a revoked lock passes on when its lease is over",
 	revocationForced:       "a revoked lock is freed by force",

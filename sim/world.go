@@ -28,6 +28,7 @@ type world struct {
 	clients        []*client
 	hoarder        hoarder
 	revoker        revoker
+	intruder       *intruder     // nil: the run has no access rules
 	orchestrator   *orchestrator // nil: the simulation forms the cluster, and lets nodes join
 	formerLease    time.Duration // the longest TTL of the lost cluster, if grants are held back for it
 	resource       resource
@@ -173,6 +174,7 @@ func (w *world) begin() {
 	w.startScripts()
 	w.startErratic()
 	w.startOversight()
+	w.startIntruder()
 	if w.orchestrator != nil {
 		w.orchestrator.start()
 	}

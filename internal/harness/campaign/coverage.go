@@ -52,6 +52,11 @@ var revocationProbes = []string{
 	"a watcher's state is compared with the model", "a lock's history is compared with the model",
 }
 
+// accessProbes show that the intruder and the quotas have been put to the test.
+var accessProbes = []string{
+	"the use of another identity's session or lock is denied", "the intruder names a session that is being opened", "a call is refused at a quota",
+}
+
 // repairProbes show that members repair each other without a leader.
 var repairProbes = []string{"a member without a leader is given a part of another member's snapshot", "a damaged log is whole again"}
 
@@ -127,6 +132,8 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = repairProbes
 	case p.Name == sim.Revocations:
 		needed = revocationProbes
+	case p.Name == sim.Access:
+		needed = accessProbes
 	case p.Name == sim.Raft:
 		needed = slices.Concat(repairProbes, bareProbes)
 	case p.Name == objectstore.Profile.Name:

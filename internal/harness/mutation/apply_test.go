@@ -115,7 +115,10 @@ func TestMutantsApply(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range mutants {
 		mutated, err := m.Apply(projectRoot)
-		require.NoError(t, err, m.Name)
+		if err != nil {
+			t.Errorf("%s: %v", m.Name, err) // one change often outdates several
+			continue
+		}
 		commented := maps.Clone(mutated)
 		for name := range mutated {
 			original, err := os.ReadFile(filepath.Join(projectRoot, name))

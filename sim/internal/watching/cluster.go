@@ -13,7 +13,7 @@ import (
 	"lockd/sim/draw"
 )
 
-// cluster is three members on one clock, whose disks and network take no time. Its leader never changes. One follower
+// cluster is three members on one clock, whose disks and network take no time. One member keeps the lead. One follower
 // can be cut off, so that it falls behind.
 type cluster struct {
 	draw.Draws
@@ -25,11 +25,12 @@ type cluster struct {
 	cut              bool // no message reaches or leaves follower
 	err              error
 
-	caller   string // the identity of the next calls
-	denied   []server.Denied
-	lastCall server.CallID
-	waiting  map[server.CallID]func(server.Answer)
-	sessions []lockfsm.Request // the last request of each
+	caller    string // the identity of the next calls
+	denied    []server.Denied
+	overrides []server.Override
+	lastCall  server.CallID
+	waiting   map[server.CallID]func(server.Answer)
+	sessions  []lockfsm.Request // the last request of each
 
 	events []lockfsm.Event // all that the leader has reported
 	bytes  int             // of them
@@ -169,6 +170,7 @@ func (c *cluster) run(m *member) bool {
 		c.note(out.Events)
 	}
 	c.denied = append(c.denied, out.Denied...)
+	c.overrides = append(c.overrides, out.Overrides...)
 	c.deliver(out.Replies)
 	return true
 }

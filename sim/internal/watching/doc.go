@@ -5,5 +5,6 @@
 // events old, and histories that overflow. The limits here are those of docs/limits.md. They are stated a second time
 // on purpose, so that a change in the server is noticed.
 //
-// DrillRights checks what a member with access rules denies, and what it shows to whom.
+// DrillRights checks what a member with access rules denies, and what it shows to whom. DrillOwners checks the answers
+// and the audit log for ownership and quotas, and DrillRequirement the members that lack rules.
 package watching

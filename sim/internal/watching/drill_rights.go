@@ -25,6 +25,7 @@ var (
 	matched = map[access.Pattern][]string{
 		"cert:web-1": {"cert:web-1"}, "cert:web": nil, "cert:web-*": {"cert:web-1", "cert:web-2"},
 		"cert:*b*-1": {"cert:web-1", "cert:db-1"}, "cert:*d*": {"cert:db-1"}, "secret:*": {"secret:web-1"},
+		"cert:*eb-1": {"cert:web-1"},
 	}
 )
 
@@ -45,7 +46,7 @@ func DrillRights(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 		r.changeRules()
 		for range 6 {
 			r.caller = draw.Pick(d, identities...)
-			draw.Pick(d, r.acquire, r.callOnName, r.callOnCluster, r.list, r.watch)()
+			draw.Pick(d, r.acquire, r.open, r.callOnName, r.callOnCluster, r.list, r.watch)()
 		}
 	}
 	return r.err
@@ -83,6 +84,7 @@ func (r *rightsDrill) hasUnder(right access.Right, prefix string) bool {
 // call makes a call at the leader, and checks that it is denied unless it is allowed. It returns nil if it was refused.
 func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.Answer) {
 	r.steps.Add("%q calls %T%+[2]v", r.caller, request)
+	r.settle() // new rules may lead to an entry
 	proposed := r.leader.Statistics().Proposed
 	r.denied = nil
 	r.send(r.leader, request, func(a server.Answer) { answer = a })
@@ -122,6 +124,16 @@ func (r *rightsDrill) acquire() {
 	}
 	again, answered := r.call(request, r.caller != "").(lockfsm.Result)
 	r.demand(!answered || again.Status == first.Status && again.Token == first.Token, "a retry gets %+v after %+v", again, first)
+}
+
+// open opens a session, and repeats the request after the rules have changed.
+func (r *rightsDrill) open() {
+	request := lockfsm.Open{Nonce: uint64(r.lastCall), TTL: lockfsm.MaxTTL}
+	if first := r.call(request, r.hasUnder(access.Lock, "")); first != nil {
+		r.changeRules()
+		again := r.call(request, r.caller != "")
+		r.demand(again == nil || again == first, "a retry gets %+v after %+v", again, first)
+	}
 }
 
 func (r *rightsDrill) callOnName() {

@@ -16,6 +16,7 @@ type Reached struct {
 	Paced, OutOfTurn, Overloaded, Behind, FarBack, Relocated, Large int // watches
 	Overflowed, Forgotten, Spared                                   int // histories
 	Denied, Hidden, RepeatedWithoutRight                            int // rights
+	RefusedByMachine, Overridden                                    int // owners
 }
 
 // farBack is more events than a member looks through in one step.

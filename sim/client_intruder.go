@@ -1,0 +1,97 @@
+package sim
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// intruder has an identity, and no session. It uses the sessions, tickets and tokens of all the others, also those that
+// entries in flight are about to create. It calls every member that believes it leads, from when rules are required. It
+// leaves alone what was opened before the rules, which belongs to nobody.
+type intruder struct {
+	world *world
+	draws draw.Draws
+}
+
+func (w *world) startIntruder() {
+	if w.knobs.hasRules() {
+		w.intruder = &intruder{w, draw.New(w.config.Seed, "intruder")}
+		w.intruder.rest()
+	}
+}
+
+func (i *intruder) rest() {
+	i.world.after(i.draws.Exponential(i.world.knobs.intrudes), func() {
+		if !i.world.Healed() {
+			i.rest()
+			i.act(0)
+		}
+	})
+}
+
+// noteProposed is told of each new entry. It goes for a session before its Open is committed, and for a new leader
+// before that has applied its log.
+func (i *intruder) noteProposed(e *raft.Entry) {
+	switch {
+	case i == nil || i.world.Healed():
+	case e.Kind == raft.KindEmpty:
+		i.world.after(0, func() { i.act(0) })
+	case is[lockfsm.Open](commandIn(e)) && i.world.judge.model.RulesRequired && i.draws.Chance(draw.Million/4):
+		i.world.hit(sessionGuessed)
+		i.world.after(0, func() { i.act(lockfsm.SessionID(e.Index)) })
+	}
+}
+
+// act makes a few calls with one session, or with drawn ones if that is zero.
+func (i *intruder) act(session lockfsm.SessionID) {
+	for _, m := range i.world.members {
+		for n := 0; n < 2 && i.world.judge.model.RulesRequired && m.Running() && !m.Paused() && m.server.Node().Leader() == m.id; n++ {
+			victim := i.drawVictim()
+			if s := i.world.judge.model.Sessions[session]; session != 0 && (s == nil || s.Identity != "") {
+				victim.Session = session
+			}
+			request := i.drawRequest(victim)
+			m.submit(&call{request: request, identity: intruderIdentity, answered: func(a server.Answer) { i.world.judge.checkIntrusion(request, a) }})
+		}
+	}
+}
+
+// drawVictim draws a session and a grant that belong to some identity, or that don't exist yet.
+func (i *intruder) drawVictim() lockmodel.Holder {
+	d, model := i.draws, i.world.judge.model
+	victim := lockmodel.Holder{Name: intruderLock, Token: model.Last + 1, Session: lockfsm.SessionID(model.Revision + 1)}
+	owned := slices.DeleteFunc(slices.Sorted(maps.Keys(model.Sessions)), func(id lockfsm.SessionID) bool { return model.Sessions[id].Identity == "" })
+	if len(owned) == len(model.Sessions) {
+		victim.Name = sharedNames[0] // whoever gets the next token has an identity
+	}
+	victim.Session = draw.Pick(d, append(owned, victim.Session)...)
+	if h := draw.Pick(d, append(slices.Clone(model.Holders), nil)...); h != nil && h.Identity != "" {
+		victim.Name, victim.Token, victim.Session = h.Name, h.Token, cmp.Or(h.Session, victim.Session)
+	}
+	return victim
+}
+
+func (i *intruder) drawRequest(victim lockmodel.Holder) server.Request {
+	d, session := i.draws, victim.Session
+	numbered := lockfsm.Request{Session: session, Sequence: lockfsm.Sequence(d.Below(4)), Acknowledged: draw.Pick[lockfsm.Sequence](d, 0, 1000)}
+	hold := draw.Pick(d, server.Hold{Ticket: session, Name: intruderLock}, server.Hold{Ticket: session, Name: victim.Name, Token: victim.Token})
+	return draw.Pick[server.Request](d,
+		lockfsm.Close{Session: session, Forced: d.Chance(draw.Million / 2)},
+		lockfsm.Renew{Sessions: []lockfsm.SessionID{session}},
+		lockfsm.Acquire{Request: numbered, Name: intruderLock},
+		lockfsm.Cancel{Request: lockfsm.Request{Session: session}, Target: 1 + numbered.Sequence},
+		lockfsm.Release{Request: numbered, Name: draw.Pick(d, victim.Name, intruderLock), Token: victim.Token},
+		lockfsm.Release{Name: victim.Name, Token: victim.Token},
+		lockfsm.Revoke{Name: victim.Name, Token: victim.Token, Now: true},
+		hold,
+		server.Unhold{Ticket: session},
+		server.HoldBatch{Items: []server.BatchItem{{Hold: hold, Action: server.TicketAction(d.Below(3))}}},
+	)
+}

@@ -1,0 +1,188 @@
+package watching
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockd/internal/harness/trace"
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// ownersDrill has rules under which everybody may lock, so only ownership and quotas refuse a command.
+type ownersDrill struct {
+	rightsDrill
+	owners map[lockfsm.SessionID]string // of all sessions so far; empty for those from before the rules
+	limits map[access.Pattern]access.Quota
+}
+
+// bySpecificity has patterns in the order in which their quotas count. The two in the middle are equally specific.
+var bySpecificity = [][]access.Pattern{{"cert:web-1"}, {"cert:web-*", "cert:*eb-1"}, {"cert:*b*-1"}, {"secret:*"}}
+
+// DrillOwners lets identities use each other's sessions and locks under drawn rights and quotas, and checks the answers
+// and the audit log by docs/access.md.
+func DrillOwners(d draw.Draws, reached *Reached, steps *trace.Steps) error {
+	o := &ownersDrill{rightsDrill: rightsDrill{cluster: newCluster(d, steps, 1000, 1<<20), reached: reached}}
+	o.owners = map[lockfsm.SessionID]string{o.sessions[0].Session: ""}
+	for i := 0; i < 100 && o.err == nil; i++ {
+		if i%20 == 0 {
+			o.shareCluster()
+		}
+		o.caller = draw.Pick(d, identities[1], draw.Pick(d, identities[1:]...))
+		draw.Pick(d, o.open, o.acquire, o.acquire, o.acquire, o.release, o.useSession, o.renewTwo)()
+	}
+	return o.err
+}
+
+func (o *ownersDrill) shareCluster() {
+	o.changeRules() // the members take them at the next settle
+	o.rules.List = append(o.rules.List, access.Rule{Identities: []access.Pattern{"cert:*", "secret:*"}, Rights: access.Lock, Prefixes: []string{""}})
+	o.limits = map[access.Pattern]access.Quota{}
+	for _, p := range slices.Concat(bySpecificity...) {
+		limit := func() int { return max(0, o.Below(8)-3) }
+		o.limits[p] = access.Quota{Sessions: limit(), Locks: limit(), Waiters: limit()}
+		o.rules.Quotas = slices.Insert(o.rules.Quotas, o.Below(len(o.rules.Quotas)+1), access.QuotaRule{Identities: []access.Pattern{p}, Quota: o.limits[p]})
+	}
+	o.steps.Add("everybody may lock, with the quotas %v", o.rules.Quotas)
+	o.settle()
+}
+
+func (o *ownersDrill) quota() (q lockfsm.Quota) {
+	for _, equals := range bySpecificity {
+		var most lockfsm.Quota
+		for _, p := range equals {
+			if l := o.limits[p]; slices.Contains(matched[p], o.caller) {
+				most = lockfsm.Quota{Sessions: max(most.Sessions, l.Sessions), Locks: max(most.Locks, l.Locks), Waiters: max(most.Waiters, l.Waiters)}
+			}
+		}
+		q = lockfsm.Quota{Sessions: cmp.Or(q.Sessions, most.Sessions), Locks: cmp.Or(q.Locks, most.Locks), Waiters: cmp.Or(q.Waiters, most.Waiters)}
+	}
+	return q
+}
+
+// verdict is what the rules say of a call.
+type verdict struct {
+	cause     string // a part of the refusal's text; empty: the call is allowed
+	reason    server.Reason
+	overrides bool // it is allowed only by the right to revoke
+}
+
+// byQuota relies on the lock machine's counts, which package lockdrill compares with the model.
+func (o *ownersDrill) byQuota(command lockfsm.Command) verdict {
+	q := o.quota()
+	return map[lockfsm.Objections]verdict{
+		lockfsm.SessionQuota: {cause: fmt.Sprint("sessions: ", q.Sessions), reason: server.Overloaded},
+		lockfsm.LockQuota:    {cause: fmt.Sprint("locks: ", q.Locks), reason: server.Overloaded},
+		lockfsm.WaiterQuota:  {cause: fmt.Sprint("waiters: ", q.Waiters), reason: server.Overloaded},
+	}[o.leader.Machine().OverQuota(command, lockfsm.Caller{Identity: o.caller, Quota: q})]
+}
+
+// byOwner judges the use of a session, or with a name the release of its lock.
+func (o *ownersDrill) byOwner(session lockfsm.SessionID, name string) verdict {
+	_, lives := o.leader.Machine().Session(session)
+	switch owner := o.owners[session]; {
+	case !lives || owner == "" || owner == o.caller:
+		return verdict{}
+	case o.has(access.Revoke, name):
+		return verdict{overrides: true}
+	case name == "":
+		return verdict{cause: "revoke all names", reason: server.Invalid}
+	}
+	return verdict{cause: "revoke it", reason: server.Invalid}
+}
+
+// expect makes a call, and returns its answer, which is nil while it waits for a lock.
+func (o *ownersDrill) expect(request server.Request, v verdict) (answer server.Answer) {
+	o.steps.Add("%q calls %T%+[2]v", o.caller, request)
+	o.denied, o.overrides = nil, nil
+	proposed, counts := o.leader.Statistics().Proposed, o.leader.Machine().Counts()
+	o.send(o.leader, request, func(a server.Answer) { answer = a })
+	o.settle()
+	o.checkAudit(v)
+	if o.checkAnswer(answer, v) {
+		o.demand(o.leader.Machine().Counts() == counts, "a call that is refused has changed something")
+		o.demand(v.reason == server.Invalid || o.leader.Statistics().Proposed == proposed, "a call beyond a quota has led to an entry")
+	}
+	return answer
+}
+
+func (o *ownersDrill) checkAnswer(answer server.Answer, v verdict) (refused bool) {
+	refusal, refused := answer.(server.Refusal)
+	o.demand(refused == (v.cause != "" && !o.rules.ReportOnly), "the answer is %+v, and the rules say %+v", answer, v)
+	if refused {
+		o.reached.RefusedByMachine++
+		o.demand(refusal.Reason == v.reason && (refusal.Denial == server.Forbidden) == (v.reason == server.Invalid) && o.explains(refusal.Detail, v),
+			"the refusal is %+v, and the rules say %+v", refusal, v)
+	}
+	return refused
+}
+
+func (o *ownersDrill) explains(text string, v verdict) bool {
+	return strings.HasPrefix(text, o.caller) && strings.Contains(text, v.cause)
+}
+
+func (o *ownersDrill) checkAudit(v verdict) {
+	reported := len(o.denied) == 1 && o.denied[0].From.Identity == o.caller && o.denied[0].Served == o.rules.ReportOnly && o.explains(o.denied[0].Detail, v)
+	o.demand(v.cause == "" && len(o.denied) == 0 || v.cause != "" && reported, "the audit log gets %v, and the rules say %+v", o.denied, v)
+	logged := len(o.overrides) == 1 && o.overrides[0].From.Identity == o.caller && o.overrides[0].Action != ""
+	o.demand(logged == v.overrides, "the audit log gets the actions %v, and the rules say %+v", o.overrides, v)
+	o.reached.Overridden += len(o.overrides)
+}
+
+// drawSession prefers a session of the caller.
+func (o *ownersDrill) drawSession() lockfsm.SessionID {
+	all := slices.Sorted(maps.Keys(o.owners))
+	session := draw.Pick(o.Draws, all...)
+	for i := 0; i < 2 && o.owners[session] != o.caller; i++ {
+		session = draw.Pick(o.Draws, all...)
+	}
+	return session
+}
+
+func (o *ownersDrill) open() {
+	open := lockfsm.Open{Nonce: uint64(o.Below(4)), TTL: lockfsm.MaxTTL}
+	if opened, is := o.expect(open, o.byQuota(open)).(lockfsm.Result); is {
+		owner, known := o.owners[opened.Session]
+		o.demand(!known || owner == o.caller, "an Open returns a session of %q", owner)
+		o.owners[opened.Session] = o.caller
+	}
+}
+
+func (o *ownersDrill) acquire() {
+	acquire := lockfsm.Acquire{Request: lockfsm.Request{Session: o.drawSession()}, Name: draw.Pick(o.Draws, ruledNames...), Wait: lockfsm.Forever}
+	if owner, quota := o.byOwner(acquire.Session, ""), o.byQuota(acquire); owner == (verdict{}) || quota == (verdict{}) {
+		o.expect(acquire, cmp.Or(owner, quota))
+	}
+}
+
+func (o *ownersDrill) release() {
+	lock := o.leader.Machine().Lock(draw.Pick(o.Draws, ruledNames...))
+	release := lockfsm.Release{Request: lockfsm.Request{Session: draw.Pick(o.Draws, 0, o.drawSession())}, Name: lock.Name, Token: max(1, lock.Token)}
+	if _, lives := o.leader.Machine().Session(release.Session); !lives {
+		release.Session = 0
+	}
+	o.expect(release, cmp.Or(o.byOwner(release.Session, ""), o.byOwner(lock.Session, lock.Name)))
+}
+
+func (o *ownersDrill) useSession() {
+	session := o.drawSession()
+	cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: session}, Target: 1}
+	o.expect(draw.Pick[server.Request](o.Draws, cancel, cancel, lockfsm.Close{Session: session}, server.Unhold{Ticket: session}), o.byOwner(session, ""))
+}
+
+// renewTwo makes two calls that share an entry, of which only the second may be refused.
+func (o *ownersDrill) renewTwo() {
+	if first := o.drawSession(); o.byOwner(first, "").cause == "" {
+		o.send(o.leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{first}}, func(a server.Answer) { o.checkAnswer(a, verdict{}) })
+	}
+	second, proposed := o.drawSession(), o.leader.Statistics().Proposed
+	v := o.byOwner(second, "")
+	v.overrides = false // a renewal is not logged
+	o.expect(lockfsm.Renew{Sessions: []lockfsm.SessionID{second}}, v)
+	o.demand(o.leader.Statistics().Proposed <= proposed+1, "the renewals of one identity take several entries")
+}

@@ -1,0 +1,92 @@
+package watching
+
+import (
+	"strings"
+	"time"
+
+	"lockd/internal/harness/trace"
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+const administrator = "cert:admin"
+
+// requirementDrill gives access rules only to the leader.
+type requirementDrill struct {
+	*cluster
+	rules    *access.Rules
+	required bool
+}
+
+// DrillRequirement lets a leader enforce its rules, only report, and be asked to disable them, in a drawn order. The
+// other members have no rules. While rules are required, they must serve nobody and pass leadership on.
+func DrillRequirement(d draw.Draws, steps *trace.Steps) error {
+	r := &requirementDrill{cluster: newCluster(d, steps, 1000, 1<<20)}
+	for i := 0; i < 10 && r.err == nil; i++ {
+		r.caller = administrator
+		draw.Pick(d, r.changeRules, r.changeRules, r.disable, r.disable, r.handOver)()
+		r.pass(time.Second)
+		r.checkFollower()
+	}
+	return r.err
+}
+
+func (r *requirementDrill) changeRules() {
+	var watched server.Answer
+	watch := r.send(r.follower, server.Watch{From: r.follower.end()}, func(a server.Answer) { watched = a })
+	r.rules = &access.Rules{
+		List: []access.Rule{{Identities: []access.Pattern{administrator}, Rights: access.Manage}}, ReportOnly: r.Chance(2 * draw.Million / 3),
+	}
+	r.steps.Add("the leader gets rules; they only report: %v", r.rules.ReportOnly)
+	r.leader.inbox, r.required = append(r.leader.inbox, r.rules), r.required || !r.rules.ReportOnly
+	r.pass(time.Second)
+	r.demand(isTurnedAway(watched) == r.required, "rules are required: %v, and a watcher of the follower gets %+v", r.required, watched)
+	r.hangUp(r.follower, watch)
+}
+
+func (r *requirementDrill) disable() {
+	r.caller = draw.Pick(r.Draws, administrator, administrator, "cert:web", "")
+	r.steps.Add("%q asks to disable the rules", r.caller)
+	answer := r.ask(server.DisableRules{})
+	result, _ := answer.(lockfsm.Result)
+	refusal, _ := answer.(server.Refusal)
+	if r.caller == administrator && r.rules != nil && r.rules.ReportOnly {
+		r.required = false
+		r.demand(result.Status == lockfsm.OK, "the answer is %+v", answer)
+		return
+	}
+	r.demand(refusal.Reason == server.Invalid && (refusal.Denial != 0) == (r.rules != nil && r.caller != administrator), "the answer is %+v", answer)
+}
+
+func (r *requirementDrill) handOver() {
+	if !r.required {
+		return
+	}
+	r.pass(r.config.Raft.ElectionTimeout)
+	term, id := r.leader.Node().Term(), r.leader.Node().Leader()
+	to := (id+draw.Pick[raft.ID](r.Draws, 0, 1))%3 + 1
+	r.steps.Add("the leader hands over to member %d", to)
+	r.ask(server.Transfer{To: to})
+	r.pass(2 * r.config.Raft.ElectionTimeout)
+	terms := r.leader.Node().Term() - term
+	r.demand(r.leader.Node().Leader() == id && 2 <= terms && terms <= 4, "member %d leads after %d elections", r.leader.Node().Leader(), terms)
+}
+
+func (r *requirementDrill) checkFollower() {
+	request := draw.Pick[server.Request](r.Draws, server.List{}, server.History{Name: "a", Local: true}, server.Backup{}, lockfsm.Close{})
+	var answer, status server.Answer
+	r.send(r.follower, request, func(a server.Answer) { answer = a })
+	r.send(r.follower, server.Inspect{}, func(a server.Answer) { status = a })
+	r.settle()
+	r.demand(isTurnedAway(answer) == r.required, "rules are required: %v, and the follower answers %T with %+v", r.required, request, answer)
+	seen, told := status.(server.Inspected)
+	r.demand(told && seen.RulesRequired == r.required, "rules are required: %v, and the follower's status is %+v", r.required, status)
+}
+
+func isTurnedAway(answer server.Answer) bool {
+	refusal, _ := answer.(server.Refusal)
+	return refusal.Reason == server.Stopping && strings.Contains(refusal.Detail, "access rules")
+}

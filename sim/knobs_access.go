@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/internal/product/access"
+	"lockd/schedule"
+	"lockd/sim/draw"
+)
+
+// sharing holds the knobs of the profile "access". All are zero in the other runs, whose members have no rules.
+type sharing struct {
+	intrudes              time.Duration // mean time between two bursts of the intruder
+	reportsAt, enforcesAt time.Duration // when the members get rules that only report, and when they enforce them
+	quota                 access.Quota  // of the erratic client
+	forgetful             bool          // the first server is restarted without rules, until the healing
+}
+
+func (s *sharing) hasRules() bool { return s.intrudes != 0 }
+
+func (k *knobs) drawSharing(c Config) {
+	if c.Profile != Access {
+		return
+	}
+	d := draw.New(c.Seed, Access)
+	k.intrudes, k.erratic = draw.Pick(d, 100*millisecond, 500*millisecond), draw.Pick(d, 100*millisecond, 500*millisecond)
+	k.reportsAt = draw.Pick(d, 0, d.Between(0, 5*second))
+	k.enforcesAt = k.reportsAt + draw.Pick(d, 0, d.Between(0, 5*second))
+	k.quota = access.Quota{Sessions: draw.Pick(d, 0, 0, 2), Locks: d.Below(3), Waiters: d.Below(4)}
+	k.tickets = d.Chance(draw.Million / 2)
+	k.Enabled[schedule.Stray] = false // the intruder tries that, in vain
+	if k.forgetful = d.Chance(draw.Million/4) && c.Members > 1; k.forgetful {
+		k.Scrutiny = false // those oracles know no member that is healthy and refuses everybody
+	}
+}

@@ -1,0 +1,73 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+
+	"lockd/internal/product/access"
+)
+
+// The identities of a run with access rules. Each client has one of its own.
+const (
+	operatorIdentity = "cert:operator"
+	scriptIdentity   = "cert:script"
+	erraticIdentity  = "cert:erratic"
+	intruderIdentity = "cert:intruder"
+	clientIdentity   = "cert:client-"
+)
+
+// intruderLock is the only name on which the intruder has rights.
+const intruderLock = "intruder"
+
+// ruled is what a member's process knows of access rules.
+type ruled struct {
+	rules     *access.Rules
+	forgotten bool // it was started without the rules that the cluster requires
+}
+
+func (k *knobs) rules(reportOnly bool) *access.Rules {
+	return &access.Rules{
+		ReportOnly: reportOnly,
+		List: []access.Rule{
+			{Identities: []access.Pattern{operatorIdentity}, Rights: access.OnNames | access.Manage, Prefixes: []string{""}},
+			{Identities: []access.Pattern{clientIdentity + "*", scriptIdentity, erraticIdentity}, Rights: access.Lock, Prefixes: []string{""}},
+			{Identities: []access.Pattern{intruderIdentity}, Rights: access.OnNames, Prefixes: []string{intruderLock}},
+		},
+		Quotas: []access.QuotaRule{{Identities: []access.Pattern{erraticIdentity}, Quota: k.quota}},
+	}
+}
+
+// resetRules is called when a process starts.
+func (m *member) resetRules() {
+	m.ruled = ruled{forgotten: m.world.knobs.forgetful && m.place == 0 && m.world.judge.model.RulesRequired}
+}
+
+// followRules gives the server the present rules before an input, as package daemon does.
+func (m *member) followRules() {
+	w, k := m.world, &m.world.knobs
+	switch reportOnly := w.Now() < k.enforcesAt; {
+	case !k.hasRules() || w.Now() < k.reportsAt:
+	case m.forgotten && !w.Healed():
+		if m.server.Node().Leader() == m.id {
+			w.hit(leaderWithoutRules)
+			w.consensus.NoteDisturbance()
+		}
+	case m.rules == nil || m.rules.ReportOnly != reportOnly:
+		w.Tell("server %d gets access rules; they only report: %v", m.id, reportOnly)
+		m.rules = k.rules(reportOnly)
+		m.server.Step(m.Now(), m.rules)
+	}
+}
+
+// identityOf returns who makes a call.
+func (w *world) identityOf(c *call) string {
+	switch {
+	case !w.knobs.hasRules():
+		return ""
+	case c.caller != nil:
+		return fmt.Sprint(clientIdentity, c.caller.client+1)
+	case c.line != nil:
+		return scriptIdentity
+	}
+	return cmp.Or(c.identity, operatorIdentity)
+}
