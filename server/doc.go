@@ -65,6 +65,9 @@
 // step in which the call starts (access.go). It believes the identity in the call's Origin. A denial is final, so an
 // Acquire that was executed under earlier rules is never denied: its retry gets the first answer.
 //
+// The leader writes the caller into each command, and the lock machine checks owners and quotas (ownership.go). Once
+// a leader has enforced rules, a member without them serves no client (required_rules.go).
+//
 // # Bounds
 //
 // The calls in flight and the bytes proposed are bounded. Beyond the bounds, calls are refused as Overloaded. So are
