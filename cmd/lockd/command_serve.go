@@ -2,7 +2,6 @@ package main
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,8 +31,8 @@ type serveFlags struct {
 	httpHosts                      *[]string
 	accessRules                    string
 	peerFiles, clientFiles         certificates.Files
-	renewals                       certificateReloaders // of these files
-	memberCAs, clientCAs           []*x509.Certificate  // in them at the start
+	renewals                       certificateReloaders   // of these files
+	peerTLS, clientTLS             *certificates.Reloader // the same by their use; nil without TLS
 	insecure, join, publicMetrics  bool
 	awaitInit, autoJoin            bool
 	electionTimeout, heartbeat     *durationFlag
@@ -181,8 +180,8 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 	}
 	c.Metrics = s.renewals
 	var errs []error
-	if s.accessRules != "" {
-		errs = append(errs, checkAuthorities(s.memberCAs, s.clientCAs))
+	if s.accessRules != "" && s.peerTLS != nil && s.clientTLS != nil {
+		errs = append(errs, separateAuthorities(s.peerTLS, s.clientTLS))
 	}
 	for _, l := range s.listeners(c) {
 		errs = append(errs, l.check(s.insecure))
@@ -236,7 +235,7 @@ func (s *serveFlags) securePeers(c *daemon.Config) error {
 		return err
 	}
 	c.PeerTLS, c.PeerDialTLS = files.Server(), files.Current
-	s.memberCAs = files.Authorities()
+	s.peerTLS = files
 	return nil
 }
 
@@ -257,7 +256,7 @@ func (s *serveFlags) secureClients(c *daemon.Config) error {
 	}
 	c.ClientTLS = files.Server()
 	c.HTTPTLS = c.ClientTLS
-	s.clientCAs = files.Authorities()
+	s.clientTLS = files
 	return nil
 }
 

@@ -1,12 +1,28 @@
 package main
 
 import (
+	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"slices"
+
+	"lockd/internal/product/certificates"
 )
 
-// checkAuthorities refuses access rules if the certificate of a client could be accepted as a member's. That is so if
-// a CA of the clients and a CA of the members have the same key, or if one has signed the other.
+// separateAuthorities keeps a client from passing as a member, which could claim any identity. It compares the CAs of
+// both now and at each reload. Two CAs may also be related through a third one that is in neither file, and only a
+// handshake shows that.
+func separateAuthorities(members, clients *certificates.Reloader) error {
+	members.CheckAuthorities(func(next []*x509.Certificate) error { return checkAuthorities(next, clients.Authorities()) })
+	clients.CheckAuthorities(func(next []*x509.Certificate) error { return checkAuthorities(members.Authorities(), next) })
+	members.CheckConnections(func(peer tls.ConnectionState) error {
+		return checkNoClient(peer.VerifiedChains, clients.Authorities())
+	})
+	return checkAuthorities(members.Authorities(), clients.Authorities())
+}
+
+// checkAuthorities refuses a CA of the clients that has the same key as a CA of the members, has signed it, or is
+// signed by it.
 func checkAuthorities(members, clients []*x509.Certificate) error {
 	for _, client := range clients {
 		if slices.ContainsFunc(members, func(member *x509.Certificate) bool { return areRelated(client, member) }) {
@@ -19,4 +35,18 @@ func checkAuthorities(members, clients []*x509.Certificate) error {
 
 func areRelated(a, b *x509.Certificate) bool {
 	return slices.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) || a.CheckSignatureFrom(b) == nil || b.CheckSignatureFrom(a) == nil
+}
+
+// checkNoClient refuses a peer if a CA of the clients has signed a certificate in one of its chains. It looks only at
+// signatures, because the peer may show another certificate of that CA than the one in the file.
+func checkNoClient(chains [][]*x509.Certificate, clients []*x509.Certificate) error {
+	for _, certificate := range slices.Concat(chains...) {
+		for _, client := range clients {
+			if certificate.CheckSignatureFrom(client) == nil {
+				return fmt.Errorf("%q is signed by %q in --client-ca, so with --access-rules it is not accepted from a member",
+					certificate.Subject, client.Subject)
+			}
+		}
+	}
+	return nil
 }

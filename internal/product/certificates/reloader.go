@@ -95,6 +95,24 @@ func (r *Reloader) Uses() []Use { return r.current.Load().uses }
 // Authorities returns the CA certificates in use.
 func (r *Reloader) Authorities() []*x509.Certificate { return r.current.Load().authorities }
 
+// CheckAuthorities makes reloads keep the old CA certificates if check refuses the new ones. Call it before the first
+// Poll or Reload.
+func (r *Reloader) CheckAuthorities(check func([]*x509.Certificate) error) {
+	for _, s := range r.sources {
+		if len(s.used.authorities) > 0 {
+			s.checkAuthorities = check
+		}
+	}
+}
+
+// CheckConnections makes a handshake fail if check refuses it, in both directions and also if it resumes a session.
+// Call it before the first Poll or Reload.
+func (r *Reloader) CheckConnections(check func(tls.ConnectionState) error) {
+	r.base = r.base.Clone()
+	r.base.VerifyConnection = check
+	r.publish()
+}
+
 // Poll starts to use new files once they no longer change. Only one goroutine may call Poll and Reload.
 func (r *Reloader) Poll() { r.poll(false) }
 

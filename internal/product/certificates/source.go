@@ -3,6 +3,7 @@ package certificates
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,8 +25,9 @@ const (
 
 // source is a set of files that belong together, and the credential that was read from them.
 type source struct {
-	settings, paths []string
-	parse           func(texts [][]byte) (credential, error)
+	settings, paths  []string
+	parse            func(texts [][]byte) (credential, error)
+	checkAuthorities func([]*x509.Certificate) error // may be nil
 
 	used         credential
 	fingerprints []fingerprint // of the files in use
@@ -82,6 +84,9 @@ func (s *source) poll(now time.Time, demanded bool) (renewed bool, err error) {
 	}
 	if err == nil {
 		err = next.replaces(s.used, now)
+	}
+	if err == nil && s.checkAuthorities != nil {
+		err = s.checkAuthorities(next.authorities)
 	}
 	if err == nil {
 		s.used, s.fingerprints, s.found, s.polls, s.warned = next, prints, nil, 0, time.Time{}
