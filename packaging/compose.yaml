@@ -1,5 +1,5 @@
-# Three members on one machine, for development. They use no TLS, and publish their ports only on loopback: the ports of
-# "lockd dev", so the clients on this machine need no settings.
+# Three members on one machine, for development. They use no TLS and no access rules, and publish their ports only on
+# loopback: the ports of "lockd dev", so the clients on this machine need no settings.
 name: lockd
 
 x-member: &member

@@ -1,7 +1,7 @@
 # The settings of this machine's member of a lockd cluster. The member does not start until id and peers are set.
 #
-# "lockd setup HOST1 HOST2 HOST3" writes this file and the certificates for each machine. To write it yourself, see
-# "man lockd-serve": every flag is a key. Then run "systemctl enable --now lockd".
+# "lockd setup HOST1 HOST2 HOST3" writes this file, the access rules and the certificates for each machine. To write it
+# yourself, see "man lockd-serve": every flag is a key. Then run "systemctl enable --now lockd".
 
 # lockd.service may write only here.
 data: /var/lib/lockd
@@ -26,6 +26,9 @@ data: /var/lib/lockd
 #client-cert: /etc/lockd/member.pem
 #client-key: /etc/lockd/member.key
 #client-ca: /etc/lockd/client-ca.pem
+
+# Who may do what. Without rules, every client may do everything. With them, lockd-backup.service needs the right manage.
+#access-rules: /etc/lockd/access.yaml
 
 # How lockd-backup.service and "lockd --config /etc/lockd/lockd.yaml status" reach the cluster as a client.
 #endpoints: [10.0.0.1:7400, 10.0.0.2:7400, 10.0.0.3:7400]

@@ -1,8 +1,10 @@
 package trials
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -16,8 +18,11 @@ import (
 	"lockd/internal/product/certificates"
 )
 
-// clientDirectory and memberDirectory are the names that lockd setup uses.
-const clientDirectory = "client"
+// These and memberDirectory are the names that lockd setup uses.
+const (
+	adminDirectory  = "admin"
+	clientDirectory = "app"
+)
 
 func memberDirectory(n *Node) string { return fmt.Sprint("member-", n.ID) }
 
@@ -51,7 +56,7 @@ func (i *installation) start(ctx context.Context) (err error) {
 		Authorities: files.Authorities, Certificate: files.Certificate, Key: files.Key,
 	})}
 	for _, n := range i.cluster.Nodes {
-		if err := i.configure(n); err != nil {
+		if err := errors.Join(i.editRules(n), i.configure(n)); err != nil {
 			return err
 		}
 	}
@@ -79,6 +84,17 @@ func (i *installation) writeFiles(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// editRules gives the example application the names that the trial locks. It edits the file on the member's machine, so
+// the clients are denied if a later step overwrites that file, or changes their identity.
+func (i *installation) editRules(n *Node) error {
+	path := filepath.Join(i.installed(memberDirectory(n)), "access.yaml")
+	rules, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, bytes.Replace(rules, []byte("[app/]"), []byte("[held/, own/, shared/]"), 1), 0o600)
 }
 
 // configure gives a member its configuration file, and puts proxies before it.
@@ -122,7 +138,7 @@ func (i *installation) installed(directory string) string {
 }
 
 func (i *installation) directories() []string {
-	directories := []string{clientDirectory}
+	directories := []string{adminDirectory, clientDirectory}
 	for _, n := range i.cluster.Nodes {
 		directories = append(directories, memberDirectory(n))
 	}

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/product/access"
 	"lockd/internal/product/pki"
 	"lockd/internal/product/plaintext"
 )
@@ -49,7 +52,8 @@ func newCertMember() *cobra.Command {
 	command := &cobra.Command{
 		Use: "member DIRECTORY HOST...", Short: "Issue the certificates of a member", Args: takesMany("DIRECTORY", "HOST"),
 		Long: `Write the certificates and keys of a member to DIRECTORY, with the certificates of both CAs. Give every host name and
-IP address at which members or clients reach it. No file is overwritten.`,
+IP address at which members or clients reach it. In access rules, commands on its machine have the identity
+cert:member/HOST, with the first HOST. No file is overwritten.`,
 	}
 	signing := newSigningFlags(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -57,11 +61,15 @@ IP address at which members or clients reach it. No file is overwritten.`,
 		if err != nil {
 			return err
 		}
-		return signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
+		err = signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
 			return create(command, func(files pki.Files) error {
 				return files.AddMember(arguments[0], authorities, hosts, lifetime)
 			})
 		})
+		if err == nil {
+			say(command, "if the running members have access rules, this one needs a copy of their "+rulesName)
+		}
+		return err
 	}
 	return command
 }
@@ -70,21 +78,44 @@ func newCertClient() *cobra.Command {
 	command := &cobra.Command{
 		Use: "client DIRECTORY", Short: "Issue the certificate of a client", Args: takes("DIRECTORY"),
 		Long: `Write the certificate and key of a client to DIRECTORY, with the CA certificate that verifies the members. The
-certificate is named after the directory. No file is overwritten.`,
+certificate is named after the directory: that in teams/billing has the identity cert:billing in access rules. All
+certificates with the same name have the same rights. No file is overwritten.`,
 	}
 	signing := newSigningFlags(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		absolute, err := filepath.Abs(arguments[0])
+		name, err := clientName(arguments[0])
 		if err != nil {
 			return err
 		}
-		return signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
+		err = signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
 			return create(command, func(files pki.Files) error {
-				return files.AddClient(arguments[0], authorities, filepath.Base(absolute), lifetime)
+				return files.AddClient(arguments[0], authorities, name, lifetime)
 			})
 		})
+		if err == nil {
+			say(command, fmt.Sprintf("the identity of this client is %[1]s. Under access rules it needs a rule on every "+
+				"member, such as {identities: [%[1]q], rights: [lock, see], prefixes: [%[2]q]}",
+				access.FromCertificate+name, name+"/"))
+		}
+		return err
 	}
 	return command
+}
+
+// clientName returns the last element of a directory's path, if a rule can name exactly that client.
+func clientName(directory string) (string, error) {
+	absolute, err := filepath.Abs(directory)
+	if err != nil {
+		return "", err
+	}
+	name := filepath.Base(absolute)
+	_, err = access.ParseIdentity(access.FromCertificate + name)
+	tooLong := utf8.RuneCountInString(name) > pki.MaxNameLength
+	if err != nil || tooLong || strings.Contains(name, "*") || name != strings.TrimSpace(name) {
+		return "", usageError("the directory's name %q becomes the client's identity: use at most %d printable "+
+			"characters, without * and without spaces at the ends", name, pki.MaxNameLength)
+	}
+	return name, nil
 }
 
 func newCertRenew() *cobra.Command {

@@ -34,8 +34,9 @@ or IP address of each member, usually three or five:
 
   lockd setup 10.0.0.1 10.0.0.2 10.0.0.3
 
-It writes a directory for each member, one for a client, and one with the keys of the certificate authorities (CAs).
-All connections use TLS, and clients need a certificate. It contacts no machine, and overwrites no file.`,
+It writes a directory for each member, one for an administrator (admin), one for an example application (app), and
+one with the keys of the certificate authorities (CAs). All connections use TLS. Clients need a certificate, and may do
+only what the members' access.yaml allows. The command contacts no machine, and overwrites no file.`,
 	}
 	flags, days := command.Flags(), addDaysFlag(command)
 	into := flags.String("into", "lockd-cluster", "`directory` to write to")
@@ -94,7 +95,10 @@ func (p clusterPlan) check() error {
 }
 
 func (p clusterPlan) authorityDirectory() string { return filepath.Join(p.directory, "ca") }
-func (p clusterPlan) clientDirectory() string    { return filepath.Join(p.directory, "client") }
+
+func (p clusterPlan) clientConfigPath(name string) string {
+	return filepath.Join(p.directory, name, configName)
+}
 
 // memberDirectory is not named after the host, because scp and Windows can't handle the colons of an IPv6 address.
 func (p clusterPlan) memberDirectory(id int) string {
@@ -106,18 +110,25 @@ func (p clusterPlan) files() (pki.Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := pki.Files{filepath.Join(p.clientDirectory(), configName): []byte(p.clientConfig())}
+	files := pki.Files{}
 	if err := files.AddAuthorities(p.authorityDirectory(), authorities); err != nil {
 		return nil, err
 	}
 	for i, host := range p.hosts {
 		directory := p.memberDirectory(i + 1)
 		files[filepath.Join(directory, configName)] = []byte(p.memberConfig(i + 1))
+		files[filepath.Join(directory, rulesName)] = initialRules
 		if err := files.AddMember(directory, authorities, append([]string{host}, p.extraHosts...), p.lifetime); err != nil {
 			return nil, err
 		}
 	}
-	return files, files.AddClient(p.clientDirectory(), authorities, "client", p.lifetime)
+	for _, name := range []string{administrator, exampleApplication} {
+		files[p.clientConfigPath(name)] = []byte(p.clientConfig())
+		if err := files.AddClient(filepath.Join(p.directory, name), authorities, name, p.lifetime); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 func (p clusterPlan) nextSteps() string {
@@ -136,12 +147,15 @@ func (p clusterPlan) nextSteps() string {
 Start the members:
 
 %s
-Take a lock:
+Take a lock as the example application, which may use the names that begin with app/:
 
-  lockd lock --config %s demo -- echo it works
+  lockd lock --config %s app/demo -- echo it works
+
+With %s you may do everything, so give it to no application. Each further application
+needs a certificate from lockd cert client, and a rule in /etc/lockd/%s on every member.
 
 Keep %s secret and off these machines. You need it to renew the certificates, which expire on %s.
-`, &copies, &starts, shellWord(filepath.Join(p.clientDirectory(), configName)),
+`, &copies, &starts, shellWord(p.clientConfigPath(exampleApplication)), p.clientConfigPath(administrator), rulesName,
 		p.authorityDirectory(), time.Now().Add(p.lifetime).Format(time.DateOnly))
 }
 

@@ -25,7 +25,7 @@ address, ca, certificate, key = sys.argv[1:]
 tls = ssl.create_default_context(cafile=ca)
 tls.verify_flags |= ssl.VERIFY_X509_STRICT
 tls.load_cert_chain(certificate, key)
-with lockd.lock("python", urls=address, tls=tls):
+with lockd.lock("app/python", urls=address, tls=tls):
     pass`
 
 	nodeProgram = `
@@ -36,8 +36,8 @@ https.get("https://" + process.argv[1] + "/metrics", { ca, cert, key }, (respons
 });`
 )
 
-// serveFromSetup starts a cluster of one member from the files of lockd setup. It returns the client's directory, and
-// the ports for gRPC and HTTP.
+// serveFromSetup starts a cluster of one member from the files of lockd setup. It returns their directory, and the
+// ports for gRPC and HTTP.
 func serveFromSetup(t *testing.T) (directory, grpcPort, httpPort string) {
 	into, free := t.TempDir(), freeAddresses(t, 3)
 	require.Zero(t, lockd(nil, "setup", "127.0.0.1", "--extra-hosts", "localhost", "--into", into).code)
@@ -45,15 +45,16 @@ func serveFromSetup(t *testing.T) (directory, grpcPort, httpPort string) {
 		"--peer-listen", free[0], "--listen", free[1], "--http-listen", free[2]).run()
 	_, grpcPort, _ = net.SplitHostPort(free[1])
 	_, httpPort, _ = net.SplitHostPort(free[2])
-	return filepath.Join(into, "client"), grpcPort, httpPort
+	return into, grpcPort, httpPort
 }
 
 func TestClientsAcceptTheCertificatesOfSetup(t *testing.T) {
 	t.Parallel()
-	directory, grpcPort, httpPort := serveFromSetup(t)
+	into, grpcPort, httpPort := serveFromSetup(t)
+	directory := filepath.Join(into, exampleApplication)
 	hosts := []string{"127.0.0.1", "localhost"}
 	for _, host := range hosts {
-		got := lockd(nil, "acquire", host, "--config", filepath.Join(directory, configName),
+		got := lockd(nil, "acquire", "app/"+host, "--config", filepath.Join(directory, configName),
 			"--endpoints", host+":"+grpcPort, "--timeout", deadline.String())
 		require.Zero(t, got.code, got.errors)
 	}

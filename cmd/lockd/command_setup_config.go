@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"net"
 	"strconv"
@@ -9,6 +10,18 @@ import (
 
 // configName is the name of the configuration files that lockd setup writes.
 const configName = "lockd.yaml"
+
+// rulesName is the name of a member's access rules.
+const rulesName = "access.yaml"
+
+// The clients to which initialRules gives rights. Their directories have the same names.
+const (
+	administrator      = "admin"
+	exampleApplication = "app"
+)
+
+//go:embed command_setup_access.yaml
+var initialRules []byte
 
 // The ports of a member, relative to its base port.
 const (
@@ -38,12 +51,15 @@ peer-cert: $CONFIG_DIR/member.pem
 peer-key: $CONFIG_DIR/member.key
 peer-ca: $CONFIG_DIR/member-ca.pem
 
-# TLS for clients. Without client-ca they need no certificate.
+# TLS for clients. A certificate from client-ca gives a client its identity.
 client-cert: $CONFIG_DIR/member.pem
 client-key: $CONFIG_DIR/member.key
 client-ca: $CONFIG_DIR/client-ca.pem
 
-%[4]s`, id, &peers, p.listenConfig(p.hosts[id-1]), p.clientConfig())
+# Who may do what
+access-rules: $CONFIG_DIR/%[5]s
+
+%[4]s`, id, &peers, p.listenConfig(p.hosts[id-1]), p.clientConfig(), rulesName)
 }
 
 // listenConfig binds a member with a host name to all interfaces. On its own machine the name often resolves to a

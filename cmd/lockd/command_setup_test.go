@@ -43,9 +43,10 @@ func TestSetupKeepsKeysPrivateAndThoseOfTheCAsApart(t *testing.T) {
 	succeed(t, "setup 10.0.0.1")
 	files := filesBelow(t, "lockd-cluster")
 	require.Equal(t, []string{
+		"admin/client.key", "admin/client.pem", "admin/lockd.yaml", "admin/member-ca.pem",
+		"app/client.key", "app/client.pem", "app/lockd.yaml", "app/member-ca.pem",
 		"ca/client-ca.key", "ca/client-ca.pem", "ca/member-ca.key", "ca/member-ca.pem",
-		"client/client.key", "client/client.pem", "client/lockd.yaml", "client/member-ca.pem",
-		"member-1/client-ca.pem", "member-1/client.key", "member-1/client.pem", "member-1/lockd.yaml",
+		"member-1/access.yaml", "member-1/client-ca.pem", "member-1/client.key", "member-1/client.pem", "member-1/lockd.yaml",
 		"member-1/member-ca.pem", "member-1/member.key", "member-1/member.pem",
 	}, slices.Sorted(maps.Keys(files)))
 	keys := map[string]bool{}
@@ -57,7 +58,7 @@ func TestSetupKeepsKeysPrivateAndThoseOfTheCAsApart(t *testing.T) {
 			keys[content] = true
 		}
 	}
-	require.Len(t, keys, 5, "no key is used twice")
+	require.Len(t, keys, 6, "no key is used twice")
 }
 
 func TestSetupConfiguresNamesAndAddressesInDirectoriesThatCanMove(t *testing.T) {
@@ -76,6 +77,7 @@ func TestSetupConfiguresNamesAndAddressesInDirectoriesThatCanMove(t *testing.T) 
 		require.NoError(t, err)
 		require.Equal(t, map[raft.ID]string{1: "lock1.example:8401", 2: "10.0.0.2:8401", 3: "[fd00::3]:8401"}, c.Members)
 		require.Equal(t, []string{want.listen, want.peerListen, want.advertise}, []string{c.ClientAddress, c.PeerAddress, c.AdvertiseClient})
+		require.Equal(t, filepath.Join(moved, rulesName), c.AccessRules)
 		require.Equal(t, tls.RequireAndVerifyClientCert, c.ClientTLS.ClientAuth)
 		for _, host := range []string{want.host, "lockd"} {
 			require.NoError(t, c.PeerTLS.Certificates[0].Leaf.VerifyHostname(host))
@@ -88,7 +90,7 @@ func TestSetupPrintsCommandsThatAShellAccepts(t *testing.T) {
 	got := lockd(nil, "setup", "fd00::1", "b", "--into", "it's here")
 	require.Contains(t, got.out, `  scp 'it'\''s here/member-1'/* 'root@[fd00::1]:/etc/lockd/'`+"\n")
 	require.Contains(t, got.out, "  ssh root@b systemctl enable --now lockd\n")
-	require.Contains(t, got.out, `  lockd lock --config 'it'\''s here/client/lockd.yaml' demo -- `)
+	require.Contains(t, got.out, `  lockd lock --config 'it'\''s here/app/lockd.yaml' app/demo -- `)
 	require.Equal(t, "lockd: 2 members tolerate no more failures than 1 do; an odd number is better\n", got.errors)
 }
 
@@ -111,16 +113,16 @@ func TestSetupAndCertChangeNothingAfterBadInput(t *testing.T) {
 		"cert ca ca":                             {code: exitSystem, errors: "already exists"},
 		"cert member member-1 a --ca ca":         {code: exitSystem, errors: "already exists"},
 		"cert member member-4 --ca ca":           {code: exitUsage, errors: "HOST is missing"},
-		"cert client client --ca ca":             {code: exitSystem, errors: "already exists"},
-		"cert client app":                        {code: exitUsage, errors: "--ca is missing"},
-		"cert client app --ca member-1":          {code: exitSystem, errors: "member-ca.key"},
-		"cert renew client nowhere --ca ca":      {code: exitSystem, errors: "neither member.pem nor client.pem in nowhere"},
-		"cert trust client":                      {code: exitUsage, errors: "--ca is missing"},
-		"cert trust client ca --ca ca,new":       {code: exitSystem, errors: "ca is the directory of CAs"},
+		"cert client app --ca ca":                {code: exitSystem, errors: "already exists"},
+		"cert client shop":                       {code: exitUsage, errors: "--ca is missing"},
+		"cert client shop --ca member-1":         {code: exitSystem, errors: "member-ca.key"},
+		"cert renew app nowhere --ca ca":         {code: exitSystem, errors: "neither member.pem nor client.pem in nowhere"},
+		"cert trust app":                         {code: exitUsage, errors: "--ca is missing"},
+		"cert trust app ca --ca ca,new":          {code: exitSystem, errors: "ca is the directory of CAs"},
 		"cert renew member-1 --ca new --new-key": {code: exitUsage, errors: "need lockd cert trust first"},
-		"cert renew client --ca new":             {code: exitUsage, errors: "need lockd cert trust first"},
+		"cert renew app --ca new":                {code: exitUsage, errors: "need lockd cert trust first"},
 		"cert trust member-1 --ca new":           {code: exitUsage, errors: "until lockd cert renew"},
-		"cert trust client --ca new":             {code: exitUsage, errors: "until lockd cert renew"},
+		"cert trust app --ca new":                {code: exitUsage, errors: "until lockd cert renew"},
 	} {
 		got := lockd(nil, strings.Fields(line)...)
 		require.Equal(t, want.code, got.code, line)
@@ -132,7 +134,7 @@ func TestSetupAndCertChangeNothingAfterBadInput(t *testing.T) {
 func TestCertWarnsIfTheCAsExpireFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
 	succeed(t, "cert ca ca")
-	require.Empty(t, lockd(nil, "cert", "client", "app", "--ca", "ca").errors)
+	require.NotContains(t, lockd(nil, "cert", "client", "app", "--ca", "ca").errors, "expire")
 	got := lockd(nil, "cert", "renew", "app", "--ca", "ca", "--days", "3650")
 	require.Zero(t, got.code)
 	require.Contains(t, got.errors, "the certificates expire with their CA on ")

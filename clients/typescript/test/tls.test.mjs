@@ -19,7 +19,7 @@ function setUp(name) {
     return { ca: path(ca), cert: path(`${name}.pem`), key: path(`${name}.key`) };
   };
   return {
-    client: paths("client", "member-ca.pem", "client"),
+    client: paths("app", "member-ca.pem", "client"),
     member: contents(paths("member-1", "client-ca.pem", "member")),
   };
 }

@@ -90,7 +90,7 @@ func (f Files) AddMember(directory string, a *Authorities, hosts []string, lifet
 	}
 	f.addPair(member.stem(directory), pair)
 	f[client.bundle(directory)] = a.of[client].PEM()
-	return f.AddClient(directory, a, hosts[0], lifetime)
+	return f.AddClient(directory, a, "member/"+hosts[0], lifetime)
 }
 
 // AddClient adds the directory of a client.

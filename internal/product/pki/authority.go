@@ -20,8 +20,8 @@ const Day = 24 * time.Hour
 // backdating makes a new certificate valid on a machine whose clock is late, even by a wrong time zone.
 const backdating = Day
 
-// maxNameLength is the limit of RFC 5280 for a common name.
-const maxNameLength = 64
+// MaxNameLength is the limit of RFC 5280 for a common name, in characters. A longer name is cut.
+const MaxNameLength = 64
 
 // Authority is a CA with its private key.
 type Authority struct {
@@ -128,7 +128,7 @@ func subjectOf(certificate *x509.Certificate) Subject {
 func newTemplate(name string, lifetime time.Duration) *x509.Certificate {
 	now := time.Now()
 	return &x509.Certificate{
-		Subject:   pkix.Name{CommonName: fmt.Sprintf("%.*s", maxNameLength, name)},
+		Subject:   pkix.Name{CommonName: fmt.Sprintf("%.*s", MaxNameLength, name)},
 		NotBefore: now.Add(-backdating), NotAfter: now.Add(lifetime),
 		BasicConstraintsValid: true,
 	}

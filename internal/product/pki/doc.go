@@ -10,7 +10,8 @@
 //	a member   member-ca.pem  client-ca.pem  member.pem  member.key  client.pem  client.key
 //	a client   member-ca.pem  client.pem  client.key
 //
-// A member has a client certificate for the commands that run on its machine, such as backups.
+// A member has a client certificate for the commands that run on its machine, such as backups. Its name is
+// member/HOST, so that one access rule covers all members, and no client that is named after a directory.
 //
 // Operations return the Files to write and change nothing themselves, so a caller can check all of its input before it
 // writes the first file.

@@ -102,7 +102,7 @@ func TestALongNameIsShortened(t *testing.T) {
 	directory, files := t.TempDir(), Files{}
 	require.NoError(t, files.AddClient(directory, newAuthorities(t, year), strings.Repeat("ä", 100), year))
 	require.NoError(t, files.Create())
-	require.Equal(t, strings.Repeat("ä", maxNameLength), leaf(t, directory, client).Subject.CommonName)
+	require.Equal(t, strings.Repeat("ä", MaxNameLength), leaf(t, directory, client).Subject.CommonName)
 }
 
 func TestRenewalKeepsTheHostsAndReplacesKeysOnlyOnRequest(t *testing.T) {

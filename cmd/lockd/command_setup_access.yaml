@@ -1,0 +1,32 @@
+# Who may do what in this cluster. Whatever no rule allows is denied.
+#
+# All members need the same file. They read it again within 10 s of a change, and "lockd status" warns while their rules
+# differ. Try a change before you copy it, because a member does not start with a file that it can't use:
+#
+#   lockd access test cert:app lock app/demo --access-rules access.yaml
+#
+# The certificate from "lockd cert client NAME" has the identity cert:NAME. In an identity, * stands for any text.
+# A rule gives its rights on all names that begin with one of its prefixes, and "" stands for all names.
+#
+#   lock     take locks
+#   see      show, list and watch locks, and read their histories
+#   revoke   take locks away from their holders
+#   manage   change the members and the leader, and save snapshots; prefixes don't limit it
+#
+# "lockd status" and /metrics need a certificate, but no rule.
+
+rules:
+  # The administrator.
+  - identities: ["cert:admin"]
+    rights: [lock, see, revoke, manage]
+    prefixes: [""]
+
+  # Commands on the members' machines, also on those that you add later. lockd-backup.service needs manage.
+  - identities: ["cert:member/*"]
+    rights: [see, manage]
+    prefixes: [""]
+
+  # An example. Give each application a certificate, a prefix and a rule of its own.
+  - identities: ["cert:app"]
+    rights: [lock, see]
+    prefixes: [app/]
