@@ -14,7 +14,8 @@ bootstrap: false
 # With bootstrap: a token of an earlier cluster, as a string. The new cluster's tokens will be higher.
 above: ""
 
-# Skip the Job that refuses an upgrade unless one more voter may fail. It is for the upgrade that repairs a cluster.
+# Skip the Job that refuses an upgrade unless one more voter may fail and the access rules are usable. It is for the
+# upgrade that repairs a cluster.
 skipUpgradeCheck: false
 # How long that Job waits for a spare voter.
 upgradeCheckSeconds: 60
@@ -29,14 +30,34 @@ tls:
   member:
     secretName: ""
     issuerRef: {}
-  # The client certificate of the chart's Jobs and of kubectl exec. If it is given, all clients need a certificate from
-  # its CA.
+  # The client certificate of the chart's Jobs and of kubectl exec, which enforced access rules require. If it is
+  # given, all clients need a certificate from its CA, or a credential that the rules know.
   client:
     secretName: ""
     issuerRef: {}
   # With tls.member.issuerRef: further DNS names for the members' certificate, such as those in a cluster domain other
   # than cluster.local.
   extraNames: []
+
+# Who may do what: see docs/access.md. Only a change from or to the mode none restarts the members.
+access:
+  # enforced, report-only (log what would be denied, and serve it) or none. A running release changes between enforced and
+  # none only by way of report-only.
+  mode: enforced
+  # Required unless the mode is none: the identities that may do everything, as in ["cert:admin"].
+  administrators: []
+  # The identity of the certificate in tls.client, which gets the rights see and manage. Empty: cert:RELEASE-client with
+  # issuerRef, and with secretName cert:member/*, which matches the client.pem of lockd cert member.
+  jobIdentity: ""
+  # The rules for applications. Your list replaces this example.
+  rules:
+    - identities: ["cert:app"]
+      rights: [lock, see]
+      prefixes: [app/]
+  # The hashes of bearer credentials, as in [{name: cron, sha256: 2bb80d...}]. Never the credentials themselves.
+  secrets: []
+  # The issuers of JWTs, each with issuer, audience and keySet: its JSON Web Key Set, as a map or as text.
+  issuers: []
 
 # The volume of each member. Kubernetes refuses to change these values after the install.
 storage:

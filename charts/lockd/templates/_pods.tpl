@@ -47,7 +47,7 @@ metadata:
   {{- end }}
 {{- end }}
 
-{{/* A Job's container, which is a client of the members. */}}
+{{/* A Job's container, which is a client of the members. It ends with its mounts, so that more can follow. */}}
 {{- define "lockd.jobContainer" -}}
 {{ include "lockd.container" . }}
 terminationMessagePolicy: FallbackToLogsOnError
@@ -58,7 +58,7 @@ env: {{- include "lockd.clientVariables" . | nindent 2 }}
 volumeMounts: {{- include "lockd.certificateMounts" . | nindent 2 }}
 {{- end }}
 
-{{/* A Job's pod without its containers. It does not get the members' key. */}}
+{{/* A Job's pod without its containers. It does not get the members' key, and ends with its volumes. */}}
 {{- define "lockd.jobPod" -}}
 {{ include "lockd.pod" . }}
 restartPolicy: Never

@@ -5,9 +5,10 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "lockd.memberLabels" . | nindent 4 }}
   annotations:
-    # For validation.yaml. Unlike spec.replicas, kubectl scale does not change it.
+    # For the validation of upgrades. Unlike spec.replicas, kubectl scale does not change them.
     lockd/replicas: {{ quote .Values.replicas }}
     lockd/storage: {{ toJson .Values.storage | quote }}
+    lockd/access: {{ .Values.access.mode }}
 spec:
   serviceName: {{ .Release.Name }}-members
   replicas: {{ .Values.replicas }}
@@ -63,6 +64,9 @@ spec:
             {{- if include "lockd.clientSecret" . }}
             - --client-ca=/etc/lockd/client/ca.crt
             {{- end }}
+            {{- if include "lockd.hasRules" . }}
+            - --access-rules=/etc/lockd/access/access.yaml
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -97,12 +101,19 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lockd}
             {{- include "lockd.certificateMounts" . | nindent 12 }}
+            {{- if include "lockd.hasRules" . }}
+            - {name: access, mountPath: /etc/lockd/access, readOnly: true}
+            {{- end }}
       volumes:
         - name: member-tls
           secret: {secretName: {{ include "lockd.memberSecret" . | quote }}, defaultMode: 288} # 0440
         {{- with include "lockd.clientSecret" . }}
         - name: client-tls
           secret: {secretName: {{ quote . }}, defaultMode: 288}
+        {{- end }}
+        {{- if include "lockd.hasRules" . }}
+        - name: access
+          configMap: {name: {{ .Release.Name }}-access}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -108,6 +108,7 @@ type volume struct {
 	Name                  string
 	PersistentVolumeClaim *struct{ ClaimName string }
 	Secret                *secretVolume
+	ConfigMap             *struct{ Name string }
 }
 
 type secretVolume struct {

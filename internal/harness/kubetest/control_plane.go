@@ -54,7 +54,7 @@ func StartControlPlane(t *testing.T) *ControlPlane {
 		[]string{"kube-apiserver", "--etcd-servers=" + etcdURL, "--bind-address=127.0.0.1", "--secure-port=26443",
 			"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.27.0.0/24",
 			"--tls-cert-file=server.pem", "--tls-private-key-file=server.key", "--token-auth-file=tokens.csv",
-			"--authorization-mode=RBAC", "--service-account-issuer=test", "--service-account-key-file=server.pem",
+			"--authorization-mode=RBAC", "--service-account-issuer=" + apiServerURL, "--service-account-key-file=server.pem",
 			"--service-account-signing-key-file=server.key"})
 	c.start(t, namespacePath+"serviceaccounts/default",
 		[]string{"kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false",

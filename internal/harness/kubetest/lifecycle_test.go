@@ -24,7 +24,7 @@ func TestNoLockIsGrantedTwiceInTheLifeOfARelease(t *testing.T) {
 		{"one volume is emptied", 3, func() { r.emptyVolumes(2) }},
 		{"from 3 to 5", 5, func() { r.upgrade("replicas=5") }},
 		{"shrinking while a pod is down is refused", 5, r.shrinkWhileAPodIsDown},
-		{"from 5 to 3", 3, func() { r.shrinkAwayTheLeader(w.holder) }},
+		{"from 5 to 3", 3, func() { r.shrinkAwayTheLeader(r.connectAs("admin")) }},
 		{"upgrading while a pod is down is refused", 3, r.upgradeWhileAPodIsDown},
 		{"from 3 to 5 again", 5, r.growOverOldClaims},
 	})

@@ -45,7 +45,7 @@ func (p *pod) path() string { return namespacePath + "pods/" + p.Metadata.Name }
 
 // run takes the pod from its scheduling to its removal from the API.
 func (p *pod) run(ctx context.Context) error {
-	// A pod stays pending while one of its claims or Secrets is missing.
+	// A pod stays pending while one of its claims, Secrets or ConfigMaps is missing.
 	for p.prepareVolumes(ctx) != nil {
 		if !pause(p.deleted, syncInterval) {
 			return nil
@@ -55,6 +55,7 @@ func (p *pod) run(ctx context.Context) error {
 	if err := errors.Join(p.node.api.call(ctx, http.MethodPost, p.path()+"/binding", binding, nil), connect(ctx, p.address)); err != nil {
 		return err
 	}
+	p.node.running.Go(p.followConfigMaps)
 	p.report(ctx, "Pending", false)
 	p.report(ctx, p.runContainers(ctx), false)
 	<-p.deleted.Done()

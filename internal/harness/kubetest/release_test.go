@@ -25,6 +25,8 @@ const (
 	awaitsInit = "wait for lockd init"
 	// checkFailed is in Helm's error when the Job has refused an upgrade.
 	checkFailed = "pre-upgrade hooks failed"
+	// jobName is the name that lockd cert member gives to the client certificate in the manual.
+	jobName = "member/localhost"
 )
 
 // laneBinary returns the lockd that the lane has built, and skips the test outside the lane.
@@ -36,32 +38,34 @@ func laneBinary(t *testing.T) string {
 	return lockd
 }
 
-// release is the chart's release "lockd" in a cluster of its own, with client certificates.
+// release is the chart's release "lockd" in a cluster of its own, with client certificates and the default rules.
 type release struct {
 	*testing.T
-	plane     *ControlPlane
-	node      *Node
-	clientTLS *tls.Config
-	values    []string // for each install and upgrade; the last one for a key counts
+	plane            *ControlPlane
+	node             *Node
+	members, clients *certtest.Authority
+	clientTLS        *tls.Config // of the example application
+	values           []string    // for each install and upgrade; the last one for a key counts
 }
 
 func newRelease(t *testing.T) *release {
 	lockd := laneBinary(t)
 	r := &release{T: t, plane: StartControlPlane(t), values: []string{
 		"image.repository=lockd", "tls.member.secretName=member", "tls.client.secretName=client", "minReadySeconds=2",
+		"access.administrators={cert:admin}",
 	}}
 	r.node = StartNode(t, r.plane, lockd)
 	r.kubectl("label namespace default pod-security.kubernetes.io/enforce=restricted")
-	members, clients := certtest.NewAuthority(t, "members"), certtest.NewAuthority(t, "clients")
-	r.createSecret("member", members, "*.lockd-members.default.svc")
-	r.createSecret("client", clients)
-	r.clientTLS = clients.Config(t, "application", members)
+	r.members, r.clients = certtest.NewAuthority(t, "members"), certtest.NewAuthority(t, "clients")
+	r.createSecret("member", "member", r.members, "*.lockd-members.default.svc")
+	r.createSecret("client", jobName, r.clients)
+	r.clientTLS = r.clients.Config(t, "app", r.members)
 	return r
 }
 
-func (r *release) createSecret(name string, ca *certtest.Authority, hosts ...string) {
+func (r *release) createSecret(name, subject string, ca *certtest.Authority, hosts ...string) {
 	directory := r.TempDir()
-	certificate, key := ca.Issue(r, name, time.Hour, hosts...)
+	certificate, key := ca.Issue(r, subject, time.Hour, hosts...)
 	for file, content := range map[string][]byte{"tls.crt": certificate, "tls.key": key, "ca.crt": ca.PEM} {
 		certtest.Write(r, directory, file, content)
 	}
@@ -100,8 +104,14 @@ func host(id int) string { return fmt.Sprintf("lockd-%d.lockd-members.default.sv
 
 func endpoint(id int) string { return host(id) + ":7400" }
 
-func (r *release) connect() *client.Client {
-	c, err := client.New([]string{endpoint(1), endpoint(2), endpoint(3)}, client.WithTLS(r.clientTLS), client.WithDialer(r.node.Dial))
+func (r *release) connect() *client.Client { return r.connectWith(client.WithTLS(r.clientTLS)) }
+
+func (r *release) connectAs(name string) *client.Client {
+	return r.connectWith(client.WithTLS(r.clients.Config(r, name, r.members)))
+}
+
+func (r *release) connectWith(options ...client.Option) *client.Client {
+	c, err := client.New([]string{endpoint(1), endpoint(2), endpoint(3)}, append(options, client.WithDialer(r.node.Dial))...)
 	require.NoError(r, err)
 	r.Cleanup(func() { _ = c.Close() }) // the pods are gone by then
 	return c

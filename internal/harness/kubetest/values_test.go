@@ -15,7 +15,8 @@ func render(t *testing.T, values string) (string, error) { return renderRelease(
 func renderRelease(t *testing.T, name, values string) (string, error) {
 	laneBinary(t)
 	return output(process.Command(t.Context(), "helm", "template", name, chart,
-		"--set=image.repository=lockd,tls.member.secretName=member", "--set="+values))
+		"--set=image.repository=lockd,tls.member.secretName=member,tls.client.secretName=client",
+		"--set=access.administrators={cert:admin}", "--set="+values))
 }
 
 func TestBadValuesAreRefused(t *testing.T) {
@@ -25,7 +26,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		"tls.member.issuerRef.name=a":      "tls.member has both secretName and issuerRef",
 		"tls.client.secretName=member":     "clients need a CA of their own",
 		"tls.client.issuerRef.kind=Issuer": "issuerRef",
-		"tls.member.secretName=,tls.member.issuerRef.name=a,tls.client.issuerRef.name=a,tls.client.issuerRef.kind=Issuer": "clients need a CA of their own",
+		"tls.member.secretName=,tls.client.secretName=,tls.member.issuerRef.name=a,tls.client.issuerRef.name=a,tls.client.issuerRef.kind=Issuer": "clients need a CA of their own",
 		"tls.client=null":                      "client",
 		"image.repository=host:5000/lockd:1.0": "put that into image.tag",
 		"replicas=4":                           "replicas",
@@ -33,6 +34,19 @@ func TestBadValuesAreRefused(t *testing.T) {
 		"above=007":                            "above has no effect without bootstrap=true",
 		// A number in a file of values is a float, which can't hold a token.
 		"bootstrap=true,above=7": "above",
+
+		// The values of a release from before the rules have no administrator.
+		"access.administrators=null":         "also set access.mode=report-only, or they are locked out",
+		"access=null":                        "access",
+		"access.mode=off":                    "report-only",
+		"access.administrators={admin}":      "cert|secret|jwt",
+		"access.jobIdentity=secret:jobs":     "jobIdentity",
+		"tls.client.secretName=":             "the chart's Jobs need a certificate",
+		"settings.access-rules=rules.yaml":   "put the rules under access",
+		"access.rules[0].rights={write}":     "revoke",
+		"access.quotas[0].locks=0":           "locks",
+		"access.secrets[0].sha256=password":  "sha256",
+		"access.issuers[0].keySet=keys.json": "keySet",
 	} {
 		printed, err := render(t, values)
 		require.Error(t, err, values)
@@ -55,11 +69,33 @@ func TestNothingIsBootstrappedByDefault(t *testing.T) {
 	manifests, err := render(t, "replicas=3")
 	require.NoError(t, err)
 	require.NotContains(t, manifests, "lockd-init")
-	require.NotContains(t, manifests, "--client-ca")
+}
+
+func TestClientsNeedNoCertificateUnlessRulesAreEnforced(t *testing.T) {
+	for values, hasRules := range map[string]bool{
+		"access.mode=none,access.administrators=null": false, "access.mode=report-only": true,
+	} {
+		manifests, err := render(t, values+",tls.client.secretName=")
+		require.NoError(t, err)
+		require.NotContains(t, manifests, "--client-ca")
+		require.Equal(t, hasRules, strings.Contains(manifests, "--access-rules"), values)
+	}
+}
+
+func TestTheJobsHaveARuleForTheirCertificate(t *testing.T) {
+	for values, identity := range map[string]string{
+		"tls.client.secretName=,tls.client.issuerRef.name=clients": "cert:lockd-client",
+		"access.jobIdentity=cert:jobs,access.rules=null":           "cert:jobs",
+	} {
+		manifests, err := render(t, values)
+		require.NoError(t, err)
+		require.Regexp(t, "- "+identity+`\s+prefixes:\s+- ""\s+rights:\s+- see\s+- manage\n`, manifests)
+		require.NotContains(t, manifests, "cert:member/")
+	}
 }
 
 func TestThePodsUseTheSecretsOfCertManager(t *testing.T) {
-	manifests, err := render(t, "tls.member.secretName=,tls.member.issuerRef.name=members,tls.client.issuerRef.name=clients,"+
+	manifests, err := render(t, "tls.member.secretName=,tls.client.secretName=,tls.member.issuerRef.name=members,tls.client.issuerRef.name=clients,"+
 		"tls.extraNames={locks.example},enabled=true,image.repository=host:5000/lockd")
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count(manifests, "kind: Certificate\n"))

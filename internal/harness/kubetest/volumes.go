@@ -5,7 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"time"
 )
+
+// refreshInterval stands for the minute after which a kubelet updates the volume of a ConfigMap.
+const refreshInterval = 2 * time.Second
 
 // prepareVolumes gives each volume a directory.
 func (p *pod) prepareVolumes(ctx context.Context) (err error) {
@@ -17,6 +21,9 @@ func (p *pod) prepareVolumes(ctx context.Context) (err error) {
 		case v.Secret != nil:
 			p.volumes[v.Name] = filepath.Join(p.node.directory, p.Metadata.UID, v.Name)
 			err = p.node.writeSecret(ctx, *v.Secret, p.volumes[v.Name])
+		case v.ConfigMap != nil:
+			p.volumes[v.Name] = filepath.Join(p.node.directory, p.Metadata.UID, v.Name)
+			err = p.node.writeConfigMap(ctx, v.ConfigMap.Name, p.volumes[v.Name])
 		}
 		if err != nil {
 			return err
@@ -55,4 +62,36 @@ func (n *Node) writeSecret(ctx context.Context, v secretVolume, directory string
 		err = errors.Join(err, os.WriteFile(filepath.Join(directory, name), content, 0o600))
 	}
 	return err
+}
+
+// followConfigMaps updates their volumes until the pod is deleted. The files of a deleted ConfigMap stay.
+func (p *pod) followConfigMaps() {
+	for pause(p.deleted, refreshInterval) {
+		for _, v := range p.Spec.Volumes {
+			if v.ConfigMap != nil {
+				_ = p.node.writeConfigMap(p.deleted, v.ConfigMap.Name, p.volumes[v.Name])
+			}
+		}
+	}
+}
+
+// writeConfigMap replaces all files at once, as a kubelet does: each is a link through the link ..data.
+func (n *Node) writeConfigMap(ctx context.Context, name, directory string) error {
+	var configMap struct {
+		Metadata struct{ ResourceVersion string }
+		Data     map[string]string
+	}
+	if err := n.api.get(ctx, namespacePath+"configmaps/"+name, &configMap); err != nil {
+		return err
+	}
+	version, data := ".."+configMap.Metadata.ResourceVersion, filepath.Join(directory, "..data")
+	if current, _ := os.Readlink(data); current == version {
+		return nil
+	}
+	err := os.MkdirAll(filepath.Join(directory, version), 0o755)
+	for file, content := range configMap.Data {
+		err = errors.Join(err, os.WriteFile(filepath.Join(directory, version, file), []byte(content), 0o644))
+		_ = os.Symlink(filepath.Join("..data", file), filepath.Join(directory, file)) // it may exist already
+	}
+	return errors.Join(err, os.Symlink(version, data+"_tmp"), os.Rename(data+"_tmp", data))
 }

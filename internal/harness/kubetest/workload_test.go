@@ -42,15 +42,15 @@ func startWorkload(t *testing.T, connect func() *client.Client) *workload {
 	w := &workload{holder: connect(), rival: load.New(t.Context()), workers: load.New(t.Context())}
 	session, err := w.holder.NewSession(t.Context(), ttl)
 	require.NoError(t, err)
-	w.held = session.Mutex("held")
+	w.held = session.Mutex("app/held")
 	require.NoError(t, w.held.Lock(t.Context()))
 	w.heldToken = w.held.Token()
 
-	w.rival.Go(w.repeat(connect(), "held", func(ctx context.Context) error {
+	w.rival.Go(w.repeat(connect(), "app/held", func(ctx context.Context) error {
 		return fmt.Errorf("%w: the rival has the token %d", errDoubleGrant, client.Token(ctx))
 	}))
 	for range workers {
-		w.workers.Go(w.repeat(connect(), "shared", w.work))
+		w.workers.Go(w.repeat(connect(), "app/shared", w.work))
 	}
 	return w
 }
@@ -108,7 +108,7 @@ func (w *workload) requireHeld(t *testing.T) {
 	require.True(t, w.held.Held(), "the holder has lost its lock")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	holder, err := w.holder.Holder(ctx, "held")
+	holder, err := w.holder.Holder(ctx, "app/held")
 	require.NoError(t, err)
 	require.Equal(t, w.heldToken, holder.Token)
 }
