@@ -54,6 +54,13 @@ access:
     - identities: ["cert:app"]
       rights: [lock, see]
       prefixes: [app/]
+  # What each matching identity may have at a time, in all its pods together. Your list replaces this one: add "jwt:*"
+  # with issuers, and "secret:*" with secrets.
+  quotas:
+    - identities: ["cert:*"]
+      sessions: 10000
+      locks: 10000
+      waiters: 10000
   # The hashes of bearer credentials, as in [{name: cron, sha256: 2bb80d...}]. Never the credentials themselves.
   secrets: []
   # The issuers of JWTs, each with issuer, audience and keySet: its JSON Web Key Set, as a map or as text.

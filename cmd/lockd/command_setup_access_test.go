@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/access"
+	"lockd/internal/product/credentials"
 )
 
 func TestEachCertificateOfSetupHasOnlyTheRightsThatItNeeds(t *testing.T) {
@@ -15,6 +18,7 @@ func TestEachCertificateOfSetupHasOnlyTheRightsThatItNeeds(t *testing.T) {
 	in := func(path ...string) string { return filepath.Join(into, filepath.Join(path...)) }
 	require.Zero(t, lockd(nil, "cert", "member", in("member-2"), strings.Repeat("a", 60)+".example", "--ca", in("ca")).code)
 	require.Zero(t, lockd(nil, "cert", "client", in("member"), "--ca", in("ca")).code)
+	backup := "snapshot save " + os.DevNull
 	for _, call := range []struct {
 		caller, line string
 		code         int
@@ -24,23 +28,35 @@ func TestEachCertificateOfSetupHasOnlyTheRightsThatItNeeds(t *testing.T) {
 		{"app", "acquire apple", exitDenied},
 		{"app", "show other", exitDenied},
 		{"app", "revoke app/a --token 1 --reason stuck", exitDenied},
-		{"app", "snapshot save -", exitDenied},
-		{"member-1", "snapshot save -", 0},
+		{"app", backup, exitDenied},
+		{"member-1", backup, 0},
 		{"member-1", "sessions", 0},
 		{"member-1", "acquire other", exitDenied},
 		{"member-1", "revoke app/a --token 1 --reason stuck", exitDenied},
-		{"member-2", "snapshot save -", 0},
+		{"member-1", "release app/a 1", exitDenied},
+		{"member-2", backup, 0},
 		{"member", "status", 0},
 		{"member", "list", exitDenied},
-		{"member", "snapshot save -", exitDenied},
+		{"member", backup, exitDenied},
 		{"admin", "acquire other", 0},
-		{"admin", "snapshot save -", 0},
+		{"admin", backup, 0},
 		{"admin", "release app/a 1", 0},
 	} {
 		got := lockd(nil, append(strings.Fields(call.line), "--endpoints", "127.0.0.1:"+grpcPort,
 			"--timeout", deadline.String(), "--tls-ca", in(call.caller, "member-ca.pem"),
 			"--tls-cert", in(call.caller, "client.pem"), "--tls-key", in(call.caller, "client.key"))...)
 		require.Equal(t, call.code, got.code, "%s: lockd %s: %s", call.caller, call.line, got.errors)
+	}
+}
+
+func TestTheQuotasOfSetupLetAThousandMachinesRestartWhileTheyWait(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a --into .")
+	policy, err := credentials.Load("member-1/access.yaml")
+	require.NoError(t, err)
+	for _, identity := range []access.Identity{"cert:app", "cert:later"} {
+		quota := policy.Rules.RightsOf(identity).Quota()
+		require.GreaterOrEqual(t, min(quota.Sessions, quota.Locks, quota.Waiters), 2*1000, identity)
 	}
 }
 

@@ -25,6 +25,7 @@ func TestAccessRulesAreTurnedOnChangedAndTurnedOffUnderLoad(t *testing.T) {
 		{"they are enforced", 3, r.withoutRestart(r.enforce)},
 		{"unusable rules are refused", 3, r.withoutRestart(r.upgradeToUnusableRules)},
 		{"a service account and a secret get rights", 3, r.withoutRestart(r.admitCredentials)},
+		{"rules are turned off", 3, r.turnRulesOff},
 	})
 	w.finish(t)
 }
@@ -87,6 +88,7 @@ func (r *release) upgradeToUnusableRules() {
 const valuesWithCredentials = `access:
   issuers: [{issuer: %[1]q, audience: lockd, keySet: %[2]s}]
   secrets: [{name: cron, sha256: "%[3]x"}]
+  quotas: [{identities: ["jwt:*"], sessions: 1000000}]
   rules:
     - {identities: ["cert:app"], rights: [lock, see], prefixes: [app/]}
     - {identities: ["secret:cron", "jwt:%[1]s/system:serviceaccount:default:*"], rights: [lock], prefixes: [video/]}
@@ -97,6 +99,7 @@ func (r *release) admitCredentials() {
 	keySet := r.kubectl("get --raw /openid/v1/jwks")
 	values := fmt.Appendf(nil, valuesWithCredentials, apiServerURL, keySet, sha256.Sum256([]byte(secret)))
 	r.changeRules("access.mode=enforced", "--values="+certtest.Write(r, r.TempDir(), "values.yaml", values))
+	require.Contains(r, r.kubectl("get configmap lockd-access --output=yaml"), "sessions: 1000000\n")
 	for _, credential := range []string{secret, r.kubectl("create token default --audience=lockd")} {
 		c := r.connectWithCredential(credential)
 		require.NoError(r, r.lockOnce(c, "video/a"))
@@ -107,4 +110,13 @@ func (r *release) admitCredentials() {
 func (r *release) connectWithCredential(credential string) *client.Client {
 	file := certtest.Write(r, r.TempDir(), "credential", []byte(credential))
 	return r.connectWith(client.WithTLS(&tls.Config{RootCAs: r.clientTLS.RootCAs}), client.WithCredentialFile(file))
+}
+
+// turnRulesOff forgets lockd access disable at first, which must only hold up the rollout.
+func (r *release) turnRulesOff() {
+	r.requireRefusal("lockd access disable", "access.mode=none")
+	r.changeRules("access.mode=report-only")
+	require.NoError(r, r.helm("upgrade", "--set=access.mode=none", "--wait=false"))
+	r.awaitUnready("requires access rules", 3)
+	require.NoError(r, r.connectAs(jobName).DisableRules(r.Context()))
 }
