@@ -79,12 +79,24 @@ func TestANonceBelongsToItsIdentity(t *testing.T) {
 	require.Equal(t, sessions[1], s.as(Caller{Identity: shop.Identity, Quota: Quota{Sessions: 1}}, open).Session)
 }
 
-func TestNobodyAdoptsASessionWithoutAnIdentityOrEscapesItsQuotaInIt(t *testing.T) {
+func TestNobodyAdoptsASessionWithoutAnIdentity(t *testing.T) {
 	s := tellOfOwners(t)
-	session, limited := Request{Session: s.open()}, Caller{Identity: shop.Identity, Quota: Quota{Locks: 1}}
-	require.Equal(t, OK, s.as(limited, Acquire{Request: session, Name: "a"}).Status)
-	s.requireDenied(LockQuota, limited, Acquire{Request: session, Name: "b"})
-	require.Equal(t, OK, s.as(billing, Close{Session: session.Session}).Status)
+	session := s.open()
+	require.Equal(t, OK, s.as(shop, Acquire{Request: Request{Session: session}, Name: "a"}).Status)
+	require.Equal(t, OK, s.as(billing, Close{Session: session}).Status)
+}
+
+func TestNoticesThatAreNeverAcknowledgedCountAsLocks(t *testing.T) {
+	s, limited := tellOfOwners(t), Caller{Identity: shop.Identity, Quota: Quota{Locks: 1}}
+	acquire := Acquire{Request: s.openAs(shop), Name: "a", AtMost: 1}
+	for range MaxNotices + 1 {
+		token := s.as(limited, acquire).Token
+		s.later(1)
+		require.Equal(t, OK, s.as(limited, Release{Name: "a", Token: token}).Status)
+	}
+	s.requireDenied(LockQuota, limited, acquire)
+	s.as(limited, Renew{Sessions: []SessionID{acquire.Session}, NextRevocation: []uint64{2}})
+	require.Equal(t, OK, s.as(limited, acquire).Status)
 }
 
 func TestTheBytesOfIdentitiesNeverChange(t *testing.T) {

@@ -3,11 +3,11 @@ package lockfsm
 // Quota limits what one identity has at a time. A number that is not above zero sets no limit.
 type Quota struct{ Sessions, Locks, Waiters int }
 
-// usage is what one identity has: live sessions; held, revoked and kept locks; and waiters.
-type usage struct{ sessions, locks, waiters int }
+// usage is what one identity has: live sessions; held, revoked and kept locks; waiters; and notices.
+type usage struct{ sessions, locks, waiters, notices int }
 
 func (u usage) plus(other usage) usage {
-	return usage{u.sessions + other.sessions, u.locks + other.locks, u.waiters + other.waiters}
+	return usage{u.sessions + other.sessions, u.locks + other.locks, u.waiters + other.waiters, u.notices + other.notices}
 }
 
 // usages has the usage of each identity that has anything.
@@ -23,7 +23,7 @@ func (all *usages) charge(identity string, change usage) {
 		used = all.set(nameKey(identity), usage{})
 	}
 	*used = used.plus(change)
-	assert(min(used.sessions, used.locks, used.waiters) >= 0, "an identity gives back only what it was charged")
+	assert(min(used.sessions, used.locks, used.waiters, used.notices) >= 0, "an identity gives back only what it was charged")
 	if *used == (usage{}) {
 		all.delete(nameKey(identity))
 	}
@@ -39,6 +39,9 @@ func (m *Machine) countUsages() (all usages) {
 	}
 	for _, w := range m.queue.all() {
 		all.charge(m.identityOf(w.session), usage{waiters: 1})
+	}
+	for at := range m.notices.all() {
+		all.charge(m.identityOf(at.session), usage{notices: 1})
 	}
 	return all
 }
@@ -74,10 +77,8 @@ func (m *Machine) quotaOfAcquire(c Acquire, by Caller) Objections {
 		return 0
 	}
 	used, _ := m.usages.get(nameKey(by.Identity))
-	if m.identityOf(c.Session) != by.Identity { // otherwise a session that belongs to nobody would have no limit
-		s, _ := m.sessions.get(sessionKey(c.Session))
-		used = used.plus(usage{locks: s.held, waiters: s.waiting})
-	}
+	// A notice outlasts its lock. A client that acknowledges none could fill any memory with maximum times.
+	used.locks += max(0, used.notices-MaxNotices)
 	_, taken := m.locks.get(nameKey(c.Name))
 	switch {
 	case taken && c.Wait == NoWait:

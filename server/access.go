@@ -96,7 +96,7 @@ func (s *Server) authorize(c Call) bool {
 	}
 	mayBeRetry, executed := s.findRetry(c)
 	if executed {
-		return true // it gets its first answer, and changes nothing
+		return true // it gets its first answer; an Open that follows the end of its session gets an empty one
 	}
 	if mayBeRetry && s.gate.enforces() && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
 		// A denial is final, so the caller would never learn of a grant that an earlier copy in the log brings it.
@@ -115,9 +115,12 @@ func (s *Server) findRetry(c Call) (remembered, executed bool) {
 		return open.Nonce != 0, s.machine.OpenedWith(open.Nonce, c.From.Identity) != 0
 	}
 	acquire, numbered := numberedAcquire(c.Request)
+	if !numbered || s.isHidden(acquire.Session, c.From) {
+		return false, false
+	}
 	first, stored := s.machine.Answer(acquire)
 	canceledBefore := first.Status == lockfsm.Canceled && first.Place == 0 // that answer fits any name, and tells its holder
-	return numbered, stored && first.Status != lockfsm.SequenceReused && !canceledBefore
+	return true, stored && first.Status != lockfsm.SequenceReused && !canceledBefore
 }
 
 // numberedAcquire returns the Acquire that a request stands for, if the lock machine would remember its answer.

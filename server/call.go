@@ -156,7 +156,7 @@ type Inspected struct {
 	// empty if the member has none. ReportOnly says that they deny nothing.
 	AccessRules string
 	ReportOnly  bool
-	// RulesRequired says that a member without access rules serves no client, as far as this one has applied the log.
+	// RulesRequired says that a member without access rules serves no client, as far as this one knows.
 	RulesRequired bool
 }
 

@@ -90,6 +90,11 @@ func (h Hold) acquire() lockfsm.Acquire {
 	return a
 }
 
+// renewal acknowledges no revocation: a ticket is told LOST for as long as it asks.
+func (h Hold) renewal() lockfsm.Renew {
+	return lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}, NextRevocation: []uint64{1}}
+}
+
 func (h Hold) mayWait() bool { return h.Ticket != 0 && h.Token == 0 && !h.NoWait }
 
 // needs is the right to lock, unless the Hold only renews a grant.
@@ -126,6 +131,10 @@ func (s *Server) handleHold(call Call, request Hold) {
 	}
 	if !s.supports(request) || h.atMost != 0 && !s.supports(h.acquire()) {
 		s.handleUnsupported(call)
+		return
+	}
+	if s.isHidden(h.Ticket, call.From) {
+		s.reply(id, s.settleObjections(s.gate.askerOf(call.From), h.renewal(), lockfsm.ForeignSession))
 		return
 	}
 	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {
@@ -165,8 +174,7 @@ func (s *Server) proposeHold(call Call, h *holdCall) {
 			return
 		}
 	}
-	// A ticket acknowledges no revocation: it is told LOST for as long as it asks.
-	s.renew(call, lockfsm.Renew{Sessions: []lockfsm.SessionID{h.Ticket}, NextRevocation: []uint64{1}})
+	s.renew(call, h.renewal())
 }
 
 // proposesAcquire tells whether a Hold still has to ask for its lock. After that it only renews its ticket.

@@ -117,12 +117,22 @@ func (s *Server) settleObjections(a asker, command lockfsm.Command, objections l
 
 // objectionsToRenewal picks those for one session from the objections to the last applied entry.
 func (s *Server) objectionsToRenewal(r renewal) lockfsm.Objections {
-	if s.applied.Objections == lockfsm.ForeignSession {
-		if session, _ := s.machine.Session(r.session); session.Identity == "" || session.Identity == r.by.Identity {
-			return 0
-		}
+	if s.applied.Objections == lockfsm.ForeignSession && !s.isForeign(r.session, r.by.Origin) {
+		return 0
 	}
 	return s.applied.Objections
+}
+
+// isForeign tells whether a session belongs to another identity, by the entries that are applied.
+func (s *Server) isForeign(id lockfsm.SessionID, from Origin) bool {
+	session, _ := s.machine.Session(id)
+	return session.Identity != "" && session.Identity != from.Identity
+}
+
+// isHidden tells whether the lock machine is going to deny a caller a session. No earlier answer may then depend on
+// what the session has, or the caller could guess that.
+func (s *Server) isHidden(id lockfsm.SessionID, from Origin) bool {
+	return s.gate.enforces() && s.isForeign(id, from) && s.gate.askerOf(from).overrides(nil) == 0
 }
 
 // report records objections for the audit log, and returns their text.

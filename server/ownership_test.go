@@ -133,3 +133,34 @@ func TestALeaderWithoutRulesServesNobodyEvenBeforeItKnowsThatTheyAreRequired(t *
 	require.True(t, next.server.LacksRules())
 	require.Equal(t, 1, next.server.machine.Counts().Sessions)
 }
+
+func TestAMemberThatRestartsWithoutRulesBelievesItsDiskUntilALeaderDecides(t *testing.T) {
+	for _, lastSays := range []bool{true, false} {
+		c, stored := newCluster(t, 3), initialState(3)
+		for i, command := range []lockfsm.Command{lockfsm.Clock{}, lockfsm.Clock{}, lockfsm.RequireRules{Required: true}, lockfsm.RequireRules{Required: lastSays}} {
+			stored.Entries = append(stored.Entries, raft.Entry{Index: raft.Index(2 + i), Term: 1, Kind: raft.KindCommand, Data: lockfsm.Newest.Encode(nil, command)})
+		}
+		for _, m := range c.members {
+			m.server, _ = New(serverConfig(m.id), initialState(3), c.now)
+		}
+		restarted := c.members[0]
+		restarted.server, _ = New(serverConfig(restarted.id), stored, c.now)
+		restarted.cut = true
+		c.until(func() bool { return c.leader() != nil })
+		_, refused := c.ask(restarted, History{Name: "a", Local: true}).(Refusal)
+		require.Equal(t, lastSays, refused)
+		restarted.cut = false // the leader's shorter log replaces those entries
+		c.until(func() bool { return !restarted.server.LacksRules() })
+	}
+}
+
+func TestADenialIsTheSameForARightAndAWrongGuessOfWhatASessionHas(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(giving(access.Lock, ""))
+	hold := Hold{Name: "a", Owner: "host", Value: []byte("v")}
+	hold.Ticket = c.askAs(team, hold).(Holding).Ticket
+	token, wrong := c.askAs(team, hold).(Holding).Token, Hold{Name: "a", Owner: "other", Ticket: hold.Ticket}
+	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
+	hold.Token, wrong.Token = token, token
+	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
+}

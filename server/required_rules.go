@@ -18,18 +18,43 @@ type DisableRules struct{}
 
 const lacksRules = "this cluster requires access rules, and this member was started without them"
 
-// requirement is a leader's state for keeping access rules required.
+// requirement is a member's state for keeping access rules required.
 type requirement struct {
 	recordedIn raft.Term // the term in which this leader has proposed that they are required, unless it took that back
 
 	// Of a member that lacks them.
+	stored     raft.Entry // the last RequireRules on its disk at its start, if that requires them
 	handOverAt time.Duration
 	handedTo   raft.ID
 }
 
 // LacksRules reports whether the cluster requires access rules and this member has none. It then refuses every request
 // but Inspect as Stopping, so that clients turn to another member.
-func (s *Server) LacksRules() bool { return s.gate.rules == nil && s.machine.RulesRequired() }
+func (s *Server) LacksRules() bool { return s.gate.rules == nil && s.rulesRequired() }
+
+// rulesRequired also believes an entry on this member's disk, until that is applied or replaced. After a restart the
+// machine stands at the last snapshot for as long as no leader is heard, and some queries are answered from it.
+func (s *Server) rulesRequired() bool {
+	stored := &s.requirement.stored
+	return s.machine.RulesRequired() || s.machine.Revision() < uint64(stored.Index) && s.appliedTerm <= stored.Term
+}
+
+// lastRequirement returns the last RequireRules among some entries, if it requires rules.
+func lastRequirement(entries []raft.Entry) raft.Entry {
+	size := len(lockfsm.Newest.Encode(nil, lockfsm.RequireRules{}))
+	for _, e := range slices.Backward(entries) {
+		if e.Kind != raft.KindCommand || len(e.Data) != size { // so that a long log is not decoded twice
+			continue
+		}
+		switch command, _ := lockfsm.Decode(e.Data); command {
+		case lockfsm.RequireRules{Required: true}:
+			return raft.Entry{Index: e.Index, Term: e.Term}
+		case lockfsm.RequireRules{}:
+			return raft.Entry{}
+		}
+	}
+	return raft.Entry{}
+}
 
 // servesWithoutRules reports whether a member without rules may start a call, and refuses it if not.
 func (s *Server) servesWithoutRules(c Call) bool {
@@ -84,7 +109,7 @@ func (s *Server) unattributed() Refusal {
 // rules, so it tries them in turn. The best successor might be another one without rules, which would hand back.
 func (s *Server) handOverWithoutRules() {
 	r := &s.requirement
-	if !s.LacksRules() || !s.leads() || s.now < r.handOverAt {
+	if !s.LacksRules() || !s.leads() || !s.versionUpgrade.appliedAll || s.now < r.handOverAt {
 		return
 	}
 	var voters []raft.ID

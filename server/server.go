@@ -123,6 +123,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 	if err != nil {
 		return nil, err
 	}
+	s.requirement.stored = lastRequirement(stored.Entries)
 	s.node, s.machine = raft.New(config.Raft, stored, now), machine
 	s.lastTerm = s.node.Term()
 	s.watchers = watchers{calls: map[CallID]*watcher{}, byPrefix: map[string][]*watcher{}}

@@ -27,6 +27,9 @@ func (d *drill) attribute(command lockfsm.Command) lockfsm.Command {
 	if s := d.Sessions[session]; s != nil && !d.oneIn(5) {
 		by.Identity = s.Identity
 	}
+	if d.workload.revokes && by.Quota.Locks != 0 { // only the notices decide
+		by.Quota.Locks += d.Usage(by.Identity).Locks
+	}
 	d.same("OverQuota", d.machine.OverQuota(command, by), d.OverQuota(command, by))
 	return lockfsm.Attributed{By: by, Command: command}
 }

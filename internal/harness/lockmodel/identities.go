@@ -85,10 +85,7 @@ func (m *Model) quotaExceeded(command lockfsm.Command, by lockfsm.Caller) lockfs
 			return lockfsm.SessionQuota
 		}
 	case lockfsm.Acquire:
-		if s := m.Sessions[c.Session]; s != nil && s.Identity != by.Identity {
-			views, _ := m.SessionViews(s.ID-1, 1)
-			has.Locks, has.Waiters = has.Locks+views[0].Held, has.Waiters+views[0].Waiting
-		}
+		has.Locks += max(0, m.noticesOf(by.Identity)-lockfsm.MaxNotices)
 		free := m.Holder(c.Name) == nil
 		waits := !free && c.Wait != lockfsm.NoWait
 		if quota.Locks > 0 && (free && has.Locks >= quota.Locks || waits && has.Locks > quota.Locks) {
@@ -99,6 +96,15 @@ func (m *Model) quotaExceeded(command lockfsm.Command, by lockfsm.Caller) lockfs
 		}
 	}
 	return 0
+}
+
+func (m *Model) noticesOf(identity string) (count int) {
+	for session, notices := range m.notices {
+		if identity != "" && m.noticed[session] == identity {
+			count += len(notices)
+		}
+	}
+	return count
 }
 
 // Usage counts what belongs to an identity.

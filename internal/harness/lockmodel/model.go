@@ -36,6 +36,7 @@ type Model struct {
 
 	revocations uint64                                // the number of the last one
 	notices     map[lockfsm.SessionID]lockfsm.Notices // the revocations that each session has not acknowledged
+	noticed     map[lockfsm.SessionID]string          // the identities of those sessions
 
 	// These describe the present entry.
 	caller        *lockfsm.Caller // nil: its command is not attributed
@@ -117,7 +118,7 @@ func New(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings
 	return &Model{
 		Revision: uint64(epoch), Last: lockfsm.Token(epoch), Version: version, settings: settings, observer: observer,
 		Sessions: map[lockfsm.SessionID]*Session{}, nonces: map[nonce]lockfsm.SessionID{}, answers: map[answerKey]*storedAnswer{},
-		notices: map[lockfsm.SessionID]lockfsm.Notices{},
+		notices: map[lockfsm.SessionID]lockfsm.Notices{}, noticed: map[lockfsm.SessionID]string{},
 	}
 }
 

@@ -41,7 +41,7 @@ func (m *Model) beginRevocation(h *Holder, r lockfsm.Revocation, cause lockfsm.C
 	m.revocations++
 	r.Number, r.Name, r.Token = m.revocations, h.Name, h.Token
 	h.Revocation, h.RevokedUntil, h.Minimum, h.Maximum = &r, m.Sessions[h.Session].deadline, 0, 0
-	m.notices[h.Session] = append(m.notices[h.Session], r)
+	m.notices[h.Session], m.noticed[h.Session] = append(m.notices[h.Session], r), h.Identity
 	event := m.grantEvent(lockfsm.EventRevoked, h)
 	event.Left = m.left(h.RevokedUntil)
 	m.note(event, cause)

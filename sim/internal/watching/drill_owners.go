@@ -171,6 +171,9 @@ func (o *ownersDrill) release() {
 
 func (o *ownersDrill) useSession() {
 	session := o.drawSession()
+	if v := o.byOwner(session, ""); !v.overrides && o.Chance(draw.Million/4) {
+		o.expect(server.Hold{Ticket: session, Name: "a", Token: 1}, v)
+	}
 	cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: session}, Target: 1}
 	o.expect(draw.Pick[server.Request](o.Draws, cancel, cancel, lockfsm.Close{Session: session}, server.Unhold{Ticket: session}), o.byOwner(session, ""))
 }
