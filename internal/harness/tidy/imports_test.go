@@ -49,7 +49,7 @@ var allowedImports = map[string][]string{
 	"lockd/sim": {"lockd/internal/harness/trace", "lockd/sim/internal/rafttrace", "lockd/internal/product/autojoin", "lockd/internal/product/formation", "lockd/internal/product/firstsnapshot", "lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/wal", "lockd/sim/disk", "lockd/sim/draw", "lockd/wire",
 		"lockd/sim/internal/environment", "lockd/sim/internal/consensus", "lockd/sim/internal/conduct", "lockd/sim/internal/cluster",
 		"lockd/sim/internal/bare", "lockd/sim/internal/codec", "lockd/sim/internal/contract", "lockd/sim/internal/forgery", "lockd/sim/internal/watching",
-		"lockd/internal/product/leadersearch", "lockd/internal/product/operation",
+		"lockd/internal/product/access", "lockd/internal/product/leadersearch", "lockd/internal/product/operation",
 		"lockd/wire/lockdv1", "lockd/client/session", "lockd/linearizability", "lockd/schedule", "lockd/internal/harness/lockmodel",
 		"lockd/internal/harness/lockdrill"},
 	"lockd/sim/internal/watching": {"lockd/internal/product/access", "lockd/internal/harness/lockmodel", "lockd/internal/harness/trace", "lockd/raft", "lockd/lockfsm", "lockd/server",
