@@ -1,6 +1,9 @@
 package credentials
 
-import "sync"
+import (
+	"maps"
+	"sync"
+)
 
 // cache has the proofs of verified JWTs by their hashes. It belongs to one policy, so no proof outlives the key that
 // verified it. The zero value is empty.
@@ -31,4 +34,13 @@ func (c *cache) put(sum hash, proven proof) {
 		delete(c.proofs, evicted)
 	}
 	c.proofs[sum] = proven
+}
+
+// inherit fills a cache that is not in use yet with those proofs of an earlier policy whose bases still hold. After a
+// reload every connection is authenticated again, and verifying thousands of JWTs would hold up their renewals.
+func (c *cache) inherit(earlier *cache, holds map[basis]bool) {
+	earlier.mutex.RLock()
+	c.proofs = maps.Clone(earlier.proofs)
+	earlier.mutex.RUnlock()
+	maps.DeleteFunc(c.proofs, func(_ hash, proven proof) bool { return !holds[proven.basis] })
 }

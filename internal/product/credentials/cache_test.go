@@ -19,6 +19,32 @@ func TestAJWTIsVerifiedOnce(t *testing.T) {
 	requireIdentity(t, policy, Shown{Bearer: bearer}, appOfA, untilOfA)
 }
 
+func TestAReloadKeepsAProofOnlyIfItsKeyAndIssuerAreUnchanged(t *testing.T) {
+	same, restricted := publicKey(keyA, "a"), publicKey(keyA, "a")
+	restricted.Algorithm = string(jose.ES384)
+	for change, c := range map[string]struct {
+		rules, keys string
+		kept        bool
+	}{
+		"a further rule":    {twoRules, keySet(same), true},
+		"a further key":     {oneRule, keySet(publicKey(keyB, "b"), same), true},
+		"another key":       {oneRule, keySet(publicKey(keyB, "a")), false},
+		"another key ID":    {oneRule, keySet(publicKey(keyA, "b")), false},
+		"another algorithm": {oneRule, keySet(restricted), false},
+		"another audience":  {strings.Replace(oneRule, "lockd", "other", 1), keySet(same), false},
+		"another issuer":    {strings.Replace(oneRule, "a.example", "c.example", 1), keySet(same), false},
+	} {
+		w, bearer := watch(t), signedByA(nil)
+		require.NoError(t, refusal(w.first, bearer, now))
+		write(t, w.path, c.rules)
+		write(t, beside(w.path, "a.json"), c.keys)
+		w.Reload()
+		require.NotSame(t, w.first, w.Current(), change)
+		w.Current().issuers = nil // so only a proof that was kept is accepted
+		require.Equal(t, c.kept, refusal(w.Current(), bearer, now) == nil, change)
+	}
+}
+
 func TestTheCacheIsBounded(t *testing.T) {
 	var c cache
 	for n := range maxCached + 10 {

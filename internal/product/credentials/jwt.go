@@ -18,6 +18,24 @@ const leeway = time.Minute
 type proof struct {
 	identity          access.Identity
 	notBefore, expiry time.Time
+	basis             basis
+}
+
+// basis is all of a policy that a proof depends on: one key, and the settings of its issuer.
+type basis struct{ issuer, audience, keyID, algorithm, thumbprint string }
+
+func (i *issuer) basisOf(k key) basis {
+	return basis{i.name, i.audience, k.id, k.algorithm, string(k.thumbprint)}
+}
+
+func (all issuers) bases() map[basis]bool {
+	bases := map[basis]bool{}
+	for _, i := range all {
+		for _, k := range i.keys {
+			bases[i.basisOf(k)] = true
+		}
+	}
+	return bases
 }
 
 // at returns the identity and the end of the proof, or why it is not valid now.
@@ -49,14 +67,16 @@ func (all issuers) verify(bearer string) (proof, error) {
 	if from == nil {
 		return proof{}, errors.New("the JWT has an unknown issuer: its claim iss must equal an issuer in the access rules")
 	}
-	if err := from.checkSignature(signed); err != nil {
+	signer, err := from.checkSignature(signed)
+	if err != nil {
 		return proof{}, err
 	}
-	return from.accept(claims)
+	return from.accept(claims, signer)
 }
 
-// checkSignature uses only the issuer's keys, and never one that the JWT brings along or points to.
-func (i *issuer) checkSignature(signed *jwt.JSONWebToken) error {
+// checkSignature returns the key that has signed a JWT. It uses only the issuer's keys, and never one that the JWT
+// brings along or points to.
+func (i *issuer) checkSignature(signed *jwt.JSONWebToken) (key, error) {
 	header, known := signed.Headers[0], false
 	for _, k := range i.keys {
 		if header.KeyID != "" && k.id != "" && header.KeyID != k.id {
@@ -64,17 +84,17 @@ func (i *issuer) checkSignature(signed *jwt.JSONWebToken) error {
 		}
 		known = true
 		if (k.algorithm == "" || k.algorithm == header.Algorithm) && signed.Claims(k.public) == nil {
-			return nil
+			return k, nil
 		}
 	}
 	if !known {
-		return fmt.Errorf("the JWT is signed with an unknown key; is the key set of %s up to date?", i.name)
+		return key{}, fmt.Errorf("the JWT is signed with an unknown key; is the key set of %s up to date?", i.name)
 	}
-	return fmt.Errorf("the signature of the JWT matches no key of %s", i.name)
+	return key{}, fmt.Errorf("the signature of the JWT matches no key of %s", i.name)
 }
 
 // accept returns the proof in claims that the issuer has signed.
-func (i *issuer) accept(claims jwt.Claims) (proof, error) {
+func (i *issuer) accept(claims jwt.Claims, signer key) (proof, error) {
 	identity, err := access.ParseIdentity(i.prefix() + claims.Subject)
 	switch {
 	case claims.Subject == "":
@@ -86,5 +106,14 @@ func (i *issuer) accept(claims jwt.Claims) (proof, error) {
 	case claims.Expiry == nil:
 		return proof{}, fmt.Errorf("the JWT of %s has no expiry (claim exp)", identity)
 	}
-	return proof{identity: identity, notBefore: claims.NotBefore.Time(), expiry: claims.Expiry.Time()}, nil
+	return proof{identity: identity, notBefore: validFrom(claims), expiry: claims.Expiry.Time(), basis: i.basisOf(signer)}, nil
+}
+
+// validFrom also counts the time of issue. Otherwise a JWT from an issuer whose clock is a year ahead would be valid
+// for that year.
+func validFrom(claims jwt.Claims) time.Time {
+	if issued := claims.IssuedAt.Time(); issued.After(claims.NotBefore.Time()) {
+		return issued
+	}
+	return claims.NotBefore.Time()
 }

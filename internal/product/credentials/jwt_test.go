@@ -96,6 +96,9 @@ func TestSignedJWTsWithBadClaimsAreRefused(t *testing.T) {
 		{claims{"exp": 0}, "expired at 1970-01-01T00:00:00Z"},
 		{claims{"exp": now.Add(-time.Hour).Unix()}, "expired at 2030-01-02T02:00:00Z"},
 		{claims{"nbf": now.Add(time.Hour).Unix()}, "not valid before 2030-01-02T04:00:00Z"},
+		{claims{"iat": now.Add(2 * time.Minute).Unix()}, "not valid before 2030-01-02T03:02:00Z"},
+		{claims{"iat": now.Add(2 * time.Minute).Unix(), "nbf": now.Unix()}, "not valid before 2030-01-02T03:02:00Z"},
+		{claims{"iat": now.Unix(), "nbf": now.Add(2 * time.Minute).Unix()}, "not valid before 2030-01-02T03:02:00Z"},
 		{claims{"sub": nil}, "no subject"},
 		{claims{"sub": "a\nb"}, "control characters"},
 		{claims{"sub": strings.Repeat("a", 512)}, "at most 512 bytes"},
@@ -107,7 +110,7 @@ func TestSignedJWTsWithBadClaimsAreRefused(t *testing.T) {
 }
 
 func TestTimesAreCheckedOnEachCallWithAMinuteOfLeeway(t *testing.T) {
-	policy, bearer := policyOf(t, issuerA+adminRule), signedByA(claims{"nbf": now.Unix()})
+	policy, bearer := policyOf(t, issuerA+adminRule), signedByA(claims{"nbf": now.Unix(), "iat": now.Unix()})
 	require.NoError(t, refusal(policy, bearer, now.Add(-time.Minute)))
 	require.Len(t, policy.verified.proofs, 1)
 	require.ErrorContains(t, refusal(policy, bearer, now.Add(-time.Minute-1)), "not valid before")

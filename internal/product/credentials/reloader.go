@@ -74,6 +74,7 @@ func (r *Reloader) settle() {
 		r.found = nil
 		r.report("access rules unchanged")
 	case found.err == nil:
+		found.policy.verified.inherit(&r.Current().verified, found.policy.issuers.bases())
 		r.use(found, "access rules reloaded")
 	case !found.reported:
 		found.reported = true
