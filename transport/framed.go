@@ -52,6 +52,10 @@ func newFramedService(clients *Clients) *framedService {
 
 // serve takes over a connection whose preface was read. With TLS, connection is the tls.Conn above the socket.
 func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *connlimit.Slot) error {
+	var first []byte
+	if s.clients.authenticates() {
+		first = readFirstFrame(connection)
+	}
 	f := &framedConnection{service: s, connection: connection, socket: socket, frames: wire.Splitter{Most: MaxRequest}}
 	from := server.Origin{Address: socket.RemoteAddr().String()}
 	f.conversation = s.clients.newConversation(slot, from, func() { s.outbox.add(f) })
@@ -69,7 +73,7 @@ func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *con
 	s.connections[f] = struct{}{}
 	s.connected.Add(1)
 	s.clients.streams.Add(1)
-	go f.start()
+	go f.start(first)
 	return nil
 }
 
@@ -144,9 +148,9 @@ type framedConnection struct {
 	queued     atomic.Bool     // in the outbox
 }
 
-// start begins to read. Package tls may have read data beyond the preface already.
-func (f *framedConnection) start() {
-	if err := f.received(nil); err != nil {
+// start handles the first data, and begins to read. Package tls may have read further data already.
+func (f *framedConnection) start(first []byte) {
+	if f.receive(first) != nil || f.received(nil) != nil {
 		f.socket.polled.Close()
 	}
 	f.service.post()
