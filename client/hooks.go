@@ -11,6 +11,9 @@ import (
 
 func init() {
 	clienthook.WithClock = func(clock func() time.Duration) any { return Option(func(s *settings) { s.clock = clock }) }
+	clienthook.WithCredentialOf = func(c any) any {
+		return Option(func(s *settings) { s.credential = c.(*Client).settings.credential })
+	}
 	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
 	clienthook.Denial = func(s any) error {
 		if denial := s.(*Session).denial.Load(); denial != nil {

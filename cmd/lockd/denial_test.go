@@ -126,6 +126,20 @@ func TestStatusSaysWhetherRulesAreEnforced(t *testing.T) {
 	require.Contains(t, ask(t, "status").out, "serves whoever may connect")
 }
 
+// If the leader is not among the endpoints, a second client asks it.
+func TestStatusReadsAPipedCredentialOnce(t *testing.T) {
+	t.Parallel()
+	g := guarded{t: t, directory: t.TempDir()}
+	rules := g.writeRules("see")
+	g.Server = lockdtest.New(t, 3, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
+	for _, endpoint := range g.Endpoints()[:2] {
+		p := prepare(t, "status", "--await-spare", "10s", "--endpoints", endpoint, "--credential-file", "/dev/stdin")
+		p.command.Stdin = strings.NewReader("hidden-see")
+		o := p.run().wait()
+		require.Zero(t, o.code, o.errors)
+	}
+}
+
 func TestStatusWarnsIfRulesDiffer(t *testing.T) {
 	member := func(id raft.ID, digest string, reportOnly bool) inspection {
 		i := inspected(id, raft.Follower, 1)

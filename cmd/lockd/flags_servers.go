@@ -15,6 +15,7 @@ import (
 
 	"lockd/client"
 	"lockd/internal/product/certificates"
+	"lockd/internal/product/clienthook"
 	"lockd/internal/product/signals"
 )
 
@@ -28,7 +29,8 @@ type serverFlags struct {
 	secure         *bool
 	files          certificates.Files
 	credentialFile string
-	refusals       refusalNotes // of the client that dial makes
+	refusals       refusalNotes   // of the client that dial makes
+	dialed         *client.Client // the last one, which has read the credential file
 }
 
 func newServerFlags(command *cobra.Command) *serverFlags {
@@ -60,7 +62,9 @@ func (f *serverFlags) dial(options ...client.Option) (*client.Client, error) {
 			Authorities: f.files.Authorities, Certificate: f.files.Certificate, Key: f.files.Key,
 		}))
 	}
-	if f.credentialFile != "" {
+	if f.dialed != nil {
+		options = append(options, clienthook.WithCredentialOf(f.dialed).(client.Option))
+	} else if f.credentialFile != "" {
 		options = append(options, client.WithCredentialFile(f.credentialFile))
 	}
 	reached, err := client.New(*f.endpoints, options...)
@@ -70,6 +74,7 @@ func (f *serverFlags) dial(options ...client.Option) (*client.Client, error) {
 	if err != nil {
 		return nil, usageError("--endpoints: %w", err)
 	}
+	f.dialed = reached
 	return reached, nil
 }
 

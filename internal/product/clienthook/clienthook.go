@@ -7,6 +7,9 @@ import "time"
 var (
 	// WithClock returns a client.Option that makes the client measure its leases with clock.
 	WithClock func(clock func() time.Duration) any
+	// WithCredentialOf returns a client.Option that shares the credential file of another *client.Client, even a closed
+	// one. A pipe can't be read a second time.
+	WithCredentialOf func(client any) any
 	// NoticeExpiry makes all sessions of a *client.Client read the clock now, instead of at their next timer. It
 	// returns the IDs of those that are lost or closed, and that the servers may still have. open is false if the
 	// client is closed, and so has forgotten its sessions.
