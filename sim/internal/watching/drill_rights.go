@@ -42,12 +42,15 @@ func DrillRights(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 	for range 10 {
 		r.change(draw.Pick(d, ruledNames...), 0)
 	}
+	unruled, answered := r.ask(server.WhoAmI{}).(server.Caller)
+	r.demand(answered && !unruled.HasRules && !unruled.Enforced, "without rules, a caller is told %+v", unruled)
 	for i := 0; i < 4 && r.err == nil; i++ {
 		r.changeRules()
 		for range 6 {
 			r.caller = draw.Pick(d, identities...)
 			draw.Pick(d, r.acquire, r.open, r.callOnName, r.callOnCluster, r.list, r.watch)()
 		}
+		r.whoAmI()
 	}
 	return r.err
 }
@@ -174,6 +177,27 @@ func (r *rightsDrill) callOnCluster() {
 			lockfsm.Cancel{Request: lockfsm.Request{Session: noSession}, Target: 1},
 		), r.caller != "")
 	}
+}
+
+// whoAmI demands that the caller is told exactly the rights that it has.
+func (r *rightsDrill) whoAmI() {
+	answer := r.call(server.WhoAmI{}, r.caller != "")
+	if answer == nil {
+		return
+	}
+	told, _ := answer.(server.Caller)
+	correct := told.Identity == r.caller && told.HasRules && told.Enforced != r.rules.ReportOnly && !told.Truncated &&
+		r.hasExactly(access.Lock, told.Lock) && r.hasExactly(access.See, told.See) &&
+		r.hasExactly(access.Revoke, told.Revoke) && told.Manage == r.has(access.Manage, "")
+	r.demand(correct, "the caller is told that it is %+v", answer)
+}
+
+// hasExactly reports whether the caller has a right on the names with these prefixes, and on no others.
+func (r *rightsDrill) hasExactly(right access.Right, prefixes []string) bool {
+	return !slices.ContainsFunc(ruledNames, func(name string) bool {
+		covers := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		return r.has(right, name) != slices.ContainsFunc(prefixes, covers)
+	})
 }
 
 // visible returns the held locks with a prefix that the caller may see.

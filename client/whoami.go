@@ -1,0 +1,21 @@
+package client
+
+import (
+	"context"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire/lockdv1"
+)
+
+// WhoAmI returns the client's identity, and its rights by the access rules of the first server that answers. It needs
+// no right, and no leader. If the servers are too old, the error matches errors.ErrUnsupported.
+func (c *Client) WhoAmI(ctx context.Context) (server.Caller, error) {
+	const operation = "whoami"
+	answer, err := c.askNewer(ctx, operation, "", &lockdv1.WhoAmIRequest{})
+	caller, err := as[server.Caller](operation, answer, err)
+	if err != nil {
+		return server.Caller{}, c.explainUnsupported(ctx, err, "an identity", lockfsm.Revoke{})
+	}
+	return caller, nil
+}

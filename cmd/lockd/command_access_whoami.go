@@ -1,0 +1,91 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"lockd/client"
+	"lockd/server"
+)
+
+func newAccessWhoAmI() *cobra.Command {
+	command := &cobra.Command{
+		Use: "whoami", Short: "Show this client's identity and its rights", Args: takes(),
+		Long: `Show the identity that this client's credential or certificate proves, and the rights that the access rules give it.
+The first server that answers decides by its own rules, and needs no leader for that. The exit code is 77 if it finds no
+identity and enforces its rules.`,
+	}
+	printer, servers := newPrinter(command), newServerFlags(command)
+	command.RunE = func(*cobra.Command, []string) error {
+		return servers.ask(func(ctx context.Context, reached *client.Client) error {
+			answer, err := reached.WhoAmI(ctx)
+			if err != nil {
+				return err
+			}
+			rights := callerRightsOf(answer)
+			return printer.print(rights, rights.text)
+		})
+	}
+	return command
+}
+
+// callerRights is the result of lockd access whoami.
+type callerRights struct {
+	Identity  string     `json:"identity"`
+	Access    accessMode `json:"access"`
+	Lock      []string   `json:"lock"`
+	See       []string   `json:"see"`
+	Revoke    []string   `json:"revoke"`
+	Truncated bool       `json:"truncated"`
+	Manage    bool       `json:"manage"`
+}
+
+func callerRightsOf(a server.Caller) callerRights {
+	neverNull := func(prefixes []string) []string { return append([]string{}, prefixes...) }
+	rights := callerRights{
+		Identity: a.Identity, Access: accessOpen, Truncated: a.Truncated, Manage: a.Manage,
+		Lock: neverNull(a.Lock), See: neverNull(a.See), Revoke: neverNull(a.Revoke),
+	}
+	if a.Enforced {
+		rights.Access = accessEnforced
+	} else if a.HasRules {
+		rights.Access = accessReportOnly
+	}
+	return rights
+}
+
+func (r callerRights) text(table io.Writer) {
+	if r.Access == accessOpen {
+		row(table, "The server has no access rules, so clients have no identities.")
+		return
+	}
+	row(table, "identity", cmp.Or(r.Identity, "none"))
+	prefixRows(table, "lock", r.Lock)
+	prefixRows(table, "see", r.See)
+	prefixRows(table, "revoke", r.Revoke)
+	row(table, "manage", map[bool]string{true: "yes", false: "no"}[r.Manage])
+	if r.Truncated {
+		row(table, "The rules have more prefixes for this identity than the server lists.")
+	}
+	if r.Access == accessReportOnly {
+		row(table, "The rules only report: the server also serves the calls that they don't allow, and logs them.")
+	}
+}
+
+// prefixRows prints a line for each prefix on which a right is given.
+func prefixRows(table io.Writer, right string, prefixes []string) {
+	if len(prefixes) == 0 {
+		row(table, right, "no name")
+	}
+	for _, prefix := range prefixes {
+		if prefix == "" {
+			row(table, right, "all names")
+		} else {
+			row(table, right, "names that begin with "+strconv.Quote(prefix))
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/server"
+)
+
+func TestWhoAmIShowsTheIdentityAndItsRights(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	require.Equal(t, "identity  secret:see\nlock      no name\nsee       all names\nrevoke    no name\nmanage    no\n",
+		g.ask("see", "access", "whoami").out)
+	require.JSONEq(t, `{"identity": "secret:lock", "access": "enforced", "lock": [""], "see": [], "revoke": [],
+		"truncated": false, "manage": false}`, g.ask("lock", "access", "whoami", "--output", "json").out)
+	require.Equal(t, exitDenied, g.ask("unknown", "access", "whoami").code)
+	require.Contains(t, ask(t, "access", "whoami").out, "has no access rules")
+}
+
+func TestWhoAmISaysWhenMoreIsAllowedThanItLists(t *testing.T) {
+	rights := callerRightsOf(server.Caller{HasRules: true, Revoke: []string{"a/", "b "}, Truncated: true, Manage: true})
+	require.Regexp(t, `(?s)identity +none.*revoke [a-z ]+"a/"\nrevoke [a-z ]+"b "\nmanage +yes.*more prefixes.*only report`,
+		printed(t, "text", func(p *printer) error { return p.print(rights, rights.text) }))
+}
