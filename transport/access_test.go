@@ -363,6 +363,13 @@ func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T)
 	require.Equal(t, http.StatusOK, get(bare, "see", "/v1/locks"))
 	require.Equal(t, http.StatusForbidden, get(bare, "", "/metrics"))
 	require.Equal(t, http.StatusOK, get(bare, "", "/readyz"))
+	for path, want := range map[string]int{
+		"/": http.StatusFound, "/ui": http.StatusFound, "/ui/": http.StatusOK, "/ui/main.js": http.StatusOK,
+		"/ui/..%2Fmetrics": http.StatusNotFound, "/ui/%2E%2E/metrics": http.StatusNotFound,
+		"/openapi.json": http.StatusForbidden,
+	} {
+		require.Equal(t, want, get(bare, "", path), "a browser gets the page on which it signs in, and no more: %s", path)
+	}
 
 	certtest.Write(t, c.directory, "rules.yaml", []byte("report-only: true\n"+rulesWithSecrets("see")))
 	c.Nodes[1].ReloadAccessRules()

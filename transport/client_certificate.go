@@ -10,6 +10,8 @@ import (
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"lockd/internal/product/webpage"
 )
 
 // certificateCheck refuses requests without a client certificate, except on public paths. The TLS handshake can't do
@@ -19,11 +21,13 @@ type certificateCheck struct {
 	public  map[string]bool
 	gateway *runtime.ServeMux
 
-	callsAuthenticate bool // the calls of the service take a credential instead, and refuse a client that has neither
+	// The calls of the service take a credential instead, and refuse a client that has neither. The files of the web
+	// page are public then, because a browser needs them to ask for the credential.
+	callsAuthenticate bool
 }
 
 func (c certificateCheck) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if c.public[r.URL.Path] || len(r.TLS.VerifiedChains) > 0 || c.callsAuthenticate && isCall(r) {
+	if c.public[r.URL.Path] || len(r.TLS.VerifiedChains) > 0 || c.callsAuthenticate && (isCall(r) || webpage.Has(r.URL.Path)) {
 		c.Handler.ServeHTTP(w, r)
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"strings"
 	"time"
 )
 
@@ -41,6 +42,9 @@ func Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /ui/{$}", func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, "index.html") })
 	mux.HandleFunc("GET /ui/{file}", func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, r.PathValue("file")) })
 }
+
+// Has reports whether a path belongs to the page. What is served there is the same for all clusters.
+func Has(path string) bool { return path == "/" || path == "/ui" || strings.HasPrefix(path, "/ui/") }
 
 // redirect does not use http.Redirect, which would make the location absolute.
 func redirect(w http.ResponseWriter, _ *http.Request) {

@@ -70,6 +70,12 @@ func TestNoFileTurnsTextIntoMarkup(t *testing.T) {
 	}
 }
 
+func TestNoFileStoresAnythingInTheBrowser(t *testing.T) {
+	for _, path := range paths(t) {
+		require.NotRegexp(t, `(local|session)Storage[.[]|indexedDB|\.cookie|cookieStore`, get(path, "").Body.String(), path)
+	}
+}
+
 func TestThePageHasTheColoursOfTheReports(t *testing.T) {
 	reports, err := os.ReadFile("../../harness/report/page/page.css")
 	require.NoError(t, err)

@@ -15,9 +15,10 @@ const withoutLogin = (url) => Object.assign(new URL(url), { username: "", passwo
 
 /**
  * Opens the page at the root of a member. The test fails if the page throws, breaks its policy, shows an alert, is
- * loaded again, or asks for anything outside that root. `prepare` gets the page before it is loaded.
+ * loaded again (unless it `reloads`), or asks for anything outside that root.
+ * `prepare` gets the page before it is loaded.
  */
-export async function openPage(t, browser, root, { fragment = "", prepare, ...options } = {}) {
+export async function openPage(t, browser, root, { fragment = "", prepare, reloads, ...options } = {}) {
   const page = await browser.newPage({ viewport: { width: 1440, height: 860 }, ...options });
   page.setDefaultTimeout(30_000);
   const trouble = [];
@@ -33,7 +34,7 @@ export async function openPage(t, browser, root, { fragment = "", prepare, ...op
   });
   await prepare?.(page);
   await page.goto(`${root}/#${new URLSearchParams(fragment)}`);
-  page.on("load", () => trouble.push("the page was loaded again"));
+  if (!reloads) page.on("load", () => trouble.push("the page was loaded again"));
   return page;
 }
 
@@ -45,4 +46,12 @@ export async function see(page, selector, text) {
     const found = await page.locator(selector).allTextContents();
     throw new Error(`${selector} lacks ${text}: ${JSON.stringify(found)}`, { cause });
   }
+}
+
+/** Tells a page that its tab is hidden, or visible again. */
+export function setHidden(page, isHidden) {
+  return page.evaluate((value) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+  }, isHidden);
 }

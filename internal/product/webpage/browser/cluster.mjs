@@ -45,7 +45,8 @@ export class Cluster {
   }
 
   async call(path, body) {
-    const response = await fetch(this.members[0] + path, body && { method: "POST", body: JSON.stringify(body) });
+    const post = body && { method: "POST", body: JSON.stringify(body) };
+    const response = await fetch(this.members[0] + path, { headers: this.headers, ...post });
     const answer = await response.json();
     assert.equal(response.status, 200, answer.message);
     return answer;

@@ -1,7 +1,7 @@
 // Uses the page as an operator does, against a real cluster.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launch, openPage, REMOTE_HOST, see } from "./chromium.mjs";
+import { launch, openPage, REMOTE_HOST, see, setHidden } from "./chromium.mjs";
 import { Cluster, startProxy } from "./cluster.mjs";
 import { startNginx } from "./nginx.mjs";
 
@@ -50,6 +50,13 @@ test("a lock is taken, queued for and handed over without a reload", async (t) =
   await see(page, "#count", /^0 locks$/);
   await page.locator("#close").click();
   await see(page, "#events", /bob.*leftcarol.*grantedbob.*alice.*queuedcarol/);
+});
+
+test("without access rules, nothing is said or asked about identities", async (t) => {
+  const urls = [];
+  const page = await open(t, "", { prepare: (page) => page.on("request", (request) => urls.push(request.url())) });
+  assert.equal(await page.locator(":is(#identity, #report-only, #scope, [id^=sign-]):visible").count(), 0);
+  assert.doesNotMatch(urls.join(), /whoami/);
 });
 
 test("revoking needs a reason, and the lock passes on when its holder has given it back", async (t) => {
@@ -260,14 +267,10 @@ test("a failure says whether the request may have been executed", async (t) => {
 test("a hidden tab closes its connection, and goes on where it was", { timeout: 60_000 }, async (t) => {
   const proxy = await startProxy(t, (await cluster.roles()).follower);
   const page = await open(t, { prefix: "hidden/" }, { root: proxy.url });
-  const hide = (value) => {
-    Object.defineProperty(document, "hidden", { value, configurable: true });
-    document.dispatchEvent(new Event("visibilitychange"));
-  };
-  await page.evaluate(hide, true);
+  await setHidden(page, true);
   await proxy.watches[0].closed;
   await cluster.release(await cluster.hold("hidden/a", "meanwhile"));
-  await page.evaluate(hide, false);
+  await setHidden(page, false);
   await see(page, "#events", "hidden/agranted");
   assert.equal(proxy.watches.length, 2);
 });

@@ -2,6 +2,7 @@
 import * as api from "./api.js";
 import { Confirmation } from "./confirmation.js";
 import { byId, element, fill, find, userText } from "./dom.js";
+import { surelyMay } from "./rights.js";
 import * as words from "./words.js";
 
 const revocation = new Confirmation("revoke");
@@ -17,7 +18,7 @@ function consequenceOf(lock, { alsoLost, exact }) {
   if (lock.kept)
     return [element("p", "", `The minimum time of token ${lock.token} ends at once, and the lock ${next}.`)];
   const left = words.atMost(words.milliseconds(lock.left));
-  const others = words.counted(alsoLost, "other lock");
+  const others = alsoLost === Infinity ? "any other locks of its session" : words.counted(alsoLost, "other lock");
   const warning = exact
     ? `The holder also loses ${others}, because its client has not said that it understands revocations.`
     : `The holder also loses ${others} if its client does not understand revocations.`;
@@ -48,14 +49,15 @@ async function revoke(name, token) {
  * Asks whether to revoke the grant that the user has been shown. A later grant of the lock is never affected.
  * @param {string} name
  * @param {string} token
+ * @param {api.Caller} caller
  */
-export async function askToRevoke(name, token) {
+export async function askToRevoke(name, token, caller) {
   fill(byId("revoke-title"), "Revoke ", userText(name, "name"), "?");
   reason.value = "";
   const isCurrent = revocation.open();
   revocation.tell("Asking the leader…");
   try {
-    const { lock, ...others } = await api.show(name);
+    const { lock, ...others } = await api.show(name, surelyMay(caller, "see", ""));
     if (!isCurrent()) return;
     if (lock?.token === token) revocation.ask(consequenceOf(lock, others), () => revoke(name, token));
     else revocation.tell(`The grant with token ${token} has already ended.`);

@@ -1,4 +1,5 @@
 // The member's HTTP API, as far as the page uses it. Numbers of 64 bits are strings, and durations read "1.500s".
+import * as credential from "./credential.js";
 
 /**
  * @typedef {{ by: string, reason: string, atMost?: string | null }} Revocation
@@ -16,8 +17,10 @@
  *   members: Member[], former: Member[], learners: Member[], progress: Progress[], version: number, supports: number,
  *   sync: string | null, inDoubt: boolean, removed: string, missingFirst: string, rolledBack: boolean,
  *   links: { member: string, roundTrip: string | null, sync: string | null }[],
- *   unreached: { member: string, cause: string }[],
+ *   unreached: { member: string, cause: string }[], accessRules: string,
  *   counts: { locks: number, waiters: number, sessions: number, grants: string } }} Status
+ * @typedef {{ identity: string, hasRules: boolean, enforced: boolean, see: string[], revoke: string[],
+ *   truncated: boolean, manage: boolean }} Caller
  */
 
 /** After so many milliseconds without a word from the member, the page is cut off. */
@@ -28,10 +31,12 @@ export class Refusal extends Error {
   /**
    * @param {string} message
    * @param {boolean} isCertain whether the request is known not to have been executed
+   * @param {boolean} needsIdentity whether the member itself asks for a valid credential or certificate
    */
-  constructor(message, isCertain) {
+  constructor(message, isCertain, needsIdentity) {
     super(message);
     this.isCertain = isCertain;
+    this.needsIdentity = needsIdentity;
   }
 
   /** @param {Response} response */
@@ -40,7 +45,8 @@ export class Refusal extends Error {
     // From 499 (canceled) on, only a member's own refusal rules out that the request has arrived: docs/api.md#codes.
     const detail = failure?.details?.[0];
     const isRefused = detail?.["@type"] === "type.googleapis.com/lockd.v1.Refusal" && detail.reason !== "UNKNOWN";
-    return new Refusal(failure?.message ?? `HTTP status ${response.status}`, response.status < 499 || isRefused);
+    const message = failure?.message ?? `HTTP status ${response.status}`;
+    return new Refusal(message, response.status < 499 || isRefused, response.status === 401 && isRefused);
   }
 }
 
@@ -49,8 +55,21 @@ export class Refusal extends Error {
  * fetch refuses those. The browser still logs in with them.
  * @param {string} path
  */
-export function urlOf(path) {
+function urlOf(path) {
   return new URL(`../${path}`, location.origin + location.pathname);
+}
+
+/**
+ * Sends a request to the member, with the user's credential.
+ * @param {string} path
+ * @param {RequestInit} options
+ */
+export function send(path, options) {
+  return fetch(urlOf(path), {
+    ...options,
+    cache: "no-store",
+    headers: { ...credential.headers(), ...options.headers },
+  });
 }
 
 /**
@@ -86,7 +105,7 @@ function noteClock(response, sent) {
  */
 async function call(path, options) {
   const sent = Date.now();
-  const response = await fetch(urlOf(path), { cache: "no-store", signal: AbortSignal.timeout(PATIENCE), ...options });
+  const response = await send(path, { signal: AbortSignal.timeout(PATIENCE), ...options });
   if (!response.ok) throw await Refusal.of(response);
   noteClock(response, sent);
   return response.json();
@@ -106,6 +125,14 @@ export function status() {
 }
 
 /**
+ * @param {string} shown a credential, or "" for none
+ * @returns {Promise<Caller>}
+ */
+export function whoAmI(shown) {
+  return call("v2/whoami", { headers: credential.headers(shown) });
+}
+
+/**
  * @param {string} name
  * @returns {Promise<History>}
  */
@@ -115,11 +142,12 @@ export function history(name) {
 
 /**
  * Returns a lock as the leader has it, and how many other locks its holder loses if it is revoked. If `exact` is false,
- * that number is a maximum.
+ * that number is a maximum, which is Infinity if nothing is known.
  * @param {string} name
+ * @param {boolean} maySeeSessions
  * @returns {Promise<{ lock: ShownLock | undefined, alsoLost: number, exact: boolean }>}
  */
-export async function show(name) {
+export async function show(name, maySeeSessions) {
   if (survivesInPath(name)) {
     const { lock, alsoLost } = await call(`v1/locks/${encodeURIComponent(name)}?limit=1`);
     if (lock?.name === name) return { lock, alsoLost, exact: true };
@@ -127,6 +155,7 @@ export async function show(name) {
   const [lock] = (await call(`v1/locks?${new URLSearchParams({ prefix: name, limit: "1" })}`)).locks;
   if (lock?.name !== name) return { lock: undefined, alsoLost: 0, exact: true };
   if (lock.kept) return { lock, alsoLost: 0, exact: true };
+  if (!maySeeSessions) return { lock, alsoLost: Infinity, exact: false };
   const [session] = (await call(`v1/sessions?after=${BigInt(lock.session) - 1n}&limit=1`)).sessions;
   return { lock, alsoLost: session?.session === lock.session ? session.held - 1 : 0, exact: false };
 }

@@ -2,6 +2,7 @@
 import { now } from "./api.js";
 import { byId, element, fill, userText } from "./dom.js";
 import { queueLength } from "./mirror.js";
+import { may, surelyMay } from "./rights.js";
 import * as words from "./words.js";
 
 /** So many waiters are listed. */
@@ -54,14 +55,16 @@ function queue(lock) {
 /**
  * @param {string} name
  * @param {import("./mirror.js").Mirror} mirror
+ * @param {import("./api.js").Caller} caller
  */
-export function showDetail(name, mirror) {
+export function showDetail(name, mirror, caller) {
   const lock = mirror.locks.get(name);
-  const isKnown = lock !== undefined || mirror.complete;
-  const nobody = element("p", "headline", element("strong", "faint", isKnown ? "Free" : "Not loaded"));
+  const isKnown = lock !== undefined || (mirror.complete && surelyMay(caller, "see", name));
+  const unknown = may(caller, "see", name) ? "Not loaded" : "Hidden";
+  const nobody = element("p", "headline", element("strong", "faint", isKnown ? "Free" : unknown));
   fill(byId("detail-name"), userText(name, "name"));
   fill(byId("holder"), ...(lock?.grant ? holder(lock.grant) : [nobody]));
-  byId("revoke").hidden = !lock?.grant || lock.grant.state === "revoked";
+  byId("revoke").hidden = !lock?.grant || lock.grant.state === "revoked" || !may(caller, "revoke", name);
   fill(byId("queue-title"), lock && queueLength(lock) > 0 ? `Queue of ${words.number(queueLength(lock))}` : "Queue");
   fill(byId("queue"), ...(isKnown ? queue(lock) : []));
 }

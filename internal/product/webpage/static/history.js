@@ -47,6 +47,12 @@ export class HistoryPanel {
     this.refresh();
   }
 
+  /** Asks for nothing, because the user may not see the selected lock. */
+  withhold() {
+    this.select("");
+    fill(byId("history-note"), "You lack the right to see this lock.");
+  }
+
   async refresh() {
     this.#isStale = true;
     if (this.#isLoading) return;

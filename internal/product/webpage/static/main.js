@@ -3,11 +3,15 @@ import { askToRevoke, askToTransfer } from "./actions.js";
 import { Activity } from "./activity.js";
 import * as api from "./api.js";
 import { showCluster } from "./cluster.js";
+import * as credential from "./credential.js";
 import { showDetail } from "./detail.js";
 import { byId, fill, find, setPill, userText } from "./dom.js";
 import { HistoryPanel } from "./history.js";
+import { showIdentity } from "./identity.js";
 import { List } from "./list.js";
 import { CAPACITY, Mirror } from "./mirror.js";
+import { may, mayWatch, SIGNED_OUT, surelyMay, WITHOUT_RULES } from "./rights.js";
+import { SignIn } from "./signin.js";
 import { Totals } from "./totals.js";
 import { sleep, Watch } from "./watch.js";
 import { counted, number } from "./words.js";
@@ -18,6 +22,10 @@ const [POLL, FRAME, TYPING] = [1000, 250, 200];
 const [search, order] = [find("#prefix", HTMLInputElement), find("#order", HTMLSelectElement)];
 const [mirror, activity, totals, grants] = [new Mirror(), new Activity(), new Totals(), new HistoryPanel()];
 const list = new List((name) => navigate(watch.prefix, name));
+const signIn = new SignIn((signedIn) => {
+  become(signedIn);
+  refreshStatus();
+});
 
 let watch = new Watch("", onEvent, onWatchState);
 let selected = "";
@@ -27,6 +35,9 @@ let shownToken = "";
 let isOverfull = false;
 /** @type {api.Status | undefined} */
 let status;
+let caller = WITHOUT_RULES;
+/** Stands for the names that the watch may see. It is empty, and nothing is watched, until the member was asked. */
+let sight = "";
 let [nextFrame, nextSearch] = [0, 0];
 
 /** @param {api.LockEvent} event */
@@ -57,13 +68,13 @@ function draw() {
   drawConnection();
   byId("detail").hidden = !selected;
   byId("activity").hidden = !!selected;
-  if (selected) showDetail(selected, mirror);
+  if (selected) showDetail(selected, mirror, caller);
   else activity.show();
   shownToken = mirror.locks.get(selected)?.grant?.token ?? "";
   const emptiness = explainEmptiness();
   byId("empty").hidden = emptiness.length === 0;
   fill(byId("empty"), ...emptiness);
-  fill(byId("count"), isOverfull ? "" : counted(mirror.locks.size, "lock") + (mirror.complete ? "" : " so far"));
+  fill(byId("count"), !canWatch() ? "" : counted(mirror.locks.size, "lock") + (mirror.complete ? "" : " so far"));
   list.show(mirror.sorted(order.value), selected);
 }
 
@@ -71,7 +82,8 @@ function drawConnection() {
   const isCutOff = watch.state === "cut off";
   const live = mirror.complete ? ["good", "Live"] : ["accent", "Loading"];
   const pills = { live, connecting: ["", "Connecting"], "cut off": ["danger", "Cut off"], paused: ["", "Paused"] };
-  setPill(byId("connection"), pills[watch.state][0], pills[watch.state][1]);
+  const [tone, text] = mayWatch(caller, watch.prefix) ? pills[sight ? watch.state : "connecting"] : ["", "No access"];
+  setPill(byId("connection"), tone, text);
   document.body.classList.toggle("cut-off", isCutOff);
   byId("trouble").hidden = !isCutOff;
   fill(byId("trouble"), isCutOff ? `Cut off: ${watch.cause}. The locks below may be out of date. Trying again…` : "");
@@ -79,13 +91,26 @@ function drawConnection() {
 
 /** @returns {import("./dom.js").Child[]} */
 function explainEmptiness() {
+  if (!mayWatch(caller, "")) return ["You lack the right to see any lock."];
+  if (!mayWatch(caller, watch.prefix))
+    return ["You lack the right to see locks that begin with ", userText(watch.prefix, "name")];
   if (isOverfull) {
     const advice = watch.prefix ? "Type a longer prefix." : "Type a prefix.";
     return [`The page has room for ${number(CAPACITY)} locks and waiters, and there are more. ${advice}`];
   }
   if (!mirror.complete || mirror.locks.size > 0) return [];
+  if (!surelyMay(caller, "see", watch.prefix)) return ["No lock that you may see is held here."];
   if (watch.prefix) return ["No lock that begins with ", userText(watch.prefix, "name"), " is held."];
   return ["No lock is held. Try ", userText("lockd lock demo -- sleep 60", "name")];
+}
+
+/** @param {string} prefix */
+function startOver(prefix) {
+  watch.pause();
+  watch = new Watch(prefix, onEvent, onWatchState);
+  isOverfull = false;
+  mirror.clear();
+  activity.clear();
 }
 
 /**
@@ -93,15 +118,10 @@ function explainEmptiness() {
  * @param {string} lock
  */
 function navigate(prefix, lock) {
-  if (prefix !== watch.prefix) {
-    watch.pause();
-    watch = new Watch(prefix, onEvent, onWatchState);
-    isOverfull = false;
-    mirror.clear();
-    activity.clear();
-  }
+  if (prefix !== watch.prefix) startOver(prefix);
   selected = lock.startsWith(prefix) ? lock : ""; // the mirror knows no other locks
-  grants.select(selected);
+  if (may(caller, "see", selected)) grants.select(sight ? selected : "");
+  else grants.withhold();
   followVisibility();
   draw();
   const fragment = new URLSearchParams(Object.entries({ prefix, lock: selected }).filter(([, value]) => value));
@@ -114,14 +134,59 @@ function readFragment() {
   navigate(search.value, fragment.get("lock") ?? "");
 }
 
+function canWatch() {
+  return sight !== "" && !isOverfull && mayWatch(caller, watch.prefix);
+}
+
 /** A browser opens at most six connections to a member, for all its tabs together. */
 function followVisibility() {
   if (document.hidden) watch.pause();
-  else if (!isOverfull) watch.resume();
+  else if (canWatch()) watch.resume();
 }
 
+/**
+ * Follows a change of the identity or of its rights. A cursor is of no use once other names are visible.
+ * @param {api.Caller} next
+ */
+function become(next) {
+  if (next.identity !== caller.identity || next === SIGNED_OUT)
+    for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  caller = next;
+  showIdentity(caller);
+  const before = sight;
+  sight = JSON.stringify([caller.enforced && caller.see, caller.truncated && status?.accessRules]);
+  if (sight === before) return;
+  startOver(watch.prefix);
+  navigate(watch.prefix, selected);
+}
+
+/** @param {string} why or "" */
+function signOut(why) {
+  credential.forget();
+  become(SIGNED_OUT);
+  signIn.demand(why);
+}
+
+/** An answer is dropped if the user has signed in or out meanwhile. */
 async function refreshStatus() {
-  status = await api.status().catch(() => undefined);
+  const shown = credential.current();
+  try {
+    const answer = await api.status();
+    const next = answer.accessRules ? await api.whoAmI(credential.current()) : WITHOUT_RULES;
+    if (shown !== credential.current()) return;
+    if (next.hasRules && !next.identity) credential.forget(); // it is no longer valid, and the rules only report
+    status = answer;
+    become(next);
+  } catch (error) {
+    if (shown !== credential.current()) return;
+    status = undefined;
+    if (!(error instanceof api.Refusal && error.needsIdentity)) become(caller);
+    else if (caller !== SIGNED_OUT) signOut(caller.identity && `You were signed out: ${error.message}.`);
+  }
+  drawStatus();
+}
+
+function drawStatus() {
   document.body.classList.toggle("no-status", !status);
   if (status) {
     showCluster(status);
@@ -139,7 +204,7 @@ function closeDetail() {
 
 /** @param {KeyboardEvent} event */
 function onKey(event) {
-  if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || signIn.isOpen || document.querySelector("dialog[open]")) return;
   if (event.target === search) {
     if (event.key === "ArrowDown" || event.key === "Enter") byId("list").focus();
   } else if (event.key === "/") {
@@ -157,14 +222,20 @@ search.addEventListener("input", () => {
 });
 order.addEventListener("change", draw);
 byId("close").addEventListener("click", closeDetail);
-byId("revoke").addEventListener("click", () => askToRevoke(selected, shownToken));
+byId("revoke").addEventListener("click", () => askToRevoke(selected, shownToken, caller));
 byId("transfer").addEventListener("click", () => status && askToTransfer(status));
+byId("sign-in").addEventListener("click", () => signIn.offer());
+byId("sign-out").addEventListener("click", () => {
+  signOut("");
+  location.reload(); // leaves nothing of what was shown, and goes on with the browser's certificate if it has one
+});
 document.addEventListener("keydown", onKey);
 document.addEventListener("visibilitychange", followVisibility);
 window.addEventListener("hashchange", readFragment);
 setInterval(() => document.hidden || drawSoon(), 1000); // ages grow without events
 readFragment();
 for (;;) {
-  if (!document.hidden) await refreshStatus();
+  // Without an identity, each request would be a denial in the audit log.
+  if (!sight || (!document.hidden && caller !== SIGNED_OUT)) await refreshStatus();
   await sleep(POLL);
 }

@@ -1,5 +1,6 @@
-// Follows /v2/watch. It uses fetch, because an EventSource tells neither why it has failed nor that it hears nothing.
-import { explain, PATIENCE, Refusal, urlOf } from "./api.js";
+// Follows /v2/watch. It uses fetch, because an EventSource can't show a credential, and tells neither why it has failed
+// nor that it hears nothing.
+import { explain, PATIENCE, Refusal, send } from "./api.js";
 
 /** Milliseconds between a failure and the next attempt. */
 const RETRY = 1000;
@@ -72,7 +73,7 @@ export class Watch {
     let silence = setTimeout(close, PATIENCE);
     try {
       const query = new URLSearchParams({ prefix: this.prefix, cursor: this.#cursor });
-      const response = await fetch(urlOf(`v2/watch?${query}`), { cache: "no-store", signal: connection.signal });
+      const response = await send(`v2/watch?${query}`, { signal: connection.signal });
       if (response.status === 400) this.#cursor = ""; // another version of the member may not understand it
       if (!response.ok || !response.body) throw await Refusal.of(response);
       for await (const lines of linesOf(response.body)) {
