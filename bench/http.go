@@ -191,7 +191,7 @@ func (r route) open(ctx context.Context, c *service.Cluster, clients int) (*serv
 	}
 	sessions := make([]service.Session, clients)
 	for i := range sessions {
-		sessions[i] = newHTTPClient("http://"+c.HTTPEndpoints()[member], r.batches)
+		sessions[i] = newHTTPClient("http://"+c.HTTPEndpoints()[member], r.batches, c.Credential(i).Text)
 	}
 	return service.NewSessionGroup(sessions, func() {}), nil
 }

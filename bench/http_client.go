@@ -24,6 +24,7 @@ const httpOwner = "worker-17.example:12345"
 type httpClient struct {
 	http    http.Client
 	url     string
+	header  http.Header // of every request
 	batches bool
 	ticket  uint64 // of the held lock, or a spare one; 0: none
 }
@@ -48,9 +49,13 @@ type batch[T any] struct {
 	Tickets []T `json:"tickets"`
 }
 
-func newHTTPClient(url string, batches bool) *httpClient {
+func newHTTPClient(url string, batches bool, credential string) *httpClient {
+	header := http.Header{"Content-Type": {"application/json"}}
+	if credential != "" {
+		header.Set("Authorization", "Bearer "+credential)
+	}
 	transport := &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
-	return &httpClient{http: http.Client{Transport: transport}, url: url, batches: batches}
+	return &httpClient{http: http.Client{Transport: transport}, url: url, header: header, batches: batches}
 }
 
 func (c *httpClient) Mutex(name string) service.Mutex { return &httpMutex{client: c, name: name} }
@@ -122,7 +127,7 @@ func (c *httpClient) post(ctx context.Context, path string, request, answer any)
 	if err != nil {
 		return err
 	}
-	call.Header.Set("Content-Type", "application/json")
+	call.Header = c.header
 	response, err := c.http.Do(call)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func scripted(t *testing.T, batches bool, answers ...string) (*httpClient, <-cha
 		_, _ = io.WriteString(w, answer)
 	}))
 	t.Cleanup(server.Close)
-	return newHTTPClient(server.URL, batches), calls
+	return newHTTPClient(server.URL, batches, ""), calls
 }
 
 func requireCalls(t *testing.T, calls <-chan string, expected ...string) {

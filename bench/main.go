@@ -8,6 +8,7 @@
 //	go run . http                  what a lock over HTTP costs the servers, beside the Go client
 //	go run . languages             the clients for Python and TypeScript, beside the Go client and Redis locks
 //	go run . watch                 what watchers of events cost the servers
+//	go run . access                what access rules, quotas and JWTs cost the servers
 //	go run . document FILE...      docs/benchmarks.md and its plots, from what --json has kept of the others
 //
 // Rounds are interleaved, so that other work on the machine affects all systems alike. Compare only figures of the same
@@ -39,7 +40,7 @@ func main() {
 func run(ctx context.Context, arguments []string) error {
 	commands := map[string]func(context.Context, []string) error{
 		"locks": locks, "slow": slow, "raft": raftLibraries, "growth": growing, "crowd": manyClients,
-		"http": overHTTP, "languages": languages, "watch": watching, "document": document,
+		"http": overHTTP, "languages": languages, "watch": watching, "access": accessRules, "document": document,
 	}
 	if len(arguments) > 0 {
 		if arguments[0] == floor.Command && len(arguments) == 2 {
@@ -49,5 +50,5 @@ func run(ctx context.Context, arguments []string) error {
 			return command(ctx, arguments[1:])
 		}
 	}
-	return errors.New("usage: bench locks | slow | raft | growth | crowd | http | languages | watch | document (see --help of each)")
+	return errors.New("usage: bench locks | slow | raft | growth | crowd | http | languages | watch | access | document (see --help of each)")
 }

@@ -115,7 +115,7 @@ func dialEtcd(c *Cluster, endpoints ...string) (*clientv3.Client, error) {
 
 func connectEtcd(ctx context.Context, c *Cluster, sessions int) (*SessionGroup, error) {
 	return openSessions(sessions, c.connections(sessions, etcdConnections),
-		func() (*clientv3.Client, error) { return dialEtcd(c, c.endpoints...) },
+		func(int) (*clientv3.Client, error) { return dialEtcd(c, c.endpoints...) },
 		func(connection *clientv3.Client) (Session, error) {
 			lease, err := connection.Grant(ctx, int64(TTL.Seconds())) // NewSession alone would wait for ever if the servers are gone
 			if err != nil {

@@ -73,6 +73,9 @@ func launchLockd(c *Cluster, binary string, timing Timing) error {
 		settings = append(settings, "--client-cert", c.pair, "--client-key", c.pair,
 			"--peer-cert", c.pair, "--peer-key", c.pair, "--peer-ca", c.authority)
 	}
+	if c.System.rules != "" {
+		settings = append(settings, "--access-rules", c.System.rules)
+	}
 	if timing != (Timing{}) {
 		settings = append(settings, "--heartbeat", timing.Heartbeat.String(), "--election-timeout", timing.Election.String())
 	}
@@ -98,7 +101,7 @@ type SessionOptions struct {
 func OpenLockd(ctx context.Context, c *Cluster, sessions int, options SessionOptions) (*SessionGroup, error) {
 	value := strings.Repeat("v", options.Value)
 	return openSessions(sessions, c.connections(sessions, 1),
-		func() (*client.Client, error) { return dialLockd(c) },
+		func(i int) (*client.Client, error) { return dialLockd(c, i) },
 		func(connection *client.Client) (Session, error) {
 			session, err := connection.NewSession(ctx, options.TTL)
 			if err != nil {
@@ -108,11 +111,15 @@ func OpenLockd(ctx context.Context, c *Cluster, sessions int, options SessionOpt
 		})
 }
 
-func dialLockd(c *Cluster) (*client.Client, error) {
-	if c.trust == nil {
-		return client.New(c.endpoints)
+func dialLockd(c *Cluster, connection int) (*client.Client, error) {
+	var options []client.Option
+	if c.trust != nil {
+		options = append(options, client.WithTLS(c.trust))
 	}
-	return client.New(c.endpoints, client.WithTLS(c.trust))
+	if file := c.Credential(connection).File; file != "" {
+		options = append(options, client.WithCredentialFile(file))
+	}
+	return client.New(c.endpoints, options...)
 }
 
 type lockdSession struct {
@@ -128,7 +135,7 @@ func (s lockdSession) Mutex(name string) Mutex {
 func (s lockdSession) Lost() bool { return s.Err() != nil }
 
 func lockdStatus(ctx context.Context, c *Cluster, server int) status {
-	asking, err := dialLockd(c)
+	asking, err := dialLockd(c, 0)
 	if err != nil {
 		return status{}
 	}

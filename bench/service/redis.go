@@ -79,7 +79,7 @@ func launchRedis(c *Cluster, appendOnly string) error {
 
 func connectRedis(ctx context.Context, c *Cluster, sessions int) (*SessionGroup, error) {
 	return openSessions(sessions, sessions,
-		func() (*redis.Client, error) {
+		func(int) (*redis.Client, error) {
 			return redis.NewClient(&redis.Options{Addr: c.endpoints[0], TLSConfig: c.trust, PoolSize: 1, MaxRetries: -1}), nil
 		},
 		func(connection *redis.Client) (Session, error) {

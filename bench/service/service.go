@@ -39,9 +39,11 @@ type System struct {
 	// Open opens sessions, each with its own connection unless the cluster is Shared.
 	Open func(ctx context.Context, c *Cluster, sessions int) (*SessionGroup, error)
 
-	secured bool
-	launch  func(*Cluster, Timing) error
-	status  func(ctx context.Context, c *Cluster, server int) status
+	secured     bool
+	rules       string // the file of lockd's access rules; empty: none
+	credentials []Credential
+	launch      func(*Cluster, Timing) error
+	status      func(ctx context.Context, c *Cluster, server int) status
 }
 
 // status is how a server sees itself.

@@ -12,9 +12,9 @@ import (
 const parallelism = 32
 
 // openSessions opens connections, and distributes sessions over them.
-func openSessions[C io.Closer](sessions, connections int, dial func() (C, error), open func(C) (Session, error)) (*SessionGroup, error) {
+func openSessions[C io.Closer](sessions, connections int, dial func(i int) (C, error), open func(C) (Session, error)) (*SessionGroup, error) {
 	dialed, errs := make([]C, connections), make([]error, connections)
-	inParallel(connections, func(i int) { dialed[i], errs[i] = dial() })
+	inParallel(connections, func(i int) { dialed[i], errs[i] = dial(i) })
 	group := &SessionGroup{disconnect: func() {
 		inParallel(connections, func(i int) {
 			if errs[i] == nil {

@@ -45,7 +45,7 @@ func TestEachSessionHasAConnectionUnlessTheyAreShared(t *testing.T) {
 		var mutex sync.Mutex
 		carried := map[*connection]int{}
 		group, err := openSessions(100, c.connections(100, 4),
-			func() (*connection, error) { return &connection{&closed}, nil },
+			func(int) (*connection, error) { return &connection{&closed}, nil },
 			func(over *connection) (Session, error) {
 				mutex.Lock()
 				defer mutex.Unlock()
@@ -67,7 +67,7 @@ func TestEachSessionHasAConnectionUnlessTheyAreShared(t *testing.T) {
 func TestOpenedConnectionsAreClosedWhenAnotherFails(t *testing.T) {
 	var asked, closed atomic.Int64
 	refused := errors.New("refused")
-	_, err := openSessions(10, 10, func() (*connection, error) {
+	_, err := openSessions(10, 10, func(int) (*connection, error) {
 		if asked.Add(1) > 6 {
 			return nil, refused
 		}
