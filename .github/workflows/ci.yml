@@ -27,7 +27,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: ${{ matrix.lane == 'released' && '0' || '1' }} # that lane builds the releases from the history
+          # These lanes build the releases from the history.
+          fetch-depth: ${{ contains(fromJSON('["released", "revocations", "access"]'), matrix.lane) && '0' || '1' }}
       - uses: actions/setup-go@v5
         with:
           go-version: "1.26" # any patch release; go.mod names the oldest that works

@@ -23,7 +23,7 @@ import (
 	"lockd/trials"
 )
 
-// releasedBinaries returns the directory that the lanes "released" and "revocations" fill, or skips the test.
+// releasedBinaries returns the directory that a lane has filled with build_releases, or skips the test.
 func releasedBinaries(t *testing.T) string {
 	directory := os.Getenv("RELEASED_BINARIES")
 	if directory == "" {
@@ -66,7 +66,7 @@ func startMixed(t *testing.T, builds ...build) mixedCluster {
 func (c mixedCluster) install(id int, b build) {
 	link := filepath.Join(c.folder, fmt.Sprint("lockd-", id))
 	require.NoError(c.t, os.RemoveAll(link))
-	require.NoError(c.t, os.Symlink(filepath.Join(b.directory, "lockd"), link))
+	require.NoError(c.t, os.Symlink(b.lockd(), link))
 }
 
 // start starts members that have exited, and waits until they serve.

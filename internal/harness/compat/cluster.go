@@ -24,6 +24,7 @@ type cluster struct {
 	announced json.RawMessage // what the process printed when it was ready
 	endpoints []string
 	urls      []string
+	variables []string // of its client commands
 }
 
 // startCluster starts a cluster on the data directory, and returns when all members serve.
@@ -79,7 +80,9 @@ func (c *cluster) kill() { c.process.Kill() }
 // client prepares a command of lockd that talks to the cluster. The name of the command may have several words.
 func (c *cluster) client(name string, arguments ...string) *exec.Cmd {
 	endpoints := []string{"--endpoints", strings.Join(c.endpoints, ",")}
-	return c.command(slices.Concat([]string{"lockd"}, strings.Fields(name), endpoints, arguments)...)
+	command := c.command(slices.Concat([]string{"lockd"}, strings.Fields(name), endpoints, arguments)...)
+	command.Env = append(command.Env, c.variables...)
+	return command
 }
 
 // acquire takes a lock that stays held after the command has exited, and returns the grant.

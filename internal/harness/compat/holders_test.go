@@ -22,14 +22,20 @@ import (
 // holderTTL is the shortest TTL with which no session may be lost while a leader is replaced.
 const holderTTL = 10 * time.Second
 
+const holderLifetime = 5 * time.Minute
+
 // holderKind is one way to work under a lock, with the client of one release or of this tree.
 type holderKind struct {
 	name string
 	http bool
 	// warns says that the work is told some time before the end of a lease that can't be renewed. A library tells it at
 	// the end, when no time is left to stop.
-	warns   bool
-	command func(lock string, addresses []string, stopping time.Duration) *exec.Cmd
+	warns bool
+	// once says that a process takes only one turn.
+	once bool
+	// uncertified says that the client can't show a certificate.
+	uncertified bool
+	command     func(lock string, addresses []string, stopping time.Duration) *exec.Cmd
 }
 
 // holderKinds returns all kinds that the sources of a build have.
@@ -67,7 +73,7 @@ func commandHolder(version string, b build, program string) holderKind {
 		c := cluster{build: b, endpoints: endpoints}
 		return c.client("lock", "--ttl", holderTTL.String(), lock, "--", program, "command", stopping.String())
 	}
-	return holderKind{name: "lockd lock " + version, warns: true, command: start}
+	return holderKind{name: "lockd lock " + version, warns: true, once: true, command: start}
 }
 
 func goHolder(version, program, style string) holderKind {
@@ -88,6 +94,15 @@ func pythonHolder(t *testing.T, version, library string) holderKind {
 	return holderKind{name: "Python " + version, http: true, command: start}
 }
 
+// typeScriptHolder needs a library that has been compiled. Its work stops at once when the lock is lost.
+func typeScriptHolder(t *testing.T, version, library string) holderKind {
+	script, entry := scriptPath(t, "holder.mjs"), filepath.Join(library, "dist", "index.js")
+	start := func(lock string, urls []string, _ time.Duration) *exec.Cmd {
+		return command("", "node", script, entry, strings.Join(urls, ","), lock, fmt.Sprint(holderTTL.Milliseconds()))
+	}
+	return holderKind{name: "TypeScript " + version, http: true, uncertified: true, command: start}
+}
+
 // work is a running holder, and the times of the steps that it has reported.
 type work struct {
 	*processtest.Child
@@ -97,7 +112,12 @@ type work struct {
 }
 
 func startWork(t *testing.T, holder *exec.Cmd) *work {
-	w := &work{Child: processtest.Start(t, holder, 5*time.Minute)}
+	return awaitWork(t, processtest.Start(t, holder, holderLifetime))
+}
+
+// awaitWork waits until a holder has its lock.
+func awaitWork(t *testing.T, holder *processtest.Child) *work {
+	w := &work{Child: holder}
 	first, err := strconv.ParseInt(w.Line(), 10, 64)
 	require.NoError(t, err)
 	w.first = first

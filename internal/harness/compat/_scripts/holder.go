@@ -4,10 +4,15 @@
 //
 // Each step of the work prints the machine's monotonic clock in nanoseconds. When the work is told that the lock is
 // lost, it goes on for the duration STOPPING. The style "command" takes no lock, and is told by SIGTERM.
+//
+// The work is done when the file $DONE exists. If $TURNS is set, the program instead takes the lock again and again
+// until then, and prints the first and the last moment of each turn. $LOCKD_TLS_CERT has its certificate and key.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log"
 	"os"
@@ -29,26 +34,66 @@ func main() {
 		work(func() bool { return ctx.Err() == nil })
 		return
 	}
-	c := must(client.New(strings.Split(os.Args[3], ",")))
-	defer c.Close()
-	log.Print(styles[os.Args[1]](c, os.Args[4], must(time.ParseDuration(os.Args[5]))))
+	c := must(client.New(strings.Split(os.Args[3], ","), options()...))
+	err := styles[os.Args[1]](c, os.Args[4], must(time.ParseDuration(os.Args[5])))
+	c.Close()
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// options make the client read its certificate for each connection.
+func options() []client.Option {
+	file := os.Getenv("LOCKD_TLS_CERT")
+	if file == "" {
+		return nil
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("LOCKD_TLS_CA"))))
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair, err := tls.LoadX509KeyPair(file, file)
+		return &pair, err
+	}
+	return []client.Option{client.WithTLS(config)}
+}
+
+var takesTurns = os.Getenv("TURNS") != ""
+
+func done() bool {
+	_, err := os.Stat(os.Getenv("DONE"))
+	return err == nil
+}
+
+func repeat(turn func() error) error {
+	for {
+		if err := turn(); err != nil || !takesTurns || done() {
+			return err
+		}
+	}
 }
 
 func underMutex(c *client.Client, name string, ttl time.Duration) error {
 	mutex := must(c.NewSession(context.Background(), ttl)).Mutex(name)
-	if err := mutex.Lock(context.Background()); err != nil {
-		return err
-	}
-	work(mutex.Held)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	return mutex.Unlock(ctx)
+	return repeat(func() error {
+		if err := mutex.Lock(context.Background()); err != nil {
+			return err
+		}
+		work(mutex.Held)
+		ctx, cancel := context.WithTimeout(context.Background(), ttl)
+		defer cancel()
+		return mutex.Unlock(ctx)
+	})
 }
 
 // work reads the clock before it asks whether the lock is held, so that no delay of this process counts against it.
 func work(held func() bool) {
 	now := monotonic()
-	for ; held(); now = monotonic() {
+	if takesTurns {
+		time.Sleep(stepTime)
+		fmt.Println(now.Nanoseconds(), monotonic().Nanoseconds())
+		return
+	}
+	for ; held() && !done(); now = monotonic() {
 		step(now)
 	}
 	for end := now + must(time.ParseDuration(os.Args[2])); now < end; now = monotonic() {
@@ -56,9 +101,11 @@ func work(held func() bool) {
 	}
 }
 
+const stepTime = 5 * time.Millisecond
+
 func step(now time.Duration) {
 	fmt.Println(now.Nanoseconds())
-	time.Sleep(5 * time.Millisecond)
+	time.Sleep(stepTime)
 }
 
 func monotonic() time.Duration {

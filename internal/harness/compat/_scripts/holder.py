@@ -1,9 +1,32 @@
 """Works under a lock as holder.go does: holder.py STOPPING URLS NAME TTL, with times in seconds."""
 
+import os
+import ssl
 import sys
 import time
+from typing import Any, Optional
 
 import lockd
+
+TAKES_TURNS = "TURNS" in os.environ
+STEP_TIME = 0.005
+
+
+class RereadingContext(ssl.SSLContext):
+    """Reads its certificate for each connection."""
+
+    def wrap_socket(self, *arguments: Any, **options: Any) -> ssl.SSLSocket:
+        context = ssl.create_default_context(cafile=os.environ["LOCKD_TLS_CA"])
+        context.load_cert_chain(os.environ["LOCKD_TLS_CERT"])
+        return context.wrap_socket(*arguments, **options)
+
+
+def tls() -> Optional[ssl.SSLContext]:
+    return RereadingContext(ssl.PROTOCOL_TLS_CLIENT) if "LOCKD_TLS_CERT" in os.environ else None
+
+
+def done() -> bool:
+    return os.path.exists(os.environ.get("DONE", ""))
 
 
 def monotonic() -> int:
@@ -12,15 +35,26 @@ def monotonic() -> int:
 
 def step(now: int) -> int:
     print(now, flush=True)
-    time.sleep(0.005)
+    time.sleep(STEP_TIME)
     return monotonic()
 
 
-stopping, urls, name, ttl = sys.argv[1:]
-with lockd.lock(name, ttl=float(ttl), urls=urls) as lock:
+def work(lock: lockd.Lock, stopping: float) -> None:
     now = monotonic()
-    while lock.held:
+    if TAKES_TURNS:
+        time.sleep(STEP_TIME)
+        print(now, monotonic(), flush=True)
+        return
+    while lock.held and not done():
         now = step(now)
-    end = now + float(stopping) * 1e9
+    end = now + stopping * 1e9
     while now < end:
         now = step(now)
+
+
+stopping, urls, name, ttl = sys.argv[1:]
+while True:
+    with lockd.lock(name, ttl=float(ttl), urls=urls, tls=tls()) as lock:
+        work(lock, float(stopping))
+    if not TAKES_TURNS or done():
+        break

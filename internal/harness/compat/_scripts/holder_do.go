@@ -10,9 +10,11 @@ import (
 
 func init() {
 	styles["Do"] = func(c *client.Client, name string, ttl time.Duration) error {
-		return c.Locks(client.TTL(ttl)).Do(context.Background(), name, func(ctx context.Context) error {
-			work(func() bool { return ctx.Err() == nil })
-			return nil
+		return repeat(func() error {
+			return c.Locks(client.TTL(ttl)).Do(context.Background(), name, func(ctx context.Context) error {
+				work(func() bool { return ctx.Err() == nil })
+				return nil
+			})
 		})
 	}
 }

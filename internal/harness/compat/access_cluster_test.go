@@ -1,0 +1,148 @@
+//go:build unix
+
+package compat
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/client"
+	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/tlscluster"
+	"lockd/server"
+)
+
+const adminSecret = "the-secret-of-the-administrator"
+
+var (
+	enforcing = fmt.Sprintf(`secrets: [{name: admin, sha256: "%x"}]
+rules:
+  - {identities: ["cert:admin", "secret:admin"], rights: [lock, see, revoke, manage], prefixes: [""]}
+  - {identities: ["cert:worker", "cert:colleague"], rights: [lock], prefixes: [team/]}
+  - {identities: ["cert:neighbour"], rights: [lock], prefixes: [other/]}
+`, sha256.Sum256([]byte(adminSecret)))
+	reporting = "report-only: true\n" + enforcing
+)
+
+// securedCluster is three members with TLS, and their administrator, who uses the clients of this tree.
+type securedCluster struct {
+	*tlscluster.Cluster
+	t        *testing.T
+	admin    *client.Client
+	commands *cluster
+}
+
+// startSecured starts a cluster with these rules, or without any if they are empty.
+func startSecured(t *testing.T, b build, rules string) *securedCluster {
+	c := &securedCluster{Cluster: tlscluster.New(t, 3), t: t}
+	c.Start(b.lockd(), c.flagsFor(rules)...)
+	c.commands = c.commandsOf("admin")
+	secret := certtest.Write(t, c.Folder, "admin.credential", []byte(adminSecret))
+	var err error
+	c.admin, err = client.New(c.commands.endpoints, client.WithTLS(c.TLS("admin")), client.WithCredentialFile(secret))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.admin.Close() }) // its locks end with the cluster
+	return c
+}
+
+func (b build) lockd() string { return filepath.Join(b.directory, "lockd") }
+
+func (c *securedCluster) flagsFor(rules string) []string {
+	if rules == "" {
+		return nil
+	}
+	return []string{c.WriteRules(rules)}
+}
+
+// commandsOf returns the command line of this tree with the identity cert:NAME.
+func (c *securedCluster) commandsOf(name string) *cluster {
+	endpoints, _ := c.Addresses()
+	return &cluster{build: currentBuild(c.t), endpoints: endpoints, variables: c.variables(c.Certificate(name, name))}
+}
+
+func (c *securedCluster) variables(certificate string) []string {
+	return []string{"LOCKD_TLS_CA=" + c.CA(), "LOCKD_TLS_CERT=" + certificate, "LOCKD_TLS_KEY=" + certificate}
+}
+
+// restart restarts a member with the binary of this tree, and waits until it is ready.
+func (c *securedCluster) restart(m *tlscluster.Member, rules string, flags ...string) {
+	m.Restart(currentBuild(c.t).lockd(), append(c.flagsFor(rules), flags...)...)
+	m.AwaitProbe("/readyz")
+}
+
+// reload replaces the rules of running members, and waits until lockd status shows that mode.
+func (c *securedCluster) reload(rules, mode string) {
+	c.WriteRules(rules)
+	c.Reload()
+	c.awaitMode(mode)
+}
+
+func (c *securedCluster) awaitMode(mode string) {
+	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+		assert.Equal(t, mode, ask[struct{ Access string }](c.t, c.commands, "status").Access)
+	}, time.Minute, pollInterval)
+}
+
+func (c *securedCluster) makeLeader(m *tlscluster.Member) {
+	if m.Probe("/leaderz") != nil {
+		succeed(c.t, c.commands.client("transfer-leader", strconv.Itoa(m.ID)))
+	}
+}
+
+func (c *securedCluster) show(lock string) server.Shown {
+	shown, err := c.admin.Show(c.t.Context(), server.Show{Name: lock})
+	require.NoError(c.t, err)
+	return shown
+}
+
+func (c *securedCluster) membersFrom(first int) []*tlscluster.Member {
+	first %= len(c.Members)
+	return slices.Concat(c.Members[first:], c.Members[:first])
+}
+
+// holder prepares a holder that shows the certificate in a file, and knows these members.
+func (c *securedCluster) holder(kind holderKind, lock, certificate string, members ...*tlscluster.Member) *exec.Cmd {
+	var addresses []string
+	for _, m := range members {
+		switch {
+		case kind.uncertified:
+			addresses = append(addresses, c.sidecar(m, certificate))
+		case kind.http:
+			addresses = append(addresses, "https://"+m.HTTP)
+		default:
+			addresses = append(addresses, m.Client)
+		}
+	}
+	holder := kind.command(lock, addresses, 0)
+	holder.Env = append(append(holder.Env, c.variables(certificate)...), "NODE_EXTRA_CA_CERTS="+c.CA())
+	return holder
+}
+
+// sidecar returns the URL of a proxy that shows a certificate to the member, for a client that can't.
+func (c *securedCluster) sidecar(m *tlscluster.Member, certificate string) string {
+	config := c.TLS("")
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair, err := tls.LoadX509KeyPair(certificate, certificate)
+		return &pair, err
+	}
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: m.HTTP})
+	proxy.Transport = &http.Transport{TLSClientConfig: config}
+	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+	running := httptest.NewServer(proxy)
+	c.t.Cleanup(running.Close)
+	return running.URL
+}

@@ -1,0 +1,239 @@
+//go:build unix
+
+package compat
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/tlscluster"
+)
+
+// The lane "access" runs these tests, with the clients of the releases that know nothing of access rules.
+
+const exitDenied = 77
+
+func releasedBuild(t *testing.T, version string) build {
+	sources := filepath.Join(releasedBinaries(t), version)
+	return build{root: sources, directory: sources}
+}
+
+func kindsBeforeRules(t *testing.T) []holderKind {
+	first, second := releasedBuild(t, "0.1.0"), releasedBuild(t, "0.2.0")
+	kinds := slices.Concat(holderKinds(t, "0.1.0", first), holderKinds(t, "0.2.0", second))
+	return append(kinds, typeScriptHolder(t, "0.2.0", filepath.Join(second.root, "clients", "typescript")))
+}
+
+func TestAccessRulesAreTurnedOnAfterAnUpgradeUnderLoad(t *testing.T) {
+	kinds := kindsBeforeRules(t)
+	for name, turnOn := range map[string]func(*workload){"report first": reportThenEnforce, "at once": enforceAtOnce} {
+		t.Run(name, func(t *testing.T) {
+			c := startSecured(t, releasedBuild(t, "0.2.0"), "")
+			w := c.startWorkload(kinds)
+			w.rollOut("", "upgraded")
+			_, err := c.commands.awaitNewestVersion()
+			require.NoError(t, err)
+			turnOn(w)
+			w.outlastLeases("with rules")
+			w.finish()
+
+			w = c.startWorkload(kinds)
+			w.requireOwners()
+			w.finish()
+		})
+	}
+}
+
+// rollOut restarts one member after the other. After each restart, every member leads for a while.
+func (w *workload) rollOut(rules, what string) {
+	for _, m := range w.Members {
+		w.restart(m, rules)
+		for _, leader := range w.Members {
+			w.makeLeader(leader)
+			w.awaitTurns(fmt.Sprintf("member %d is %s and member %d leads", m.ID, what, leader.ID))
+		}
+	}
+}
+
+// reportThenEnforce follows docs/access.md.
+func reportThenEnforce(w *workload) {
+	w.rollOut(reporting, "reporting")
+	w.awaitMode("report-only")
+	succeed(w.t, w.commandsOf("stranger").client("lock", "team/reported", "--", "true"))
+	w.reload(enforcing, "enforced")
+}
+
+// enforceAtOnce lingers in the two states in which the members disagree: one with rules relays to a leader without, and
+// then two without rules follow a leader that enforces them.
+func enforceAtOnce(w *workload) {
+	w.restart(w.Members[0], enforcing)
+	w.makeLeader(w.Members[1])
+	w.outlastLeases("only a follower has rules")
+	w.makeLeader(w.Members[0])
+	w.outlastLeases("only the leader has rules")
+	for _, m := range w.Members[1:] {
+		w.restart(m, enforcing)
+		w.awaitTurns(fmt.Sprintf("member %d has rules", m.ID))
+	}
+	w.awaitMode("enforced")
+}
+
+// requireOwners checks that another identity with the same rights can't end what the pairs have.
+func (w *workload) requireOwners() {
+	colleague := w.commandsOf("colleague")
+	for _, p := range w.pairs {
+		for _, words := range [][]string{
+			{"release", p.lock, fmt.Sprint(p.before.Lock.Token)},
+			{"sessions close", fmt.Sprint(p.before.Lock.Session)},
+			{"sessions close", fmt.Sprint(p.before.Waiters[0].Session)},
+		} {
+			attempt := colleague.client(words[0], words[1:]...)
+			said, _ := attempt.CombinedOutput()
+			require.Equal(w.t, exitDenied, attempt.ProcessState.ExitCode(), "%s: %s", words, said)
+		}
+	}
+	w.awaitTurns("after the attempts of another identity")
+}
+
+func TestAccessRulesSurviveAMemberWithoutThemAndAreTurnedOff(t *testing.T) {
+	kinds := kindsBeforeRules(t)
+	c := startSecured(t, currentBuild(t), enforcing)
+	w, bare := c.startWorkload(kinds), c.Members[0]
+
+	bare.Restart(currentBuild(t).lockd())
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		assert.ErrorContains(t, bare.Probe("/readyz"), "access rules")
+	}, time.Minute, pollInterval)
+	requireUnserved := c.startUnserved(kinds, bare)
+	for range 3 {
+		c.leadBriefly(bare)
+		w.awaitTurns("a member without rules was made the leader")
+	}
+	w.outlastLeases("a member has no rules")
+	requireUnserved()
+	c.restart(bare, enforcing)
+
+	w.turnRulesOff()
+	succeed(t, c.commandsOf("stranger").client("lock", "team/open", "--", "true"))
+	w.outlastLeases("without rules")
+	w.finish()
+}
+
+// startUnserved starts clients without any right that know only one member. The result checks that none got its lock.
+func (c *securedCluster) startUnserved(kinds []holderKind, m *tlscluster.Member) (check func()) {
+	stranger, started := c.Certificate("stranger", "stranger"), map[string]*processtest.Child{}
+	for _, kind := range kinds {
+		lock := "unserved/" + kind.name
+		started[lock] = processtest.Start(c.t, c.holder(kind, lock, stranger, m), holderLifetime)
+	}
+	return func() {
+		for lock, holder := range started {
+			require.Zero(c.t, c.show(lock).Lock.Token, lock)
+			holder.Kill()
+			_, steps := holder.Finish()
+			require.Empty(c.t, steps, lock)
+		}
+	}
+}
+
+// leadBriefly makes a member the leader, and waits until it has handed leadership over by itself.
+func (c *securedCluster) leadBriefly(m *tlscluster.Member) {
+	terms := func() int { return strings.Count(m.Logged(), "became leader") }
+	before := terms()
+	// The command fails if the member has handed over before the answer, so the member's log decides.
+	said, _ := c.commands.client("transfer-leader", strconv.Itoa(m.ID)).CombinedOutput()
+	require.Eventually(c.t, func() bool { return terms() > before }, time.Minute, pollInterval, "%s", said)
+	require.Eventually(c.t, func() bool {
+		return slices.ContainsFunc(c.Members, func(o *tlscluster.Member) bool { return o != m && o.Probe("/leaderz") == nil })
+	}, time.Minute, pollInterval)
+}
+
+// turnRulesOff follows docs/access.md.
+func (w *workload) turnRulesOff() {
+	_, err := output(w.commands.client("access disable"))
+	require.ErrorContains(w.t, err, "report-only")
+	w.reload(reporting, "report-only")
+	_, err = output(w.commandsOf("colleague").client("access disable"))
+	require.ErrorContains(w.t, err, "cert:colleague lacks")
+	succeed(w.t, w.commands.client("access disable"))
+	w.rollOut("", "without rules")
+	w.awaitMode("none")
+}
+
+func TestAccessIsDeniedToReleasedClientsPromptlyAndNotAsBusy(t *testing.T) {
+	kinds := kindsBeforeRules(t)
+	c := startSecured(t, currentBuild(t), enforcing)
+	_, err := c.commands.acquire("team/taken", "")
+	require.NoError(t, err)
+	for _, kind := range kinds {
+		for _, name := range []string{"stranger", "neighbour"} { // only the second may open a session
+			c.requireDenial(kind, name, "cert:"+name+" lacks the right")
+		}
+		if kind.uncertified {
+			kind.uncertified = false // without its sidecar
+			c.requireDenial(kind, "worker", "credential")
+		}
+	}
+}
+
+// requireDenial asks each member for a lock that is taken, with a wait that has no limit.
+func (c *securedCluster) requireDenial(kind holderKind, name, explanation string) {
+	var longest time.Duration
+	for first := range c.Members {
+		began, command := time.Now(), c.holder(kind, "team/taken", c.Certificate(name, name), c.membersFrom(first)...)
+		holder := processtest.Start(c.t, command, holderTTL/2)
+		code, steps := holder.Finish()
+		longest = max(longest, time.Since(began))
+		require.Empty(c.t, steps, kind.name)
+		require.NotZero(c.t, code, kind.name)
+		require.False(c.t, kind.once && code == 1, "%s exits as if the lock were busy", kind.name)
+		require.Contains(c.t, holder.Errors.String(), explanation, kind.name)
+		require.NotContains(c.t, strings.ToLower(holder.Errors.String()), "busy", kind.name)
+	}
+	c.t.Logf("%s exits within %s: %q", kind.name, longest.Round(time.Millisecond), explanation)
+}
+
+func TestAccessDeniedToARenewalExtendsNoLease(t *testing.T) {
+	kinds := kindsBeforeRules(t)
+	t.Run("no identity", func(t *testing.T) { denyRenewals(t, kinds, "worker", "--client-ca=") })
+	t.Run("another identity", func(t *testing.T) {
+		// The command line does not read a new certificate in time. It renews by the same code as the Go client.
+		libraries := slices.DeleteFunc(slices.Clone(kinds), func(kind holderKind) bool { return kind.once })
+		denyRenewals(t, libraries, "colleague")
+	})
+}
+
+// denyRenewals gives holders a certificate with that name, and restarts the members with these flags. The work of each
+// holder must end before its lock passes on.
+func denyRenewals(t *testing.T, kinds []holderKind, name string, flags ...string) {
+	c := startSecured(t, currentBuild(t), enforcing)
+	_, err := c.commands.awaitNewestVersion()
+	require.NoError(t, err)
+	certificate := c.Certificate("holder", "worker")
+	var all []*handOver
+	for _, kind := range kinds {
+		h := &handOver{lock: "team/" + kind.name}
+		h.old = startWork(t, c.holder(kind, h.lock, certificate, c.Members...))
+		h.queue(t, c.admin)
+		all = append(all, h)
+	}
+	c.Certificate("holder", name)
+	for _, m := range c.Members {
+		c.restart(m, enforcing, flags...)
+	}
+	for _, h := range all {
+		gap := h.gap(t)
+		require.Positive(t, gap, "the work on %s overlaps with the next", h.lock)
+		require.NotZero(t, h.old.ExitCode(), h.lock)
+		t.Logf("%s: the work has ended %s before the next grant", h.lock, gap.Round(time.Millisecond))
+	}
+}
