@@ -1,6 +1,9 @@
 package transport
 
 import (
+	"maps"
+	"net/http"
+	"slices"
 	"testing"
 
 	"lockd/internal/product/connlimit"
@@ -20,6 +23,25 @@ func (p *Peers) Open() int {
 	defer p.mutex.Unlock()
 	return len(p.open)
 }
+
+// CallRoutesMissedBy returns the routes and shortcuts of calls that none of the requests would reach.
+func CallRoutesMissedBy(requests []*http.Request) (missed []string) {
+	reached, shortcuts := map[*route]bool{}, new(Clients).shortcuts()
+	for _, request := range requests {
+		found, _ := findRoute(request.Method, request.URL.Path)
+		reached[found] = true
+		delete(shortcuts, request.URL.Path)
+	}
+	for i, r := range routes {
+		if !reached[&routes[i]] {
+			missed = append(missed, r.method+" "+r.paths.String())
+		}
+	}
+	return slices.AppendSeq(missed, maps.Keys(shortcuts))
+}
+
+// OtherRoutes returns the patterns of the HTTP routes that are no calls.
+func OtherRoutes() []string { return slices.Collect(maps.Keys(new(HTTPConfig).handlers())) }
 
 // AppendEventJSON is the encoder of server-sent events.
 var AppendEventJSON = appendEventJSON

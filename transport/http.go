@@ -118,17 +118,28 @@ func (l rawListener) Accept() (net.Conn, error) {
 // probes.
 func (c *HTTPConfig) routes() (mux *http.ServeMux, public map[string]bool) {
 	mux, public = http.NewServeMux(), map[string]bool{}
-	for path, check := range c.probes() {
-		mux.Handle("GET "+path, check)
+	for pattern, handler := range c.handlers() {
+		mux.Handle(pattern, handler)
+	}
+	for path := range c.probes() {
 		public[path] = true
 	}
-	mux.Handle("GET /metrics", c.Metrics)
 	if c.PublicMetrics {
 		public["/metrics"] = true
 	}
-	mux.Handle("GET /openapi.json", openAPI())
-	webpage.Register(mux)
 	return mux, public
+}
+
+// handlers returns all that is served beside the service, by pattern. A test requires a stated right for each.
+func (c *HTTPConfig) handlers() map[string]http.Handler {
+	all := map[string]http.Handler{"GET /metrics": c.Metrics, "GET /openapi.json": openAPI()}
+	for path, check := range c.probes() {
+		all["GET "+path] = check
+	}
+	for pattern, handler := range webpage.Routes() {
+		all[pattern] = handler
+	}
+	return all
 }
 
 // Close waits for requests to finish, until ctx ends. Then it closes their connections.

@@ -65,15 +65,13 @@ func unarySender(t *testing.T, connection *grpc.ClientConn) sender {
 }
 
 func jsonSender(t *testing.T, address string) sender {
-	return jsonSenderWith(t, address, http.Header{})
+	return jsonSenderWith(t, address, http.DefaultTransport.RoundTrip)
 }
 
-func jsonSenderWith(t *testing.T, address string, header http.Header) sender {
+func jsonSenderWith(t *testing.T, address string, roundTrip func(*http.Request) (*http.Response, error)) sender {
 	return func(request server.Request) server.Answer {
 		c := newUnaryCall(t, request)
-		sent := c.httpRequest(t, address)
-		sent.Header = header
-		response, err := http.DefaultTransport.RoundTrip(sent)
+		response, err := roundTrip(c.httpRequest(t, address))
 		require.NoError(t, err)
 		body, err := io.ReadAll(response.Body)
 		require.NoError(t, err)

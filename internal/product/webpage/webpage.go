@@ -35,12 +35,14 @@ var contentTypes = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
-// Register serves the page at /ui/, and redirects / and /ui there.
-func Register(mux *http.ServeMux) {
-	mux.HandleFunc("GET /{$}", redirect)
-	mux.HandleFunc("GET /ui", redirect)
-	mux.HandleFunc("GET /ui/{$}", func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, "index.html") })
-	mux.HandleFunc("GET /ui/{file}", func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, r.PathValue("file")) })
+// Routes returns handlers by their patterns for a ServeMux. They serve the page at /ui/, and redirect / and /ui there.
+func Routes() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{
+		"GET /{$}":       redirect,
+		"GET /ui":        redirect,
+		"GET /ui/{$}":    func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, "index.html") },
+		"GET /ui/{file}": func(w http.ResponseWriter, r *http.Request) { serveFile(w, r, r.PathValue("file")) },
+	}
 }
 
 // Has reports whether a path belongs to the page. What is served there is the same for all clusters.

@@ -13,7 +13,9 @@ import (
 
 func get(path, etag string) *httptest.ResponseRecorder {
 	mux, response := http.NewServeMux(), httptest.NewRecorder()
-	Register(mux)
+	for pattern, handler := range Routes() {
+		mux.Handle(pattern, handler)
+	}
 	request := httptest.NewRequest(http.MethodGet, path, nil)
 	request.Header.Set("If-None-Match", etag)
 	mux.ServeHTTP(response, request)
