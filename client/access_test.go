@@ -28,16 +28,19 @@ import (
 
 const (
 	adminSecret, idleSecret          = "hidden-admin", "hidden-idle"
+	twinSecret                       = "hidden-twin"
 	oldSecret, newSecret, badSecret  = "hidden-old", "hidden-new", "hidden-bad"
 	accessPatience, accessPollPeriod = 20 * time.Second, 5 * time.Millisecond
 )
 
-// guarded is a cluster with access rules: app may lock and see app/, idle may do nothing, and admin everything.
+// guarded is a cluster with access rules: app and twin may lock and see app/, idle nothing, and admin everything.
 type guarded struct {
 	*lockdtest.Server
 	t       *testing.T
 	rules   string
 	options []client.Option // of every client
+
+	twinSecret, quotas string // for the next rules
 }
 
 // overBothChannels runs a test over framed connections and over gRPC streams.
@@ -46,7 +49,7 @@ func overBothChannels(t *testing.T, members int, test func(*testing.T, *guarded)
 	for name, options := range map[string][]client.Option{"framed": nil, "grpc": {client.WithDialOptions(grpc.WithUserAgent("test"))}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := &guarded{t: t, rules: filepath.Join(t.TempDir(), "access.yaml"), options: options}
+			g := &guarded{t: t, rules: filepath.Join(t.TempDir(), "access.yaml"), options: options, twinSecret: twinSecret}
 			g.writeRules(oldSecret, "app/")
 			withRules := func(c *daemon.Config) { c.AccessRules = g.rules }
 			g.Server = lockdtest.New(t, members, append([]func(*daemon.Config){withRules}, configure...)...).StartAll()
@@ -61,10 +64,11 @@ func (g *guarded) writeRules(appSecret, appPrefix string) {
   - {name: admin, sha256: "%x"}
   - {name: idle, sha256: "%x"}
   - {name: app, sha256: "%x"}
+  - {name: twin, sha256: "%x"}
 rules:
   - {identities: ["secret:admin"], rights: [lock, see, revoke, manage], prefixes: [""]}
-  - {identities: ["secret:app"], rights: [lock, see], prefixes: [%q]}
-`, hash(adminSecret), hash(idleSecret), hash(appSecret), appPrefix))
+  - {identities: ["secret:app", "secret:twin"], rights: [lock, see], prefixes: [%q]}
+`, hash(adminSecret), hash(idleSecret), hash(appSecret), hash(g.twinSecret), appPrefix)+g.quotas)
 }
 
 // awaitFormed returns an administrator's client as soon as all members tell it their status.

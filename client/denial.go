@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"lockd/client/session"
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 )
 
-// A denial is of one of two kinds. Forbidden is about one request, and is final. Unauthenticated is about a connection,
-// which will never be served. So the stream ends, and live sessions repeat their requests as after any broken
-// connection: a Release that ended as rejected would leave its lock with a session that lives on.
+// A denial is of one of two kinds. Forbidden is about one request, and is final for an Open or an Acquire.
+// Unauthenticated is about a connection, which will never be served. So the stream ends, and live sessions repeat their
+// requests as after any broken connection. After either kind, a Release is repeated until the lease ends: if it ended
+// as rejected, it would leave its lock with a session that may live on.
 
 // deniedPause is the minimum time from a stream that was not authenticated to the next one with the same credential.
 // Each session has a backoff of its own, but a thousand of them would still connect without a break.
@@ -126,6 +128,25 @@ func (s *Session) failOpening(denial *RefusedError) {
 	s.advance(s.client.settings.clock(), session.Close{})
 }
 
+// forbid passes the denial of a command to its session. Only Open and Acquire need a right, so any other command was
+// denied because the client has another identity by now. The same may be true of an Acquire on a new connection.
+func (s *stream) forbid(call pendingCall, refusal session.Refusal, denial *RefusedError) {
+	switch call.command.(type) {
+	case lockfsm.Open, lockfsm.Acquire:
+		if call.session.servedOn.Load() != s {
+			call.session.disowned.Store(true)
+		}
+	case lockfsm.Close:
+		call.session.denial.Store(denial)
+	default:
+		call.session.denial.Store(denial)
+		call.session.disowned.Store(true)
+		refusal.Reason = session.Overloaded // so that it is repeated
+		s.link.client.logRetry(s.link.address, denial)
+	}
+	call.session.forbid(refusal, denial)
+}
+
 // forbid is the step for the refusal of a request for which the client lacks the right.
 func (s *Session) forbid(refusal session.Input, denial *RefusedError) {
 	s.mutex.Lock()
@@ -154,7 +175,7 @@ func (s *Session) asForbidden(event session.Event) session.Event {
 	return event
 }
 
-// withDenial adds to an error that the servers have not authenticated the session since their last answer, if so.
+// withDenial adds to an error that the servers have denied the use of the session since their last answer, if so.
 func (s *Session) withDenial(err error) error {
 	if denial := s.denial.Load(); denial != nil && !errors.Is(err, ErrDenied) && !errors.Is(err, ErrClosed) {
 		return fmt.Errorf("%w: %w", err, denial)

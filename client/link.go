@@ -95,7 +95,9 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	acquire, _ := sending.Command.(lockfsm.Acquire)
-	pending := pendingCall{session: from, correlation: sending.Correlation, waits: acquire.Wait != lockfsm.NoWait}
+	pending := pendingCall{
+		session: from, correlation: sending.Correlation, command: sending.Command, waits: acquire.Wait != lockfsm.NoWait,
+	}
 	s := l.streamFor(pending)
 	s.calls++
 	s.queue = append(s.queue, wire.Call{ID: s.calls, Request: sending.Command})

@@ -114,7 +114,7 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 		done()
 		return nil, err
 	}
-	for {
+	for repeatedDenial := false; ; {
 		session, err := l.pool.enter(ctx)
 		if err != nil {
 			done()
@@ -126,6 +126,10 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 			return newLock(ctx, l, mutex, func() { session.leave(); done() }), nil
 		}
 		session.leave()
+		if !repeatedDenial && session.disowned.Load() && errors.Is(err, ErrDenied) && ctx.Err() == nil {
+			repeatedDenial = true // a session of the present identity tells whether that has the right
+			continue
+		}
 		if !needsOtherSession(err) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
 			done()
 			return nil, err

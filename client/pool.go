@@ -14,7 +14,7 @@ import (
 const minRoom = session.MaxRequests / 2
 
 // sessionPool has the sessions of all Locks with the same TTL. New locks are taken in the current one. It is replaced
-// when it is lost, or when one of its requests has waited for so long that there is little room for others.
+// when it is lost or disowned, or when one of its requests has waited for so long that there is little room for others.
 type sessionPool struct {
 	client *Client
 	ttl    time.Duration
@@ -61,7 +61,7 @@ func (p *sessionPool) enter(ctx context.Context) (*pooledSession, error) {
 		case <-s.ready:
 		case <-ctx.Done():
 			s.leave()
-			return nil, p.client.outOfTimeError(ctx, opening)
+			return nil, p.client.notOpenedError(ctx)
 		}
 		if s.err == nil {
 			return s, nil
@@ -93,7 +93,7 @@ func (s *pooledSession) fit() bool {
 	if !isClosed(s.ready) {
 		return true // it is being opened
 	}
-	return s.err == nil && s.Session.Err() == nil && s.Session.room() >= minRoom
+	return s.err == nil && s.Session.Err() == nil && !s.disowned.Load() && s.Session.room() >= minRoom
 }
 
 // replace opens another session.

@@ -35,7 +35,9 @@ type Session struct {
 	err     error         // the reason; set before done is closed
 	ended   chan struct{} // closed after the last step
 
-	denial atomic.Pointer[RefusedError] // why a connection was not authenticated, until the next answer; or nil
+	denial   atomic.Pointer[RefusedError] // why the servers deny the use of the session, until the next answer; or nil
+	servedOn atomic.Pointer[stream]       // brought the latest answer, so its identity may use the session
+	disowned atomic.Bool                  // a denial suggests that the session belongs to an earlier identity of the client
 
 	mutex    sync.Mutex // held during a step; guards the fields below
 	logic    *session.Session
@@ -90,7 +92,7 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration) (*Session, e
 		return nil, s.err
 	case <-ctx.Done():
 		s.step(session.Close{})
-		return nil, c.outOfTimeError(ctx, opening)
+		return nil, c.notOpenedError(ctx)
 	case <-c.closing:
 		s.step(session.Close{})
 		return nil, about(opening, "", ErrClosed)
@@ -181,7 +183,7 @@ func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Err returns why the session has ended: ErrLost, ErrClosedByOthers (which matches ErrLost) or ErrClosed. It returns
 // nil while the session is alive. Like State, it reads the clock. If the session was lost because the servers no longer
-// accepted the client's credential, the error matches ErrLost and ErrDenied.
+// accepted the client's credential or identity, the error matches ErrLost and ErrDenied.
 func (s *Session) Err() error {
 	if s.State() == StateLost {
 		s.step(session.Timeout{}) // a process that was stopped may not have noticed yet
@@ -202,7 +204,8 @@ func (s *Session) reason() error {
 // Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
 // confirmed this or the lease has expired. If ctx is done first, or was already done, Close gives the servers one
 // second in total and then continues in the background. It is safe to call Close again. It returns ErrLost if the
-// session was already lost, or the context's error. Revoked locks pass on, too, so stop all work first.
+// session was already lost, ErrDenied if the servers deny the request, or the context's error. Revoked locks pass on,
+// too, so stop all work first.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()
@@ -223,6 +226,9 @@ func (s *Session) Close(ctx context.Context) error {
 func (s *Session) closeError() error {
 	if s.err != ErrClosed {
 		return s.err
+	}
+	if denial := s.denial.Load(); denial != nil {
+		return denial.about("close a session", "")
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/client/session"
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 )
@@ -48,6 +49,7 @@ type stream struct {
 type pendingCall struct {
 	session     *Session
 	correlation session.Correlation
+	command     lockfsm.Command
 	waits       bool
 }
 
@@ -250,8 +252,13 @@ func (s *stream) deliver(replies []wire.Reply) error {
 		}
 		refusal, refused := reply.Answer.(server.Refusal)
 		if refusal.Denial != 0 {
-			pending.session.forbid(input, refusedCommand(refusal))
+			s.forbid(pending, input.(session.Refusal), refusedCommand(refusal))
 			continue
+		}
+		if !refused {
+			pending.session.servedOn.Store(s)
+		} else if _, opens := pending.command.(lockfsm.Open); opens {
+			s.link.client.noteRefusedOpen(refusal)
 		}
 		pending.session.step(input)
 		// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.

@@ -176,7 +176,7 @@ func explainLoss(lost *supervise.LostError, ttl time.Duration, cause error) stri
 	switch {
 	case errors.Is(cause, client.ErrReleasedByOthers), errors.Is(cause, client.ErrClosedByOthers):
 		return cause.Error()
-	case isUnauthenticated(cause):
+	case errors.Is(cause, client.ErrDenied):
 		refused, _ := errors.AsType[*client.RefusedError](cause)
 		return "the servers denied its renewal: " + refused.Detail
 	case lost.Stalled:

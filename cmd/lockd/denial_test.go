@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,13 +21,16 @@ type guarded struct {
 	*lockdtest.Server
 	t         *testing.T
 	directory string
+	quotas    string
 }
 
-func startGuarded(t *testing.T) guarded {
-	g := guarded{t: t, directory: t.TempDir()}
+func startGuarded(t *testing.T) guarded { return guarded{t: t}.start() }
+
+func (g guarded) start() guarded {
+	g.directory = g.t.TempDir()
 	rules := g.writeRules("lock", "see", "revoke")
-	g.Server = lockdtest.New(t, 1, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
-	require.Zero(t, g.ask("see", "list").code) // it waits for a leader
+	g.Server = lockdtest.New(g.t, 1, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
+	require.Zero(g.t, g.ask("see", "list").code) // it waits for a leader
 	return g
 }
 
@@ -42,7 +46,7 @@ func (g guarded) writeRules(rights ...string) string {
 		secrets += fmt.Sprintf("  - {name: %s, sha256: \"%x\"}\n", right, sha256.Sum256([]byte("hidden-"+right)))
 		rules += fmt.Sprintf("  - {identities: [\"secret:%s\"], rights: [%s], prefixes: [\"\"]}\n", right, right)
 	}
-	return g.write("access.yaml", secrets+rules)
+	return g.write("access.yaml", secrets+rules+g.quotas)
 }
 
 // ask runs a command with one right, or without a credential.
@@ -116,6 +120,43 @@ func TestALockThatIsLostToADenialSaysSo(t *testing.T) {
 	o := holder.wait()
 	require.Equal(t, exitLost, o.code)
 	require.Contains(t, o.errors, "the servers denied its renewal")
+}
+
+func TestALockThatIsLostToAnotherIdentitySaysSo(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	holder, _ := g.hold("3s")
+	g.write("holder", "hidden-see")
+	g.writeRules("see") // or the connection would keep its identity
+	g.Nodes[1].ReloadAccessRules()
+	o := holder.wait()
+	require.Equal(t, exitLost, o.code)
+	require.Contains(t, o.errors, "the servers denied its renewal: secret:see may not renew")
+}
+
+func TestACommandAtAQuotaWaitsForRoomOrExitsWith75(t *testing.T) {
+	t.Parallel()
+	for _, quota := range []string{"sessions: 1", "locks: 1"} {
+		t.Run(quota, func(t *testing.T) {
+			t.Parallel()
+			g := guarded{t: t, quotas: `quotas: [{identities: ["secret:lock"], ` + quota + `}]`}.start()
+			held := g.ask("lock", "acquire", "--ttl", "1h", "film")
+			require.Zero(t, held.code, held.errors)
+			start := func(command string) *child {
+				words := strings.Fields(command)
+				return startAt(t, g.Endpoints(), slices.Insert(words, 1, "--credential-file="+g.directory+"/lock")...)
+			}
+			patient := start("lock --timeout 1m a -- true")
+			for _, bounded := range []*child{start("lock -w 1ms b -- true"), start("acquire -n --timeout 3s c")} {
+				o := bounded.wait()
+				require.Equal(t, exitLater, o.code, o.errors)
+				require.Contains(t, o.errors, "has reached its quota ("+quota)
+			}
+			_, session, _ := strings.Cut(held.out, "session")
+			require.Zero(t, g.ask("revoke", "sessions", "close", strings.Fields(session)[0]).code)
+			require.Zero(t, patient.wait().code)
+		})
+	}
 }
 
 func TestStatusSaysWhetherRulesAreEnforced(t *testing.T) {

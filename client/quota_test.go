@@ -1,0 +1,97 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/client"
+	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed/processtest"
+)
+
+func (g *guarded) limitApp(quota string) {
+	g.quotas = fmt.Sprintf(`quotas: [{identities: ["secret:app"], %s}]`, quota)
+	g.changeRules(oldSecret, "app/")
+}
+
+// requireQuota makes the calls at the same time, without a deadline. Each must end with an error that names the quota.
+func requireQuota(t *testing.T, quota string, calls ...func(context.Context) error) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer time.AfterFunc(accessPatience, cancel).Stop()
+	ended := make(chan error, len(calls))
+	for _, call := range calls {
+		go func() { ended <- call(ctx) }()
+	}
+	for range calls {
+		err := <-ended
+		require.ErrorContains(t, err, "secret:app has reached its quota ("+quota)
+		for _, other := range []error{client.ErrBusy, client.ErrTimedOut, client.ErrDenied, context.Canceled} {
+			require.NotErrorIs(t, err, other)
+		}
+	}
+}
+
+func TestBoundedCallsEndAtAQuotaWhileHeldLocksAreRenewed(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		const ttl = 3 * time.Second
+		g.limitApp("locks: 1")
+		c, _ := g.connect(oldSecret, client.WithServerTimeout(ttl))
+		session, held := g.hold(c, ttl)
+		requireQuota(t, "locks: 1",
+			session.Mutex("app/a").TryLock,
+			func(ctx context.Context) error { return session.Mutex("app/b").LockWithin(ctx, time.Second) },
+			func(ctx context.Context) error { return c.TryDo(ctx, "app/c", noWork) },
+			func(ctx context.Context) error { return errorOf(c.Grab(ctx, "app/d", client.GrabOptions{TTL: ttl})) },
+		)
+		require.NoError(t, held.Unlock(within(t)))
+		require.NoError(t, session.Mutex("app/e").TryLock(within(t)), "no call that has ended takes the room")
+	})
+}
+
+func TestTheQuotaOfSessionsIsNamedAlthoughOtherCallsSucceed(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("sessions: 1")
+		c, _ := g.connect(oldSecret, client.WithServerTimeout(2*time.Second))
+		session, held := g.hold(c, time.Hour)
+		others := load.New(t.Context())
+		others.Go(func(ctx context.Context) error {
+			_ = session.Mutex(held.Name()).TryLock(ctx) // any answer will do
+			return nil
+		})
+		requireQuota(t, "sessions: 1",
+			func(ctx context.Context) error { return errorOf(c.NewSession(ctx, time.Hour)) },
+			func(ctx context.Context) error { return c.TryDo(ctx, "app/a", noWork) },
+			func(ctx context.Context) error { return c.Do(ctx, "app/b", noWork) },
+		)
+	})
+}
+
+func TestAWaitAtAQuotaGoesOnWhenThereIsRoom(t *testing.T) {
+	t.Parallel()
+	for quota, names := range map[string][]string{
+		"sessions: 1": {"app/other"}, "locks: 1": {"app/other"}, "waiters: 1": {"app/film", "app/film"},
+	} {
+		t.Run(quota, func(t *testing.T) {
+			overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+				g.limitApp(quota)
+				holder, _ := g.connect(oldSecret)
+				session, _ := g.hold(holder, time.Hour)
+				log, done := new(processtest.Buffer), make(chan error, len(names))
+				for _, name := range names {
+					c, _ := g.connect(oldSecret, logInto(log))
+					go func() { done <- c.Do(within(t), name, noWork) }()
+				}
+				awaitRetry(t, log)
+				require.Contains(t, log.String(), quota)
+				require.NoError(t, session.Close(within(t)))
+				for range names {
+					require.NoError(t, <-done)
+				}
+			})
+		})
+	}
+}
