@@ -1,4 +1,4 @@
-"""Credentials and denials: on a real member with access rules, on mock members, and on a scheduler."""
+"""Credentials, denials and quotas: on a real member with access rules, on mock members, and on a scheduler."""
 
 import asyncio
 import hashlib
@@ -10,11 +10,12 @@ import socket
 import subprocess
 import threading
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import lockd
-from lockd import _credential, _http, _network
+from lockd import _credential, _http, _network, _spares
 from test_support import HANG, MockHandler, MockMember, items
 
 OLD, NEW, OTHER = "old-4f1c9a", "new-77be02", "other-90d3aa"
@@ -41,11 +42,17 @@ class Server:
         return entry
 
     def expire_old(self):
-        self._write_rules([NEW])
+        self._reload([NEW])
+
+    def limit_app(self, **quota):
+        self._reload([OLD, NEW], quotas=[{"identities": ["secret:app"], **quota}])
+
+    def _reload(self, valid, **more):
+        self._write_rules(valid, **more)
         self.process.send_signal(signal.SIGHUP)
         self.expect("access rules reloaded")
 
-    def _write_rules(self, valid):
+    def _write_rules(self, valid, **more):
         secrets = [("app", value) for value in valid] + [("other", OTHER)]
         rules = {
             "secrets": [{"name": name, "sha256": hashlib.sha256(text.encode()).hexdigest()} for name, text in secrets],
@@ -54,7 +61,7 @@ class Server:
                 {"identities": ["secret:other"], "rights": ["lock", "see"], "prefixes": [""]},
             ],
         }
-        self._rules.write_text(json.dumps(rules))
+        self._rules.write_text(json.dumps(rules | more))
 
 
 @pytest.fixture
@@ -178,6 +185,71 @@ def test_a_refused_release_succeeds_with_the_next_credential(server, app, other,
     assert other.holder("app/a")
     rotate(file, NEW)
     other.lock("app/a", wait=HANG).acquire().release()
+
+
+def test_a_lock_of_an_earlier_identity_is_lost_in_time(app, other, file):
+    with pytest.raises(lockd.Lost, match="secret:other may not renew"), app.lock("app/a", ttl=3) as lock:
+        rotate(file, OTHER)
+        with other.lock("app/a", wait=HANG):
+            assert not lock.held
+    app.lock("app/a", ttl=3, wait=HANG).acquire().release()
+
+
+def test_a_release_for_an_earlier_identity_is_given_up_with_a_warning(app, file, caplog):
+    with app.lock("app/a", ttl=3600):
+        rotate(file, OTHER)
+        app.holder("app/a")  # it reads the file
+    assert "'app/a' could not be released (secret:other may not close" in caplog.text
+
+
+@pytest.fixture
+def spare(app, monkeypatch):
+    """Leaves the client with a spare ticket for a TTL of an hour, which does not grow old during the test."""
+    monkeypatch.setattr(_spares, "MAX_IDLE", 3600)
+    for _ in range(2):
+        app.lock("app/a", ttl=3600).acquire().release()
+
+
+def test_a_spare_of_an_earlier_identity_costs_no_lock(app, file, spare):
+    rotate(file, OTHER)
+    app.lock("app/a", ttl=3600).acquire().release()
+
+
+def test_a_missing_right_is_final_with_a_spare(app, spare):
+    with pytest.raises(lockd.Denied, match="lacks the right"):
+        app.lock("b", ttl=3600).acquire()
+
+
+def test_spares_give_way_at_a_quota(server, app, spare):
+    server.limit_app(sessions=1)
+    app.lock("app/a", ttl=10).acquire().release()
+
+
+def test_clients_in_a_loop_share_a_quota_of_one_session(server, app, file):
+    server.limit_app(sessions=1)
+    with lockd.Client(server.url, credential_file=file) as second:
+        for client in app, app, app, second, second, second, app:
+            client.lock("app/a", wait=2).acquire().release()  # a spare would stay for 3 s
+
+
+@pytest.mark.parametrize(("quota", "name"), [("sessions", "app/b"), ("locks", "app/b"), ("waiters", "app/a")])
+def test_a_wait_at_a_quota_goes_on_when_there_is_room(server, app, file, quota, name):
+    server.limit_app(**{quota: 1})
+    with ThreadPoolExecutor() as pool, lockd.Client(server.url, credential_file=file) as second:
+        with app.lock("app/a"):
+            waits = [pool.submit(lambda c: c.lock(name).acquire().release(), client) for client in (app, second)]
+            assert f"{quota}: 1" in server.expect("access denied")["cause"]
+        for wait in waits:
+            wait.result(HANG)
+
+
+@pytest.mark.parametrize("quota", ["sessions", "locks"])
+def test_a_wait_that_ends_at_a_quota_names_it_while_held_locks_are_renewed(server, app, quota):
+    server.limit_app(**{quota: 1})
+    with app.lock("app/a", ttl=3):
+        for options in {"wait": 1}, {"wait": 0, "ttl": 1}, {"ttl": 1}:
+            with pytest.raises(lockd.Unavailable, match=rf"quota \({quota}: 1"):
+                app.lock("app/b", **options).acquire()
 
 
 def test_a_refused_release_is_retried_for_the_whole_ttl(bench):

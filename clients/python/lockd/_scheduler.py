@@ -247,6 +247,8 @@ class Scheduler:
 
         if answer.state == "DEFERRED":
             ticket.limit = answer.message or "a limit is reached"
+            if ticket.phase is Phase.WAITING and ticket.id == NO_ID:  # spares count towards the quota of sessions
+                self._release_spares(now)
             self._retry(ticket, True, max(call.sent + answer.next, now + RETRY_PAUSE), now)
             return
         ticket.heard, ticket.since, ticket.stalled_at, ticket.limit = True, self.members.failures, math.inf, ""
@@ -257,12 +259,20 @@ class Scheduler:
         elif answer.state == "WAITING":
             self._keep_spare(ticket, answer.id, now)
         else:
-            if ticket.overdue and ticket.accepted:
+            if answer.denied:
+                ticket.limit = answer.message
+                self._warn_of_release(ticket, "it is freed when its TTL has passed")
+            elif ticket.overdue and ticket.accepted:
                 self._log(logging.INFO, f"the lock {ticket.request.name!r} is released now")
             self._forget(ticket)
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
-        if answer.state == "INVALID":
+        tried_spare, ticket.tries_spare = ticket.tries_spare, False
+        if answer.denied and tried_spare:  # the spare may belong to an earlier identity
+            self._discard(ticket, now)
+            ticket.identify(NO_ID)
+            self._send(ticket, now)
+        elif answer.state == "INVALID":
             kind = Denied if answer.denied else Error
             self._fail(ticket, kind(f"lockd refuses the lock {ticket.request.name!r}: {answer.message}"), now)
         elif answer.state == "BUSY":
@@ -303,6 +313,7 @@ class Scheduler:
     def _begin(self, ticket: Ticket) -> None:
         if spare := self._spares.find(ticket.request):
             ticket.identify(spare.id)
+            ticket.tries_spare = True
             self._forget(spare)
         self._outbox.add(ticket)
 
@@ -399,6 +410,10 @@ class Scheduler:
 
     def _has_use_for_spares(self) -> bool:
         return not (self._closed or self._drains or self._spares.is_full())
+
+    def _release_spares(self, now: float) -> None:
+        for spare in self._spares.all():
+            self._end(spare, now)
 
     def _new_spare(self, like: Request) -> Ticket:
         spare = Ticket(Request(like.name, like.ttl, None, 0, like.owner, ""), NOBODY)

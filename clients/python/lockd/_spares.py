@@ -44,6 +44,9 @@ class Spares:
         spares = self._by_kind.get((request.ttl, request.owner))
         return spares[-1] if spares else None
 
+    def all(self) -> list[Ticket]:
+        return [spare for spares in self._by_kind.values() for spare in spares]
+
     def remove(self, spare: Ticket) -> None:
         kind = spare.request.ttl, spare.request.owner
         spares = self._by_kind.get(kind, [])

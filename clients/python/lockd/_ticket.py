@@ -64,6 +64,7 @@ class Ticket:
         self.granted_at = math.inf
         self.ending_since = math.inf
         self.wants_spare = False
+        self.tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
         self.queued = False  # known to be in the servers' queue
         self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock
         self.since = 0  # Members.failures at the last answer

@@ -1,4 +1,4 @@
-// Credentials and denials: on a real member with access rules, on mock members, and on a scheduler.
+// Credentials, denials and quotas: on a real member with access rules, on mock members, and on a scheduler.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
@@ -30,14 +30,14 @@ function rotate(link, content) {
   return link;
 }
 
-function writeRules(path, valid) {
+function writeRules(path, valid, quotas) {
   const secret = (name, text) => ({ name, sha256: createHash("sha256").update(text).digest("hex") });
   const secrets = [...valid.map((text) => secret("app", text)), secret("other", OTHER)];
   const rules = [
     { identities: ["secret:app"], rights: ["lock", "see"], prefixes: ["app/"] },
     { identities: ["secret:other"], rights: ["lock", "see"], prefixes: [""] },
   ];
-  writeFileSync(path, JSON.stringify({ secrets, rules }));
+  writeFileSync(path, JSON.stringify({ secrets, rules, quotas }));
 }
 
 /** Starts one member. The client `app` may use the names under app/, and `other` all names. */
@@ -62,12 +62,14 @@ async function serve(t) {
   t.after(() => child.kill() && closed);
   await expect("became leader");
   await expect("version in force");
-  const expireOld = () => {
-    writeRules(rules, [NEW]);
+  const reload = (valid, quotas) => {
+    writeRules(rules, valid, quotas);
     child.kill("SIGHUP");
     return expect("access rules reloaded");
   };
-  return { urls, file, app, other, expect, expireOld };
+  const expireOld = () => reload([NEW]);
+  const limitApp = (quota) => reload([OLD, NEW], [{ identities: ["secret:app"], [quota]: 1 }]);
+  return { urls, file, app, other, expect, expireOld, limitApp };
 }
 
 test("the variable serves locks, queries and watches", async (t) => {
@@ -149,6 +151,77 @@ test("a refused release succeeds with the next credential", async (t) => {
   rotate(file, NEW);
   await other.using("app/a", { waitMs: 60_000 }, () => {});
 });
+
+test("a lock of an earlier identity is lost in time", async (t) => {
+  const { app, other, file } = await serve(t);
+  const lock = await app.lock("app/a", { ttlMs: 3000 });
+  rotate(file, OTHER);
+  assert.equal(await other.using("app/a", () => lock.held), false);
+  await assert.rejects(lock.release(), { code: "lost", message: /secret:other may not renew/ });
+  await app.using("app/a", { ttlMs: 3000 }, () => {});
+});
+
+test("a release for an earlier identity is given up with a warning", async (t) => {
+  const { app, file } = await serve(t);
+  await app.using("app/a", { ttlMs: 3_600_000 }, async () => {
+    rotate(file, OTHER);
+    await app.holder("app/a"); // it reads the file
+  });
+  assert.match(app.warnings[0], /given up.*secret:other may not close/);
+});
+
+/** It ends before a spare ticket has grown old. */
+const SHORT_WAIT = { waitMs: 2000 };
+
+async function leaveSpare(client) {
+  for (let round = 0; round < 2; round++) await client.using("app/a", SHORT_WAIT, () => {});
+}
+
+test("a spare changes nothing about a missing right, and one of an earlier identity costs no lock", async (t) => {
+  const { app, file } = await serve(t);
+  await leaveSpare(app);
+  await assert.rejects(app.lock("b"), /lacks the right/);
+  await leaveSpare(app);
+  rotate(file, OTHER);
+  await app.using("app/a", () => {});
+});
+
+test("spares give way at a quota", async (t) => {
+  const { app, limitApp } = await serve(t);
+  await leaveSpare(app);
+  await limitApp("sessions");
+  await app.using("app/a", { ...SHORT_WAIT, ttlMs: 20_000 }, () => {});
+});
+
+test("clients in a loop share a quota of one session", async (t) => {
+  const { app, urls, file, limitApp } = await serve(t);
+  await limitApp("sessions");
+  for (const client of [app, connect(t, { urls, credentialFile: file }), app]) await leaveSpare(client);
+});
+
+for (const [quota, name] of Object.entries({ sessions: "app/b", locks: "app/b", waiters: "app/a" })) {
+  test(`a wait at the quota of ${quota} goes on when there is room`, async (t) => {
+    const { app, expect, limitApp } = await serve(t);
+    await limitApp(quota);
+    const lock = await app.lock("app/a");
+    const waits = [{}, { waitMs: 60_000 }].map((options) => app.using(name, options, () => {}));
+    assert.ok((await expect("access denied")).cause.includes(`${quota}: 1`));
+    await lock.release();
+    await Promise.all(waits);
+  });
+}
+
+for (const quota of ["sessions", "locks"]) {
+  test(`a wait that ends at the quota of ${quota} names it, while held locks are renewed`, async (t) => {
+    const { app, limitApp } = await serve(t);
+    await limitApp(quota);
+    const lock = await app.lock("app/a", { ttlMs: 3000 });
+    for (const options of [{ waitMs: 1000 }, { waitMs: 0, ttlMs: 1000 }, { ttlMs: 1000 }]) {
+      await assert.rejects(app.lock("app/b", options), { code: "unavailable", message: RegExp(`quota .${quota}: 1`) });
+    }
+    await lock.release();
+  });
+}
 
 test("a refused release is retried for the whole TTL", () => {
   const simulation = new Simulation();

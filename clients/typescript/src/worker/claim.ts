@@ -30,6 +30,8 @@ export class Claim implements Job {
   #state: "waiting" | "holding" | "lost" | "ending" | "ended" = "waiting";
   #ticket = NONE;
   #token = NONE;
+  /** The ticket is a spare, and the servers have not answered it yet. */
+  #triesSpare = false;
   #lane: Lane = "prompt";
   /** Why the last renewal failed, if the servers deferred it. */
   #deferral: string | undefined;
@@ -89,6 +91,7 @@ export class Claim implements Job {
   /** Begins to ask the servers. It is this claim's turn in its line. */
   ask(): void {
     this.#ticket = this.services.spares.take(this.request);
+    this.#triesSpare = this.#ticket !== NONE;
     this.#call();
   }
 
@@ -153,12 +156,15 @@ export class Claim implements Job {
   #answeredWaiter(answer: Answer, { sent, waited }: Trip): void {
     const nextAt = sent.steady + Math.min(answer.nextMs, this.request.ttlMs);
     if (answer.state === "DEFERRED") {
+      if (this.#ticket === NONE) this.services.spares.clear(); // they count towards the quota of sessions
       this.#retry({ kind: "limit", message: answer.message }, Math.max(nextAt, this.#context.now.steady + RETRY_MS));
       return;
     }
     this.line.outage.end();
     if (answer.state === "HELD") {
       this.#grant(answer, sent);
+    } else if (answer.denied && this.#triesSpare) {
+      this.#replaceSpare();
     } else if (answer.state === "INVALID") {
       this.#giveUp({ code: "refused", detail: answer.message, ...(answer.denied && { denied: true }) });
     } else if (answer.state === "BUSY") {
@@ -175,6 +181,14 @@ export class Claim implements Job {
       this.#token = NONE;
       this.#callAt(nextAt, "prompt");
     }
+    this.#triesSpare = false;
+  }
+
+  /** A spare that is denied may belong to an earlier identity. A call without it tells whether a right is missing. */
+  #replaceSpare(): void {
+    this.services.releases.start({ ticket: this.#ticket, request: this.request });
+    this.#ticket = NONE;
+    this.#callAt(this.#context.now.steady, "prompt");
   }
 
   #grant(answer: Answer, sent: Instant): void {
