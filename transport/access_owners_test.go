@@ -1,14 +1,16 @@
 package transport_test
 
 import (
-	"crypto/rand"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/tlscluster"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -82,13 +84,12 @@ func (p property) repetitions() []server.Request {
 type registry struct {
 	t            *testing.T
 	owner, admin sender
-	waiting      *framedClient // of the owner; nobody reads its answers
-	nonce        uint64
+	waiting      *framedClient // of the owner, for the calls that wait
 }
 
 func (w *walk) newRegistry(t *testing.T) *registry {
 	owner, admin := w.caller(t, w.leader, secret("lock")), w.caller(t, w.leader, secret("admin"))
-	r := &registry{t, framedSender(owner.framed()), framedSender(admin.framed()), owner.framed(), uint64(w.made) << 32}
+	r := &registry{t, framedSender(owner.framed()), framedSender(admin.framed()), owner.framed()}
 	require.NoError(t, r.waiting.SetDeadline(time.Time{}))
 	return r
 }
@@ -101,8 +102,8 @@ func (r *registry) succeed(send sender, command server.Request) lockfsm.Result {
 }
 
 func (r *registry) newProperty() property {
-	r.nonce++
-	p := property{open: lockfsm.Open{TTL: time.Hour, Nonce: r.nonce}, free: "team/" + rand.Text()}
+	nonce := rand.Uint64()
+	p := property{open: lockfsm.Open{TTL: time.Hour, Nonce: nonce}, free: fmt.Sprint("team/", nonce)}
 	p.session = r.succeed(r.owner, p.open).Session
 	numbered := func(n lockfsm.Sequence) lockfsm.Request { return lockfsm.Request{Session: p.session, Sequence: n} }
 	p.held = lockfsm.Acquire{Request: numbered(1), Name: p.free + "/held"}
@@ -124,8 +125,7 @@ func (r *registry) newTicket(name string) server.Hold {
 
 // queue returns the place of an Acquire for a lock that has no other waiter.
 func (r *registry) queue(acquire lockfsm.Acquire) lockfsm.Place {
-	r.nonce++
-	r.waiting.ask(wire.Call{ID: r.nonce, Request: acquire})
+	r.waiting.ask(wire.Call{ID: rand.Uint64(), Request: acquire})
 	await(r.t, func() bool { return len(r.show(acquire.Name).Waiters) == 1 })
 	return r.show(acquire.Name).Waiters[0].Place
 }
@@ -146,19 +146,24 @@ func (r *registry) state(p property) (all []server.Shown) {
 	return all
 }
 
+// owners runs all claimants at once, because an idle leader delays renewals to collect them in one entry.
 func (w *walk) owners(t *testing.T) {
+	var running sync.WaitGroup
 	for _, m := range w.Members {
-		for name, shown := range claimants {
-			t.Run(fmt.Sprint(name, " at member ", m.ID), func(t *testing.T) {
-				r := w.newRegistry(t)
-				own := r.succeed(w.caller(t, m, shown).senders()["gRPC"], lockfsm.Open{TTL: time.Hour}).Session
-				for way, send := range w.senders(w.caller(t, m, shown)) {
-					if c := (claimant{r, name, way, send, own}); m == w.leader || !isDirect(way) {
-						c.tryForbiddenUses()
-						c.tryAllowedUses()
-					}
-				}
-			})
+		for name := range claimants {
+			running.Go(func() { t.Run(fmt.Sprint(name, " at member ", m.ID), func(t *testing.T) { w.claim(t, m, name) }) })
+		}
+	}
+	running.Wait()
+}
+
+func (w *walk) claim(t *testing.T, m *tlscluster.Member, name string) {
+	r := w.newRegistry(t)
+	for way, send := range w.senders(w.caller(t, m, claimants[name])) {
+		if m == w.leader || !isDirect(way) {
+			c := claimant{r, name, way, send, r.succeed(send, lockfsm.Open{TTL: time.Hour}).Session}
+			c.tryForbiddenUses()
+			c.tryAllowedUses()
 		}
 	}
 }

@@ -56,6 +56,7 @@ var allowedCallers = []struct {
 	{server.List{Prefix: "team/"}, []string{"see", "reader"}},
 	{server.Sessions{}, []string{"reader"}},
 	{lockfsm.Revoke{Name: "team/1", Token: 1}, []string{"revoke"}},
+	{server.DisableRules{}, []string{"manage"}},
 	{server.Init{}, []string{"manage"}},
 	{server.Transfer{To: 20}, []string{"manage"}},
 	{server.ChangeMembers{}, []string{"manage"}},
@@ -172,7 +173,7 @@ func (w *walk) streams(c caller, p proof) {
 	require.Equal(c.t, grpcCodes[mayWatch], status.Code(err), "a watch: %v", err)
 
 	require.Equal(c.t, httpCodes[mayWatch], c.get(ctx, "/v2/watch?prefix=team/").StatusCode, "server-sent events")
-	w.made += 3
+	w.made.Add(3)
 }
 
 func (w *walk) otherRoutes(c caller, p proof) {
@@ -182,7 +183,7 @@ func (w *walk) otherRoutes(c caller, p proof) {
 			want = []int{http.StatusOK, http.StatusFound, http.StatusServiceUnavailable} // the last is a probe's "no"
 		}
 		require.Contains(c.t, want, c.get(within(c.t), route.path).StatusCode, route.path)
-		w.made++
+		w.made.Add(1)
 	}
 }
 
@@ -204,5 +205,5 @@ func (w *walk) otherServices(c caller) {
 		}
 	}
 	require.ElementsMatch(c.t, publicServices, others)
-	w.made += 2
+	w.made.Add(2)
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/testtune"
 	"lockd/internal/harness/tlscluster"
 	"lockd/server"
 	"lockd/trials"
@@ -26,7 +28,7 @@ type walk struct {
 	*tlscluster.Cluster
 	leader *tlscluster.Member
 	key    ed25519.PrivateKey // of the issuer
-	made   int                // calls whose answers were checked
+	made   atomic.Int64       // calls whose answers were checked
 }
 
 const issuer = "https://issuer.example"
@@ -40,6 +42,7 @@ issuers:
 `
 
 func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	w := startWalk(t)
 	t.Run("rights", w.rights)
@@ -49,7 +52,7 @@ func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
 	for _, m := range w.Members {
 		require.NotContains(t, m.Logged(), forgedAddress)
 	}
-	t.Logf("%d calls", w.made)
+	t.Logf("%d calls", w.made.Load())
 }
 
 func startWalk(t *testing.T) *walk {
@@ -131,7 +134,7 @@ func (w *walk) senders(c caller) map[string]sender {
 	counting := map[string]sender{}
 	for way, send := range c.senders() {
 		counting[way] = func(request server.Request) server.Answer {
-			w.made++
+			w.made.Add(1)
 			answer := send(request)
 			require.NotNil(c.t, answer, "%s: %#v", way, request)
 			return answer
