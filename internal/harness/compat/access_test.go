@@ -3,7 +3,10 @@
 package compat
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	closedloop "lockd/internal/harness/testbed/load"
 	"lockd/internal/harness/testbed/processtest"
 	"lockd/internal/harness/tlscluster"
 )
@@ -110,6 +114,7 @@ func TestAccessRulesSurviveAMemberWithoutThemAndAreTurnedOff(t *testing.T) {
 	w, bare := c.startWorkload(kinds), c.Members[0]
 
 	bare.Restart(currentBuild(t).lockd())
+	requireRefused := c.keepCalling(bare)
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		assert.ErrorContains(t, bare.Probe("/readyz"), "access rules")
 	}, time.Minute, pollInterval)
@@ -120,6 +125,7 @@ func TestAccessRulesSurviveAMemberWithoutThemAndAreTurnedOff(t *testing.T) {
 	}
 	w.outlastLeases("a member has no rules")
 	requireUnserved()
+	requireRefused()
 	c.restart(bare, enforcing)
 
 	w.turnRulesOff()
@@ -143,6 +149,42 @@ func (c *securedCluster) startUnserved(kinds []holderKind, m *tlscluster.Member)
 			require.Empty(c.t, steps, lock)
 		}
 	}
+}
+
+// keepCalling calls a member without a pause, to meet the moments in which it starts or leads. The result stops that,
+// and checks that each call was refused as unavailable.
+func (c *securedCluster) keepCalling(m *tlscluster.Member) (check func()) {
+	require.NoError(c.t, m.AwaitListener(c.t.Context(), m.HTTP))
+	calls, connections := closedloop.New(c.t.Context()), &http.Transport{TLSClientConfig: c.TLS("stranger")}
+	for path, method := range map[string]string{
+		"/v1/sessions": http.MethodPost, "/v1/locks": http.MethodGet,
+		"/v2/history?name=team/contended&local=true": http.MethodGet, "/v2/watch": http.MethodGet,
+	} {
+		calls.Go(func(ctx context.Context) error { return expectUnavailable(ctx, connections, method, m.HTTP+path) })
+	}
+	return func() {
+		calls.Stop()
+		require.NoError(c.t, calls.Wait())
+		require.Positive(c.t, calls.Done())
+		c.t.Logf("the member without rules has refused all %d calls", calls.Done())
+	}
+}
+
+func expectUnavailable(ctx context.Context, connections *http.Transport, method, target string) error {
+	call, err := http.NewRequestWithContext(ctx, method, "https://"+target, strings.NewReader(`{"ttl": "10s"}`))
+	if err != nil {
+		return err
+	}
+	response, err := connections.RoundTrip(call)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusServiceUnavailable {
+		return fmt.Errorf("%s %s: %s", method, target, response.Status)
+	}
+	_, err = io.Copy(io.Discard, response.Body)
+	return err
 }
 
 // leadBriefly makes a member the leader, and waits until it has handed leadership over by itself.
