@@ -37,7 +37,7 @@ type Session struct {
 
 	denial   atomic.Pointer[RefusedError] // why the servers deny the use of the session, until the next answer; or nil
 	servedOn atomic.Pointer[stream]       // brought the latest answer, so its identity may use the session
-	disowned atomic.Bool                  // a denial suggests that the session belongs to an earlier identity of the client
+	disowned atomic.Bool                  // a denial suggests that it belongs to an earlier identity of the client
 
 	mutex    sync.Mutex // held during a step; guards the fields below
 	logic    *session.Session

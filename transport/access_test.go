@@ -202,8 +202,9 @@ func TestOnlyAnAdministratorBootstrapsACluster(t *testing.T) {
 	c.Server = lockdtest.New(t, 1, func(config *daemon.Config) {
 		config.AwaitInit, config.AccessRules = true, certtest.Write(t, c.directory, "rules.yaml", []byte(rulesWithSecrets(callers...)))
 	}).StartAll()
-	require.Equal(t, server.Forbidden, denialOf(framedSender(c.caller(c.Nodes[1], "reader").framed())(server.Init{Above: 1 << 60})))
-	require.Zero(t, denialOf(framedSender(c.caller(c.Nodes[1], "manage").framed())(server.Init{})))
+	as := func(secret string) sender { return framedSender(c.caller(c.Nodes[1], secret).framed()) }
+	require.Equal(t, server.Forbidden, denialOf(as("reader")(server.Init{Above: 1 << 60})))
+	require.Zero(t, denialOf(as("manage")(server.Init{})))
 	c.AwaitReady()
-	require.Less(t, framedSender(c.caller(c.Nodes[1], "manage").framed())(server.Init{}).(server.Initialized).Last, lockfsm.Token(1<<60))
+	require.Less(t, as("manage")(server.Init{}).(server.Initialized).Last, lockfsm.Token(1<<60))
 }

@@ -135,6 +135,7 @@ var allowedImports = map[string][]string{
 	"lockd/internal/harness/marktest":            {"lockd/fence"},
 	"lockd/internal/harness/kubetest":            {"lockd/internal/harness/certtest", "lockd/internal/harness/testbed/process"},
 	"lockd/internal/harness/sqltest":             {"lockd/internal/harness/testbed/freeport", "lockd/internal/harness/testbed/process"},
+	"lockd/internal/harness/tlscluster":          {"lockd/internal/harness/certtest", "lockd/internal/harness/testbed/layout", "lockd/internal/harness/testbed/process"},
 	"lockd/internal/harness/testtune":            {},
 	"lockd/internal/product/clienthook":          {},
 	"lockd/internal/product/connlimit":           {},

@@ -1,10 +1,12 @@
 """Works under a lock as holder.go does: holder.py STOPPING URLS NAME TTL, with times in seconds."""
 
+from __future__ import annotations
+
 import os
 import ssl
 import sys
 import time
-from typing import Any, Optional
+from typing import Any
 
 import lockd
 
@@ -21,7 +23,7 @@ class RereadingContext(ssl.SSLContext):
         return context.wrap_socket(*arguments, **options)
 
 
-def tls() -> Optional[ssl.SSLContext]:
+def tls() -> ssl.SSLContext | None:
     return RereadingContext(ssl.PROTOCOL_TLS_CLIENT) if "LOCKD_TLS_CERT" in os.environ else None
 
 
