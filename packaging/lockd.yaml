@@ -27,7 +27,7 @@ data: /var/lib/lockd
 #client-key: /etc/lockd/member.key
 #client-ca: /etc/lockd/client-ca.pem
 
-# Who may do what. Without rules, every client may do everything. With them, lockd-backup.service needs the right manage.
+# Who may do what. Without rules, every client may do everything. With them, lockd-backup.service needs "manage".
 #access-rules: /etc/lockd/access.yaml
 
 # How lockd-backup.service and "lockd --config /etc/lockd/lockd.yaml status" reach the cluster as a client.

@@ -41,8 +41,8 @@ tls:
 
 # Who may do what: see docs/access.md. Only a change from or to the mode none restarts the members.
 access:
-  # enforced, report-only (log what would be denied, and serve it) or none. A running release changes between enforced and
-  # none only by way of report-only.
+  # enforced, report-only (log what would be denied, and serve it) or none. A running release changes between enforced
+  # and none only by way of report-only.
   mode: enforced
   # Required unless the mode is none: the identities that may do everything, as in ["cert:admin"].
   administrators: []

@@ -16,7 +16,8 @@ func TestEachCertificateOfSetupHasOnlyTheRightsThatItNeeds(t *testing.T) {
 	t.Parallel()
 	into, grpcPort, _ := serveFromSetup(t)
 	in := func(path ...string) string { return filepath.Join(into, filepath.Join(path...)) }
-	require.Zero(t, lockd(nil, "cert", "member", in("member-2"), strings.Repeat("a", 60)+".example", "--ca", in("ca")).code)
+	longHost := strings.Repeat("a", 60) + ".example" // the name in its certificate is cut
+	require.Zero(t, lockd(nil, "cert", "member", in("member-2"), longHost, "--ca", in("ca")).code)
 	require.Zero(t, lockd(nil, "cert", "client", in("member"), "--ca", in("ca")).code)
 	backup := "snapshot save " + os.DevNull
 	for _, call := range []struct {

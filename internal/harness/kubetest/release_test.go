@@ -111,7 +111,8 @@ func (r *release) connectAs(name string) *client.Client {
 }
 
 func (r *release) connectWith(options ...client.Option) *client.Client {
-	c, err := client.New([]string{endpoint(1), endpoint(2), endpoint(3)}, append(options, client.WithDialer(r.node.Dial))...)
+	options = append(options, client.WithDialer(r.node.Dial))
+	c, err := client.New([]string{endpoint(1), endpoint(2), endpoint(3)}, options...)
 	require.NoError(r, err)
 	r.Cleanup(func() { _ = c.Close() }) // the pods are gone by then
 	return c

@@ -95,7 +95,8 @@ func TestTheJobsHaveARuleForTheirCertificate(t *testing.T) {
 }
 
 func TestThePodsUseTheSecretsOfCertManager(t *testing.T) {
-	manifests, err := render(t, "tls.member.secretName=,tls.client.secretName=,tls.member.issuerRef.name=members,tls.client.issuerRef.name=clients,"+
+	manifests, err := render(t, "tls.member.secretName=,tls.client.secretName=,"+
+		"tls.member.issuerRef.name=members,tls.client.issuerRef.name=clients,"+
 		"tls.extraNames={locks.example},enabled=true,image.repository=host:5000/lockd")
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count(manifests, "kind: Certificate\n"))
