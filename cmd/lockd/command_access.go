@@ -15,7 +15,7 @@ import (
 )
 
 func newAccess() *cobra.Command {
-	return newGroup("access", "Test access rules", newAccessTest(), newAccessWhoAmI(), newAccessDisable())
+	return newGroup("access", "Test access rules, show your rights, or turn rules off", newAccessTest(), newAccessWhoAmI(), newAccessDisable())
 }
 
 func newAccessTest() *cobra.Command {

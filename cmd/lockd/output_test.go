@@ -106,7 +106,7 @@ access rules: none; the cluster serves whoever may connect
 `, `{"leader":"2","leader_address":"b:1","term":"5","members":3,"sessions":4,"locks":3,"waiters":2,"grants":"11","version":1,"spare":0,"nodes":[`+
 		`{"endpoint":"a:1","member":"1","role":"follower","term":"5","commit":"10","applied":"9","lag":"1","version":1,"supports":2,"access":"none"},`+
 		`{"endpoint":"b:1","member":"2","role":"leader","term":"5","commit":"10","applied":"9","lag":"0","version":1,"supports":2,"unreached":[{"member":"3","address":"c:2","cause":"c:2: refused"}],"access":"none"},`+
-		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}],"access":"none"}`)
+		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}],"access":"none","rules_required":false}`)
 }
 
 func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+	"lockd/server"
+)
+
+func TestTheStatusWarnsWhereRulesProtectLessThanExpected(t *testing.T) {
+	ruled := server.Inspected{AccessRules: "abc", Version: lockfsm.AccessVersion, RulesRequired: true}
+	lacking, early := ruled, server.Inspected{AccessRules: "abc", Version: lockfsm.AccessVersion - 1}
+	lacking.AccessRules = ""
+	for _, c := range []struct {
+		first, second server.Inspected
+		mode          accessMode
+		text          string
+	}{
+		{ruled, early, accessEnforced, `^access rules: enforced$`},
+		{early, early, accessEnforced, `warning: sessions have no owners`},
+		{ruled, lacking, accessMixed, `no rules, although the cluster requires them`},
+		{lacking, lacking, accessMissing, `restart its members with --access-rules`},
+	} {
+		var status clusterStatus
+		status.describeAccess([]inspection{{answer: c.first}, {answer: c.second}})
+		require.Equal(t, c.mode, status.Access)
+		require.Regexp(t, c.text, status.accessText)
+		require.Equal(t, c.first.RulesRequired, status.RulesRequired)
+	}
+}
