@@ -76,10 +76,10 @@ var otherRoutes = map[string]struct {
 	"GET /leaderz":      {"/leaderz", true},
 	"GET /metrics":      {"/metrics", false},
 	"GET /openapi.json": {"/openapi.json", false},
-	"GET /{$}":          {"/", false},
-	"GET /ui":           {"/ui", false},
-	"GET /ui/{$}":       {"/ui/", false},
-	"GET /ui/{file}":    {"/ui/index.html", false},
+	"GET /{$}":          {"/", true},
+	"GET /ui":           {"/ui", true},
+	"GET /ui/{$}":       {"/ui/", true},
+	"GET /ui/{file}":    {"/ui/index.html", true},
 }
 
 // publicServices need no identity.
