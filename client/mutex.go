@@ -61,9 +61,6 @@ func (m *Mutex) TryLock(ctx context.Context) error { return m.acquire(ctx, lockf
 
 // LockWithin is like Lock, but stays in the queue for at most wait, measured by the servers' clock. After that, the
 // error matches ErrTimedOut and the request has certainly left the queue. A canceled context gives no such guarantee.
-//
-// If ctx has no deadline and the servers keep refusing the request, for example at a quota, LockWithin and TryLock fail
-// with an *OutOfTimeError after wait or the timeout of WithServerTimeout, whichever is longer.
 func (m *Mutex) LockWithin(ctx context.Context, wait time.Duration) error {
 	if wait <= 0 {
 		return m.TryLock(ctx)
@@ -82,7 +79,7 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	m.session.client.checkUnit("AtLeast", m.atLeast)
 	m.session.client.checkUnit("AtMost", m.atMost)
 	a := m.session.attempt(m, wait)
-	event, err := a.grantedWithin(ctx, wait)
+	event, err := a.granted(ctx)
 	if err != nil {
 		err = m.waitError(ctx, a, wait, err)
 		a.cancel()
@@ -102,9 +99,6 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, err error) error {
 	const operation = "lock"
 	if ctx.Err() == nil {
-		if limit, is := err.(lastingRefusal); is {
-			return &OutOfTimeError{Operation: title(operation, m.name), Cause: context.DeadlineExceeded, Trouble: limit.error}
-		}
 		return about(operation, m.name, err)
 	}
 	if denied := m.session.withDenial(err); errors.Is(denied, ErrDenied) {

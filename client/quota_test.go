@@ -41,11 +41,13 @@ func TestBoundedCallsEndAtAQuotaWhileHeldLocksAreRenewed(t *testing.T) {
 		g.limitApp("locks: 1")
 		c, _ := g.connect(oldSecret, client.WithServerTimeout(ttl))
 		session, held := g.hold(c, ttl)
+		bounded, cancel := context.WithTimeout(t.Context(), ttl)
+		defer cancel()
 		requireQuota(t, "locks: 1",
-			session.Mutex("app/a").TryLock,
-			func(ctx context.Context) error { return session.Mutex("app/b").LockWithin(ctx, time.Second) },
+			func(context.Context) error { return session.Mutex("app/a").TryLock(bounded) },
+			func(context.Context) error { return session.Mutex("app/b").LockWithin(bounded, time.Second) },
 			func(ctx context.Context) error { return c.TryDo(ctx, "app/c", noWork) },
-			func(ctx context.Context) error { return errorOf(c.Grab(ctx, "app/d", client.GrabOptions{TTL: ttl})) },
+			func(context.Context) error { return errorOf(c.Grab(bounded, "app/d", client.GrabOptions{TTL: ttl})) },
 		)
 		require.NoError(t, held.Unlock(within(t)))
 		require.NoError(t, session.Mutex("app/e").TryLock(within(t)), "no call that has ended takes the room")

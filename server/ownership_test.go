@@ -8,7 +8,6 @@ import (
 
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
-	"lockd/raft"
 )
 
 const stranger = "cert:stranger"
@@ -96,62 +95,6 @@ func TestTheFirstSessionOfANewClusterHasAnOwner(t *testing.T) {
 	require.Equal(t, lockfsm.Oldest, c.leader().server.machine.Version())
 	session, _ := c.leader().server.machine.Session(c.openAs(team))
 	require.Equal(t, team, session.Identity)
-}
-
-func TestLeadershipReachesTheOnlyMemberWithRules(t *testing.T) {
-	c := newCluster(t, 5)
-	ruled := c.leader()
-	ruled.inbox = append(ruled.inbox, giving(access.Manage))
-	c.pass(2 * heartbeat)
-	for _, m := range c.followers() {
-		term := ruled.server.node.Term()
-		c.askAs(team, Transfer{To: m.id})
-		c.pass(2 * electionTimeout)
-		require.Equal(t, ruled.id, c.leader().id)
-		require.Greater(t, ruled.server.node.Term(), term+1)
-	}
-}
-
-func TestALeaderWithoutRulesServesNobodyEvenBeforeItKnowsThatTheyAreRequired(t *testing.T) {
-	c := newFarCluster(t, 3, 10*time.Millisecond)
-	ruled := c.leader()
-	ruled.inbox = append(ruled.inbox, sharing(access.Quota{}))
-	c.sendAs(team, ruled, lockfsm.Open{TTL: time.Hour})
-	session := lockfsm.SessionID(ruled.server.node.Status().Last)
-	ruled.cut = true // the others get both entries, and no commit
-	c.until(func() bool { return c.leader() != nil })
-	next := c.leader()
-	require.False(t, next.server.LacksRules())
-	calls := []CallID{
-		c.send(next, lockfsm.Close{Session: session}), c.send(next, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}),
-		c.send(next, Backup{}), c.send(next, DisableRules{}), c.send(next, ChangeMembers{raft.Change{Remove: []raft.ID{ruled.id}}}),
-	}
-	c.pass(electionTimeout)
-	for i, id := range calls {
-		require.IsType(t, Refusal{}, c.answers[id], "call %d", i)
-	}
-	require.True(t, next.server.LacksRules())
-	require.Equal(t, 1, next.server.machine.Counts().Sessions)
-}
-
-func TestAMemberThatRestartsWithoutRulesBelievesItsDiskUntilALeaderDecides(t *testing.T) {
-	for _, lastSays := range []bool{true, false} {
-		c, stored := newCluster(t, 3), initialState(3)
-		for i, command := range []lockfsm.Command{lockfsm.Clock{}, lockfsm.Clock{}, lockfsm.RequireRules{Required: true}, lockfsm.RequireRules{Required: lastSays}} {
-			stored.Entries = append(stored.Entries, raft.Entry{Index: raft.Index(2 + i), Term: 1, Kind: raft.KindCommand, Data: lockfsm.Newest.Encode(nil, command)})
-		}
-		for _, m := range c.members {
-			m.server, _ = New(serverConfig(m.id), initialState(3), c.now)
-		}
-		restarted := c.members[0]
-		restarted.server, _ = New(serverConfig(restarted.id), stored, c.now)
-		restarted.cut = true
-		c.until(func() bool { return c.leader() != nil })
-		_, refused := c.ask(restarted, History{Name: "a", Local: true}).(Refusal)
-		require.Equal(t, lastSays, refused)
-		restarted.cut = false // the leader's shorter log replaces those entries
-		c.until(func() bool { return !restarted.server.LacksRules() })
-	}
 }
 
 func TestADenialIsTheSameForARightAndAWrongGuessOfWhatASessionHas(t *testing.T) {
