@@ -102,10 +102,10 @@ func (a *attempt) unclaimed() bool {
 	}
 }
 
-// granted waits for the answer to the Acquire. The error is that of ctx, or says that the session was abandoned or the
-// client is being closed.
+// granted waits for the answer to the Acquire. The error is that of ctx, or says that the session was abandoned or
+// disowned, or that the client is being closed.
 func (a *attempt) granted(ctx context.Context) (session.Event, error) {
-	return a.next(ctx, a.session.client.closing)
+	return a.next(ctx, a.session.client.closing, a.session.disowned)
 }
 
 // answerGrace is how long Unlock and Close wait for an answer at least, even if their context has ended. A program that
@@ -115,20 +115,20 @@ const answerGrace = time.Second
 
 // released waits for the answer to the Release. The error is that of ctx, or says that the session was abandoned.
 func (a *attempt) released(ctx context.Context) (session.Event, error) {
-	event, err := a.next(ctx, nil)
+	event, err := a.next(ctx, nil, nil)
 	if err == nil || ctx.Err() == nil {
 		return event, err
 	}
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerGrace-(a.session.client.settings.clock()-a.releasing))
 	defer cancel()
-	if event, late := a.next(grace, nil); late == nil {
+	if event, late := a.next(grace, nil, nil); late == nil {
 		return event, nil
 	}
 	return nil, err
 }
 
-// next waits for the next event, or until the client is being closed.
-func (a *attempt) next(ctx context.Context, closing <-chan struct{}) (session.Event, error) {
+// next waits for the next event, or until the client is being closed or the session is disowned.
+func (a *attempt) next(ctx context.Context, closing, disowned <-chan struct{}) (session.Event, error) {
 	select {
 	case event := <-a.events:
 		return event, nil
@@ -136,6 +136,8 @@ func (a *attempt) next(ctx context.Context, closing <-chan struct{}) (session.Ev
 		return nil, context.Cause(ctx)
 	case <-closing:
 		return nil, ErrClosed
+	case <-disowned:
+		return nil, a.session.disownedBy.Load()
 	case <-a.session.ended:
 	}
 	select {

@@ -12,10 +12,15 @@ import (
 	"lockd/wire"
 )
 
-// A denial is of one of two kinds. Forbidden is about one request, and is final for an Open or an Acquire.
-// Unauthenticated is about a connection, which will never be served. So the stream ends, and live sessions repeat their
-// requests as after any broken connection. After either kind, a Release is repeated until the lease ends: if it ended
-// as rejected, it would leave its lock with a session that may live on.
+// A denial is of one of three kinds:
+//
+//   - Forbidden is about one request, and is final.
+//   - Unauthenticated is about a connection, which will never be served. So the stream ends, and live sessions repeat
+//     their requests as after any broken connection.
+//   - NotOwner is about a session, which the client has opened under an earlier identity. It takes no more locks.
+//
+// After the last two, a Release or a Cancel is repeated until the lease ends. If it ended as rejected and the identity
+// came back, the session would go on renewing a lock of which nobody knows.
 
 // deniedPause is the minimum time from a stream that was not authenticated to the next one with the same credential.
 // Each session has a backoff of its own, but a thousand of them would still connect without a break.
@@ -128,23 +133,26 @@ func (s *Session) failOpening(denial *RefusedError) {
 	s.advance(s.client.settings.clock(), session.Close{})
 }
 
-// forbid passes the denial of a command to its session. Only Open and Acquire need a right, so any other command was
-// denied because the client has another identity by now. The same may be true of an Acquire on a new connection.
-func (s *stream) forbid(call pendingCall, refusal session.Refusal, denial *RefusedError) {
-	switch call.command.(type) {
-	case lockfsm.Open, lockfsm.Acquire:
-		if call.session.servedOn.Load() != s {
-			call.session.disowned.Store(true)
-		}
-	case lockfsm.Close:
-		call.session.denial.Store(denial)
-	default:
-		call.session.denial.Store(denial)
-		call.session.disowned.Store(true)
-		refusal.Reason = session.Overloaded // so that it is repeated
-		s.link.client.logRetry(s.link.address, denial)
+// deny passes the denial of a command to its session.
+func (s *stream) deny(call pendingCall, refusal session.Refusal, denial *RefusedError) {
+	if denial.denial != server.NotOwner {
+		call.session.forbid(refusal, denial)
+		return
 	}
-	call.session.forbid(refusal, denial)
+	if _, closes := call.command.(lockfsm.Close); !closes {
+		refusal.Reason = session.Overloaded // so that it is repeated
+	}
+	call.session.disown(denial)
+	call.session.step(refusal)
+	s.link.client.logRetry(s.link.address, denial)
+}
+
+// disown ends all waits for locks, now and later. Their callers cancel them, like any wait that is given up.
+func (s *Session) disown(denial *RefusedError) {
+	s.denial.Store(denial)
+	if s.disownedBy.CompareAndSwap(nil, denial) {
+		close(s.disowned)
+	}
 }
 
 // forbid is the step for the refusal of a request for which the client lacks the right.

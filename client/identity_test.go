@@ -66,3 +66,42 @@ func TestAForbiddenReleaseSucceedsWhenTheIdentityIsBack(t *testing.T) {
 		require.NoError(t, <-unlocked)
 	})
 }
+
+func TestADeniedWaitLeavesItsQueueWhenTheIdentityIsBack(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		admin := g.awaitFormed()
+		_, held := g.hold(admin, time.Hour)
+		awaitWaiters := func(count int) {
+			require.Eventually(t, func() bool {
+				holder, err := admin.Holder(within(t), held.Name())
+				return err == nil && holder.Waiters == count
+			}, accessPatience, 5*time.Millisecond)
+		}
+		c, file := g.connect(oldSecret)
+		session, err := c.NewSession(within(t), time.Hour)
+		require.NoError(t, err)
+		waited := make(chan error, 1)
+		go func() { waited <- session.Mutex(held.Name()).Lock(within(t)) }()
+		awaitWaiters(1)
+		g.becomeTwin(file)
+		require.ErrorIs(t, session.Mutex("app/a").Lock(within(t)), client.ErrDenied)
+		require.ErrorIs(t, <-waited, client.ErrDenied)
+		replaceFile(t, file, newSecret)
+		g.twinSecret = badSecret
+		g.changeRules(newSecret, "app/")
+		awaitWaiters(0)
+	})
+}
+
+func TestAMissingRightOnANewConnectionCostsNoSession(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("sessions: 1")
+		c, file := g.connect(oldSecret)
+		locks := c.Locks(client.TTL(time.Hour))
+		require.NoError(t, errorOf(locks.Lock(within(t), "app/a")))
+		replaceFile(t, file, newSecret)
+		g.changeRules(newSecret, "app/")
+		require.ErrorIs(t, locks.Do(within(t), "other", noWork), client.ErrDenied)
+		require.NoError(t, locks.Do(within(t), "app/b", noWork))
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/lockfsm"
+	"lockd/server"
 )
 
 // DefaultTTL is the TTL of the sessions that Locks opens, unless the TTL option sets another.
@@ -114,7 +115,7 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 		done()
 		return nil, err
 	}
-	for repeatedDenial := false; ; {
+	for {
 		session, err := l.pool.enter(ctx)
 		if err != nil {
 			done()
@@ -126,10 +127,6 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 			return newLock(ctx, l, mutex, func() { session.leave(); done() }), nil
 		}
 		session.leave()
-		if !repeatedDenial && session.disowned.Load() && errors.Is(err, ErrDenied) && ctx.Err() == nil {
-			repeatedDenial = true // a session of the present identity tells whether that has the right
-			continue
-		}
 		if !needsOtherSession(err) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
 			done()
 			return nil, err
@@ -138,10 +135,10 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 }
 
 // needsOtherSession reports whether a Lock that failed may succeed in another session. The one that it used was lost,
-// or has no room because too many callers chose it at the same time.
+// belongs to an earlier identity, or has no room because too many callers chose it at the same time.
 func needsOtherSession(err error) bool {
 	refusal, is := errors.AsType[*RefusedError](err)
-	return errors.Is(err, ErrLost) || is && refusal.Status == lockfsm.TooManyRequests
+	return errors.Is(err, ErrLost) || is && (refusal.Status == lockfsm.TooManyRequests || refusal.denial == server.NotOwner)
 }
 
 // Token returns the fencing token that Do, TryDo or Lock.Context stored in ctx, or zero if there is none. Pass it to

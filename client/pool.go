@@ -93,7 +93,7 @@ func (s *pooledSession) fit() bool {
 	if !isClosed(s.ready) {
 		return true // it is being opened
 	}
-	return s.err == nil && s.Session.Err() == nil && !s.disowned.Load() && s.Session.room() >= minRoom
+	return s.err == nil && s.Session.Err() == nil && !isClosed(s.disowned) && s.Session.room() >= minRoom
 }
 
 // replace opens another session.

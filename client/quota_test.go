@@ -18,7 +18,7 @@ func (g *guarded) limitApp(quota string) {
 	g.changeRules(oldSecret, "app/")
 }
 
-// requireQuota makes the calls at the same time, without a deadline. Each must end with an error that names the quota.
+// requireQuota makes the calls at the same time. Each must end with an error that names the quota.
 func requireQuota(t *testing.T, quota string, calls ...func(context.Context) error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer time.AfterFunc(accessPatience, cancel).Stop()

@@ -35,9 +35,9 @@ type Session struct {
 	err     error         // the reason; set before done is closed
 	ended   chan struct{} // closed after the last step
 
-	denial   atomic.Pointer[RefusedError] // why the servers deny the use of the session, until the next answer; or nil
-	servedOn atomic.Pointer[stream]       // brought the latest answer, so its identity may use the session
-	disowned atomic.Bool                  // a denial suggests that it belongs to an earlier identity of the client
+	denial     atomic.Pointer[RefusedError] // why the servers deny the use of the session, until the next answer; or nil
+	disownedBy atomic.Pointer[RefusedError] // the first denial which says that it belongs to another identity
+	disowned   chan struct{}                // closed when disownedBy is set
 
 	mutex    sync.Mutex // held during a step; guards the fields below
 	logic    *session.Session
@@ -119,6 +119,7 @@ func newSession(c *Client, ttl time.Duration) *Session {
 		opened:   make(chan struct{}),
 		done:     make(chan struct{}),
 		ended:    make(chan struct{}),
+		disowned: make(chan struct{}),
 		attempts: make(map[session.Handle]*attempt),
 		timerAt:  session.Never,
 	}

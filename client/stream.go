@@ -252,12 +252,10 @@ func (s *stream) deliver(replies []wire.Reply) error {
 		}
 		refusal, refused := reply.Answer.(server.Refusal)
 		if refusal.Denial != 0 {
-			s.forbid(pending, input.(session.Refusal), refusedCommand(refusal))
+			s.deny(pending, input.(session.Refusal), refusedCommand(refusal))
 			continue
 		}
-		if !refused {
-			pending.session.servedOn.Store(s)
-		} else if _, opens := pending.command.(lockfsm.Open); opens {
+		if _, opens := pending.command.(lockfsm.Open); opens {
 			s.link.client.noteRefusedOpen(refusal)
 		}
 		pending.session.step(input)

@@ -176,10 +176,10 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 	}{
 		{"nothing", "", ErrTruncated},
 		{"a version from the future", "7f09", ErrVersion},
-		{"an upgrade to a version from the future", "010a08", ErrVersion},
+		{"an upgrade to a version from the future", "010a7f", ErrVersion},
 		{"no version", "0009", ErrVersion},
 		{"a version without anything after it", "01", ErrTruncated},
-		{"a kind from the future", "070d", ErrKind},
+		{"a kind from the future", "077f", ErrKind},
 		{"a Revoke before its version", "060b016109000000", ErrKind},
 		{"a Stamp before its version", "060c02", ErrKind},
 		{"a flag that is neither set nor clear", "07030502", ErrNumber},

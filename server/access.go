@@ -14,6 +14,7 @@ type Denial uint8
 const (
 	Unauthenticated Denial = iota + 1 // the caller has shown no valid certificate or credential
 	Forbidden                         // its identity lacks a right
+	NotOwner                          // the session, ticket or lock belongs to another identity
 )
 
 // Denied describes a call that the access rules do not allow, for the audit log.
@@ -94,9 +95,13 @@ func (s *Server) authorize(c Call) bool {
 	if s.gate.rightsOf(c.From.Identity).Meet(need) {
 		return true
 	}
+	if acquire, _ := numberedAcquire(c.Request); c.From.Identity != "" && s.isHidden(acquire.Session, c.From) {
+		s.denyHidden(c, acquire) // Forbidden would say that no earlier copy was executed
+		return false
+	}
 	mayBeRetry, executed := s.findRetry(c)
 	if executed {
-		return true // it gets its first answer; an Open that follows the end of its session gets an empty one
+		return true // it gets its first answer; at worst, an Open replaces its session if that has just ended
 	}
 	if mayBeRetry && s.gate.enforces() && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
 		// A denial is final, so the caller would never learn of a grant that an earlier copy in the log brings it.
@@ -115,15 +120,13 @@ func (s *Server) findRetry(c Call) (remembered, executed bool) {
 		return open.Nonce != 0, s.machine.OpenedWith(open.Nonce, c.From.Identity) != 0
 	}
 	acquire, numbered := numberedAcquire(c.Request)
-	if !numbered || s.isHidden(acquire.Session, c.From) {
-		return false, false
-	}
 	first, stored := s.machine.Answer(acquire)
 	canceledBefore := first.Status == lockfsm.Canceled && first.Place == 0 // that answer fits any name, and tells its holder
-	return true, stored && first.Status != lockfsm.SequenceReused && !canceledBefore
+	return numbered, stored && first.Status != lockfsm.SequenceReused && !canceledBefore
 }
 
-// numberedAcquire returns the Acquire that a request stands for, if the lock machine would remember its answer.
+// numberedAcquire returns the Acquire that a request stands for, and whether the lock machine would remember its
+// answer.
 func numberedAcquire(request Request) (lockfsm.Acquire, bool) {
 	switch r := request.(type) {
 	case lockfsm.Acquire:

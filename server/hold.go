@@ -134,7 +134,7 @@ func (s *Server) handleHold(call Call, request Hold) {
 		return
 	}
 	if s.isHidden(h.Ticket, call.From) {
-		s.reply(id, s.settleObjections(s.gate.askerOf(call.From), h.renewal(), lockfsm.ForeignSession))
+		s.denyHidden(call, h.renewal())
 		return
 	}
 	if session, lives := s.machine.Session(h.Ticket); lives && h.Owner != "" && h.Owner != session.Owner {

@@ -109,7 +109,7 @@ func (s *Server) settleObjections(a asker, command lockfsm.Command, objections l
 	case a.reportOnly:
 		return nil
 	case standing&foreign != 0:
-		return Refusal{Reason: Invalid, Denial: Forbidden, Detail: detail}
+		return Refusal{Reason: Invalid, Denial: NotOwner, Detail: detail}
 	default:
 		return limitRefusal{codeQuota, detail}
 	}
@@ -133,6 +133,11 @@ func (s *Server) isForeign(id lockfsm.SessionID, from Origin) bool {
 // what the session has, or the caller could guess that.
 func (s *Server) isHidden(id lockfsm.SessionID, from Origin) bool {
 	return s.gate.enforces() && s.isForeign(id, from) && s.gate.askerOf(from).overrides(nil) == 0
+}
+
+// denyHidden answers a call as if the lock machine had denied its command.
+func (s *Server) denyHidden(c Call, command lockfsm.Command) {
+	s.reply(c.ID, s.settleObjections(s.gate.askerOf(c.From), command, lockfsm.ForeignSession))
 }
 
 // report records objections for the audit log, and returns their text.
@@ -170,7 +175,7 @@ func describeUse(command lockfsm.Command) string {
 	case lockfsm.Close:
 		return fmt.Sprintf("close session %d", c.Session)
 	case lockfsm.Acquire:
-		return fmt.Sprintf("acquire %q in session %d", c.Name, c.Session)
+		return fmt.Sprintf("acquire %.256q in session %d", c.Name, c.Session) // the name may not be validated yet
 	case lockfsm.Cancel:
 		return fmt.Sprintf("cancel a request of session %d", c.Session)
 	case lockfsm.Release:

@@ -37,7 +37,7 @@ func TestASessionIsProtectedBeforeItsOpenIsApplied(t *testing.T) {
 	c.setRules(sharing(access.Quota{}))
 	guessed := lockfsm.SessionID(c.leader().server.node.Status().Last + 1)
 	opened := c.queueAs(team, c.leader(), lockfsm.Open{TTL: time.Hour})
-	require.Equal(t, Forbidden, denialOf(c.askAs(stranger, lockfsm.Close{Session: guessed})))
+	require.Equal(t, NotOwner, denialOf(c.askAs(stranger, lockfsm.Close{Session: guessed})))
 	require.Equal(t, guessed, c.answers[opened].(lockfsm.Result).Session)
 }
 
@@ -49,7 +49,7 @@ func TestTheRenewalsOfOneIdentityShareAnEntry(t *testing.T) {
 	for range 3 {
 		denials[c.queueAs(team, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ours}})] = 0
 		denials[c.queueAs(stranger, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{theirs}})] = 0
-		denials[c.queueAs(stranger, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ours}})] = Forbidden
+		denials[c.queueAs(stranger, leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{ours}})] = NotOwner
 	}
 	c.settle()
 	for id, denial := range denials {
@@ -104,6 +104,7 @@ func TestADenialIsTheSameForARightAndAWrongGuessOfWhatASessionHas(t *testing.T) 
 	hold.Ticket = c.askAs(team, hold).(Holding).Ticket
 	token, wrong := c.askAs(team, hold).(Holding).Token, Hold{Name: "a", Owner: "other", Ticket: hold.Ticket}
 	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
+	require.Equal(t, NotOwner, denialOf(c.askAs(stranger, hold.acquire())), "although it also lacks the right")
 	hold.Token, wrong.Token = token, token
 	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
 }

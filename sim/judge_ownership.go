@@ -91,7 +91,8 @@ func (j *judge) checkIntrusion(request server.Request, answer server.Answer) {
 		unknown := []lockfsm.Status{lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.WrongName}
 		futile = slices.Contains(unknown, a.Status) && a.Current == 0 && !a.HeldKnown
 	case server.Holding:
-		futile = a.State != server.HoldHeld && a.State != server.HoldBusy && a.Revocation == nil
+		queued := a.State == server.HoldWaiting && a.Next != 100*millisecond // after that pause, nothing was decided
+		futile = a.State != server.HoldHeld && a.State != server.HoldBusy && !queued && a.Revocation == nil
 	case server.Revoked:
 		futile = a.Over
 	}

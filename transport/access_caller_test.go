@@ -127,6 +127,9 @@ func (c caller) senders() map[string]sender {
 // denialOf also finds the denial of a batch's only item.
 func denialOf(answer server.Answer) server.Denial {
 	if batch, is := answer.(server.BatchAnswered); is && batch.Items[0].Code == "DENIED" {
+		if strings.Contains(batch.Items[0].Message, "belongs to another identity") {
+			return server.NotOwner
+		}
 		return server.Forbidden
 	}
 	refusal, _ := answer.(server.Refusal)

@@ -184,8 +184,11 @@ func (c claimant) tryForbiddenUses() {
 	}
 	for _, u := range uses {
 		if !slices.Contains(u.allowed, c.name) {
-			answer := c.send(u.request)
-			require.Equal(c.t, server.Forbidden, denialOf(answer), "%s: %#v got %+v", c.way, u.request, answer)
+			answer, want := c.send(u.request), server.NotOwner
+			if _, revokes := u.request.(lockfsm.Revoke); revokes {
+				want = server.Forbidden
+			}
+			require.Equal(c.t, want, denialOf(answer), "%s: %#v got %+v", c.way, u.request, answer)
 		}
 	}
 	if c.name != "owner" {
@@ -222,7 +225,7 @@ func (w *walk) resumedWaits(t *testing.T) {
 			if m != w.leader && isDirect(way) {
 				continue
 			}
-			require.Equal(t, server.Forbidden, denialOf(send(waits)), way)
+			require.Equal(t, server.NotOwner, denialOf(send(waits)), way)
 			own := lockfsm.Request{Session: r.succeed(send, lockfsm.Open{TTL: time.Hour}).Session}
 			result := send(lockfsm.Acquire{Request: own, Name: waits.Name, Wait: time.Millisecond}).(lockfsm.Result)
 			require.Equal(t, lockfsm.TimedOut, result.Status, way)

@@ -96,6 +96,7 @@ var reasonCodes = map[server.Reason]codes.Code{
 // denialCodes take the place of the reason's code.
 var denialCodes = map[server.Denial]codes.Code{
 	server.Unauthenticated: codes.Unauthenticated,
+	server.NotOwner:        codes.PermissionDenied,
 	server.Forbidden:       codes.PermissionDenied,
 }
 

@@ -21,7 +21,7 @@ type sessionRow struct {
 	Held    int    `json:"held"`
 	Waiting int    `json:"waiting"`
 
-	Identity string `json:"identity"` // empty without access rules
+	Identity string `json:"identity,omitempty"` // empty without access rules
 }
 
 func newSessions() *cobra.Command {

@@ -69,6 +69,9 @@ func TestLocksAndSessions(t *testing.T) {
 	},
 		"SESSION  TTL    LEFT  HELD  WAITING  OWNER\n7        1m30s  1m0s  1     2        a\n",
 		`{"sessions":[{"session":"7","owner":"a","ttl":"90s","left":"60s","held":1,"waiting":2}]}`)
+	requirePrinted(t, func(p *printer) error { return p.printSessions([]sessionRow{{Session: 7, Identity: "cert:a"}}) },
+		"SESSION  TTL  LEFT  HELD  WAITING  OWNER  IDENTITY\n7        0s   0s    0     0        -      cert:a\n",
+		`{"sessions":[{"session":"7","owner":"","ttl":"0s","left":"0s","held":0,"waiting":0,"identity":"cert:a"}]}`)
 }
 
 func TestAnAcquiredLock(t *testing.T) {

@@ -463,6 +463,9 @@ const (
 	Refusal_UNAUTHENTICATED Refusal_Denial = 1
 	// Its identity lacks a right. A unary call has the code PERMISSION_DENIED, or 403.
 	Refusal_FORBIDDEN Refusal_Denial = 2
+	// The session, ticket or lock belongs to another identity; the codes are those of FORBIDDEN. This says nothing about
+	// an earlier attempt that the client has made under that identity.
+	Refusal_NOT_OWNER Refusal_Denial = 3
 )
 
 // Enum value maps for Refusal_Denial.
@@ -471,11 +474,13 @@ var (
 		0: "NOT_DENIED",
 		1: "UNAUTHENTICATED",
 		2: "FORBIDDEN",
+		3: "NOT_OWNER",
 	}
 	Refusal_Denial_value = map[string]int32{
 		"NOT_DENIED":      0,
 		"UNAUTHENTICATED": 1,
 		"FORBIDDEN":       2,
+		"NOT_OWNER":       3,
 	}
 )
 
@@ -6216,7 +6221,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
 	"\b_notices\"A\n" +
 	"\aNotices\x126\n" +
-	"\vrevocations\x18\x01 \x03(\v2\x14.lockd.v1.RevocationR\vrevocations\"\xe1\x03\n" +
+	"\vrevocations\x18\x01 \x03(\v2\x14.lockd.v1.RevocationR\vrevocations\"\xf0\x03\n" +
 	"\aRefusal\x122\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x18.lockd.v1.Refusal.ReasonH\x00R\x06reason\x12*\n" +
 	"\x06result\x18\x02 \x01(\v2\x10.lockd.v1.ResultH\x00R\x06result\x12\x1b\n" +
@@ -6235,12 +6240,13 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\aINVALID\x10\x03\x12\r\n" +
 	"\tDISK_FULL\x10\x04\x12\f\n" +
 	"\bSTOPPING\x10\x05\x12\v\n" +
-	"\aUNKNOWN\x10\x06\"<\n" +
+	"\aUNKNOWN\x10\x06\"K\n" +
 	"\x06Denial\x12\x0e\n" +
 	"\n" +
 	"NOT_DENIED\x10\x00\x12\x13\n" +
 	"\x0fUNAUTHENTICATED\x10\x01\x12\r\n" +
-	"\tFORBIDDEN\x10\x02B\a\n" +
+	"\tFORBIDDEN\x10\x02\x12\r\n" +
+	"\tNOT_OWNER\x10\x03B\a\n" +
 	"\x05causeB\t\n" +
 	"\a_denial\"d\n" +
 	"\aFailure\x12\x12\n" +

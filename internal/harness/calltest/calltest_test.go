@@ -10,11 +10,13 @@ import (
 
 // notInCalls are the commands and the exported structs of package server that are no part of a request or an answer.
 var notInCalls = fieldtest.Exemptions{
-	"lockfsm.Expire":   "only the leader proposes it",
-	"lockfsm.Withdraw": "only the leader proposes it",
-	"lockfsm.Clock":    "only the leader proposes it",
-	"lockfsm.Stamp":    "only the leader proposes it",
-	"lockfsm.Upgrade":  "only the leader proposes it",
+	"lockfsm.Expire":       "only the leader proposes it",
+	"lockfsm.Withdraw":     "only the leader proposes it",
+	"lockfsm.Clock":        "only the leader proposes it",
+	"lockfsm.Attributed":   "only the leader proposes it",
+	"lockfsm.RequireRules": "only the leader proposes it",
+	"lockfsm.Stamp":        "only the leader proposes it",
+	"lockfsm.Upgrade":      "only the leader proposes it",
 
 	"server.Server":       "it is the server itself",
 	"server.Config":       "it configures the server",
@@ -29,6 +31,7 @@ var notInCalls = fieldtest.Exemptions{
 	"server.Cursor":       "as server.Watch",
 	"server.Output":       "it is an output of the server, which stays in the process",
 	"server.Queued":       "it is an output of the server, which stays in the process",
+	"server.Override":     "it is an output of the server, which stays in the process",
 	"server.Denied":       "it is an output of the server, which stays in the process",
 	"server.Reply":        "it is an output of the server, which stays in the process",
 	"server.Snapshotting": "it is an output of the server, which stays in the process",

@@ -116,7 +116,7 @@ func (o *ownersDrill) checkAnswer(answer server.Answer, v verdict) (refused bool
 	o.demand(refused == (v.cause != "" && !o.rules.ReportOnly), "the answer is %+v, and the rules say %+v", answer, v)
 	if refused {
 		o.reached.RefusedByMachine++
-		o.demand(refusal.Reason == v.reason && (refusal.Denial == server.Forbidden) == (v.reason == server.Invalid) && o.explains(refusal.Detail, v),
+		o.demand(refusal.Reason == v.reason && (refusal.Denial == server.NotOwner) == (v.reason == server.Invalid) && o.explains(refusal.Detail, v),
 			"the refusal is %+v, and the rules say %+v", refusal, v)
 	}
 	return refused
