@@ -225,11 +225,12 @@ def test_spares_give_way_at_a_quota(server, app, spare):
     app.lock("app/a", ttl=10).acquire().release()
 
 
-def test_clients_in_a_loop_share_a_quota_of_one_session(server, app, file):
+def test_clients_in_a_loop_share_a_quota_of_one_session(server, app, file, monkeypatch):
+    monkeypatch.setattr(_spares, "MAX_IDLE", 3600)
     server.limit_app(sessions=1)
     with lockd.Client(server.url, credential_file=file) as second:
         for client in app, app, app, second, second, second, app:
-            client.lock("app/a", wait=2).acquire().release()  # a spare would stay for 3 s
+            client.lock("app/a", ttl=3600, wait=HANG).acquire().release()  # a spare would outlast the wait
 
 
 @pytest.mark.parametrize(("quota", "name"), [("sessions", "app/b"), ("locks", "app/b"), ("waiters", "app/a")])

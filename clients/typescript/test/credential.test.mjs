@@ -12,7 +12,7 @@ import { after, test } from "node:test";
 import { inspect } from "node:util";
 import { Client, Denied, LockError } from "lockd";
 import { Endpoint } from "../dist/http.js";
-import { Simulation } from "./simulation.mjs";
+import { released, Simulation, waiting } from "./simulation.mjs";
 import { connect, lossOf, mockMember, runProgram } from "./support.mjs";
 
 const [OLD, NEW, OTHER] = ["old-4f1c9a", "new-77be02", "other-90d3aa"];
@@ -170,11 +170,8 @@ test("a release for an earlier identity is given up with a warning", async (t) =
   assert.match(app.warnings[0], /given up.*secret:other may not close/);
 });
 
-/** It ends before a spare ticket has grown old. */
-const SHORT_WAIT = { waitMs: 2000 };
-
 async function leaveSpare(client) {
-  for (let round = 0; round < 2; round++) await client.using("app/a", SHORT_WAIT, () => {});
+  for (let round = 0; round < 2; round++) await client.using("app/a", () => {});
 }
 
 test("a spare changes nothing about a missing right, and one of an earlier identity costs no lock", async (t) => {
@@ -186,11 +183,31 @@ test("a spare changes nothing about a missing right, and one of an earlier ident
   await app.using("app/a", () => {});
 });
 
-test("spares give way at a quota", async (t) => {
-  const { app, limitApp } = await serve(t);
-  await leaveSpare(app);
-  await limitApp("sessions");
-  await app.using("app/a", { ...SHORT_WAIT, ttlMs: 20_000 }, () => {});
+const AT_QUOTA = { state: "DEFERRED", code: "QUOTA", ticket: "0", nextMs: 0, message: "quota (sessions: 1)" };
+
+/** Takes a lock twice, and returns the call with the second release, which also asks for a spare. */
+function askForSpare(simulation) {
+  simulation.command("release", simulation.hold("a"));
+  simulation.serve();
+  simulation.command("release", simulation.hold("a"));
+  const call = simulation.one();
+  assert.equal(call.tickets[1].ticket, "0");
+  return call;
+}
+
+test("spares give way at a quota", () => {
+  const simulation = new Simulation();
+  simulation.answer(askForSpare(simulation), released, waiting("7"));
+  simulation.acquire("a", { ttlMs: 20_000 });
+  simulation.answer(simulation.one(), AT_QUOTA);
+  assert.deepEqual(simulation.one().tickets, [{ action: "RELEASE", ticket: "7" }]);
+});
+
+test("a spare that is refused at a quota is not asked for again", () => {
+  const simulation = new Simulation();
+  simulation.answer(askForSpare(simulation), released, AT_QUOTA);
+  simulation.pass(10_000);
+  assert.deepEqual(simulation.take(), []);
 });
 
 test("clients in a loop share a quota of one session", async (t) => {
