@@ -101,11 +101,16 @@ func (g *gatekeeper) authenticate(address string, certificate *x509.Certificate,
 	}
 	stands := func() bool { return g.files.Current() == policy && (until.IsZero() || time.Now().Before(until)) }
 	served := policy.Rules.ReportOnly && (certificate != nil || !g.certified)
+	if policy.Rules.ReportOnly && !served && identity != "" && !policy.Rules.Names(identity) {
+		// Whoever is admitted has all rights now, and an issuer may vouch for anybody, such as every pod.
+		err = fmt.Errorf("no rule names %s, so it needs a client certificate while the rules only report", identity)
+	}
 	if err == nil && (identity != "" || served) { // the server reports each call without an identity
 		return string(identity), stands, nil
 	}
 	err = cmp.Or(err, errAnonymous)
-	g.audit.denied(now, server.Denied{From: server.Origin{Address: address}, Detail: err.Error(), Served: served})
+	from := server.Origin{Address: address, Identity: string(identity)}
+	g.audit.denied(now, server.Denied{From: from, Detail: err.Error(), Served: served})
 	if served {
 		err = nil
 	}
@@ -122,7 +127,9 @@ func (g *gatekeeper) allowsInit(call transport.Call) (_ server.Refusal, allowed 
 		g.audit.action(call.From, actionOf(call.Request), "accepted")
 		return server.Refusal{}, true
 	}
-	g.audit.denied(time.Now(), server.Denied{From: call.From, Detail: need.Denial(identity), Served: rules.ReportOnly})
+	g.audit.denied(time.Now(), server.Denied{
+		From: call.From, Detail: need.Denial(identity), Served: rules.ReportOnly, Request: call.Request,
+	})
 	return server.Refusal{Reason: server.Invalid, Denial: server.Forbidden, Detail: need.Denial(identity)}, rules.ReportOnly
 }
 
@@ -138,9 +145,19 @@ func (g *gatekeeper) metrics() []prometheus.Collector {
 	}
 	return []prometheus.Collector{
 		counter("lockd_access_denials_total",
-			"Calls that the access rules do not allow, and failed authentications. It also counts while the rules only report.", denials),
+			"Calls that the access rules do not allow, refusals at a quota, and failed authentications. "+
+				"It also counts while the rules only report.", denials),
 		counter("lockd_access_reload_failures_total",
 			"Reloads of the access rules that failed because the new files were unusable. The old rules stay in force.", failures),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "lockd_access_rules_stale",
+			Help: "1 while the rules file or one of its key sets can't be used, so that older rules are in force.",
+		}, func() float64 {
+			if g != nil && g.files.Stale() {
+				return 1
+			}
+			return 0
+		}),
 	}
 }
 

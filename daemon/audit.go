@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -34,8 +35,16 @@ type auditLog struct {
 	total     uint64 // denials since the start
 }
 
+// write logs a line whatever the logger's minimum level is.
+func (a *auditLog) write(level slog.Level, message string, attributes ...any) {
+	record := slog.NewRecord(time.Now(), level, message, 0)
+	record.Add(attributes...)
+	_ = a.logger.Handler().Handle(context.Background(), record) // the log's queue counts what can't be written
+}
+
 func (a *auditLog) action(from server.Origin, action, outcome string) {
-	a.logger.Info("administrative action", "identity", from.Identity, "address", from.Address, "action", action, "outcome", outcome)
+	a.write(slog.LevelInfo, "administrative action",
+		"identity", from.Identity, "address", from.Address, "action", action, "outcome", outcome)
 }
 
 func (a *auditLog) denied(now time.Time, d server.Denied) {
@@ -55,7 +64,11 @@ func (a *auditLog) denied(now time.Time, d server.Denied) {
 	if d.Served {
 		outcome = "served, because the rules only report"
 	}
-	a.logger.Warn("access denied", "identity", d.From.Identity, "address", d.From.Address, "cause", d.Detail, "outcome", outcome)
+	attributes := []any{"identity", d.From.Identity, "address", d.From.Address, "cause", d.Detail, "outcome", outcome}
+	if action := actionOf(d.Request); action != "" {
+		attributes = append(attributes, "action", fmt.Sprintf("%.400s", action)) // the request was not validated
+	}
+	a.write(slog.LevelWarn, "access denied", attributes...)
 }
 
 // flush tells of omitted denials even if no further one comes.
@@ -71,7 +84,7 @@ func (a *auditLog) advance(now time.Time) {
 		return
 	}
 	if a.omitted > 0 {
-		a.logger.Warn("further denials were not logged", "count", a.omitted)
+		a.write(slog.LevelWarn, "further denials were not logged", "count", a.omitted)
 	}
 	a.windowEnd, a.logged, a.lines, a.omitted = now.Add(auditWindow), map[string]int{}, 0, 0
 }

@@ -58,3 +58,15 @@ func TestAccessRulesNeedMembersThatAClientCannotPassFor(t *testing.T) {
 	require.NoError(t, local.validateAccess())
 	require.NoError(t, unruled.validateAccess())
 }
+
+func TestTheAuditLogIsWrittenAtEveryLevel(t *testing.T) {
+	var text bytes.Buffer
+	audit := &auditLog{logger: slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: slog.LevelError}))}
+	audit.action(server.Origin{}, "download a snapshot", "done")
+	now := time.Now()
+	for range auditLinesEach + 1 {
+		audit.denied(now, server.Denied{})
+	}
+	audit.flush(now.Add(auditWindow))
+	require.Regexp(t, "(?s)administrative action.*access denied.*further denials", text.String())
+}

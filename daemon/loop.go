@@ -271,6 +271,7 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 		a.LeaderClient, a.LeaderHTTP, a.Unreached = leads.Client, leads.HTTP, unreached(l.peers, l.peerAddresses)
 		if l.policy != nil {
 			a.AccessRules, a.ReportOnly = l.policy.Digest, l.policy.Rules.ReportOnly
+			a.RulesStale = l.gatekeeper.files.Stale()
 		}
 		answer = a
 	}

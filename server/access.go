@@ -22,6 +22,8 @@ type Denied struct {
 	From   Origin
 	Detail string // names the missing right, or the quota
 	Served bool   // the rules only report, so the call was executed all the same
+
+	Request Request // nil unless the call lacks a right
 }
 
 // maxKnownIdentities bounds the identities whose rights are kept. An issuer of JWTs may have any number of subjects.
@@ -140,7 +142,10 @@ func numberedAcquire(request Request) (lockfsm.Acquire, bool) {
 // deny records that a caller does not meet a need, and reports whether its call is served all the same.
 func (s *Server) deny(c Call, need access.Need) (served bool) {
 	_, disables := c.Request.(DisableRules)
-	denied := Denied{From: c.From, Detail: need.Denial(access.Identity(c.From.Identity)), Served: !s.gate.enforces() && !disables}
+	denied := Denied{
+		From: c.From, Request: c.Request, Detail: need.Denial(access.Identity(c.From.Identity)),
+		Served: !s.gate.enforces() && !disables,
+	}
 	s.gate.denied = append(s.gate.denied, denied)
 	if denied.Served {
 		return true

@@ -222,7 +222,7 @@ func TestRulesThatOnlyReportServeEverythingAndTellWhatTheyWouldDeny(t *testing.T
 	s.Step(c.now, Call{ID: 1000, Request: History{Name: "b/1", Local: true}, From: from})
 	s.Drain(&out)
 	require.IsType(t, HistoryListed{}, out.Replies[0].Answer)
-	require.Equal(t, []Denied{{from, `cert:team lacks the right to see "b/1"`, true}}, out.Denied)
+	require.Equal(t, []Denied{{from, `cert:team lacks the right to see "b/1"`, true, History{Name: "b/1", Local: true}}}, out.Denied)
 	s.Drain(&out)
 	require.Empty(t, out.Denied)
 }

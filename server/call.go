@@ -158,6 +158,8 @@ type Inspected struct {
 	ReportOnly  bool
 	// RulesRequired says that a member without access rules serves no client, as far as this one knows.
 	RulesRequired bool
+	// RulesStale says that this member can't use its present rules file, so older rules are in force.
+	RulesStale bool
 }
 
 // Unreached is a member that a node can't send to.

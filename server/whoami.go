@@ -19,6 +19,9 @@ type Caller struct {
 	Lock, See, Revoke []string
 	Truncated         bool // a right has more prefixes than are listed
 	Manage            bool
+
+	// The quotas of the identity. Zero sets no limit.
+	MaxSessions, MaxLocks, MaxWaiters int
 }
 
 // maxCallerPrefixes bounds the prefixes of each right in a Caller. The rules may have a megabyte of them.
@@ -30,10 +33,12 @@ func (s *Server) whoAmI(from Origin, _ WhoAmI) Caller {
 	}
 	rights := s.gate.rightsOf(from.Identity)
 	lock, see, revoke := rights.OnNames()
+	quota := rights.Quota()
 	return Caller{
 		Identity: from.Identity, HasRules: true, Enforced: !s.gate.rules.ReportOnly,
 		Lock: firstPrefixes(lock), See: firstPrefixes(see), Revoke: firstPrefixes(revoke),
 		Truncated: max(len(lock), len(see), len(revoke)) > maxCallerPrefixes, Manage: rights.Meet(toManage),
+		MaxSessions: quota.Sessions, MaxLocks: quota.Locks, MaxWaiters: quota.Waiters,
 	}
 }
 

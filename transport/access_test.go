@@ -135,7 +135,7 @@ func TestLongLivedConnectionsEndWhenTheirCredentialIsNoLongerValid(t *testing.T)
 func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T) {
 	t.Parallel()
 	authority := certtest.NewAuthority(t, "clients")
-	c := startRuled(t, 1, rulesWithSecrets("see"), func(config *daemon.Config) {
+	c := startRuled(t, 1, rulesWithSecrets("see", "unnamed"), func(config *daemon.Config) {
 		config.ClientTLS = authority.Config(t, "member", authority)
 		config.HTTPTLS = config.ClientTLS
 	})
@@ -161,6 +161,7 @@ func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T)
 	require.Equal(t, http.StatusForbidden, get(certified, "", "/v1/locks"))
 	require.Equal(t, http.StatusOK, get(certified, "see", "/v1/locks"), "the credential decides")
 	require.Equal(t, http.StatusUnauthorized, get(certified, "guessed", "/v1/status"), "also if it is not valid")
+	require.Equal(t, http.StatusUnauthorized, get(certified, " ", "/v1/status"), "or empty")
 	require.Equal(t, http.StatusOK, get(bare, "see", "/v1/locks"))
 	require.Equal(t, http.StatusForbidden, get(bare, "", "/metrics"))
 	require.Equal(t, http.StatusOK, get(bare, "", "/readyz"))
@@ -172,12 +173,17 @@ func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T)
 		require.Equal(t, want, get(bare, "", path), "a browser gets the page on which it signs in, and no more: %s", path)
 	}
 
-	certtest.Write(t, c.directory, "rules.yaml", []byte("report-only: true\n"+rulesWithSecrets("see")))
+	require.Equal(t, http.StatusOK, get(bare, "unnamed", "/v1/status"))
+	reporting := "report-only: true\nquotas: [{identities: ['secret:*'], locks: 1}]\n" + rulesWithSecrets("see", "unnamed")
+	certtest.Write(t, c.directory, "rules.yaml", []byte(reporting))
 	c.Nodes[1].ReloadAccessRules()
 	await(t, func() bool { return overGRPC(certified, server.Inspect{}).(server.Inspected).ReportOnly })
 	require.Equal(t, http.StatusOK, get(certified, "", "/v1/locks"))
 	require.Equal(t, http.StatusUnauthorized, get(bare, "", "/v1/locks"))
 	require.Equal(t, http.StatusUnauthorized, get(bare, "guessed", "/v1/locks"))
+	require.Equal(t, http.StatusUnauthorized, get(bare, "unnamed", "/v1/locks"))
+	require.Equal(t, http.StatusOK, get(certified, "unnamed", "/v1/locks"))
+	require.Equal(t, http.StatusOK, get(bare, "see", "/v1/sessions"))
 	require.Equal(t, server.Unauthenticated, denialOf(overFrames(bare, server.Inspect{})))
 }
 
@@ -188,7 +194,9 @@ func TestTheLeaderLogsWhoActedAndWhoWasDeniedThroughAFollower(t *testing.T) {
 	follower := c.Nodes[3-leader]
 	c.caller(follower, "revoke").senders()["HTTP"](lockfsm.Revoke{Name: "team/1", Token: 1})
 	c.caller(follower, "see").senders()["gRPC"](server.Hold{Name: "team/1"})
+	c.caller(c.Nodes[leader], "see").senders()["gRPC"](server.Transfer{}) // it is not relayed
 	for _, line := range []string{
+		`msg="access denied" .* identity=secret:see .* action="transfer leadership"`,
 		`msg="administrative action" member=\d identity=secret:revoke address=127.0.0.1:\d+ action="revoke \\"team/1\\", token 1" outcome="refused`,
 		`msg="access denied" member=\d identity=secret:see address=127.0.0.1:\d+ cause="secret:see lacks the right to lock \\"team/1\\"" outcome=refused`,
 	} {
@@ -207,4 +215,20 @@ func TestOnlyAnAdministratorBootstrapsACluster(t *testing.T) {
 	require.Zero(t, denialOf(as("manage")(server.Init{})))
 	c.AwaitReady()
 	require.Less(t, as("manage")(server.Init{}).(server.Initialized).Last, lockfsm.Token(1<<60))
+}
+
+func TestStatus401AsksForABearerCredential(t *testing.T) {
+	t.Parallel()
+	c := startRuled(t, 1, rulesWithSecrets("see"))
+	for _, call := range []string{"GET /v1/locks", "GET /v2/watch", "POST /v1/hold", "POST /v2/hold"} {
+		method, path, _ := strings.Cut(call, " ")
+		address := "http://" + c.Nodes[1].HTTPAddress() + path
+		request, err := http.NewRequestWithContext(within(t), method, address, strings.NewReader("{}"))
+		require.NoError(t, err)
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		require.Equal(t, http.StatusUnauthorized, response.StatusCode, call)
+		require.Equal(t, []string{`Bearer realm="lockd"`}, response.Header.Values("WWW-Authenticate"), call)
+	}
 }

@@ -131,13 +131,24 @@ func withProof(ctx context.Context, address string, p *proof) context.Context {
 }
 
 // bearerIn returns the credential in the values of an Authorization header. Other schemes are those of proxies.
+// An empty credential becomes a space, so that it is refused, and does not leave the decision to a proxy's certificate.
 func bearerIn(values []string) (credential string) {
 	for _, value := range values {
 		if scheme, rest, _ := strings.Cut(value, " "); strings.EqualFold(scheme, "Bearer") {
-			credential = cmp.Or(credential, strings.TrimSpace(rest))
+			credential = cmp.Or(credential, strings.TrimSpace(rest), " ")
 		}
 	}
 	return credential
+}
+
+// challenger gives status 401 the challenge of RFC 6750. The gateway puts the text of the error there.
+type challenger struct{ http.ResponseWriter }
+
+func (c challenger) WriteHeader(code int) {
+	if code == http.StatusUnauthorized {
+		c.Header().Set("WWW-Authenticate", `Bearer realm="lockd"`)
+	}
+	c.ResponseWriter.WriteHeader(code)
 }
 
 // httpContext returns the context in which an HTTP request calls the service.

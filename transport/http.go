@@ -300,7 +300,7 @@ func (d redirector) answer(ctx context.Context, mux *runtime.ServeMux, m runtime
 	}
 	refusal := wire.RefusalIn(err)
 	if refusal.GetReason() != lockdv1.Refusal_NOT_LEADER || refusal.GetLeaderHttp() == "" {
-		runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)
+		runtime.DefaultHTTPErrorHandler(ctx, mux, m, challenger{w}, r, err)
 		return
 	}
 	location := *r.URL

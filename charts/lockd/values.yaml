@@ -54,10 +54,9 @@ access:
     - identities: ["cert:app"]
       rights: [lock, see]
       prefixes: [app/]
-  # What each matching identity may have at a time, in all its pods together. Your list replaces this one: add "jwt:*"
-  # with issuers, and "secret:*" with secrets.
+  # What each matching identity may have at a time, in all its pods together. Your list replaces this one.
   quotas:
-    - identities: ["cert:*"]
+    - identities: ["cert:*", "jwt:*", "secret:*"]
       sessions: 10000
       locks: 10000
       waiters: 10000

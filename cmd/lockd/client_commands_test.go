@@ -90,7 +90,7 @@ func TestBadArgumentsAreNamed(t *testing.T) {
 	for says, arguments := range map[string][]string{
 		`TOKEN: "x" is not a number`:                            {"release", "a", "x"},
 		`SESSION: "-1" is not a number`:                         {"renew", "--", "-1"},
-		"lockd check: TOKEN is missing; usage: lockd check":     {"check", "a"},
+		"lockd: check: TOKEN is missing; usage: lockd check":    {"check", "a"},
 		"--ttl 100ms: a TTL is from 1s to 24h":                  {"acquire", "a", "--ttl", "0.1"},
 		`the name "" has 0 bytes: a name is 1 to 255 bytes`:     {"acquire", ""},
 		"--value has 5000 bytes: a value is at most 4096 bytes": {"acquire", "a", "--value", string(make([]byte, 5000))},

@@ -76,3 +76,10 @@ func TestAccessTestTellsMistakesFromDenials(t *testing.T) {
 		require.Empty(t, got.out)
 	}
 }
+
+func TestAccessTestWarnsOfAMissingSecretButNotOfDefaults(t *testing.T) {
+	rules := configuration(t, rulesToTest+`quotas: [{identities: ["secret:gone", "secret:*", "jwt:*"], locks: 1}]`)
+	got := askAccess(rules, "cert:admin manage")
+	require.Zero(t, got.code)
+	require.Regexp(t, `^lockd: warning: .*line 7: no secret is named "gone".*\n$`, got.errors)
+}

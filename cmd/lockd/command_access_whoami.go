@@ -15,7 +15,7 @@ import (
 func newAccessWhoAmI() *cobra.Command {
 	command := &cobra.Command{
 		Use: "whoami", Short: "Show this client's identity and its rights", Args: takes(),
-		Long: `Show the identity that this client's credential or certificate proves, and the rights that the access rules give it.
+		Long: `Show the identity that this client's credential or certificate proves, and its rights and quotas under the rules.
 The first server that answers decides by its own rules, and needs no leader for that. The exit code is 77 if it finds no
 identity and enforces its rules.`,
 	}
@@ -42,6 +42,10 @@ type callerRights struct {
 	Revoke    []string   `json:"revoke"`
 	Truncated bool       `json:"truncated"`
 	Manage    bool       `json:"manage"`
+	// The quotas; zero: no limit.
+	MaxSessions int `json:"max_sessions,omitempty"`
+	MaxLocks    int `json:"max_locks,omitempty"`
+	MaxWaiters  int `json:"max_waiters,omitempty"`
 }
 
 func callerRightsOf(a server.Caller) callerRights {
@@ -49,6 +53,7 @@ func callerRightsOf(a server.Caller) callerRights {
 	rights := callerRights{
 		Identity: a.Identity, Access: accessOpen, Truncated: a.Truncated, Manage: a.Manage,
 		Lock: neverNull(a.Lock), See: neverNull(a.See), Revoke: neverNull(a.Revoke),
+		MaxSessions: a.MaxSessions, MaxLocks: a.MaxLocks, MaxWaiters: a.MaxWaiters,
 	}
 	if a.Enforced {
 		rights.Access = accessEnforced
@@ -68,11 +73,20 @@ func (r callerRights) text(table io.Writer) {
 	prefixRows(table, "see", r.See)
 	prefixRows(table, "revoke", r.Revoke)
 	row(table, "manage", map[bool]string{true: "yes", false: "no"}[r.Manage])
+	quotaRow(table, r.MaxSessions, "session")
+	quotaRow(table, r.MaxLocks, "lock")
+	quotaRow(table, r.MaxWaiters, "waiter")
 	if r.Truncated {
 		row(table, "The rules have more prefixes for this identity than the server lists.")
 	}
 	if r.Access == accessReportOnly {
 		row(table, "The rules only report: the server also serves the calls that they don't allow, and logs them.")
+	}
+}
+
+func quotaRow(table io.Writer, limit int, noun string) {
+	if limit != 0 {
+		row(table, "quota", counted(limit, noun))
 	}
 }
 

@@ -24,3 +24,11 @@ func TestWhoAmISaysWhenMoreIsAllowedThanItLists(t *testing.T) {
 	require.Regexp(t, `(?s)identity +none.*revoke [a-z ]+"a/"\nrevoke [a-z ]+"b "\nmanage +yes.*more prefixes.*only report`,
 		printed(t, "text", func(p *printer) error { return p.print(rights, rights.text) }))
 }
+
+func TestWhoAmIShowsTheQuotas(t *testing.T) {
+	t.Parallel()
+	g := guarded{t: t, quotas: `quotas: [{identities: ["secret:*"], sessions: 1, locks: 2, waiters: 3}]`}.start()
+	require.Regexp(t, `quota +1 session\nquota +2 locks\nquota +3 waiters\n$`, g.ask("lock", "access", "whoami").out)
+	require.Contains(t, g.ask("lock", "access", "whoami", "--output", "json").out,
+		`"max_sessions":1,"max_locks":2,"max_waiters":3`)
+}

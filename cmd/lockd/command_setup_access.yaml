@@ -31,11 +31,12 @@ rules:
     rights: [lock, see]
     prefixes: [app/]
 
-# What each identity may have at a time, on all its machines together, so that one application can't fill the cluster.
+# What each identity may have at a time, on all its machines together, so that no application fills the cluster by
+# accident. To hold back a malicious one, choose lower numbers.
 # These numbers let 1,000 machines wait for one lock, also while the sessions of restarted processes run out. For an
 # exception, add an entry with that identity: the most specific pattern counts.
 quotas:
-  - identities: ["cert:*"]
+  - identities: ["cert:*", "jwt:*", "secret:*"]
     sessions: 10000 # a ticket of the HTTP API is a session too
     locks: 10000
     waiters: 10000

@@ -55,7 +55,7 @@ func TestTheQuotasOfSetupLetAThousandMachinesRestartWhileTheyWait(t *testing.T) 
 	succeed(t, "setup a --into .")
 	policy, err := credentials.Load("member-1/access.yaml")
 	require.NoError(t, err)
-	for _, identity := range []access.Identity{"cert:app", "cert:later"} {
+	for _, identity := range []access.Identity{"cert:app", "cert:later", "jwt:issuer/later", "secret:later"} {
 		quota := policy.Rules.RightsOf(identity).Quota()
 		require.GreaterOrEqual(t, min(quota.Sessions, quota.Locks, quota.Waiters), 2*1000, identity)
 	}

@@ -56,6 +56,8 @@ type nodeRow struct {
 	// Access is what the member does about access rules, and AccessRules their digest.
 	Access      accessMode `json:"access,omitempty"`
 	AccessRules string     `json:"access_rules,omitempty"`
+	// RulesStale says that the member can't use its present rules file.
+	RulesStale bool `json:"rules_stale,omitempty"`
 }
 
 type unreachedMember struct {
@@ -228,7 +230,7 @@ func nodeOf(endpoint string, i inspection, lags map[raft.ID]number) nodeRow {
 		MissingFirst: number(node.Hole.First), MissingLast: number(node.Hole.Last), InDoubt: node.Doubt, RolledBack: node.RolledBack, Removed: number(node.Removed),
 		Version: int(i.answer.Version), Supports: int(i.answer.Supports),
 		Disk: measured(node.Sync), Links: linksOf(&node), ElectionTimeout: measured(node.ElectionTimeout),
-		Access: accessOf(i.answer), AccessRules: i.answer.AccessRules,
+		Access: accessOf(i.answer), AccessRules: i.answer.AccessRules, RulesStale: i.answer.RulesStale,
 	}
 	if lag, known := lags[node.ID]; known {
 		r.Lag = &lag

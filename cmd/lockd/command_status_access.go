@@ -87,5 +87,15 @@ func (s clusterStatus) accessNotes() []string {
 	if s.accessText == "" {
 		return nil
 	}
-	return []string{s.accessText}
+	var stale []number
+	for _, node := range s.Nodes {
+		if node.RulesStale && !slices.Contains(stale, node.Member) {
+			stale = append(stale, node.Member)
+		}
+	}
+	if len(stale) == 0 {
+		return []string{s.accessText}
+	}
+	return []string{s.accessText, "warning: " + listed(stale) + " can't use the present rules file, so older rules and " +
+		"credentials are in force; the log says why"}
 }

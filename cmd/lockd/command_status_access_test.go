@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,4 +30,18 @@ func TestTheStatusWarnsWhereRulesProtectLessThanExpected(t *testing.T) {
 		require.Regexp(t, c.text, status.accessText)
 		require.Equal(t, c.first.RulesRequired, status.RulesRequired)
 	}
+}
+
+func TestTheStatusWarnsWhileTheRulesFileIsUnusable(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	warns := func() bool {
+		return strings.Contains(g.ask("see", "status").out, "member 1 can't use the present rules")
+	}
+	g.write("access.yaml", "broken")
+	g.Nodes[1].ReloadAccessRules()
+	await(t, warns)
+	g.writeRules("see")
+	g.Nodes[1].ReloadAccessRules()
+	await(t, func() bool { return !warns() })
 }

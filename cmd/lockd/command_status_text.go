@@ -36,6 +36,9 @@ func (s clusterStatus) rows() (rows [][]any) {
 }
 
 func (s clusterStatus) summary() string {
+	if s.denial != nil {
+		return "the servers do not tell this client their status"
+	}
 	if s.Leader == 0 {
 		return "no leader is known"
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // identityHint is the advice for a client that has no identity, or one that the servers do not accept.
-const identityHint = "give a valid credential (--credential-file) or client certificate (--tls-cert, --tls-key)"
+const identityHint = "give a valid credential (--credential-file), or " +
+	"a client certificate from a CA that the servers trust (--tls-cert, --tls-key)"
 
 // isUnauthenticated tells a client without an identity from one whose identity lacks a right.
 func isUnauthenticated(err error) bool {

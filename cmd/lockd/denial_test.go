@@ -83,7 +83,8 @@ func TestEveryDeniedCommandExitsWith77(t *testing.T) {
 		for _, right := range []string{"", "unknown"} {
 			o := g.ask(right, strings.Fields(command)...)
 			require.Equal(t, exitDenied, o.code, "%s: %s", command, o.errors)
-			require.Regexp(t, "--credential-file.*--tls-cert", o.errors, command)
+			require.Regexp(t, "--credential-file.*CA that the servers trust.*--tls-cert", o.errors, command)
+			require.NotContains(t, o.out, "no leader is known")
 			require.NotContains(t, o.out+o.errors, "hidden")
 		}
 	}

@@ -170,8 +170,8 @@ func hint(err error) string {
 	if refused, is := errors.AsType[*client.RefusedError](err); is {
 		return statusHints[refused.Status]
 	}
-	if refused := lastRefusal(err); refused != nil {
-		return "the servers refuse for now: " + refused.Why() + "; try again later"
+	if lastRefusal(err) != nil { // the error has its reason
+		return "the servers refuse for now; try again later"
 	}
 	switch {
 	case errors.Is(err, client.ErrUnknownOutcome):

@@ -73,7 +73,7 @@ func TestAnErrorIsOneLineThatSaysWhatToDo(t *testing.T) {
 	require.NotContains(t, text, "\n")
 	require.Contains(t, text, "do the servers run at --endpoints")
 	require.Contains(t, sentence(&client.RefusedError{Operation: "lock", Status: lockfsm.InvalidName}), "1 to 255 bytes of text")
-	require.Contains(t, sentence(late(&client.RefusedError{Operation: "command", Reason: server.DiskFull})), "the servers refuse for now: disk full; try again later")
+	require.Contains(t, sentence(late(&client.RefusedError{Operation: "command", Reason: server.DiskFull})), "disk full): the servers refuse for now; try again later")
 	require.Contains(t, sentence(late(errors.New("connection error: error reading server preface: EOF"))), "--tls?")
 	require.Contains(t, sentence(os.ErrPermission), "does this user have the permission?")
 }
@@ -84,4 +84,8 @@ func TestEachCommandHasHelp(t *testing.T) {
 		require.Zero(t, got.code, command.Name())
 		require.True(t, strings.HasPrefix(got.out, command.Long) || strings.HasPrefix(got.out, command.Short), got.out)
 	}
+}
+
+func TestAUsageErrorNamesTheProgramOnce(t *testing.T) {
+	require.Regexp(t, "^lockd: revoke: NAME is missing", lockd(nil, "revoke").errors)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,9 @@ import (
 // say writes a warning or an error to standard error. A command that runs a member waits for at most logTimeout:
 // the reader of its log must keep it neither from starting nor from exiting with its code.
 func say(command *cobra.Command, text string) {
+	if command.HasParent() && strings.HasPrefix(text, command.CommandPath()+": ") {
+		text = strings.TrimPrefix(text, "lockd ") // the line begins with that name already
+	}
 	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+plaintext.Line(text)) }
 	if !hasLog(command) {
 		write()

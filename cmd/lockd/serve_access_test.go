@@ -61,5 +61,6 @@ func TestSIGHUPPutsNewRulesInForceAndBadOnesLeaveTheOld(t *testing.T) {
 	certtest.Write(t, directory, "rules.yaml", ruleFor("without a source"))
 	node.Send(syscall.SIGHUP)
 	await(t, says("/metrics", "lockd_access_reload_failures_total 1"))
+	require.True(t, says("/metrics", "\nlockd_access_rules_stale 1")())
 	require.True(t, says("/v1/locks", `"locks"`)())
 }

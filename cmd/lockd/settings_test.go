@@ -127,7 +127,7 @@ func TestWrongSettingsAreNamed(t *testing.T) {
 		"bad key":         {file: "\nheartbeat: -1s", says: `line 2, heartbeat: "-1s" is not a valid value: a duration must not be negative`},
 		"minus one":       {environment: []string{"LOCKD_HEARTBEAT=-1"}, says: `"-1" is not a valid value: a duration must not be negative`},
 		"bad choice":      {environment: []string{"LOCKD_LOG_LEVEL=loud"}, says: `"loud" is not a valid value: it must be one of debug, info, warn, error`},
-		"argument":        {arguments: []string{"now"}, says: `lockd serve: "now" is one argument too many`},
+		"argument":        {arguments: []string{"now"}, says: `lockd: serve: "now" is one argument too many`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			arguments := append([]string{"serve"}, c.arguments...)

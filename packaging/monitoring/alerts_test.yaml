@@ -374,6 +374,21 @@ tests:
               summary: "a: peer-cert is valid for less than two more weeks"
               runbook: docs/runbook.md#lockdcertificateexpiring
 
+  - name: a rules file is unusable until it is corrected
+    interval: 1m
+    input_series:
+      - {series: 'lockd_access_rules_stale{job="lockd", instance="a"}', values: 0 1x60 0}
+    alert_rule_test:
+      - {alertname: LockdAccessRulesStale, eval_time: 2m}
+      - alertname: LockdAccessRulesStale
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a can't use its rules file, so older access rules are in force"
+              runbook: docs/runbook.md#lockdaccessrulesstale
+      - {alertname: LockdAccessRulesStale, eval_time: 62m}
+
   - name: log lines are dropped
     interval: 1m
     input_series:

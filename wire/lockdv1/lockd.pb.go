@@ -981,8 +981,12 @@ type WhoAmIResponse struct {
 	See    []string `protobuf:"bytes,5,rep,name=see,proto3" json:"see,omitempty"`
 	Revoke []string `protobuf:"bytes,6,rep,name=revoke,proto3" json:"revoke,omitempty"`
 	// A right has more prefixes than are listed.
-	Truncated     bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
-	Manage        bool `protobuf:"varint,8,opt,name=manage,proto3" json:"manage,omitempty"`
+	Truncated bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Manage    bool `protobuf:"varint,8,opt,name=manage,proto3" json:"manage,omitempty"`
+	// The quotas of the identity. Zero sets no limit.
+	MaxSessions   uint32 `protobuf:"varint,9,opt,name=max_sessions,json=maxSessions,proto3" json:"max_sessions,omitempty"`
+	MaxLocks      uint32 `protobuf:"varint,10,opt,name=max_locks,json=maxLocks,proto3" json:"max_locks,omitempty"`
+	MaxWaiters    uint32 `protobuf:"varint,11,opt,name=max_waiters,json=maxWaiters,proto3" json:"max_waiters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1071,6 +1075,27 @@ func (x *WhoAmIResponse) GetManage() bool {
 		return x.Manage
 	}
 	return false
+}
+
+func (x *WhoAmIResponse) GetMaxSessions() uint32 {
+	if x != nil {
+		return x.MaxSessions
+	}
+	return 0
+}
+
+func (x *WhoAmIResponse) GetMaxLocks() uint32 {
+	if x != nil {
+		return x.MaxLocks
+	}
+	return 0
+}
+
+func (x *WhoAmIResponse) GetMaxWaiters() uint32 {
+	if x != nil {
+		return x.MaxWaiters
+	}
+	return 0
 }
 
 type HistoryRequest struct {
@@ -4865,6 +4890,8 @@ type StatusResponse struct {
 	ReportOnly bool `protobuf:"varint,35,opt,name=report_only,json=reportOnly,proto3" json:"report_only,omitempty"`
 	// A member without access rules serves no client, as far as this one has applied the log.
 	RulesRequired bool `protobuf:"varint,36,opt,name=rules_required,json=rulesRequired,proto3" json:"rules_required,omitempty"`
+	// This member can't use its present rules file, so older rules are in force. Its log says why.
+	RulesStale    bool `protobuf:"varint,37,opt,name=rules_stale,json=rulesStale,proto3" json:"rules_stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5147,6 +5174,13 @@ func (x *StatusResponse) GetReportOnly() bool {
 func (x *StatusResponse) GetRulesRequired() bool {
 	if x != nil {
 		return x.RulesRequired
+	}
+	return false
+}
+
+func (x *StatusResponse) GetRulesStale() bool {
+	if x != nil {
+		return x.RulesStale
 	}
 	return false
 }
@@ -5946,7 +5980,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x122\n" +
 	"\aat_most\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06atMost\"\x15\n" +
 	"\x13DisableRulesRequest\"\x0f\n" +
-	"\rWhoAmIRequest\"\xd9\x01\n" +
+	"\rWhoAmIRequest\"\xba\x02\n" +
 	"\x0eWhoAmIResponse\x12\x1a\n" +
 	"\bidentity\x18\x01 \x01(\tR\bidentity\x12\x1b\n" +
 	"\thas_rules\x18\x02 \x01(\bR\bhasRules\x12\x1a\n" +
@@ -5955,7 +5989,12 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x03see\x18\x05 \x03(\tR\x03see\x12\x16\n" +
 	"\x06revoke\x18\x06 \x03(\tR\x06revoke\x12\x1c\n" +
 	"\ttruncated\x18\a \x01(\bR\ttruncated\x12\x16\n" +
-	"\x06manage\x18\b \x01(\bR\x06manage\":\n" +
+	"\x06manage\x18\b \x01(\bR\x06manage\x12!\n" +
+	"\fmax_sessions\x18\t \x01(\rR\vmaxSessions\x12\x1b\n" +
+	"\tmax_locks\x18\n" +
+	" \x01(\rR\bmaxLocks\x12\x1f\n" +
+	"\vmax_waiters\x18\v \x01(\rR\n" +
+	"maxWaiters\":\n" +
 	"\x0eHistoryRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05local\x18\x02 \x01(\bR\x05local\"\xd1\x01\n" +
@@ -6328,7 +6367,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x1a\n" +
 	"\bidentity\x18\a \x01(\tR\bidentity\"\x0f\n" +
-	"\rStatusRequest\"\xdb\n" +
+	"\rStatusRequest\"\xfc\n" +
 	"\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
@@ -6370,7 +6409,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\faccess_rules\x18\" \x01(\tR\vaccessRules\x12\x1f\n" +
 	"\vreport_only\x18# \x01(\bR\n" +
 	"reportOnly\x12%\n" +
-	"\x0erules_required\x18$ \x01(\bR\rrulesRequired\"S\n" +
+	"\x0erules_required\x18$ \x01(\bR\rrulesRequired\x12\x1f\n" +
+	"\vrules_stale\x18% \x01(\bR\n" +
+	"rulesStale\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +

@@ -178,6 +178,14 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.setting }} is valid for less than two more weeks"
           runbook: docs/runbook.md#lockdcertificateexpiring
 
+      - alert: LockdAccessRulesStale
+        expr: lockd_access_rules_stale{job=~"lockd.*"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't use its rules file, so older access rules are in force"
+          runbook: docs/runbook.md#lockdaccessrulesstale
+
       - alert: LockdLogLinesDropped
         expr: increase(lockd_log_lines_dropped_total{job=~"lockd.*"}[10m]) > 0
         labels: {severity: warning}

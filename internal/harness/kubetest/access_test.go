@@ -80,8 +80,9 @@ func (r *release) enforce() {
 
 // upgradeToUnusableRules would otherwise go unnoticed until the next pod fails to start.
 func (r *release) upgradeToUnusableRules() {
-	r.requireRefusal(checkFailed, "access.administrators={secret:unlisted}")
-	require.Contains(r, r.node.Log("lockd-upgrade-check"), `no secret is named "unlisted"`)
+	r.requireRefusal(checkFailed,
+		"access.rules[0].identities[0]=cert:a,access.rules[0].rights[0]=lock,access.rules[0].prefixes[0]=unlisted*")
+	require.Contains(r, r.node.Log("lockd-upgrade-check"), `the prefix "unlisted*" ends in *`)
 	require.NotContains(r, r.kubectl("get configmap lockd-access --output=yaml"), "unlisted")
 }
 

@@ -26,6 +26,11 @@ func (r *Rule) appliesTo(identity Identity) bool {
 	return slices.ContainsFunc(r.Identities, func(p Pattern) bool { return p.Matches(identity) })
 }
 
+// Names reports whether some rule gives an identity a right. A quota does not count.
+func (r *Rules) Names(identity Identity) bool {
+	return slices.ContainsFunc(r.List, func(rule Rule) bool { return rule.appliesTo(identity) })
+}
+
 // Find returns the first rule that gives an identity one right on a name, or nil. Manage ignores the name.
 func (r *Rules) Find(identity Identity, right Right, name string) *Rule {
 	covers := func(prefix string) bool { return strings.HasPrefix(name, prefix) }

@@ -36,7 +36,9 @@ func (p *Policy) identifyBearer(bearer string, now time.Time) (access.Identity, 
 	if len(bearer) > MaxBearer {
 		return "", time.Time{}, fmt.Errorf("the credential has more than %d bytes", MaxBearer)
 	}
-	bearer = strings.TrimSpace(bearer)
+	if bearer = strings.TrimSpace(bearer); bearer == "" {
+		return "", time.Time{}, errors.New("the bearer credential is empty")
+	}
 	sum := sha256.Sum256([]byte(bearer))
 	if identity, found := p.secrets[sum]; found {
 		return identity, time.Time{}, nil

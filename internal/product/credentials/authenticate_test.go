@@ -41,8 +41,14 @@ func TestACertificateIsNamedByItsURIOrDNSNameOrCommonName(t *testing.T) {
 	requireIdentity(t, policy, shown, "cert:common", certificate.NotAfter)
 	certificate.DNSNames = []string{"first.example", "second.example"}
 	requireIdentity(t, policy, shown, "cert:first.example", certificate.NotAfter)
-	certificate.URIs = []*url.URL{must(url.Parse("spiffe://example/first")), must(url.Parse("spiffe://example/second"))}
-	requireIdentity(t, policy, shown, "cert:spiffe://example/first", certificate.NotAfter)
+	first, second, spiffe := must(url.Parse("urn:first")), must(url.Parse("urn:second")), must(url.Parse("spiffe://a/b"))
+	certificate.URIs = []*url.URL{first, second}
+	requireIdentity(t, policy, shown, "cert:urn:first", certificate.NotAfter)
+	certificate.URIs = []*url.URL{spiffe}
+	requireIdentity(t, policy, shown, "cert:spiffe://a/b", certificate.NotAfter)
+	for _, certificate.URIs = range [][]*url.URL{{spiffe, second}, {first, spiffe}} {
+		requireRefused(t, policy, shown, "a SPIFFE ID and further URIs")
+	}
 }
 
 func TestBadCertificatesAreRefused(t *testing.T) {
@@ -58,7 +64,7 @@ func TestASecretIsKnownByItsHash(t *testing.T) {
 	for _, bearer := range []string{"old", "new", " new\r\n"} {
 		requireIdentity(t, policy, Shown{Bearer: bearer}, "secret:ci", time.Time{})
 	}
-	for _, bearer := range []string{"other", hashOf("old"), " "} {
+	for _, bearer := range []string{"other", hashOf("old")} {
 		requireRefused(t, policy, Shown{Bearer: bearer}, "neither a known secret nor")
 	}
 	requireRefused(t, policy, Shown{Bearer: "x"}, "with a line end")
@@ -73,8 +79,8 @@ func TestSecretsComeBeforeJWTs(t *testing.T) {
 func TestABearerCredentialDecidesAlone(t *testing.T) {
 	policy := policyOf(t, example)
 	requireIdentity(t, policy, Shown{Certificate: certificateOf("admin"), Bearer: "one"}, "secret:ci", time.Time{})
-	for _, bad := range []string{"two", " "} {
-		requireRefused(t, policy, Shown{Certificate: certificateOf("admin"), Bearer: bad}, "neither a known secret")
+	for bad, cause := range map[string]string{"two": "neither a known secret", " ": "is empty"} {
+		requireRefused(t, policy, Shown{Certificate: certificateOf("admin"), Bearer: bad}, cause)
 	}
 }
 

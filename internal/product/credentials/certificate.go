@@ -4,6 +4,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/url"
+	"slices"
 	"time"
 
 	"lockd/internal/product/access"
@@ -11,6 +13,9 @@ import (
 
 // identifyCertificate checks the expiry although the handshake has done so: a connection can outlive its certificate.
 func identifyCertificate(certificate *x509.Certificate, now time.Time) (access.Identity, time.Time, error) {
+	if len(certificate.URIs) > 1 && slices.ContainsFunc(certificate.URIs, isSPIFFE) {
+		return "", time.Time{}, errors.New("the client certificate has a SPIFFE ID and further URIs, which SPIFFE forbids")
+	}
 	name := certificateName(certificate)
 	if name == "" {
 		return "", time.Time{}, errors.New("the client certificate names nobody: it has no URI, DNS name or common name")
@@ -24,6 +29,8 @@ func identifyCertificate(certificate *x509.Certificate, now time.Time) (access.I
 	}
 	return identity, certificate.NotAfter, nil
 }
+
+func isSPIFFE(uri *url.URL) bool { return uri.Scheme == "spiffe" }
 
 func certificateName(certificate *x509.Certificate) string {
 	switch {

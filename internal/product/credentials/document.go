@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -26,7 +27,7 @@ func parseDocument(text string) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, explainSyntax(lines, err)
+			return nil, explainSyntax(splitLines(text), err)
 		case isNull(document.Content[0]): // nothing but comments
 		case root != nil:
 			return nil, at(&document, "a second document begins here; remove the line ---")
@@ -36,18 +37,33 @@ func parseDocument(text string) (*yaml.Node, error) {
 	}
 }
 
-// tidyLines splits a text at any line ends, and indents with plain spaces in place of tabs and no-break spaces.
+// splitLines splits a text at any line ends.
+func splitLines(text string) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+}
+
+// gluedKey matches a key with a no-break space after its colon, which YAML takes for the beginning of a longer text.
+var gluedKey = regexp.MustCompile(`^((?:- +)?[\w-]+:)\x{a0}+`)
+
+// tidyLines splits a text, and puts plain spaces in place of other ones in the indentation and after a line's key.
 func tidyLines(text string) []string {
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	lines := splitLines(text)
 	for i, line := range lines {
 		rest := strings.TrimLeftFunc(line, unicode.IsSpace)
-		lines[i] = strings.Repeat(" ", utf8.RuneCountInString(line)-utf8.RuneCountInString(rest)) + rest
+		indent := strings.Repeat(" ", utf8.RuneCountInString(line)-utf8.RuneCountInString(rest))
+		lines[i] = indent + gluedKey.ReplaceAllString(rest, "$1 ")
 	}
 	return lines
 }
 
 // bareStar matches a value that begins with a star, which YAML takes for an alias without a name.
 var bareStar = regexp.MustCompile(`^[^#"']*(?:[:-] +|[\[,] *)\*(?:$|[^\w-])`)
+
+// These match a line that is more than a comment, by its indentation.
+var (
+	tabbedLine = regexp.MustCompile(`^ *\t\s*[^\s#]`)
+	spacedLine = regexp.MustCompile(`^ +[^\s#]`)
+)
 
 // explainSyntax names the first line with a well-known mistake, if there is one: the parser tends to blame another.
 func explainSyntax(lines []string, err error) error {
@@ -59,6 +75,9 @@ func explainSyntax(lines []string, err error) error {
 			return fmt.Errorf(`line %d: a value can't begin with *; write "cert:*" for all certificates, `+
 				`and the prefix "" for all names`, i+1)
 		}
+	}
+	if i := slices.IndexFunc(lines, tabbedLine.MatchString); i >= 0 && slices.ContainsFunc(lines, spacedLine.MatchString) {
+		return fmt.Errorf("line %d: this line is indented with a tab, and others with spaces; use only spaces", i+1)
 	}
 	cause := strings.TrimPrefix(err.Error(), "yaml: ")
 	if !strings.HasPrefix(cause, "line ") { // the parser names no line for the first one, or for a bad character

@@ -15,6 +15,7 @@ type issuer struct {
 	line           int
 	name, audience string
 	keys           []key
+	warnings       []error // about its key set
 }
 
 type issuers []*issuer
@@ -57,27 +58,30 @@ func parseIssuer(node *yaml.Node, read readFunc) (*issuer, error) {
 	if i.audience, err = f.required("audience"); err != nil {
 		return nil, err
 	}
-	i.keys, err = readKeys(f, read)
-	return i, err
+	return i, i.readKeys(f, read)
 }
 
-func readKeys(f fields, read readFunc) ([]key, error) {
+func (i *issuer) readKeys(f fields, read readFunc) error {
 	path, err := f.required("keys")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if strings.Contains(path, "://") {
-		return nil, at(f.values["keys"], "keys must be a file, not a URL; download the key set, and keep it up to date")
+		return at(f.values["keys"], "keys must be a file, not a URL; download the key set, and keep it up to date")
 	}
 	text, err := read(path)
 	if err != nil {
-		return nil, at(f.values["keys"], "%w", err)
+		return at(f.values["keys"], "%w", err)
 	}
-	keys, err := parseKeySet(text)
+	keys, warnings, err := parseKeySet(text)
 	if err != nil {
-		return nil, at(f.values["keys"], "key set %s: %w", path, err)
+		return at(f.values["keys"], "key set %s: %w", path, err)
 	}
-	return keys, nil
+	i.keys = keys
+	for _, warning := range warnings {
+		i.warnings = append(i.warnings, at(f.values["keys"], "key set %s: %w", path, warning))
+	}
+	return nil
 }
 
 func (i *issuer) overlaps(other *issuer) bool { return oneBeginsOther(i.prefix(), other.prefix()) }

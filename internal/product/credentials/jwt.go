@@ -14,6 +14,9 @@ import (
 // leeway allows for the clock skew between an issuer and a member.
 const leeway = time.Minute
 
+// latestExpiry is the end of the year 9999. An expiry in milliseconds is above it, and would never be reached.
+const latestExpiry jwt.NumericDate = 253402300799
+
 // proof is what a JWT with a valid signature says. It does not depend on the time, so it can be cached.
 type proof struct {
 	identity          access.Identity
@@ -88,7 +91,7 @@ func (i *issuer) checkSignature(signed *jwt.JSONWebToken) (key, error) {
 		}
 	}
 	if !known {
-		return key{}, fmt.Errorf("the JWT is signed with an unknown key; is the key set of %s up to date?", i.name)
+		return key{}, fmt.Errorf("the JWT is signed with an unknown key, so the key set of %s may be out of date", i.name)
 	}
 	return key{}, fmt.Errorf("the signature of the JWT matches no key of %s", i.name)
 }
@@ -105,6 +108,8 @@ func (i *issuer) accept(claims jwt.Claims, signer key) (proof, error) {
 		return proof{}, fmt.Errorf("the JWT of %s has the wrong audience: it must be issued for %q", identity, i.audience)
 	case claims.Expiry == nil:
 		return proof{}, fmt.Errorf("the JWT of %s has no expiry (claim exp)", identity)
+	case *claims.Expiry > latestExpiry:
+		return proof{}, fmt.Errorf("the JWT of %s expires after the year 9999: its claim exp must be in seconds", identity)
 	}
 	return proof{identity: identity, notBefore: validFrom(claims), expiry: claims.Expiry.Time(), basis: i.basisOf(signer)}, nil
 }

@@ -117,3 +117,8 @@ func TestTimesAreCheckedOnEachCallWithAMinuteOfLeeway(t *testing.T) {
 	require.NoError(t, refusal(policy, bearer, untilOfA.Add(-1)))
 	require.ErrorContains(t, refusal(policy, bearer, untilOfA), "expired")
 }
+
+func TestAnExpiryInMillisecondsIsRefused(t *testing.T) {
+	bearer := signedByA(claims{"exp": now.UnixMilli()})
+	requireRefused(t, policyOf(t, issuerA+adminRule), Shown{Bearer: bearer}, "must be in seconds")
+}

@@ -21,6 +21,9 @@ var algorithms = []jose.SignatureAlgorithm{
 	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
+// signatureUses are the values of "use" with which a key verifies JWTs. The last is that of a SPIFFE bundle.
+var signatureUses = []string{"", "sig", "jwt-svid"}
+
 // key is a public key that verifies signatures.
 type key struct {
 	id, algorithm string // empty: any
@@ -42,30 +45,31 @@ func (t keyTraits) isSecret() bool {
 }
 
 // parseKeySet returns the signature keys of a JSON Web Key Set. It skips the others, as RFC 7517, section 5, asks.
-func parseKeySet(text string) ([]key, error) {
+func parseKeySet(text string) (keys []key, warnings []error, _ error) {
 	var set struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal([]byte(text), &set); err != nil {
-		return nil, fmt.Errorf(`it is not a JSON Web Key Set, {"keys": [...]}: %w`, err)
+		return nil, nil, fmt.Errorf(`it is not a JSON Web Key Set, {"keys": [...]}: %w`, err)
 	}
-	var keys []key
-	skipped := errors.New(`it must list them as {"keys": [...]}`)
+	if set.Keys == nil {
+		return nil, nil, errors.New(`it has no keys: it must list them as {"keys": [...]}`)
+	}
 	for n, raw := range set.Keys {
 		var traits keyTraits
 		malformed := json.Unmarshal(raw, &traits) // fills the other fields even if one has the wrong type
 		if traits.isSecret() {
-			return nil, fmt.Errorf("key %d is private or symmetric; the set must have only public keys", n+1)
+			return nil, nil, fmt.Errorf("key %d is private or symmetric; the set must have only public keys", n+1)
 		}
 		usable, err := parseKey(raw, traits)
 		if err = cmp.Or(err, malformed); err != nil {
-			skipped = fmt.Errorf("key %d: %w", n+1, err)
+			warnings = append(warnings, fmt.Errorf("key %d is skipped: %w", n+1, err))
 		} else if keys = append(keys, usable); len(keys) > maxKeys {
-			return nil, fmt.Errorf("it has more than %d signature keys", maxKeys)
+			return nil, nil, fmt.Errorf("it has more than %d signature keys", maxKeys)
 		}
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("it has no usable signature key: %w", skipped)
+		warnings = append(warnings, errors.New("it has no usable signature key, so all JWTs of this issuer are refused"))
 	}
-	return keys, nil
+	return keys, warnings, nil
 }
 
 // parseKey returns a key, or why it can't verify signatures.
@@ -75,7 +79,7 @@ func parseKey(raw json.RawMessage, traits keyTraits) (key, error) {
 		return key{}, err
 	}
 	switch public, isRSA := web.Key.(*rsa.PublicKey); {
-	case web.Use != "" && web.Use != "sig", traits.Operations != nil && !slices.Contains(traits.Operations, "verify"):
+	case !slices.Contains(signatureUses, web.Use), traits.Operations != nil && !slices.Contains(traits.Operations, "verify"):
 		return key{}, errors.New("it is not meant for signatures")
 	case web.Algorithm != "" && !slices.Contains(algorithms, jose.SignatureAlgorithm(web.Algorithm)):
 		return key{}, fmt.Errorf("its algorithm %q is not supported", web.Algorithm)

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"encoding/json"
+	"errors"
 	"slices"
 	"testing"
 
@@ -39,16 +40,18 @@ func TestKeysThatCannotVerifyAreSkipped(t *testing.T) {
 		"unknown curve":     withMember("crv", "secp256k1"),
 		"for encryption":    withMember("use", "enc"),
 		"for key agreement": withMember("alg", "ECDH-ES"),
+		"for X.509":         withMember("use", "x509-svid"),
 		"for wrapping":      withMember("key_ops", []string{"wrapKey"}),
 		"malformed":         withMember("key_ops", "wrapKey"),
 		"short":             publicKey(must(rsa.GenerateKey(rand.Reader, 1024)), "b"),
 		"null":              nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := loadWithKeys(t, keySet(unusable))
-			require.ErrorContains(t, err, "no usable signature key: key 1: ")
+			warnings := errors.Join(must(loadWithKeys(t, keySet(unusable))).Warnings...)
+			require.Regexp(t, `^line 2: key set a.json: key 1 is skipped: .*\n.*no usable signature key`, warnings)
 			policy, err := loadWithKeys(t, keySet(unusable, publicKey(keyA, "a")))
 			require.NoError(t, err)
+			require.Len(t, policy.Warnings, 1)
 			require.NoError(t, refusal(policy, signedByA(nil), now))
 			require.ErrorContains(t, refusal(policy, sign(jose.ES256, keyB, "b", nil), now), "unknown key")
 		})
@@ -59,7 +62,7 @@ func TestOtherFilesAreNoKeySets(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                           "not a JSON Web Key Set",
 		"-----BEGIN PUBLIC KEY-----": "not a JSON Web Key Set",
-		`{"keys": []}`:               "no usable signature key",
+		`{"keys": null}`:             "it has no keys",
 		`{"jwks_uri": "elsewhere"}`:  `it must list them as {"keys": [...]}`,
 	} {
 		_, err := loadWithKeys(t, text)
@@ -78,4 +81,9 @@ func TestTheNumberOfKeysIsBounded(t *testing.T) {
 	require.NoError(t, err)
 	_, err = loadWithKeys(t, keySet(keys...))
 	require.ErrorContains(t, err, "more than 64")
+}
+
+func TestAKeyOfASPIFFEBundleVerifies(t *testing.T) {
+	policy := must(loadWithKeys(t, keySet(withMember("use", "jwt-svid"))))
+	require.NoError(t, refusal(policy, sign(jose.ES256, keyB, "b", nil), now))
 }

@@ -15,6 +15,9 @@ type Policy struct {
 	// Digest is 12 hex digits by which members compare their policies. It covers the rules, the secrets, the issuers
 	// and their keys, but not comments, layout, the order of lists, or the paths of files.
 	Digest string
+	// Warnings name the parts that have no effect, each with its line. They grant nothing, so they are no errors: an
+	// error would keep the old policy in force, and with it the credential that was just withdrawn.
+	Warnings []error
 
 	secrets  secrets
 	issuers  issuers
@@ -75,6 +78,10 @@ func parsePolicy(text string, read readFunc) (*Policy, error) {
 	if p.Rules.Quotas, err = parser.quotas(file); err != nil {
 		return nil, err
 	}
+	for _, i := range p.issuers {
+		p.Warnings = append(p.Warnings, i.warnings...)
+	}
+	p.Warnings = append(p.Warnings, parser.warnings...)
 	p.Digest = p.digest()
 	return p, nil
 }

@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -50,6 +51,7 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"CR":              replace("\n", "\r"),
 		"tabs":            replace("\n  ", "\n\t"),
 		"no-break spaces": replace("\n  ", "\n\u00a0\u00a0"),
+		"after a colon":   replace("rights: ", "rights:\u00a0"),
 		"Latin-1 comment": example + "# gr\xfcn",
 		"empty document":  example + "---\n",
 		"single values":   replace(`["cert:admin"]`, "cert:admin", "[manage]", "manage"),
@@ -124,8 +126,7 @@ func TestMistakesAreNamedWithTheirLine(t *testing.T) {
 
 		{withIdentities("admin"), `line 3: "admin" does not begin with its source`},
 		{withIdentities("[cert: admin]"), "line 3: an identity must be a text"},
-		{withIdentities("secret:ci"), `line 3: no secret is named "ci"`},
-		{withIdentities("jwt:*"), `line 3: "jwt:*" can match nobody`},
+		{adminRule + "  - identities: [cert:a]\n\trights: [manage]\n", "line 5: this line is indented with a tab"},
 
 		{secret("  - name: a\n"), "line 5: a secret has no sha256"},
 		{secret(secretItem("''", "one")), "line 5: a secret has no name"},
@@ -179,10 +180,9 @@ func TestNoIssuerCanPassAsAnother(t *testing.T) {
 	}
 }
 
-func TestAPatternMustBeAbleToMatchAnIssuer(t *testing.T) {
+func TestAPatternThatCanMatchNoIssuerGetsAWarning(t *testing.T) {
 	load := func(pattern string) error {
-		_, err := Load(writeRules(t, issuerA+issuerB+withIdentities(fmt.Sprintf("%q", "jwt:"+pattern))))
-		return err
+		return errors.Join(policyOf(t, issuerA+issuerB+withIdentities(fmt.Sprintf("%q", "jwt:"+pattern))).Warnings...)
 	}
 	for _, pattern := range []string{"*", "*/app", "https://a.*", "https://a.example/x*y", "https://b.example//app"} {
 		require.NoError(t, load(pattern), pattern)

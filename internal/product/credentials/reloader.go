@@ -7,12 +7,13 @@ import (
 )
 
 // Reloader keeps the policy of a rules file up to date. Create one with Open. Only one goroutine may call Poll and
-// Reload; any may call Current and Failures.
+// Reload; any may call Current, Failures and Stale.
 type Reloader struct {
 	path     string
 	logger   *slog.Logger
 	current  atomic.Pointer[Policy]
 	failures atomic.Uint64
+	stale    atomic.Bool
 
 	used  files    // of the current policy
 	found *attempt // by the last poll, if the files had changed
@@ -43,11 +44,15 @@ func (r *Reloader) Current() *Policy { return r.current.Load() }
 // Failures returns how often new files could not be used.
 func (r *Reloader) Failures() uint64 { return r.failures.Load() }
 
+// Stale reports whether the present files can't be used, so that an older policy is in force.
+func (r *Reloader) Stale() bool { return r.stale.Load() }
+
 // Poll starts to use new files once they no longer change.
 func (r *Reloader) Poll() {
 	switch {
 	case !r.used.changed():
 		r.found = nil
+		r.stale.Store(false)
 	case r.found == nil || r.found.files.changed():
 		r.found = r.read()
 	default:
@@ -69,6 +74,7 @@ func (r *Reloader) read() *attempt {
 
 // settle uses the files that were found, or reports their error once.
 func (r *Reloader) settle() {
+	r.stale.Store(r.found.err != nil)
 	switch found := r.found; {
 	case slices.Equal(found.files, r.used):
 		r.found = nil
@@ -88,6 +94,9 @@ func (r *Reloader) use(a *attempt, message string) {
 	r.used, r.found = a.files, nil
 	r.current.Store(a.policy)
 	r.report(message)
+	for _, warning := range a.policy.Warnings {
+		r.logger.Warn("a part of the access rules has no effect", "file", r.path, "cause", warning)
+	}
 }
 
 func (r *Reloader) report(message string) {

@@ -126,3 +126,33 @@ func TestRulesAreUsedOnceTheirNewKeySetArrives(t *testing.T) {
 	w.poll(2)
 	require.Len(t, w.Current().Rules.List, 2)
 }
+
+func TestACredentialIsWithdrawnAlthoughARuleStillNamesIt(t *testing.T) {
+	secret, rule := "secrets:\n"+secretItem("ci", "leaked"), withIdentities(`["secret:ci", "`+appOfA+`"]`)
+	for warning, c := range map[string]struct{ bearer, file, text string }{
+		"no secret is named":      {"leaked", "rules.yaml", issuerA + rule},
+		"the file has no issuers": {signedByA(nil), "rules.yaml", secret + rule},
+		"no usable signature key": {signedByA(nil), "a.json", `{"keys": []}`},
+	} {
+		w := watch(t)
+		write(t, w.path, secret+issuerA+rule)
+		w.Reload()
+		require.NoError(t, refusal(w.Current(), c.bearer, now))
+		write(t, beside(w.path, c.file), c.text)
+		w.Reload()
+		require.Error(t, refusal(w.Current(), c.bearer, now), warning)
+		require.Regexp(t, "level=WARN.*"+warning, w.log.String())
+	}
+}
+
+func TestThePolicyIsStaleUntilTheFileIsRestoredOrCorrected(t *testing.T) {
+	w := watch(t)
+	for _, good := range []string{oneRule, twoRules} {
+		write(t, w.path, "")
+		w.poll(2)
+		require.True(t, w.Stale())
+		write(t, w.path, good)
+		w.poll(2)
+		require.False(t, w.Stale())
+	}
+}

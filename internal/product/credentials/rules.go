@@ -15,6 +15,7 @@ type ruleParser struct {
 	secretNames        map[access.Identity]bool
 	issuers            issuers
 	patterns, prefixes int
+	warnings           []error
 }
 
 func (p *ruleParser) rules(file fields) ([]access.Rule, error) {
@@ -80,18 +81,18 @@ func (p *ruleParser) pattern(node *yaml.Node) (access.Pattern, error) {
 		return "", err
 	}
 	pattern, err := access.ParsePattern(strings.TrimSpace(text))
-	if err == nil {
-		err = p.checkCanMatch(string(pattern))
-	}
 	if err != nil {
 		return "", at(node, "%w", err)
+	}
+	if err := p.checkCanMatch(string(pattern)); err != nil {
+		p.warnings = append(p.warnings, at(node, "%w", err))
 	}
 	return pattern, nil
 }
 
-// checkCanMatch refuses a pattern that must be a mistake, because no credential has a matching identity.
+// checkCanMatch says why no credential has an identity that matches a pattern. A default such as jwt:* is fine.
 func (p *ruleParser) checkCanMatch(pattern string) error {
-	if strings.HasPrefix(pattern, access.FromJWT) {
+	if strings.HasPrefix(pattern, access.FromJWT) && pattern != access.FromJWT+"*" {
 		return p.issuers.checkCanMatch(pattern)
 	}
 	name, isSecret := strings.CutPrefix(pattern, access.FromSecret)
