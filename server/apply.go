@@ -125,17 +125,18 @@ func (s *Server) answer(index raft.Index) {
 		return
 	}
 	for i, r := range p.renewals {
-		s.answerRenewal(r, s.applied.Renewals[i].Status)
+		s.answerRenewal(r, p.by, s.applied.Renewals[i].Status)
 	}
 	if p.renewals == nil {
 		s.answerProposal(p)
 	}
 }
 
-func (s *Server) answerRenewal(r renewal, status lockfsm.Status) {
+func (s *Server) answerRenewal(r renewal, by asker, status lockfsm.Status) {
 	var refusal Answer
 	if objections := s.objectionsToRenewal(r); objections != 0 {
-		refusal = s.settleObjections(r.by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
+		by.Origin = r.from // the renewals of an entry have one identity, and many addresses
+		refusal = s.settleObjections(by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
 	}
 	assertRefused(refusal, status)
 	switch {

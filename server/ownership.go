@@ -117,7 +117,7 @@ func (s *Server) settleObjections(a asker, command lockfsm.Command, objections l
 
 // objectionsToRenewal picks those for one session from the objections to the last applied entry.
 func (s *Server) objectionsToRenewal(r renewal) lockfsm.Objections {
-	if s.applied.Objections == lockfsm.ForeignSession && !s.isForeign(r.session, r.by.Origin) {
+	if s.applied.Objections == lockfsm.ForeignSession && !s.isForeign(r.session, r.from) {
 		return 0
 	}
 	return s.applied.Objections

@@ -108,3 +108,10 @@ func TestADenialIsTheSameForARightAndAWrongGuessOfWhatASessionHas(t *testing.T) 
 	hold.Token, wrong.Token = token, token
 	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
 }
+
+func TestARenewalThatWaitsForOthersIsProposedUnderTheNewRules(t *testing.T) {
+	c := newCluster(t, 1)
+	renewal := c.queueAs(team, c.leader(), lockfsm.Renew{Sessions: []lockfsm.SessionID{c.open(time.Hour)}})
+	c.setRules(sharing(access.Quota{}))
+	require.Equal(t, lockfsm.OK, c.answers[renewal].(lockfsm.Result).Status)
+}

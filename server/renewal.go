@@ -32,7 +32,7 @@ type renewal struct {
 	session lockfsm.SessionID
 	// nextRevocation is as in lockfsm.Renew.
 	nextRevocation uint64
-	by             asker
+	from           Origin
 }
 
 // renew accepts a renewal.
@@ -48,7 +48,7 @@ func (s *Server) renew(call Call, c lockfsm.Renew) {
 		if len(r.waiting) == 0 || due < r.due {
 			r.due = due
 		}
-		added := renewal{call: id, session: c.Sessions[0], by: s.gate.askerOf(call.From)}
+		added := renewal{call: id, session: c.Sessions[0], from: call.From}
 		if len(c.NextRevocation) > 0 {
 			added.nextRevocation = c.NextRevocation[0]
 		}
@@ -82,10 +82,10 @@ func (s *Server) proposeRenewals() {
 	if len(batch) == 0 {
 		return
 	}
-	slices.SortStableFunc(batch, func(a, b renewal) int { return strings.Compare(a.by.Identity, b.by.Identity) })
+	slices.SortStableFunc(batch, func(a, b renewal) int { return strings.Compare(a.from.Identity, b.from.Identity) })
 	first := 0
 	for i := range batch {
-		if i+1 == len(batch) || batch[i+1].by.rights != batch[i].by.rights {
+		if i+1 == len(batch) || batch[i+1].from.Identity != batch[i].from.Identity {
 			s.proposeRenew(batch[first : i+1])
 			first = i + 1
 		}
@@ -93,9 +93,9 @@ func (s *Server) proposeRenewals() {
 	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
 }
 
-// proposeRenew proposes renewals that one identity has asked for under the same rules.
+// proposeRenew proposes renewals of one identity, under the rules that are in force now.
 func (s *Server) proposeRenew(batch []renewal) {
-	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: batch[0].by}); err != nil {
+	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: s.gate.askerOf(batch[0].from)}); err != nil {
 		for _, r := range batch {
 			s.refuse(r.call, reasonOf(err), err.Error())
 		}
