@@ -28,4 +28,6 @@ func AtLeast(atLeast time.Duration) MutexOption {
 
 // mayBeKept reports whether the servers may keep the lock for its minimum time although acquiring it has failed. If it
 // was asked for again, it would be found busy, as if another holder did the work.
-func (m *Mutex) mayBeKept(err error) bool { return m.atLeast > 0 && errors.Is(err, ErrUnknownOutcome) }
+func (m *Mutex) mayBeKept(err error) bool {
+	return m.atLeast > 0 && (errors.Is(err, ErrUnknownOutcome) || isDisowned(err))
+}

@@ -141,10 +141,10 @@ func (s *stream) deny(call pendingCall, refusal session.Refusal, denial *Refused
 	}
 	if _, closes := call.command.(lockfsm.Close); !closes {
 		refusal.Reason = session.Overloaded // so that it is repeated
+		defer s.link.client.logRetry(s.link.address, denial)
 	}
 	call.session.disown(denial)
 	call.session.step(refusal)
-	s.link.client.logRetry(s.link.address, denial)
 }
 
 // disown ends all waits for locks, now and later. Their callers cancel them, like any wait that is given up.
@@ -153,6 +153,11 @@ func (s *Session) disown(denial *RefusedError) {
 	if s.disownedBy.CompareAndSwap(nil, denial) {
 		close(s.disowned)
 	}
+}
+
+func isDisowned(err error) bool {
+	refusal, is := errors.AsType[*RefusedError](err)
+	return is && refusal.denial == server.NotOwner
 }
 
 // forbid is the step for the refusal of a request for which the client lacks the right.

@@ -41,8 +41,12 @@ func TestLocksLeaveTheSessionOfAnEarlierIdentity(t *testing.T) {
 		c, file := g.connect(oldSecret)
 		locks := c.Locks(client.TTL(time.Hour))
 		require.NoError(t, locks.Do(within(t), "app/a", noWork))
+		daily := c.Locks(client.TTL(24 * time.Hour))
+		require.NoError(t, daily.Do(within(t), "app/a", noWork))
 		explicit, _ := g.hold(c, time.Hour)
 		g.becomeTwin(file)
+		require.ErrorIs(t, daily.TryDo(within(t), "app/b", noWork, client.AtLeast(time.Hour)), client.ErrDenied,
+			"a retry could find its own grant, and call the lock busy")
 		require.NoError(t, locks.Do(within(t), "app/a", noWork))
 		require.ErrorIs(t, locks.Do(within(t), "other", noWork), client.ErrDenied)
 		require.ErrorIs(t, explicit.Mutex("app/a").Lock(within(t)), client.ErrDenied)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"lockd/lockfsm"
-	"lockd/server"
 )
 
 // DefaultTTL is the TTL of the sessions that Locks opens, unless the TTL option sets another.
@@ -115,7 +114,7 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 		done()
 		return nil, err
 	}
-	for {
+	for disownedBefore := false; ; {
 		session, err := l.pool.enter(ctx)
 		if err != nil {
 			done()
@@ -127,7 +126,8 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 			return newLock(ctx, l, mutex, func() { session.leave(); done() }), nil
 		}
 		session.leave()
-		if !needsOtherSession(err) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
+		again := disownedBefore && isDisowned(err) // no session helps if each connection has another identity
+		if disownedBefore = isDisowned(err); again || !needsOtherSession(err) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
 			done()
 			return nil, err
 		}
@@ -138,7 +138,7 @@ func (l *Locks) acquire(ctx context.Context, name string, wait time.Duration, op
 // belongs to an earlier identity, or has no room because too many callers chose it at the same time.
 func needsOtherSession(err error) bool {
 	refusal, is := errors.AsType[*RefusedError](err)
-	return errors.Is(err, ErrLost) || is && (refusal.Status == lockfsm.TooManyRequests || refusal.denial == server.NotOwner)
+	return errors.Is(err, ErrLost) || isDisowned(err) || is && refusal.Status == lockfsm.TooManyRequests
 }
 
 // Token returns the fencing token that Do, TryDo or Lock.Context stored in ctx, or zero if there is none. Pass it to

@@ -76,6 +76,9 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	if err := m.refuse(wait); err != nil {
 		return err
 	}
+	if denial := m.session.disownedBy.Load(); denial != nil {
+		return denial.about(operation, m.name)
+	}
 	m.session.client.checkUnit("AtLeast", m.atLeast)
 	m.session.client.checkUnit("AtMost", m.atMost)
 	a := m.session.attempt(m, wait)

@@ -175,7 +175,7 @@ func TestStatusReadsAPipedCredentialOnce(t *testing.T) {
 	rules := g.writeRules("see")
 	g.Server = lockdtest.New(t, 3, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
 	for _, endpoint := range g.Endpoints()[:2] {
-		p := prepare(t, "status", "--await-spare", "10s", "--endpoints", endpoint, "--credential-file", "/dev/stdin")
+		p := prepare(t, "status", "--await-spare", deadline.String(), "--endpoints", endpoint, "--credential-file", "/dev/stdin")
 		p.command.Stdin = strings.NewReader("hidden-see")
 		o := p.run().wait()
 		require.Zero(t, o.code, o.errors)

@@ -77,7 +77,7 @@ func explainSyntax(lines []string, err error) error {
 		}
 	}
 	if i := slices.IndexFunc(lines, tabbedLine.MatchString); i >= 0 && slices.ContainsFunc(lines, spacedLine.MatchString) {
-		return fmt.Errorf("line %d: this line is indented with a tab, and others with spaces; use only spaces", i+1)
+		return fmt.Errorf("line %d: this line is indented with a tab, and others with spaces; use only spaces (%w)", i+1, err)
 	}
 	cause := strings.TrimPrefix(err.Error(), "yaml: ")
 	if !strings.HasPrefix(cause, "line ") { // the parser names no line for the first one, or for a bad character
