@@ -126,6 +126,8 @@ func (m *Machine) checkSession(id SessionID, s session) string {
 		return "its deadline is not one TTL after an entry"
 	case s.nonce != 0 && byNonce != id || !expires:
 		return "it is not found by its nonce and its deadline"
+	case s.account != m.accounts[m.identityOf(id)]:
+		return "it has the account of another identity"
 	case s.requests > MaxRequests:
 		return "it has more requests than allowed"
 	}

@@ -12,14 +12,13 @@ func (m *Machine) checkIdentities() error {
 			return fmt.Errorf("session %d has an identity that is not allowed, or does not exist", id)
 		}
 	}
-	recounted := m.countUsages()
-	for identity, used := range m.usages.all() {
-		if counted, _ := recounted.get(identity); counted != used {
-			return fmt.Errorf("identity %q: its sessions, locks or waiters are miscounted", string(identity))
-		}
-	}
-	if recounted.len() != m.usages.len() {
-		return errors.New("the index of usages does not match the identities")
+	recounted := m.countAccounts()
+	agree := len(recounted) == len(m.accounts)
+	m.eachCharge(func(identity string, _ usage) {
+		agree = agree && m.accounts[identity].used() == recounted[identity].used()
+	})
+	if !agree {
+		return errors.New("the sessions, locks, waiters or notices of an identity are miscounted")
 	}
 	return nil
 }

@@ -102,7 +102,8 @@
 // waiter would exceed the caller's Quota. Unless the caller has waived the objection, the answer is Denied.
 //
 // The leader could not decide this before it proposes. Sessions and tokens are predictable, so a command may name one
-// that an entry just ahead of it in the log creates.
+// that an entry just ahead of it in the log creates. For a session that it knows to be the caller's, it writes
+// Caller.OfSession in place of the identity.
 //
 // A session that was opened without an identity belongs to nobody until it ends, and every caller may use it. A command
 // that is not attributed may use every session. After RequireRules such commands are denied instead, so a leader

@@ -53,14 +53,14 @@ func (v Version) Encode(dst []byte, command Command) []byte {
 	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))
 	if a, is := command.(Attributed); is {
-		assert(comesFromClients(a.Command) && validIdentity(a.By.Identity), "only a client's command is attributed, to a valid identity")
+		assert(comesFromClients(a.Command) && a.By.valid(), "only a client's command is attributed, to a valid identity")
 		return v.appendCommand(appendCaller(append(dst, byte(kindAttributed)), a.By), a.Command)
 	}
 	return v.appendCommand(dst, command)
 }
 
 func appendCaller(dst []byte, by Caller) []byte {
-	dst = appendText(dst, by.Identity)
+	dst = appendFlag(appendText(dst, by.Identity), by.OfSession)
 	for _, limit := range [...]int{by.Quota.Sessions, by.Quota.Locks, by.Quota.Waiters} {
 		dst = binary.AppendVarint(dst, int64(limit))
 	}
@@ -195,14 +195,16 @@ func decode(data []byte) (command Command, by Caller, attributed bool, err error
 	if attributed = k == kindAttributed && r.version >= version8; attributed {
 		by, k = r.caller(), kind(r.byte())
 	}
-	if command = r.command(k); attributed && !(comesFromClients(command) && validIdentity(by.Identity)) {
+	if command = r.command(k); attributed && !(comesFromClients(command) && by.valid()) {
 		r.fail(ErrInvariant)
 	}
 	return command, by, attributed, r.end()
 }
 
 func (r *reader) caller() Caller {
-	return Caller{Identity: r.text(), Quota: Quota{int(r.signed()), int(r.signed()), int(r.signed())}, Waived: Objections(r.byte())}
+	return Caller{
+		Identity: r.text(), OfSession: r.flag(), Quota: Quota{int(r.signed()), int(r.signed()), int(r.signed())}, Waived: Objections(r.byte()),
+	}
 }
 
 func (r *reader) command(k kind) Command {

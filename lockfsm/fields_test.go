@@ -28,7 +28,9 @@ func filledCommands() (commands []Command) {
 			commands = append(commands, fieldtest.Fill(f, command))
 		}
 		if comesFromClients(command) {
-			commands = append(commands, Attributed{fieldtest.Fill(f, Caller{}), fieldtest.Fill(f, command)})
+			named, short := fieldtest.Fill(f, Caller{}), fieldtest.Fill(f, Caller{})
+			named.OfSession, short.Identity = false, ""
+			commands = append(commands, Attributed{named, fieldtest.Fill(f, command)}, Attributed{short, fieldtest.Fill(f, command)})
 		}
 	}
 	unlimited := fieldtest.Fill(f, Acquire{})

@@ -21,7 +21,7 @@ func (m *Machine) acquire(c Acquire, applied *Applied) Result {
 		return answer.result(c.Session)
 	}
 	m.takeFromEnded(c.Name, applied)
-	if m.refuses(m.quotaOfAcquire(c, m.caller), applied) {
+	if m.refuses(m.quotaOfAcquire(c, m.caller.Quota, m.callerAccount(c.Session)), applied) {
 		return Result{Status: Denied}
 	}
 	result := m.grantOrEnqueue(c)
@@ -73,7 +73,7 @@ func (m *Machine) grant(name string, place Place, w waiter, vacant lock) Token {
 	m.lockByToken.set(tokenKey(token), name)
 	m.locksBySession.set(heldKey{w.session, token}, struct{}{})
 	m.textBytes += textBytes(name, w.value)
-	m.usages.charge(m.identityOf(w.session), usage{locks: 1})
+	m.accounts.charge(holder.account, usage{locks: 1})
 	m.startMaximum(name, place)
 	m.totals.grants++
 	e := m.record(EventGranted, 0)
@@ -106,7 +106,7 @@ func (m *Machine) endGrant(name string) lock {
 	vacant := m.lock(name)
 	assert(vacant != nil && vacant.token != 0, "only a held lock is vacated")
 	m.lockByToken.delete(tokenKey(vacant.token))
-	m.usages.charge(m.holderIdentity(name, vacant), usage{locks: -1})
+	m.accounts.charge(m.holderAccount(name, vacant), usage{locks: -1})
 	m.removeHolder(name, vacant)
 	m.deleteMinimum(name, *vacant)
 	m.textBytes -= textBytes(name, vacant.value)
@@ -141,7 +141,7 @@ func (m *Machine) enqueue(name string, place Place, w waiter) {
 	m.textBytes += textBytes(name, w.value)
 	m.lock(name).waiters++
 	m.session(w.session).waiting++
-	m.usages.charge(m.identityOf(w.session), usage{waiters: 1})
+	m.accounts.charge(m.accountOf(w.session), usage{waiters: 1})
 	m.describeWait(m.record(EventQueued, 0), name, place, &w)
 }
 
@@ -182,7 +182,7 @@ func (m *Machine) dequeue(at queueKey, w waiter) {
 		m.waitersByDeadline.delete(deadlineKey{w.until, at.place})
 	}
 	m.textBytes -= textBytes(at.name, w.value)
-	m.usages.charge(m.identityOf(w.session), usage{waiters: -1})
+	m.accounts.charge(m.accountOf(w.session), usage{waiters: -1})
 	if s := m.session(w.session); s != nil {
 		s.waiting--
 	}
@@ -208,7 +208,7 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 	result := Result{Status: m.checkRelease(c), Session: c.Session}
 	switch {
 	case result.Status != OK:
-	case m.refuses(m.objectToRelease(c.Name), applied):
+	case m.refuses(m.objectToRelease(c), applied):
 		return Result{Status: Denied}
 	case c.Session == 0:
 		m.free(c.Name, CauseForced, applied)

@@ -25,7 +25,7 @@ const maxTime = time.Duration(1) << 62
 // New returns the machine of a new cluster, before its first entry.
 func New() *Machine {
 	m := &Machine{}
-	m.version = Oldest
+	m.version, m.accounts = Oldest, accounts{}
 	return m
 }
 

@@ -43,7 +43,7 @@ func (m *Machine) countNotices(id SessionID, limit int) (count int) {
 
 func (m *Machine) addNotice(id SessionID, r *Revocation) {
 	m.notices.set(noticeKey{id, r.Number}, r)
-	m.usages.charge(m.identityOf(id), usage{notices: 1})
+	m.accounts.charge(m.accountOf(id), usage{notices: 1})
 	m.textBytes += r.textBytes()
 }
 
@@ -73,7 +73,7 @@ func (m *Machine) deleteNoticeOf(name string) {
 
 func (m *Machine) deleteNotice(at noticeKey) {
 	if r, found := m.notices.delete(at); found {
-		m.usages.charge(m.identityOf(at.session), usage{notices: -1})
+		m.accounts.charge(m.accountOf(at.session), usage{notices: -1})
 		m.textBytes -= r.textBytes()
 	}
 }

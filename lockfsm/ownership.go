@@ -7,8 +7,12 @@ const MaxIdentity = 512
 // themselves are not in the log, and may differ between members.
 type Caller struct {
 	Identity string // empty: the caller has none, and what it opens belongs to nobody
-	Quota    Quota
-	Waived   Objections // these are reported, and don't keep the command from being executed
+	// OfSession stands for Identity, which must be empty: the caller is whoever the command's session belongs to, or
+	// each session of a Renew. That never changes, so a leader may say it of a session that it has applied. It keeps
+	// most entries short.
+	OfSession bool
+	Quota     Quota
+	Waived    Objections // these are reported, and don't keep the command from being executed
 }
 
 // Objections is a set of reasons not to execute a command for its caller. The bits are stored in logs and never change.
@@ -72,7 +76,7 @@ func (m *Machine) objectToUseOf(id SessionID) Objections {
 	switch {
 	case !m.attributed && m.rulesRequired:
 		return Unattributed
-	case m.isForeign(m.identityOf(id)) && !m.Ending(id):
+	case m.attributed && !m.caller.OfSession && m.isForeign(m.accountOf(id), id) && !m.Ending(id):
 		return ForeignSession
 	}
 	return 0
@@ -80,16 +84,24 @@ func (m *Machine) objectToUseOf(id SessionID) Objections {
 
 // objectToRelease must be asked right before the grant ends. Tokens are predictable, so a Release may name one that
 // its own entry grants to a waiter.
-func (m *Machine) objectToRelease(name string) Objections {
-	if m.isForeign(m.holderIdentity(name, m.lock(name))) {
+func (m *Machine) objectToRelease(c Release) Objections {
+	if m.attributed && m.isForeign(m.holderAccount(c.Name, m.lock(c.Name)), c.Session) {
 		return ForeignLock
 	}
 	return 0
 }
 
-// isForeign tells whether what belongs to an identity is not the present caller's to change.
-func (m *Machine) isForeign(identity string) bool {
-	return m.attributed && identity != "" && identity != m.caller.Identity
+// isForeign tells whether an account is not that of the present caller, whose command names a session or zero.
+func (m *Machine) isForeign(owner *account, session SessionID) bool {
+	return owner != nil && owner != m.callerAccount(session)
+}
+
+// callerAccount returns the account of the present caller, or nil if it has nothing.
+func (m *Machine) callerAccount(session SessionID) *account {
+	if m.caller.OfSession {
+		return m.accountOf(session)
+	}
+	return m.accounts[m.caller.Identity]
 }
 
 // identityOf returns the identity that has opened a session which lives or is ending, if any.
@@ -120,3 +132,5 @@ func (m *Machine) deleteIdentity(id SessionID) {
 }
 
 func validIdentity(identity string) bool { return len(identity) <= MaxIdentity && printable(identity) }
+
+func (c Caller) valid() bool { return c.Identity == "" || !c.OfSession && validIdentity(c.Identity) }

@@ -101,19 +101,19 @@ func TestNoticesThatAreNeverAcknowledgedCountAsLocks(t *testing.T) {
 
 func TestTheBytesOfIdentitiesNeverChange(t *testing.T) {
 	by := Caller{Identity: "i", Quota: Quota{1, 2, 3}, Waived: ForeignLock | WaiterQuota}
-	require.Equal(t, "080d016902040612030500", hex.EncodeToString(version8.Encode(nil, Attributed{by, Close{Session: 5}})))
+	require.Equal(t, "080d01690002040612030500", hex.EncodeToString(version8.Encode(nil, Attributed{by, Close{Session: 5}})))
 	require.Equal(t, "080e01", hex.EncodeToString(version8.Encode(nil, RequireRules{true})))
 	s := tellOfOwners(t)
 	s.do(RequireRules{true})
 	s.as(by, Acquire{Request: s.openAs(by), Name: "a", AtLeast: 1})
-	require.Equal(t, "08040001ebae9282e6cbc1ce7601000000000000000001010301690103008080c58bc6d1018080c58bc6d10100000000000001016101030400000000000101610402000169000000",
+	require.Equal(t, "080400019c979ca0c18b82e5bf0101000000000000000001010301690103008080c58bc6d1018080c58bc6d10100000000000001016101030400000000000101610402000169000000",
 		hex.EncodeToString(s.machine.Snapshot().Encode()))
 }
 
 func TestOnlyAClientsCommandWithAValidIdentityIsAttributed(t *testing.T) {
 	for what, text := range map[string]string{
-		"a Clock": "080d01690000000009", "twice": "080d0169000000000d016900000000030500",
-		"a line end": "080d010a00000000030500", "version 7": "070d016900000000030500",
+		"a Clock": "080d0169000000000009", "twice": "080d016900000000000d01690000000000030500",
+		"a line end": "080d010a0000000000030500", "two identities": "080d01690100000000030500", "version 7": "070d01690000000000030500",
 	} {
 		data, _ := hex.DecodeString(text)
 		_, err := Decode(data)

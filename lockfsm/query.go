@@ -149,7 +149,7 @@ func (m *Machine) sessionView(id SessionID, s session) SessionView {
 		Tokens:  s.tokens,
 		Waiting: s.waiting,
 
-		Identity: m.identityOf(id),
+		Identity: s.account.name(),
 	}
 }
 

@@ -35,7 +35,7 @@ func Restore(data []byte) (*Machine, error) {
 	if err := r.end(); err != nil {
 		return nil, err
 	}
-	m.usages = m.countUsages()
+	m.restoreAccounts()
 	if err := m.Check(); err != nil {
 		return nil, &FormatError{What: r.what, Offset: len(data), Cause: fmt.Errorf("%w: %w", ErrInvariant, err)}
 	}

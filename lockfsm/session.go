@@ -14,7 +14,7 @@ func (m *Machine) open(c Open, applied *Applied) Result {
 		return Result{Status: TooManySessions}
 	}
 	id := SessionID(m.revision)
-	opened := session{nonce: c.Nonce, ttl: c.TTL, deadline: m.time + c.TTL, owner: c.Owner}
+	opened := session{nonce: c.Nonce, ttl: c.TTL, deadline: m.time + c.TTL, owner: c.Owner, account: m.accounts.of(identity)}
 	m.sessions.set(sessionKey(id), opened)
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.set(expiryKey{opened.deadline, id}, struct{}{})
@@ -22,7 +22,7 @@ func (m *Machine) open(c Open, applied *Applied) Result {
 		m.sessionByNonce.set(nonceKey{c.Nonce, identity}, id)
 	}
 	m.addIdentity(id, identity)
-	m.usages.charge(identity, usage{sessions: 1})
+	m.accounts.charge(opened.account, usage{sessions: 1})
 	return Result{Status: OK, Session: id, TTL: c.TTL}
 }
 
@@ -127,9 +127,9 @@ func (m *Machine) removeSession(id SessionID, applied *Applied) {
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.delete(expiryKey{s.deadline, id})
 	if s.nonce != 0 {
-		m.sessionByNonce.delete(nonceKey{s.nonce, m.identityOf(id)})
+		m.sessionByNonce.delete(nonceKey{s.nonce, s.account.name()})
 	}
-	m.usages.charge(m.identityOf(id), usage{sessions: -1})
+	m.accounts.charge(s.account, usage{sessions: -1})
 	m.ending.set(sessionKey(id), s.owner)
 	applied.Ended = append(applied.Ended, id)
 }

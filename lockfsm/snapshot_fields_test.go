@@ -17,6 +17,7 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 		"lockfsm.session.waiting":         "Restore counts the session's waiters",
 		"lockfsm.session.requests":        "Restore counts the session's stored requests",
 		"lockfsm.session.highestSequence": "Restore finds it among the session's stored requests",
+		"lockfsm.session.account":         "Restore finds it by the session's identity",
 		"lockfsm.lock.waiters":            "Restore counts the lock's waiters",
 	})
 	sent := filledMachine()
@@ -60,7 +61,7 @@ func filledMachine() *Machine {
 	m := New()
 	revocation := new(Revocation)
 	f := fieldtest.NewFiller(
-		Newest, SessionID(7), sessionKey(7), revocation,
+		Newest, SessionID(7), sessionKey(7), revocation, &account{},
 		m.sessions, m.ending, m.locks, m.queue, m.requests, m.minimums, m.maximums, m.revoked, m.notices,
 	)
 	m.primary = fieldtest.Fill(f, primary{})

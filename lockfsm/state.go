@@ -51,7 +51,7 @@ type indexes struct {
 	waitersByDeadline  tree[deadlineKey, string]
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
 	revocationsByTime  tree[deadlineKey, string] // grants by the end of their maximum time, or of their wait once revoked
-	usages             usages
+	accounts           accounts
 	textBytes          int64 // of the names and values of locks and waiters, revocations and identities
 }
 
@@ -78,6 +78,7 @@ type session struct {
 	waiting         int
 	requests        int
 	highestSequence Sequence // no stored request has a higher number; derived, like the counts
+	account         *account // of its identity, or nil; derived, too
 }
 
 // refusal stands for the Acquires of a session that were refused or canceled when no answer could be stored. A copy of

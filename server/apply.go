@@ -135,7 +135,7 @@ func (s *Server) answer(index raft.Index) {
 func (s *Server) answerRenewal(r renewal, by asker, status lockfsm.Status) {
 	var refusal Answer
 	if objections := s.objectionsToRenewal(r); objections != 0 {
-		by.Origin = r.from // the renewals of an entry have one identity, and many addresses
+		by.Origin = r.from // the renewals of such an entry have one identity, and many addresses
 		refusal = s.settleObjections(by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
 	}
 	assertRefused(refusal, status)
@@ -171,7 +171,7 @@ func (s *Server) ownResult() lockfsm.Result {
 func (s *Server) answerProposal(p proposal) {
 	result, refusal := s.ownResult(), s.settleObjections(p.by, p.command, s.applied.Objections)
 	assertRefused(refusal, result.Status)
-	if !p.by.learnsHolder(p.command) {
+	if result.Current != 0 && !p.by.learnsHolder(p.command) {
 		result.Current = 0
 	}
 	acquire, _ := p.command.(lockfsm.Acquire)

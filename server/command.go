@@ -116,7 +116,8 @@ func (s *Server) handleCommand(call Call, command lockfsm.Command) {
 	if c, closes := command.(lockfsm.Close); closes && !s.machine.Version().Supports(command) {
 		command = lockfsm.Close{Session: c.Session} // Forced is only for people
 	}
-	p := proposal{call: id, command: command, by: s.gate.askerOf(call.From)}
+	p := s.proposalFor(call.From, command)
+	p.call = id
 	if limit := s.obstacle(command, p.by); limit.why != "" {
 		s.reply(id, limit)
 		return

@@ -157,7 +157,8 @@ func (s *Server) proposeHold(call Call, h *holdCall) {
 	id, asks := call.ID, s.proposesAcquire(h.Hold)
 	var p proposal
 	if asks {
-		p = proposal{command: h.acquire(), by: s.gate.askerOf(call.From), hold: h}
+		p = s.proposalFor(call.From, h.acquire())
+		p.hold = h
 		if limit := s.obstacle(p.command, p.by); limit.why != "" {
 			s.reply(id, limit)
 			return
@@ -208,7 +209,7 @@ func (s *Server) handleUnhold(call Call, u Unhold) {
 	}
 	if item := s.batches.item(id); item != nil && item.Action == CancelTicket && !s.diskFull {
 		cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: u.Ticket}, Target: holdSequence}
-		if err := s.propose(cancel, proposal{command: cancel, by: s.gate.askerOf(call.From)}); err != nil {
+		if err := s.propose(cancel, s.proposalFor(call.From, cancel)); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())
 			return
 		}

@@ -29,13 +29,37 @@ type asker struct {
 	Origin
 	rights     *access.Rights
 	reportOnly bool
+	owns       bool // the session of the command is applied, and belongs to it
 }
 
 func (g *gate) askerOf(from Origin) asker {
 	if g.rules == nil {
 		return asker{}
 	}
-	return asker{from, g.rightsOf(from.Identity), g.rules.ReportOnly}
+	return asker{Origin: from, rights: g.rightsOf(from.Identity), reportOnly: g.rules.ReportOnly}
+}
+
+// proposalFor returns the proposal of a client's command, except for a Renew.
+func (s *Server) proposalFor(from Origin, command lockfsm.Command) proposal {
+	by := s.gate.askerOf(from)
+	switch c := command.(type) {
+	case lockfsm.Acquire:
+		by.owns = s.owns(from, c.Session)
+	case lockfsm.Release:
+		by.owns = s.owns(from, c.Session)
+	case lockfsm.Close:
+		by.owns = s.owns(from, c.Session)
+	}
+	return proposal{command: command, by: by}
+}
+
+// owns tells whether a session belongs to a caller, by the entries that are applied.
+func (s *Server) owns(from Origin, id lockfsm.SessionID) bool {
+	if from.Identity == "" {
+		return false
+	}
+	session, _ := s.machine.Session(id)
+	return session.Identity == from.Identity
 }
 
 // overrides returns the objections that the right to revoke sets aside. A session may come to hold any lock, so its use
@@ -52,6 +76,9 @@ func (a asker) overrides(command lockfsm.Command) lockfsm.Objections {
 
 func (a asker) caller(command lockfsm.Command) lockfsm.Caller {
 	by := lockfsm.Caller{Identity: a.Identity, Quota: lockfsm.Quota(a.rights.Quota()), Waived: foreign | quotas}
+	if a.owns {
+		by.Identity, by.OfSession = "", true
+	}
 	if !a.reportOnly {
 		by.Waived = a.overrides(command)
 	}

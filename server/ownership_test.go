@@ -41,7 +41,7 @@ func TestASessionIsProtectedBeforeItsOpenIsApplied(t *testing.T) {
 	require.Equal(t, guessed, c.answers[opened].(lockfsm.Result).Session)
 }
 
-func TestTheRenewalsOfOneIdentityShareAnEntry(t *testing.T) {
+func TestTheRenewalsOfAllOwnersShareAnEntry(t *testing.T) {
 	c := newCluster(t, 1)
 	c.setRules(sharing(access.Quota{}))
 	ours, theirs, leader := c.openAs(team), c.openAs(stranger), c.leader()
@@ -55,7 +55,7 @@ func TestTheRenewalsOfOneIdentityShareAnEntry(t *testing.T) {
 	for id, denial := range denials {
 		require.Equal(t, denial, denialOf(c.answers[id]))
 	}
-	require.Equal(t, before+2, leader.entries)
+	require.Equal(t, before+2, leader.entries, "the second has those that are denied")
 }
 
 func TestATicketThatLosesTheRaceForAQuotaGoesOnLater(t *testing.T) {

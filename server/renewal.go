@@ -33,6 +33,20 @@ type renewal struct {
 	// nextRevocation is as in lockfsm.Renew.
 	nextRevocation uint64
 	from           Origin
+	owns           bool // as in asker
+}
+
+// compare is zero for renewals that can share an entry, which has one lockfsm.Caller.
+func (r renewal) compare(other renewal) int {
+	switch {
+	case r.owns && other.owns:
+		return 0
+	case r.owns:
+		return -1
+	case other.owns:
+		return 1
+	}
+	return strings.Compare(r.from.Identity, other.from.Identity)
 }
 
 // renew accepts a renewal.
@@ -48,7 +62,7 @@ func (s *Server) renew(call Call, c lockfsm.Renew) {
 		if len(r.waiting) == 0 || due < r.due {
 			r.due = due
 		}
-		added := renewal{call: id, session: c.Sessions[0], from: call.From}
+		added := renewal{call: id, session: c.Sessions[0], from: call.From, owns: s.owns(call.From, c.Sessions[0])}
 		if len(c.NextRevocation) > 0 {
 			added.nextRevocation = c.NextRevocation[0]
 		}
@@ -76,16 +90,16 @@ func (s *Server) renewalsDue() bool {
 	return len(r.waiting) > 0 && (s.now >= r.due || r.entryPending)
 }
 
-// proposeRenewals proposes one entry for each identity, because an entry has one caller. They all share a record.
+// proposeRenewals proposes one entry for all callers that own their sessions, and one for each other identity.
 func (s *Server) proposeRenewals() {
 	batch := s.renewals.waiting
 	if len(batch) == 0 {
 		return
 	}
-	slices.SortStableFunc(batch, func(a, b renewal) int { return strings.Compare(a.from.Identity, b.from.Identity) })
+	slices.SortStableFunc(batch, renewal.compare)
 	first := 0
 	for i := range batch {
-		if i+1 == len(batch) || batch[i+1].from.Identity != batch[i].from.Identity {
+		if i+1 == len(batch) || batch[i+1].compare(batch[i]) != 0 {
 			s.proposeRenew(batch[first : i+1])
 			first = i + 1
 		}
@@ -93,9 +107,11 @@ func (s *Server) proposeRenewals() {
 	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
 }
 
-// proposeRenew proposes renewals of one identity, under the rules that are in force now.
+// proposeRenew proposes renewals in one entry, under the rules that are in force now.
 func (s *Server) proposeRenew(batch []renewal) {
-	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: s.gate.askerOf(batch[0].from)}); err != nil {
+	by := s.gate.askerOf(batch[0].from)
+	by.owns = batch[0].owns
+	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: by}); err != nil {
 		for _, r := range batch {
 			s.refuse(r.call, reasonOf(err), err.Error())
 		}

@@ -19,9 +19,13 @@ func (l *lockJudge) checkOwnership(logged lockfsm.Command) {
 	if !attributed && !l.RulesRequired {
 		return
 	}
+	if by.OfSession { // if that is untrue, the intruder is told that its call has worked
+		session, _ := lockmodel.SessionIn(command)
+		by.Identity = l.openedBy[session]
+	}
 	for _, owner := range l.ownersAffectedBy(command) {
 		switch {
-		case !l.RulesRequired, by.Identity == operatorIdentity:
+		case !l.RulesRequired, by.Identity == operatorIdentity, by.OfSession && is[lockfsm.Renew](command):
 		case !attributed:
 			l.world.judge.fail(Ownership, "entry %d, a %T, is executed for an unknown caller, and access rules are required", l.replica.Revision(), command)
 		case owner != "" && owner != by.Identity:
@@ -80,6 +84,9 @@ func (l *lockJudge) checkQuota() {
 	}
 }
 
+// undecidedPause is when a Hold is to be repeated that no leader has decided.
+const undecidedPause = 100 * millisecond
+
 // checkIntrusion checks the answer to a call of the intruder: it is refused, or what it names does not exist.
 func (j *judge) checkIntrusion(request server.Request, answer server.Answer) {
 	if batch, is := answer.(server.BatchAnswered); is {
@@ -91,7 +98,7 @@ func (j *judge) checkIntrusion(request server.Request, answer server.Answer) {
 		unknown := []lockfsm.Status{lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.WrongName}
 		futile = slices.Contains(unknown, a.Status) && a.Current == 0 && !a.HeldKnown
 	case server.Holding:
-		queued := a.State == server.HoldWaiting && a.Next != 100*millisecond // after that pause, nothing was decided
+		queued := a.State == server.HoldWaiting && a.Next != undecidedPause
 		futile = a.State != server.HoldHeld && a.State != server.HoldBusy && !queued && a.Revocation == nil
 	case server.Revoked:
 		futile = a.Over

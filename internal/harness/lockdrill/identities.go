@@ -30,6 +30,9 @@ func (d *drill) attribute(command lockfsm.Command) lockfsm.Command {
 	if d.workload.revokes && by.Quota.Locks != 0 { // only the notices decide
 		by.Quota.Locks += d.Usage(by.Identity).Locks
 	}
+	if d.oneIn(3) {
+		by.Identity, by.OfSession = "", true
+	}
 	d.same("OverQuota", d.machine.OverQuota(command, by), d.OverQuota(command, by))
 	return lockfsm.Attributed{By: by, Command: command}
 }

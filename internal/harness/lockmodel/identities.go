@@ -35,6 +35,9 @@ func (m *Model) deniesSession(id lockfsm.SessionID) bool {
 		return m.RulesRequired && m.denies(lockfsm.Unattributed)
 	}
 	s := m.Sessions[id]
+	if s != nil && m.caller.OfSession {
+		m.caller.Identity = s.Identity
+	}
 	return s != nil && s.Identity != "" && s.Identity != m.caller.Identity && m.denies(lockfsm.ForeignSession)
 }
 
@@ -69,6 +72,9 @@ func (m *Model) OverQuota(command lockfsm.Command, by lockfsm.Caller) lockfsm.Ob
 	if acquire, is := command.(lockfsm.Acquire); is && acquire.Session == 0 {
 		acquire.Session = lockfsm.SessionID(m.Revision + 1) // it is yet to be opened
 		command = acquire
+	}
+	if session, _ := SessionIn(command); by.OfSession && m.Sessions[session] != nil {
+		by.Identity = m.Sessions[session].Identity
 	}
 	if !m.NeedsMemory(lockfsm.Attributed{By: by, Command: command}) {
 		return 0

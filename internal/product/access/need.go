@@ -44,6 +44,9 @@ func (r *Rights) Meet(n Need) bool {
 }
 
 func (n Need) isMetOn(prefixes Prefixes) bool {
+	if len(prefixes) == 0 {
+		return false
+	}
 	if n.scope == underPrefix {
 		return prefixes.Cover(n.name) || len(prefixes.within(n.name)) > 0
 	}

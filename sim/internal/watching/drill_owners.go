@@ -178,14 +178,20 @@ func (o *ownersDrill) useSession() {
 	o.expect(draw.Pick[server.Request](o.Draws, cancel, cancel, lockfsm.Close{Session: session}, server.Unhold{Ticket: session}), o.byOwner(session, ""))
 }
 
-// renewTwo makes two calls that share an entry, of which only the second may be refused.
+// renewTwo makes two calls at once, of which only the second may be refused.
 func (o *ownersDrill) renewTwo() {
-	if first := o.drawSession(); o.byOwner(first, "").cause == "" {
+	first := o.drawSession()
+	if o.byOwner(first, "").cause == "" {
 		o.send(o.leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{first}}, func(a server.Answer) { o.checkAnswer(a, verdict{}) })
 	}
 	second, proposed := o.drawSession(), o.leader.Statistics().Proposed
 	v := o.byOwner(second, "")
 	v.overrides = false // a renewal is not logged
 	o.expect(lockfsm.Renew{Sessions: []lockfsm.SessionID{second}}, v)
-	o.demand(o.leader.Statistics().Proposed <= proposed+1, "the renewals of one identity take several entries")
+	o.demand(o.leader.Statistics().Proposed <= proposed+1 || o.ownsLive(first) != o.ownsLive(second), "renewals of one kind take several entries")
+}
+
+func (o *ownersDrill) ownsLive(session lockfsm.SessionID) bool {
+	_, lives := o.leader.Machine().Session(session)
+	return lives && o.owners[session] == o.caller
 }

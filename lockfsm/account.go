@@ -1,0 +1,103 @@
+package lockfsm
+
+// usage is what one identity has: live sessions; held, revoked and kept locks; waiters; and notices.
+type usage struct{ sessions, locks, waiters, notices int }
+
+// account is derived state. A live session points to that of its identity, so that a grant needs no search by a long
+// name. Snapshots share those pointers, and never follow them.
+type account struct {
+	identity string
+	usage
+}
+
+// accounts has the account of each identity that has anything.
+type accounts map[string]*account
+
+// of returns the account of an identity, or nil if that is empty. The caller must charge it.
+func (all accounts) of(identity string) *account {
+	if identity == "" {
+		return nil
+	}
+	if all[identity] == nil {
+		all[identity] = &account{identity: identity}
+	}
+	return all[identity]
+}
+
+// charge changes an account, unless that is nil.
+func (all accounts) charge(a *account, change usage) {
+	if a == nil {
+		return
+	}
+	a.usage = usage{a.sessions + change.sessions, a.locks + change.locks, a.waiters + change.waiters, a.notices + change.notices}
+	assert(min(a.sessions, a.locks, a.waiters, a.notices) >= 0, "an identity gives back only what it was charged")
+	if a.usage == (usage{}) {
+		delete(all, a.identity)
+	}
+}
+
+// used returns what is on an account, which may be nil.
+func (a *account) used() usage {
+	if a == nil {
+		return usage{}
+	}
+	return a.usage
+}
+
+// name returns the identity of an account, which may be nil.
+func (a *account) name() string {
+	if a == nil {
+		return ""
+	}
+	return a.identity
+}
+
+// accountOf returns the account of a session that lives, or that is ending and still has something; or nil.
+func (m *Machine) accountOf(id SessionID) *account {
+	if len(m.accounts) == 0 {
+		return nil
+	}
+	if s := m.session(id); s != nil {
+		return s.account
+	}
+	return m.accounts[m.identityOf(id)]
+}
+
+// holderAccount returns the account that a held, revoked or kept lock is on, or nil.
+func (m *Machine) holderAccount(name string, l *lock) *account {
+	if l.session != 0 {
+		return m.accountOf(l.session)
+	}
+	return m.accounts[m.holderIdentity(name, l)]
+}
+
+// eachCharge calls f for each record of the primary state that counts for an identity, or would if it had one.
+func (m *Machine) eachCharge(f func(identity string, u usage)) {
+	for id := range m.sessions.all() {
+		f(m.identityOf(SessionID(id)), usage{sessions: 1})
+	}
+	for name, l := range m.locks.all() {
+		f(m.holderIdentity(string(name), &l), usage{locks: 1})
+	}
+	for _, w := range m.queue.all() {
+		f(m.identityOf(w.session), usage{waiters: 1})
+	}
+	for at := range m.notices.all() {
+		f(m.identityOf(at.session), usage{notices: 1})
+	}
+}
+
+func (m *Machine) countAccounts() accounts {
+	all := accounts{}
+	m.eachCharge(func(identity string, u usage) { all.charge(all.of(identity), u) })
+	return all
+}
+
+func (m *Machine) restoreAccounts() {
+	m.accounts = m.countAccounts()
+	for id, identity := range m.identities.all() {
+		if s := m.sessions.edit(id); s != nil {
+			s.account = m.accounts[identity]
+		}
+	}
+}
