@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -137,7 +138,7 @@ func (a *attempt) next(ctx context.Context, closing, disowned <-chan struct{}) (
 	case <-closing:
 		return nil, ErrClosed
 	case <-disowned:
-		return nil, a.session.disownedBy.Load()
+		return nil, cmp.Or[error](a.session.Err(), a.session.disownedBy.Load())
 	case <-a.session.ended:
 	}
 	select {

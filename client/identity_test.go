@@ -109,3 +109,13 @@ func TestAMissingRightOnANewConnectionCostsNoSession(t *testing.T) {
 		require.NoError(t, locks.Do(within(t), "app/b", noWork))
 	})
 }
+
+func TestADisownedSessionSaysThatItIsLost(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		c, file := g.connect(oldSecret)
+		session, _ := g.hold(c, 3*time.Second)
+		g.becomeTwin(file)
+		<-session.Done()
+		require.ErrorIs(t, session.Mutex("app/a").Lock(within(t)), client.ErrLost)
+	})
+}

@@ -76,7 +76,7 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	if err := m.refuse(wait); err != nil {
 		return err
 	}
-	if denial := m.session.disownedBy.Load(); denial != nil {
+	if denial := m.session.disownedBy.Load(); denial != nil && m.session.Err() == nil {
 		return denial.about(operation, m.name)
 	}
 	m.session.client.checkUnit("AtLeast", m.atLeast)

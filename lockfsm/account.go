@@ -52,7 +52,7 @@ func (a *account) name() string {
 	return a.identity
 }
 
-// accountOf returns the account of a session that lives, or that is ending and still has something; or nil.
+// accountOf returns the account of the identity of a session that lives or is ending, or nil.
 func (m *Machine) accountOf(id SessionID) *account {
 	if len(m.accounts) == 0 {
 		return nil
@@ -93,6 +93,7 @@ func (m *Machine) countAccounts() accounts {
 	return all
 }
 
+// restoreAccounts comes after all records are read. Until then there is no account, so reading charges nothing.
 func (m *Machine) restoreAccounts() {
 	m.accounts = m.countAccounts()
 	for id, identity := range m.identities.all() {

@@ -135,7 +135,7 @@ func (s *Server) answer(index raft.Index) {
 func (s *Server) answerRenewal(r renewal, by asker, status lockfsm.Status) {
 	var refusal Answer
 	if objections := s.objectionsToRenewal(r); objections != 0 {
-		by.Origin = r.from // the renewals of such an entry have one identity, and many addresses
+		by.Origin = r.from // an entry with a foreign session has one identity, but many addresses
 		refusal = s.settleObjections(by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
 	}
 	assertRefused(refusal, status)

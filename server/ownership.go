@@ -47,6 +47,8 @@ func (s *Server) proposalFor(from Origin, command lockfsm.Command) proposal {
 		by.owns = s.owns(from, c.Session)
 	case lockfsm.Release:
 		by.owns = s.owns(from, c.Session)
+	case lockfsm.Cancel:
+		by.owns = s.owns(from, c.Session)
 	case lockfsm.Close:
 		by.owns = s.owns(from, c.Session)
 	}
@@ -55,7 +57,7 @@ func (s *Server) proposalFor(from Origin, command lockfsm.Command) proposal {
 
 // owns tells whether a session belongs to a caller, by the entries that are applied.
 func (s *Server) owns(from Origin, id lockfsm.SessionID) bool {
-	if from.Identity == "" {
+	if s.gate.rules == nil || from.Identity == "" {
 		return false
 	}
 	session, _ := s.machine.Session(id)

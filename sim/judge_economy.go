@@ -72,7 +72,7 @@ func (j *judge) couldHaveWaited(m *member, e *raft.Entry, renew lockfsm.Renew) b
 	if m.stopping || m.serving.handovers.asked || m.Status().Transfer != 0 || len(m.serving.hungUp) > 0 {
 		return false
 	}
-	for _, later := range before[2:] { // renewals that have waited together may take an entry for each identity
+	for _, later := range before[2:] { // renewals that have waited together may take several entries
 		other, _ := commandIn(&later).(lockfsm.Renew)
 		renew.Sessions = append(renew.Sessions, other.Sessions...)
 	}
