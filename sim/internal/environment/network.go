@@ -126,7 +126,7 @@ func (n *Network) peer(from, to int) *peerLink { return &n.peers[from*n.members+
 // Slowed returns how long something takes on a slow link or machine that usually takes d.
 func Slowed(d time.Duration) time.Duration { return 20*d + 10*time.Millisecond }
 
-// SlowPeer slows the messages from one member to another one until a true time.
+// SlowPeer slows the messages from one member to another one until a true time, or until the healing.
 func (n *Network) SlowPeer(from, to int, until time.Duration) { n.peer(from, to).slowUntil = until }
 
 // DelayPeer adds a delay to the messages from one member to another one until a true time, or until the healing.
@@ -227,7 +227,7 @@ func (n *Network) Send(from, to int, m Message) {
 // lengthen adds the faults of a link and the distance to the delay that a message has drawn.
 func (n *Network) lengthen(l *peerLink, drawn, distance time.Duration) time.Duration {
 	env, delay := n.env, drawn
-	if env.now < l.slowUntil {
+	if env.now < l.slowUntil && !env.healed {
 		env.CountObserved(schedule.SlowLink)
 		delay = Slowed(delay)
 	}

@@ -2,6 +2,7 @@ package environment
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,4 +29,15 @@ func TestCallsOutliveTheirConnections(t *testing.T) {
 	}
 	require.InDelta(t, 250, late, 50)
 	require.EqualValues(t, 1000, env.Count(schedule.ClientReset).Injected)
+}
+
+// After the healing, the oracles demand progress and a stable leader. A link that stayed slower than the election
+// timeout would fail a correct cluster.
+func TestASlowLinkEndsWithTheHealing(t *testing.T) {
+	env := newEnvironment()
+	delay := func() time.Duration { return env.Network.lengthen(env.Network.peer(0, 1), time.Millisecond, 0) }
+	env.Network.SlowPeer(0, 1, time.Hour)
+	require.Equal(t, Slowed(time.Millisecond), delay())
+	env.Heal()
+	require.Equal(t, time.Millisecond, delay())
 }
