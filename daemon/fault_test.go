@@ -332,10 +332,14 @@ func TestMembersTellHowFarTheyAreFromEachOther(t *testing.T) {
 	require.Regexp(t, `\nlockd_election_time_seconds \d`, c.metrics(1))
 }
 
-// brokenDisk fails every fsync once it is broken.
+// fatalName is the name of the lock whose record breaks a brokenDisk.
+const fatalName = "breaks-the-disk"
+
+// brokenDisk, if it is armed, fails every fsync after a write that contains fatalName. A disk that broke at once could
+// fail the fsync of an earlier entry, and so stop the node before the request for that lock arrives.
 type brokenDisk struct {
 	wal.FS
-	broken atomic.Bool
+	armed, broken atomic.Bool
 }
 
 type brokenFile struct {
@@ -346,6 +350,13 @@ type brokenFile struct {
 func (d *brokenDisk) Create(name string) (wal.File, error) {
 	file, err := d.FS.Create(name)
 	return brokenFile{file, d}, err
+}
+
+func (f brokenFile) WriteAt(data []byte, offset int64) (int, error) {
+	if f.disk.armed.Load() && bytes.Contains(data, []byte(fatalName)) {
+		f.disk.broken.Store(true)
+	}
+	return f.File.WriteAt(data, offset)
 }
 
 func (f brokenFile) Sync() error {
@@ -368,15 +379,15 @@ func TestAFailedSyncEndsTheNode(t *testing.T) {
 	}
 	leader := c.leader()
 	session := c.session(c.clients[leader])
-	disks[leader].broken.Store(true)
-	_, err := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: "a", Session: session, Sequence: 1})
+	disks[leader].armed.Store(true)
+	_, err := c.clients[leader].Acquire(within(t), &lockdv1.AcquireRequest{Name: fatalName, Session: session, Sequence: 1})
 	if err != nil { // the others may have committed the entry before the fsync failed
 		require.Equal(t, lockdv1.Refusal_UNKNOWN, wire.RefusalIn(err).GetReason(), err)
 	}
 	<-c.Nodes[leader].Done()
 	require.ErrorIs(t, c.Nodes[leader].Err(), io.ErrUnexpectedEOF)
 	delete(c.Nodes, leader)
-	require.NotZero(t, c.acquire("a", session, 1), "the others go on")
+	require.NotZero(t, c.acquire(fatalName, session, 1), "the others go on")
 }
 
 func TestAFormedMemberChecksItsConnectionsAgain(t *testing.T) {
