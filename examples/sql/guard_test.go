@@ -58,24 +58,38 @@ func TestALateHolderIsRefused(t *testing.T) {
 	})
 }
 
-// TestTheNextHolderSeesTheLastWrite lets the next holder begin while the earlier one is in its second transaction, in
-// which the UPDATE of the mark has changed nothing.
 func TestTheNextHolderSeesTheLastWrite(t *testing.T) {
 	eachGuard(t, func(t *testing.T, d database, guard sqlfence.Guard) {
-		require.NoError(t, write(t.Context(), guard, 34, "first"))
-		var next sync.WaitGroup
-		var body string
-		var nextErr error
-		err := guard.Tx(t.Context(), "report", 34, func(tx *sql.Tx) error {
-			next.Go(func() { body, nextErr = read(t.Context(), guard, 35) })
-			d.awaitWaiting(t, guard.DB)
-			return setBody(tx, "last")
-		})
-		require.NoError(t, err)
-		next.Wait()
-		require.NoError(t, nextErr)
-		require.Equal(t, "last", body)
+		d.requireLastWriteSeen(t, guard, func() (string, error) { return read(t.Context(), guard, 35) })
 	})
+}
+
+// requireLastWriteSeen lets the next holder begin to read while the holder of token 34 is in its second transaction, in
+// which the UPDATE of the mark has changed nothing.
+func (d database) requireLastWriteSeen(t *testing.T, guard sqlfence.Guard, readNext func() (string, error)) {
+	require.NoError(t, write(t.Context(), guard, 34, "first"))
+	var next sync.WaitGroup
+	var body string
+	var nextErr error
+	startNext := sync.OnceFunc(func() { next.Go(func() { body, nextErr = readNext() }) })
+	err := guard.Tx(t.Context(), "report", 34, func(tx *sql.Tx) error {
+		startNext()
+		d.awaitWaiting(t, guard.DB)
+		return setBody(tx, "last")
+	})
+	next.Wait()
+	require.NoError(t, nextErr)
+	// With a rollback journal and no busy timeout, a reader makes the COMMIT fail, and may raise the mark before the
+	// retry. The refused write must then have had no effect.
+	if d.name == "SQLite" && errors.Is(err, fence.ErrStale) {
+		require.Equal(t, "first", body)
+		stored, err := readNext()
+		require.NoError(t, err)
+		require.Equal(t, "first", stored)
+		return
+	}
+	require.NoError(t, err)
+	require.Equal(t, "last", body)
 }
 
 // TestTransactionsAreInTheOrderOfTheirTokens has many holders at once, as if each had been paused at any time. Each

@@ -98,18 +98,7 @@ func (d database) refuseUpdates(t *testing.T, db *sql.DB, table string) {
 
 func TestASharedReadSeesTheLastWrite(t *testing.T) {
 	eachGuard(t, func(t *testing.T, d database, guard sqlfence.Guard) {
-		require.NoError(t, write(t.Context(), guard, 34, "first"))
-		var next sync.WaitGroup
-		defer next.Wait()
-		require.NoError(t, guard.Tx(t.Context(), "report", 34, func(tx *sql.Tx) error {
-			next.Go(func() {
-				body, err := readShared(t.Context(), guard, 35, func() {})
-				assert.NoError(t, err)
-				assert.Equal(t, "last", body)
-			})
-			d.awaitWaiting(t, guard.DB)
-			return setBody(tx, "last")
-		}))
+		d.requireLastWriteSeen(t, guard, func() (string, error) { return readShared(t.Context(), guard, 35, func() {}) })
 	})
 }
 
