@@ -95,7 +95,8 @@ const defaultServerTimeout = 10 * time.Second
 // WithServerTimeout limits how long NewSession, Locks.TryDo and Locks.TryLock wait for servers that are unreachable or
 // have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, so they fail
 // within limit plus the TTL. The option does not limit the wait for another holder. By default, NewSession waits until
-// its context is done, and the other calls use a limit of ten seconds.
+// its context is done, and the other calls use a limit of ten seconds. The limit also applies when DoAll and LockAll
+// confirm their locks after the last grant.
 func WithServerTimeout(limit time.Duration) Option {
 	return func(s *settings) { s.timeout = limit }
 }

@@ -17,7 +17,7 @@ func TestAWriterAsksOnlyAfterTheReadersThatCameBeforeIt(t *testing.T) {
 	require.True(t, isClosed(writer.admitted))
 }
 
-// The servers grant the reader its lock while the writer still works if the writer has lost its own.
+// If the writer has lost its lock, the servers may grant the reader's lock while the writer still works.
 func TestAReaderDoesNotWorkBesideAWriterOfItsProcess(t *testing.T) {
 	var all turns
 	reader, writer := all.join("a", lockfsm.Shared), all.join("a", lockfsm.Exclusive)
@@ -25,6 +25,7 @@ func TestAReaderDoesNotWorkBesideAWriterOfItsProcess(t *testing.T) {
 	require.Nil(t, writer.beginWork())
 	over := reader.beginWork()
 	require.NotNil(t, over)
+	require.False(t, isClosed(over))
 	writer.endWork()
 	require.True(t, isClosed(over))
 	require.Nil(t, reader.beginWork())

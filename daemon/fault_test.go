@@ -384,7 +384,7 @@ func TestAFailedSyncEndsTheNode(t *testing.T) {
 	if err != nil { // the others may have committed the entry before the fsync failed
 		require.Equal(t, lockdv1.Refusal_UNKNOWN, wire.RefusalIn(err).GetReason(), err)
 	}
-	<-c.Nodes[leader].Done()
+	await(t, func() bool { return c.Nodes[leader].Err() != nil })
 	require.ErrorIs(t, c.Nodes[leader].Err(), io.ErrUnexpectedEOF)
 	delete(c.Nodes, leader)
 	require.NotZero(t, c.acquire(fatalName, session, 1), "the others go on")

@@ -71,12 +71,17 @@ func (d database) requireLastWriteSeen(t *testing.T, guard sqlfence.Guard, readN
 	var next sync.WaitGroup
 	var body string
 	var nextErr error
+	var written bool
+	defer next.Wait()
 	startNext := sync.OnceFunc(func() { next.Go(func() { body, nextErr = readNext() }) })
 	err := guard.Tx(t.Context(), "report", 34, func(tx *sql.Tx) error {
 		startNext()
 		d.awaitWaiting(t, guard.DB)
-		return setBody(tx, "last")
+		require.NoError(t, setBody(tx, "last"), "the guard holds the write lock while the operation runs")
+		written = true
+		return nil
 	})
+	require.True(t, written, err)
 	next.Wait()
 	require.NoError(t, nextErr)
 	// With a rollback journal and no busy timeout, a reader makes the COMMIT fail, and may raise the mark before the
