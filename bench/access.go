@@ -16,7 +16,8 @@ const (
 	unruled      = "open"
 	unruledAgain = "open-again"
 	ruled        = "rules"
-	otherUnruled = "other" // the servers of --against
+	ignoring     = "open-jwt" // its clients send JWTs all the same
+	otherUnruled = "other"    // the servers of --against
 )
 
 // Names of the metrics that compare a subject with the cluster without rules.
@@ -28,23 +29,9 @@ const (
 // maxCostOfRules is the fraction by which access rules may make a grant more expensive, or slower.
 const maxCostOfRules = 0.05
 
-// accessClient is a kind of client whose grants are measured, in a workload of its own.
-type accessClient struct {
-	workload, about string
-	overHTTP        bool
-}
-
-var accessClients = []accessClient{
-	{"access-go", "The Go client shows its JWT once for each connection.", false},
-	{"access-http", "The clients call `/v2/hold` at the leader, and send their JWT with each request. " +
-		"The server recognizes it as that of the connection's last request, which it often can't behind a proxy.", true},
-}
-
-var accessRoute = route{batches: true}
-
-// accessRules measures what access rules, quotas and JWTs cost the servers.
+// accessRules measures what access rules, quotas and JWTs cost a grant.
 func accessRules(ctx context.Context, arguments []string) error {
-	choices := choices{subjects: []string{unruled, unruledAgain, ruled}, clients: 256, compares: true, targets: true}
+	choices := choices{subjects: []string{unruled, unruledAgain, ruled, ignoring}, clients: 256, compares: true, targets: true}
 	for _, client := range accessClients {
 		choices.workloads = append(choices.workloads, client.workload)
 	}
@@ -58,10 +45,12 @@ func accessRules(ctx context.Context, arguments []string) error {
 		if err != nil {
 			return err
 		}
-		b.report.Subjects = []report.Subject{{Name: lockd.Name, Version: lockd.Version, Settings: lockd.Settings}}
 		systems, err := b.withAndWithoutRules(lockd)
 		if err != nil {
 			return err
+		}
+		for _, s := range systems {
+			b.report.Subjects = append(b.report.Subjects, report.Subject{Name: s.Name, Version: s.Version, Settings: s.Settings})
 		}
 		others, err := b.otherServers(ctx, otherUnruled)
 		if err != nil {
@@ -73,18 +62,21 @@ func accessRules(ctx context.Context, arguments []string) error {
 
 // withAndWithoutRules returns the system for each chosen subject. The first one without rules is always among them.
 func (b *bench) withAndWithoutRules(lockd *service.System) (systems []*service.System, err error) {
-	rules, credentials, err := writeTeams(b.folder, b.clients, b.limit)
+	rules, credentials, err := writeTeams(b.folder, max(2, b.clients), b.limit)
 	if err != nil {
 		return nil, err
 	}
-	add := func(name string, s service.System) {
-		if s.Name = name; name == unruled || b.subjects.has(name) {
+	add := func(name string, s service.System, settings string) {
+		if s.Name, s.Settings = name, settings; name == unruled || b.subjects.has(name) {
 			systems = append(systems, &s)
 		}
 	}
-	add(unruled, *lockd)
-	add(unruledAgain, *lockd)
-	add(ruled, *lockd.WithRules(rules, credentials))
+	add(unruled, *lockd, "defaults, without access rules")
+	add(unruledAgain, *lockd, "a second cluster without rules, so its difference from `open` is noise")
+	add(ruled, *lockd.WithCredentials(credentials).WithRules(rules), fmt.Sprintf("%d rules and as many quotas, one for "+
+		"each team. The JWTs are like those of Kubernetes service accounts (RS256, more than 1,000 bytes)", teams))
+	add(ignoring, *lockd.WithCredentials(credentials),
+		"no rules, but the clients send their JWTs. The servers ignore them, so this is the cost of carrying them")
 	return systems, nil
 }
 
@@ -110,20 +102,21 @@ func (b *bench) compareAccess(ctx context.Context, systems []*service.System) er
 }
 
 func (b *bench) measureAccess(ctx context.Context, client accessClient, all []*service.Cluster) error {
-	var clusters []*service.Cluster
-	for _, c := range all {
-		// A cluster that serves the route has its newest version in force, and so records owners and counts quotas.
-		switch err := accessRoute.await(ctx, c); {
-		case err != nil && !(errors.Is(err, errNoRoute) && c.System.Name == otherUnruled):
-			return fmt.Errorf("%s: %w", c.System.Name, err)
-		case err != nil && client.overHTTP:
-			b.note("SKIPPED: %s, %s: %v", c.System.Name, client.workload, err)
-		default:
-			clusters = append(clusters, c)
-		}
+	clusters, err := b.serving(ctx, client, all)
+	if err != nil {
+		return err
+	}
+	start, err := client.prepare(ctx, b.folder)
+	if errors.Is(err, errNotInstalled) {
+		b.note("SKIPPED: %s: %v", client.workload, err)
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("preparing %s: %w", client.workload, err)
 	}
 	w := client.newWorkload(b.clients)
-	err := b.alternate(ctx, &w, client, clusters) // the rounds before a failure are reported
+	for _, count := range client.sizes(b.clients) {
+		err = errors.Join(err, b.alternate(ctx, &w, start, count, clusters)) // the rounds before a failure are reported
+	}
 	for _, c := range clusters {
 		relate(&w, costOverUnruled, workload.CPU, c.System.Name, unruled)
 		relate(&w, rateOverUnruled, workload.PairsPerSecond, c.System.Name, unruled)
@@ -132,53 +125,51 @@ func (b *bench) measureAccess(ctx context.Context, client accessClient, all []*s
 	return err
 }
 
+// serving returns the clusters that can serve a client. Those of an old binary may lack its route.
+func (b *bench) serving(ctx context.Context, client accessClient, all []*service.Cluster) (clusters []*service.Cluster, _ error) {
+	for _, c := range all {
+		// A cluster that serves the route has its newest version in force, and so records owners and counts quotas.
+		switch err := accessRoute.await(ctx, c); {
+		case err != nil && !(errors.Is(err, errNoRoute) && c.System.Name == otherUnruled):
+			return nil, fmt.Errorf("%s: %w", c.System.Name, err)
+		case err != nil && client.overHTTP:
+			b.note("SKIPPED: %s, %s: %v", c.System.Name, client.workload, err)
+		default:
+			clusters = append(clusters, c)
+		}
+	}
+	return clusters, nil
+}
+
 func (a accessClient) newWorkload(clients int) report.Workload {
-	size := strconv.Itoa(clients)
-	return report.Workload{
-		Name: a.workload, Case: "clients",
-		About: fmt.Sprintf("Each client acquires and releases its own lock in a closed loop, over its own connection "+
-			"without TLS. `open` and `open-again` are two clusters without access rules, so their difference is noise. "+
-			"`rules` has %d rules and as many quotas, one for each team, and each client is another subject with a JWT "+
-			"like that of a Kubernetes service account (RS256). %s Within each round, the clusters take turns of %v.",
-			teams, a.about, workload.Turn),
+	w := report.Workload{
+		Name: a.workload, Case: "callers",
+		About: fmt.Sprintf("%s Each caller acquires and releases its own lock in a closed loop, without TLS. "+
+			"Within each round, the clusters take turns of %v.", a.about, workload.Turn),
 		Metrics: []report.Metric{
 			{Name: workload.CPU, Lower: true}, {Name: workload.PairsPerSecond},
 			{Name: costOverUnruled, Lower: true}, {Name: rateOverUnruled},
 		},
-		Targets: []report.Target{
-			{Subject: ruled, Case: size, Metric: costOverUnruled, Bound: 1 + maxCostOfRules, Maximum: true},
-			{Subject: ruled, Case: size, Metric: rateOverUnruled, Bound: 1 - maxCostOfRules},
-		},
 	}
+	for _, count := range a.sizes(clients) {
+		size := strconv.Itoa(count)
+		w.Targets = append(w.Targets,
+			report.Target{Subject: ruled, Case: size, Metric: costOverUnruled, Bound: 1 + maxCostOfRules, Maximum: true},
+			report.Target{Subject: ruled, Case: size, Metric: rateOverUnruled, Bound: 1 - maxCostOfRules})
+	}
+	return w
 }
 
-func (a accessClient) connect(ctx context.Context, c *service.Cluster, clients int) (*service.SessionGroup, error) {
-	if a.overHTTP {
-		return accessRoute.open(ctx, c, clients)
-	}
-	return c.Connect(ctx, clients)
-}
-
-// alternate measures all rounds. Each lock is under the prefix of its client's team, with and without rules.
-func (b *bench) alternate(ctx context.Context, w *report.Workload, client accessClient, clusters []*service.Cluster) error {
+// alternate measures all rounds with a number of callers.
+func (b *bench) alternate(ctx context.Context, w *report.Workload, start starter, count int, clusters []*service.Cluster) error {
 	var contenders []workload.Contender
 	for _, c := range clusters {
-		group, err := client.connect(ctx, c, b.clients)
+		takeTurn, stop, err := start(ctx, c, count)
 		if err != nil {
 			return err
 		}
-		defer group.Close()
-		for i, session := range group.Sessions {
-			group.Sessions[i] = prefixedSession{session, teamOf(i) + "/"}
-		}
-		contenders = append(contenders, workload.Contender{Cluster: c, Group: group})
+		defer stop()
+		contenders = append(contenders, workload.Contender{Cluster: c, TakeTurn: takeTurn})
 	}
-	return b.takeTurns(ctx, w, contenders)
+	return b.takeTurns(ctx, w, count, contenders)
 }
-
-type prefixedSession struct {
-	service.Session
-	prefix string
-}
-
-func (s prefixedSession) Mutex(name string) service.Mutex { return s.Session.Mutex(s.prefix + name) }

@@ -24,6 +24,9 @@ func TestTheClusterWithRulesEnforcesThemOnEachKindOfClient(t *testing.T) {
 	require.NoError(t, accessRoute.await(ctx, c))
 
 	for _, client := range accessClients {
+		if client.library != nil {
+			continue // it calls the same route
+		}
 		group, err := client.connect(ctx, c, b.clients)
 		require.NoError(t, err)
 		require.ErrorContains(t, group.Sessions[1].Mutex("team-02/a").Lock(ctx), "team-01:worker-1 lacks the right")

@@ -133,7 +133,7 @@ func (b *bench) round(ctx context.Context, w *report.Workload, clusters []*servi
 }
 
 // takeTurns measures all rounds with workload.Alternate.
-func (b *bench) takeTurns(ctx context.Context, w *report.Workload, contenders []workload.Contender) error {
+func (b *bench) takeTurns(ctx context.Context, w *report.Workload, clients int, contenders []workload.Contender) error {
 	if _, err := workload.Alternate(ctx, contenders, time.Second); err != nil { // to warm up
 		return err
 	}
@@ -143,7 +143,7 @@ func (b *bench) takeTurns(ctx context.Context, w *report.Workload, contenders []
 			return err
 		}
 		for i, c := range contenders {
-			b.measure(ctx, w, c.Cluster.System.Name, strconv.Itoa(b.clients), round, func() (workload.Figures, error) {
+			b.measure(ctx, w, c.Cluster.System.Name, strconv.Itoa(clients), round, func() (workload.Figures, error) {
 				return figures[i], nil
 			})
 		}

@@ -80,14 +80,14 @@ func (b *bench) compareSpeed(ctx context.Context, systems []*service.System, loa
 		for i, session := range group.Sessions {
 			group.Sessions[i] = load.adapt(session)
 		}
-		contenders = append(contenders, workload.Contender{Cluster: cluster, Group: group})
+		contenders = append(contenders, workload.Contender{Cluster: cluster, TakeTurn: workload.TurnsOf(group)})
 	}
 	w := report.Workload{
 		Name: load.name, Case: "clients",
 		About:   fmt.Sprintf("%s Within each round, the clusters take turns of %v.", load.about, workload.Turn),
 		Metrics: []report.Metric{{Name: workload.CPU, Lower: true}, {Name: workload.PairsPerSecond}},
 	}
-	err := b.takeTurns(ctx, &w, contenders)
+	err := b.takeTurns(ctx, &w, b.clients, contenders)
 	b.reportBesideOther(w, systems)
 	return err
 }

@@ -51,13 +51,18 @@ func (l lockLibrary) isClient() bool { return l.threads != "" }
 
 const bareCalls = "the two calls of `/v2/hold` on a socket per caller, without renewals, timeouts or retries"
 
+var (
+	pythonClient     = lockLibrary{"Python", "`with lockd.lock(name, urls=urls)`, a thread per caller", runtimes.python, redisPy, allThreads}
+	typeScriptClient = lockLibrary{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads}
+)
+
 var lockLibraries = []lockLibrary{
-	{"Python", "`with lockd.lock(name, urls=urls)`, a thread per caller", runtimes.python, redisPy, allThreads},
+	pythonClient,
 	{"asyncio", "`async with lockd.lock(name, urls=urls)`, a task per caller", runtimes.python, redisAsyncio, allThreads},
 	{"(Python socket)", bareCalls, runtimes.python, redisPy, ""},
 	{redisPy, "`with client.lock(name, timeout=10)` on one client, a thread per caller", runtimes.python, "", ""},
 	{redisAsyncio, "`async with client.lock(name, timeout=10)` on one client, a task per caller", runtimes.python, "", ""},
-	{"TypeScript", "`await lockd.lock(name, { urls })` and `release()`", runtimes.node, nodeRedlock, addedThreads},
+	typeScriptClient,
 	{"(Node socket)", bareCalls, runtimes.node, nodeRedlock, ""},
 	{nodeRedlock, "`await redlock.acquire([name], 10000)` and `release()` on one client", runtimes.node, "", ""},
 }

@@ -8,7 +8,7 @@
 //	go run . http                  what a lock over HTTP costs the servers, beside the Go client
 //	go run . languages             the clients for Python and TypeScript, beside the Go client and Redis locks
 //	go run . watch                 what watchers of events cost the servers
-//	go run . access                what access rules, quotas and JWTs cost the servers
+//	go run . access                what access rules, quotas and JWTs cost a grant
 //	go run . change --against PATH the speed and memory of this tree's servers, beside those of another commit
 //	go run . document FILE...      docs/benchmarks.md and its plots, from what --json has kept of the others
 //

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockd/bench/workload"
 )
 
 // errNotInstalled is the cause of an error for which a library is skipped.
@@ -40,17 +42,44 @@ const callersOvertime = 2 * time.Minute
 
 // run runs a workload in a new process, with count callers or locks.
 func (c callers) run(
-	ctx context.Context, workload string, count int, d time.Duration, addresses []string,
+	ctx context.Context, load string, count int, d time.Duration, addresses []string,
 ) (u usage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*d+callersOvertime)
 	defer cancel()
-	arguments := []string{workload, strconv.Itoa(count), fmt.Sprint(d.Seconds()), strings.Join(addresses, ",")}
-	printed, err := output(ctx, slices.Concat(c.command, arguments)...)
+	printed, err := output(ctx, c.commandFor(load, count, d, addresses)...)
 	if err != nil {
 		return u, err
 	}
 	err = json.Unmarshal([]byte(printed), &u)
 	return u, err
+}
+
+func (c callers) commandFor(load string, count int, d time.Duration, addresses []string) []string {
+	return slices.Concat(c.command, []string{load, strconv.Itoa(count), fmt.Sprint(d.Seconds()), strings.Join(addresses, ",")})
+}
+
+// startTurns starts a process whose callers work for one turn whenever they are asked to.
+func (c callers) startTurns(
+	ctx context.Context, count int, addresses []string, environment ...string,
+) (_ workload.TurnTaker, stop func(), _ error) {
+	command := c.commandFor("turns", count, workload.Turn, addresses)
+	process := exec.CommandContext(ctx, command[0], command[1:]...)
+	process.Env, process.Stderr = append(os.Environ(), environment...), os.Stderr
+	orders, errIn := process.StdinPipe()
+	counts, errOut := process.StdoutPipe()
+	if err := cmp.Or(errIn, errOut); err != nil {
+		return nil, nil, err
+	}
+	takeTurn := func(ctx context.Context) (pairs int64, err error) {
+		defer context.AfterFunc(ctx, func() { _ = process.Process.Kill() })()
+		_, _ = fmt.Fprintln(orders) // if it fails, the process has ended, and the read fails, too
+		if _, err := fmt.Fscanln(counts, &pairs); err != nil {
+			return 0, fmt.Errorf("%s has not finished its turn: %w", strings.Join(c.command, " "), cmp.Or(ctx.Err(), err))
+		}
+		return pairs, nil
+	}
+	// At the end of its input the process ends its spare tickets, whose expiry would be charged to a later measurement.
+	return takeTurn, func() { _, _ = orders.Close(), process.Wait() }, process.Start()
 }
 
 // runtimes prepares the callers for the clients of one source tree.

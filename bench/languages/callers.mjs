@@ -1,8 +1,10 @@
-// The Node callers of `bench languages`: node callers.mjs LIBRARY pairs|idle COUNT SECONDS ADDRESSES.
+// The Node callers of the benchmarks: node callers.mjs LIBRARY pairs|idle|turns COUNT SECONDS ADDRESSES.
 //
-// It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails.
+// It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails. `turns` instead works
+// for SECONDS after each line of its input, and prints the number of pairs. The names begin with NAME_PREFIX.
 import { readdirSync } from "node:fs";
 import { createConnection } from "node:net";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const countThreads = () => readdirSync("/proc/self/task").length;
@@ -35,6 +37,22 @@ async function pairs(acquire, names, ms) {
   stop = true;
   await Promise.all(callers);
   return usage;
+}
+
+async function turns(acquire, names, ms) {
+  for await (const _ of createInterface({ input: process.stdin })) {
+    const until = performance.now() + ms;
+    let done = 0;
+    const callers = names.map(async (name) => {
+      while (performance.now() < until) {
+        const lock = await acquire(name);
+        await lock.release();
+        done++;
+      }
+    });
+    await Promise.all(callers);
+    console.log(String(done));
+  }
 }
 
 async function idle(acquire, names, ms) {
@@ -102,7 +120,8 @@ async function connect(library, addresses) {
 const [library, workload, count, seconds, addresses] = process.argv.slice(2);
 const threadsBefore = countThreads();
 const { acquire, close } = await connect(library, addresses);
-const names = Array.from({ length: Number(count) }, (_, number) => `${process.pid}-${number}`);
-const usage = await { pairs, idle }[workload](acquire, names, Number(seconds) * 1e3);
+const prefix = process.env.NAME_PREFIX ?? "";
+const names = Array.from({ length: Number(count) }, (_, number) => `${prefix}${process.pid}-${number}`);
+const usage = await { pairs, idle, turns }[workload](acquire, names, Number(seconds) * 1e3);
 await close?.();
-console.log(JSON.stringify({ ...usage, threadsBefore }));
+if (usage) console.log(JSON.stringify({ ...usage, threadsBefore }));

@@ -1,6 +1,7 @@
-"""The Python callers of `bench languages`: callers.py LIBRARY pairs|idle COUNT SECONDS ADDRESSES.
+"""The Python callers of the benchmarks: callers.py LIBRARY pairs|idle|turns COUNT SECONDS ADDRESSES.
 
-It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails.
+It prints one line of JSON, the type `usage` of bench/runtimes.go, and fails if a call fails. `turns` instead works
+for SECONDS after each line of its input, and prints the number of pairs. The names of the locks begin with NAME_PREFIX.
 """
 
 import asyncio
@@ -82,6 +83,19 @@ async def async_pairs(new_lock: NewLock, names: list[str], seconds: float) -> Us
     return usage
 
 
+def take_turns(new_lock: NewLock, names: list[str], seconds: float) -> None:
+    def call(until: float, name: str) -> int:
+        done = 0
+        while time.monotonic() < until:
+            with new_lock(name):
+                done += 1
+        return done
+
+    with ThreadPoolExecutor(len(names)) as pool:
+        for _ in sys.stdin:
+            print(sum(pool.map(functools.partial(call, time.monotonic() + seconds), names)), flush=True)
+
+
 def idle(new_lock: NewLock, names: list[str], seconds: float) -> Usage:
     with contextlib.ExitStack() as stack:
         locks = [stack.enter_context(new_lock(name)) for name in names]
@@ -145,7 +159,10 @@ def connect(library: str, addresses: str) -> NewLock:
 def main(library: str, workload: str, count: str, seconds: str, addresses: str) -> None:
     threads_before = count_threads()
     new_lock = connect(library, addresses)
-    names = [f"{os.getpid()}-{number}" for number in range(int(count))]
+    names = [f"{os.getenv('NAME_PREFIX', '')}{os.getpid()}-{number}" for number in range(int(count))]
+    if workload == "turns":
+        take_turns(new_lock, names, float(seconds))
+        return
     if library.endswith("asyncio"):
         usage = asyncio.run({"pairs": async_pairs, "idle": async_idle}[workload](new_lock, names, float(seconds)))
     else:

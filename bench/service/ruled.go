@@ -6,16 +6,23 @@ type Credential struct {
 	File string // has the text
 }
 
-// WithRules returns lockd with a file of access rules, and a credential for each connection that is opened at a time.
-func (s *System) WithRules(file string, credentials []Credential) *System {
+// WithRules returns lockd with a file of access rules.
+func (s *System) WithRules(file string) *System {
 	other := *s
-	other.rules, other.credentials = file, credentials
+	other.rules = file
 	return &other
 }
 
-// Credential returns what a connection shows, by its index in its group. Without access rules it is empty.
+// WithCredentials returns lockd with a credential for each connection that is opened at a time.
+func (s *System) WithCredentials(credentials []Credential) *System {
+	other := *s
+	other.credentials = credentials
+	return &other
+}
+
+// Credential returns what a connection shows, by its index in its group. It is empty if the system has no credentials.
 func (c *Cluster) Credential(connection int) Credential {
-	if c.System.rules == "" {
+	if c.System.credentials == nil {
 		return Credential{}
 	}
 	return c.System.credentials[connection]

@@ -16,9 +16,12 @@ const Turn = 200 * time.Millisecond
 
 // Contender is a cluster with its connected clients.
 type Contender struct {
-	Cluster *service.Cluster
-	Group   *service.SessionGroup
+	Cluster  *service.Cluster
+	TakeTurn TurnTaker
 }
+
+// TurnTaker lets clients work for a Turn, and returns when each has finished the pair that it had begun.
+type TurnTaker func(context.Context) (pairs int64, err error)
 
 // tally is what a contender has done in its turns.
 type tally struct {
@@ -58,22 +61,30 @@ func readCPU(contenders []Contender) ([]time.Duration, error) {
 	return readings, errors.Join(errs...)
 }
 
-// takeTurn ends when each client has finished the pair that it had begun.
 func (t *tally) takeTurn(ctx context.Context, c Contender) error {
 	ctx, cancel := context.WithTimeout(ctx, overtime)
 	defer cancel()
-	began, clients := time.Now(), load.New(context.Background())
-	errs := make([]error, len(c.Group.Sessions)) // a load ignores the errors of its last operations
-	for i, session := range c.Group.Sessions {
-		mutex := session.Mutex(fmt.Sprintf("own-%d", i))
-		clients.Go(func(context.Context) error {
-			_, errs[i] = pair(ctx, mutex)
-			return errs[i]
-		})
+	began := time.Now()
+	pairs, err := c.TakeTurn(ctx)
+	t.pairs, t.took = t.pairs+pairs, t.took+time.Since(began)
+	return err
+}
+
+// TurnsOf returns the turns in which each session of a group takes its own lock.
+func TurnsOf(group *service.SessionGroup) TurnTaker {
+	return func(ctx context.Context) (int64, error) {
+		clients := load.New(context.Background())
+		errs := make([]error, len(group.Sessions)) // a load ignores the errors of its last operations
+		for i, session := range group.Sessions {
+			mutex := session.Mutex(fmt.Sprintf("own-%d", i))
+			clients.Go(func(context.Context) error {
+				_, errs[i] = pair(ctx, mutex)
+				return errs[i]
+			})
+		}
+		time.Sleep(Turn)
+		clients.Stop()
+		_ = clients.Wait()
+		return clients.Done(), load.Summarize(errs)
 	}
-	time.Sleep(Turn)
-	clients.Stop()
-	_ = clients.Wait()
-	t.pairs, t.took = t.pairs+clients.Done(), t.took+time.Since(began)
-	return load.Summarize(errs)
 }
