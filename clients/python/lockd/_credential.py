@@ -15,6 +15,8 @@ from ._system import now
 
 MAX_SIZE = 8 * 1024
 CHECK_INTERVAL = 1.0
+BUSY_CHECK_INTERVAL = 0.05
+CHECK_BURST = 20
 
 _PRINTABLE = re.compile(rb"[!-~]+")
 
@@ -31,6 +33,7 @@ class Credential:
                 )
         self._file = file
         self._checked_at = now()
+        self._charged_until = self._checked_at
         self._failing = False
         try:
             self._state = self._load(None)
@@ -43,6 +46,13 @@ class Credential:
 
     def is_due(self) -> bool:
         return now() >= self._checked_at + CHECK_INTERVAL
+
+    def refresh_unless_busy(self) -> None:
+        """Limits the rate with a leaky bucket. Each look at the file releases the GIL, which slows a busy client."""
+        time = now()
+        if self._charged_until < time + CHECK_BURST * BUSY_CHECK_INTERVAL:
+            self._charged_until = max(self._charged_until, time) + BUSY_CHECK_INTERVAL
+            self.refresh()
 
     def refresh(self, *, force: bool = False) -> None:
         """Reads the file if it has changed. `force` also finds a change within one tick of the file system's clock."""

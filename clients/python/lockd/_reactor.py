@@ -40,7 +40,7 @@ class Cluster:
     def refresh_credential(self) -> None:
         """Is for callers, so that a new request has the file's present content, and no renewal waits for a disk."""
         if self.credential:
-            self.credential.refresh()
+            self.credential.refresh_unless_busy()
 
 
 class Reactor:
