@@ -264,6 +264,20 @@ func TestARepeatedAcquireIsForbiddenAndTheSessionLivesOn(t *testing.T) {
 	})
 }
 
+func TestAHolderThatHasLostItsRightNoticesAForcedRelease(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		c, _ := g.connect(oldSecret)
+		session, mutex := g.hold(c, 6*time.Second)
+		held, other := mutex.Context(), session.Mutex("app/other")
+		require.NoError(t, other.Lock(within(t)), "which acknowledges the first grant")
+		g.changeRules(oldSecret, "elsewhere/")
+		require.NoError(t, g.awaitFormed().Release(within(t), mutex.Name(), mutex.Token()))
+		require.Eventually(t, func() bool { return held.Err() != nil }, accessPatience, accessPollPeriod)
+		require.ErrorIs(t, context.Cause(held), client.ErrReleasedByOthers)
+		require.NoError(t, other.Unlock(within(t)))
+	})
+}
+
 func TestADeniedClientWorksOnceItsFileIsGood(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		c, file := g.connect(badSecret)
@@ -359,6 +373,7 @@ func TestAConnectionIsReplacedWhenItsCertificateExpires(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		config := authority.Config(t, "client", authority)
 		lasting := config.Certificates[0]
+		g.AwaitReady()
 		brief, err := tls.X509KeyPair(authority.Issue(t, "client", 4*time.Second))
 		require.NoError(t, err)
 		var handshakes atomic.Int32

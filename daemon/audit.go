@@ -11,7 +11,6 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/server"
-	"lockd/transport"
 	"lockd/wire"
 )
 
@@ -124,10 +123,14 @@ func actionOf(request server.Request) string {
 	return ""
 }
 
-// noteAction remembers an administrative call until its outcome is known.
-func (l *loop) noteAction(call transport.Call) {
-	if l.gatekeeper != nil && actionOf(call.Request) != "" {
+// noteActions remembers the administrative calls that this turn has started, until their outcomes are known. Their lines
+// have no rate limit, so a call that the rules have not admitted must get none.
+func (l *loop) noteActions() {
+	for _, call := range l.output.Administrative {
 		l.actions[call.ID] = call
+		if _, open := l.callers[call.ID]; !open {
+			l.auditAction(call.ID, nil)
+		}
 	}
 }
 

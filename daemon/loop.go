@@ -34,9 +34,9 @@ type loop struct {
 	lockMeters      lockMeters
 
 	gatekeeper    *gatekeeper
-	policy        *credentials.Policy              // whose rules the server has; nil: none
-	actions       map[server.CallID]transport.Call // the administrative calls in flight, for the audit log
-	lacksRules    bool                             // as last passed on
+	policy        *credentials.Policy           // whose rules the server has; nil: none
+	actions       map[server.CallID]server.Call // the administrative calls in flight, for the audit log
+	lacksRules    bool                          // as last passed on
 	setLacksRules func(bool)
 
 	began       time.Duration // the zero of the server's clock
@@ -180,7 +180,6 @@ func (l *loop) step(now time.Duration, e event) {
 	switch e := e.(type) {
 	case transport.Call:
 		l.callers[e.ID] = e.Caller
-		l.noteAction(e)
 		if _, is := e.Request.(lockfsm.Renew); is {
 			l.renewals++
 		}
@@ -227,6 +226,7 @@ func (l *loop) carryOut() {
 			waiter.Queued(q.Place)
 		}
 	}
+	l.noteActions()
 	for _, r := range l.output.Replies {
 		l.answer(r.Call, r.Answer)
 	}

@@ -192,7 +192,7 @@ func (d *Daemon) startLoop(node *server.Server) {
 		callers: map[server.CallID]transport.Caller{}, handoverDone: d.handoverDone, fail: d.fail,
 		delays: delayWatch{}, rollbacks: map[raft.ID]raft.Term{}, checkParticipation: d.checkParticipation,
 		lockLog:    lockLog{logger: d.logger, all: d.config.LogAllEvents},
-		gatekeeper: d.gatekeeper, actions: map[server.CallID]transport.Call{},
+		gatekeeper: d.gatekeeper, actions: map[server.CallID]server.Call{},
 	}
 	for _, work := range []func() error{d.disk.run, d.saver.run, d.scrubber.run} {
 		d.writers.Go(func() {

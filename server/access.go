@@ -35,8 +35,9 @@ type gate struct {
 	known map[string]*access.Rights
 	last  knownRights // a call asks for its caller's several times
 
-	denied    []Denied   // in the present Drain
-	overrides []Override // likewise
+	denied         []Denied   // in the present Drain
+	overrides      []Override // likewise
+	administrative []Call     // likewise
 
 	// Entries up to here may have been proposed under other rules: before these came, or by an earlier leader.
 	otherRulesThrough raft.Index
@@ -104,6 +105,14 @@ func (s *Server) authorize(c Call) bool {
 		return s.servesWithoutRules(c)
 	}
 	need := s.needOf(c)
+	served := s.servesUnderRules(c, need)
+	if served && need.IsAdministrative() {
+		s.gate.administrative = append(s.gate.administrative, c)
+	}
+	return served
+}
+
+func (s *Server) servesUnderRules(c Call, need access.Need) bool {
 	if s.gate.rightsOf(c.From.Identity).Meet(need) {
 		return true
 	}
@@ -136,7 +145,8 @@ func (s *Server) needOf(c Call) access.Need {
 	return need
 }
 
-// findRetry reports whether the lock machine would remember the answer to a call, and whether it has that answer.
+// findRetry reports whether the lock machine would remember the answer to a call, and whether that answer is
+// decided already.
 func (s *Server) findRetry(c Call) (remembered, executed bool) {
 	if c.From.Identity == "" {
 		return false, false
@@ -145,6 +155,10 @@ func (s *Server) findRetry(c Call) (remembered, executed bool) {
 		return open.Nonce != 0, s.machine.OpenedWith(open.Nonce, c.From.Identity) != 0
 	}
 	acquire, numbered := s.numberedAcquire(c)
+	if numbered && acquire.Sequence <= acquire.Acknowledged {
+		// It can't take a lock. A holder sends it to learn whether its lock was released, and would work on if denied.
+		return true, true
+	}
 	first, stored := s.machine.Answer(acquire)
 	canceledBefore := first.Status == lockfsm.Canceled && first.Place == 0 // that answer fits any name, and tells its holder
 	return numbered, stored && first.Status != lockfsm.SequenceReused && !canceledBefore

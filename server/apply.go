@@ -173,7 +173,7 @@ const sharedToken = "the lock is shared, and all its holders have this token: na
 func (s *Server) answerProposal(p proposal) {
 	result, refusal := s.ownResult(), s.settleObjections(p.by, p.command, s.applied.Objections)
 	assertRefused(refusal, result.Status)
-	if result.Current != 0 && !p.by.learnsHolder(p.command) {
+	if result.Current != 0 && !s.learnsHolder(p.by, p.command, result) {
 		result.Current = 0
 	}
 	acquire, _ := p.command.(lockfsm.Acquire)

@@ -74,7 +74,7 @@ type holdCall struct {
 	step      int           // the index in order of the lock that the call is about
 	ending    bool          // it is an Unhold
 	began     time.Duration // when the leader took it
-	refusal   Answer        // of its Acquire, if the lock machine has objected
+	refusal   Answer        // of its Acquire, at a limit or by an objection of the lock machine
 }
 
 // holdOf returns all that the call with a Hold asks for.
@@ -172,10 +172,21 @@ func (s *Server) handleHold(call Call, request Hold) {
 		return
 	}
 	if limit := s.limitReached(h); limit != lockfsm.OK {
-		s.reply(id, lockfsm.Result{Status: limit})
+		s.deferHold(call, h, lockfsm.Result{Status: limit})
 		return
 	}
 	s.proposeHold(call, h)
+}
+
+// deferHold refuses a Hold at a limit. A set that holds its earlier locks is renewed first. If it expired, its client
+// would begin again with a new ticket, take that for progress, and never give up.
+func (s *Server) deferHold(call Call, h *holdCall, refusal Answer) {
+	if h.step == 0 {
+		s.reply(call.ID, refusal)
+		return
+	}
+	s.holds[call.ID], h.refusal = h, refusal
+	s.renew(call, h.renewal())
 }
 
 // proposeHold proposes the commands of a valid Hold.
@@ -186,7 +197,7 @@ func (s *Server) proposeHold(call Call, h *holdCall) {
 		p = s.proposalFor(call.From, h.acquire())
 		p.hold = h
 		if limit := s.obstacle(p.command, p.by); limit.why != "" {
-			s.reply(id, limit)
+			s.deferHold(call, h, limit)
 			return
 		}
 	}

@@ -52,6 +52,9 @@ type Output struct {
 
 	// Denied are the calls of this Drain that the access rules do not allow.
 	Denied []Denied
+	// Administrative are the calls of this Drain that need the right to revoke or to manage, and that the access rules
+	// have let start. A call that waits for a cluster version is listed again when it goes on.
+	Administrative []Call
 	// Overrides are the commands of this Drain that only the right to revoke has allowed.
 	Overrides []Override
 	// Membership says that the cluster's membership has changed. Server.Node has the new one.

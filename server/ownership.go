@@ -216,9 +216,22 @@ func describeUse(command lockfsm.Command) string {
 	panic(fmt.Sprintf("server: a %T uses nothing that belongs to an identity", command))
 }
 
-// learnsHolder tells whether the answer to a command may have its lock's current token. A Release needs no right, and
-// must not serve as a Check of any name.
-func (a asker) learnsHolder(command lockfsm.Command) bool {
-	release, is := command.(lockfsm.Release)
-	return !is || a.rights == nil || a.reportOnly || a.rights.Meet(access.On(release.Name, access.OnNames))
+// learnsHolder tells whether the answer to a command may have its lock's current token. A Release and a repeated Acquire
+// need no right, and must not serve as a Check of any name.
+func (s *Server) learnsHolder(a asker, command lockfsm.Command, result lockfsm.Result) bool {
+	switch c := command.(type) {
+	case lockfsm.Release:
+		return a.knowsOf(c.Name)
+	case lockfsm.Acquire:
+		if result.Current == result.Token || a.knowsOf(c.Name) {
+			return true
+		}
+		grant, _ := s.machine.Grant(c.Name, result.Current, c.Place)
+		return c.Session != 0 && grant.Session == c.Session
+	}
+	return true
+}
+
+func (a asker) knowsOf(name string) bool {
+	return a.rights == nil || a.reportOnly || a.rights.Meet(access.On(name, access.OnNames))
 }

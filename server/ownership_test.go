@@ -115,3 +115,63 @@ func TestARenewalThatWaitsForOthersIsProposedUnderTheNewRules(t *testing.T) {
 	c.setRules(sharing(access.Quota{}))
 	require.Equal(t, lockfsm.OK, c.answers[renewal].(lockfsm.Result).Status)
 }
+
+func TestAHolderWithoutRightsLearnsWhetherItStillHoldsItsLock(t *testing.T) {
+	for _, shape := range []lockfsm.Shape{lockfsm.Exclusive, lockfsm.Shared, lockfsm.Shape(2)} {
+		c := newCluster(t, 1)
+		c.setRules(giving(access.Lock, "team/"))
+		own, next := acquire(c.openAs(team), 1, "team/1"), acquire(c.openAs(team), 1, "team/1")
+		own.Shape = shape
+		grant := c.askAs(team, own).(lockfsm.Result)
+		waiting := c.sendAs(team, c.leader(), next)
+		c.setRules(giving(access.Lock, "other/"))
+		if own.Acknowledged = 1; shape != lockfsm.Exclusive {
+			own.Place = grant.Place
+		}
+		current := func() lockfsm.Token {
+			answer := c.askAs(team, own)
+			require.IsType(t, lockfsm.Result{}, answer)
+			return answer.(lockfsm.Result).Current
+		}
+		require.Equal(t, grant.Token, current(), "this call deletes the stored answer")
+		require.Equal(t, grant.Token, current())
+		c.askAs(team, lockfsm.Release{Name: own.Name, Token: grant.Token, Place: own.Place})
+		require.Equal(t, lockfsm.OK, c.answers[waiting].(lockfsm.Result).Status)
+		require.Zero(t, current(), "it is not told the next holder's token")
+	}
+}
+
+func TestAnAcknowledgedNumberBringsNoLockAndTellsNoHolder(t *testing.T) {
+	c := newCluster(t, 1)
+	kept := acquire(c.open(time.Hour), 1, "other/kept")
+	kept.AtLeast = time.Hour
+	c.await(c.leader(), kept)
+	c.await(c.leader(), lockfsm.Close{Session: kept.Session})
+	last := c.grant(c.open(time.Hour), 1, "other/held")
+	c.setRules(sharing(access.Quota{}))
+	for _, session := range []lockfsm.SessionID{c.openAs(team), 0, 1 << 40} {
+		for _, name := range []string{"other/free", "other/held", kept.Name} {
+			request := acquire(session, 7, name)
+			request.Acknowledged = 7
+			require.Zero(t, c.askAs(team, request).(lockfsm.Result).Current, "%+v", request)
+		}
+	}
+	require.Equal(t, last, c.leader().server.machine.Last())
+}
+
+// Otherwise its ticket would expire, and its client would take the first name again and again, without an error.
+func TestASetThatReachesItsQuotaHalfwayKeepsItsTicket(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(sharing(access.Quota{Locks: 1}))
+	set := BatchItem{Hold: Hold{TTL: 3 * time.Second}, Names: []string{"team/1", "team/2"}}
+	ask := func() ItemAnswer { return c.askAs(team, HoldBatch{Items: []BatchItem{set}}).(BatchAnswered).Items[0] }
+	set.Ticket = ask().Ticket
+	require.Equal(t, HoldWaiting, ask().State)
+	first := c.leader().server.machine.Current("team/1")
+	for range 10 {
+		require.Equal(t, codeQuota, ask().Code)
+		c.pass(time.Second)
+	}
+	c.setRules(sharing(access.Quota{Locks: 2}))
+	require.Equal(t, []lockfsm.Token{first, first + 1}, ask().Tokens)
+}

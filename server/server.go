@@ -240,6 +240,7 @@ func (s *Server) Drain(out *Output) {
 	out.Queued = append(out.Queued[:0], s.queued...)
 	out.Events = s.events
 	out.Denied, s.gate.denied = s.gate.denied, nil
+	out.Administrative, s.gate.administrative = s.gate.administrative, nil
 	out.Overrides, s.gate.overrides = s.gate.overrides, nil
 	out.Snapshot = s.takeSnapshot()
 	out.Membership = s.output.Membership

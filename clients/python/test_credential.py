@@ -139,6 +139,20 @@ def test_a_new_request_has_the_present_content(app, file):
         pass
 
 
+def test_a_busy_client_looks_at_the_file_every_50_ms(file, monkeypatch):
+    time = 0
+    monkeypatch.setattr(_credential, "now", lambda: time)
+    with lockd.Client("127.0.0.1:1", credential_file=file) as client:  # it never connects
+        for _ in range(100):
+            client._cluster.refresh_credential()
+        rotate(file, NEW)
+        client._cluster.refresh_credential()
+        assert client._cluster.credential.value == OLD
+        time = 0.051
+        client._cluster.refresh_credential()
+        assert client._cluster.credential.value == NEW
+
+
 def test_the_last_good_content_outlasts_a_rotation(app, file, caplog):
     for damage in lambda: file.write_text(""), file.unlink:
         damage()
@@ -248,9 +262,19 @@ def test_a_wait_at_a_quota_goes_on_when_there_is_room(server, app, file, quota, 
 def test_a_wait_that_ends_at_a_quota_names_it_while_held_locks_are_renewed(server, app, quota):
     server.limit_app(**{quota: 1})
     with app.lock("app/a", ttl=3):
-        for options in {"wait": 1}, {"wait": 0, "ttl": 1}, {"ttl": 1}:
+        for options in {"wait": 2}, {"wait": 0, "ttl": 2}, {"ttl": 2}:
             with pytest.raises(lockd.Unavailable, match=rf"quota \({quota}: 1"):
                 app.lock("app/b", **options).acquire()
+
+
+def test_a_set_that_reaches_the_quota_halfway_gives_up(server, app):
+    with app.lock("app/a") as lock:
+        before = lock.token
+    server.limit_app(locks=1)
+    with pytest.raises(lockd.Unavailable, match=r"quota \(locks: 1"):
+        app.lock_all(["app/a", "app/b"], ttl=3, wait=HANG).acquire()
+    with app.lock("app/a", wait=HANG) as lock:
+        assert lock.token == before + 2, "the set has taken its first name only once"
 
 
 def test_a_refused_release_is_retried_for_the_whole_ttl(bench):

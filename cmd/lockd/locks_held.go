@@ -63,7 +63,7 @@ func (h *heldLocks) left() time.Duration {
 
 // untilPassedOn returns a context that ends if a lock turns out to have passed on when its revocation is reported, as
 // after lockd revoke --now. The report does not say that, so the servers are asked. Nothing waits for their answer.
-// Check needs no right that the holder lacks, unlike Show.
+// For Check the right to lock is enough, unlike for Show.
 func (h *heldLocks) untilPassedOn(reached *client.Client) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, mutex := range h.mutexes {

@@ -233,7 +233,7 @@ for (const quota of ["sessions", "locks"]) {
     const { app, limitApp } = await serve(t);
     await limitApp(quota);
     const lock = await app.lock("app/a", { ttlMs: 3000 });
-    for (const options of [{ waitMs: 1000 }, { waitMs: 0, ttlMs: 1000 }, { ttlMs: 1000 }]) {
+    for (const options of [{ waitMs: 2000 }, { waitMs: 0, ttlMs: 2000 }, { ttlMs: 2000 }]) {
       await assert.rejects(app.lock("app/b", options), { code: "unavailable", message: RegExp(`quota .${quota}: 1`) });
     }
     await lock.release();

@@ -31,6 +31,9 @@ func Under(prefix string, anyOf Right) Need { return Need{underPrefix, anyOf, pr
 // Throughout is met by one of the rights on all names, or by Manage if that is among them.
 func Throughout(anyOf Right) Need { return Need{scope: throughout, anyOf: anyOf} }
 
+// IsAdministrative reports whether the need is one for the right to revoke or to manage.
+func (n Need) IsAdministrative() bool { return n.anyOf == Revoke || n.anyOf == Manage }
+
 // Meet reports whether the rights are enough for a need.
 func (r *Rights) Meet(n Need) bool {
 	if r.identity == "" {

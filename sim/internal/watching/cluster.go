@@ -25,12 +25,13 @@ type cluster struct {
 	cut              bool // no message reaches or leaves follower
 	err              error
 
-	caller    string // the identity of the next calls
-	denied    []server.Denied
-	overrides []server.Override
-	lastCall  server.CallID
-	waiting   map[server.CallID]func(server.Answer)
-	sessions  []lockfsm.Request // the last request of each
+	caller         string // the identity of the next calls
+	denied         []server.Denied
+	overrides      []server.Override
+	administrative []server.Call
+	lastCall       server.CallID
+	waiting        map[server.CallID]func(server.Answer)
+	sessions       []lockfsm.Request // the last request of each
 
 	events []lockfsm.Event // all that the leader has reported
 	bytes  int             // of them
@@ -171,6 +172,7 @@ func (c *cluster) run(m *member) bool {
 	}
 	c.denied = append(c.denied, out.Denied...)
 	c.overrides = append(c.overrides, out.Overrides...)
+	c.administrative = append(c.administrative, out.Administrative...)
 	c.deliver(out.Replies)
 	return true
 }

@@ -89,11 +89,12 @@ func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.
 	r.steps.Add("%q calls %T%+[2]v", r.caller, request)
 	r.settle() // new rules may lead to an entry
 	proposed := r.leader.Statistics().Proposed
-	r.denied = nil
+	r.denied, r.administrative = nil, nil
 	r.send(r.leader, request, func(a server.Answer) { answer = a })
 	r.settle()
 	reported := len(r.denied) == 1 && r.denied[0].From.Identity == r.caller && r.denied[0].Served == r.rules.ReportOnly
 	r.demand(allowed && len(r.denied) == 0 || !allowed && reported, "the call is allowed: %v, and the audit log gets %v", allowed, r.denied)
+	r.checkAdministrative(request, allowed || r.rules.ReportOnly)
 	refusal, _ := answer.(server.Refusal)
 	if allowed || r.rules.ReportOnly {
 		r.demand(refusal.Denial == 0, "a call is denied that is to be served: %s", refusal.Detail)
@@ -114,6 +115,16 @@ func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.
 	return nil
 }
 
+// checkAdministrative demands that the audit log learns of a call if it is administrative and served, and only then.
+func (r *rightsDrill) checkAdministrative(request server.Request, served bool) {
+	audited := false
+	switch request.(type) {
+	case lockfsm.Revoke, server.Init, server.Backup, server.Transfer, server.ChangeMembers:
+		audited = served
+	}
+	r.demand(audited == (len(r.administrative) > 0), "the audit log gets the actions %v", r.administrative)
+}
+
 // acquire asks for a lock, and repeats the request after the rules have changed.
 func (r *rightsDrill) acquire() {
 	request := r.acquisition(draw.Pick(r.Draws, ruledNames...))
@@ -127,6 +138,21 @@ func (r *rightsDrill) acquire() {
 	}
 	again, answered := r.call(request, r.caller != "").(lockfsm.Result)
 	r.demand(!answered || again.Status == first.Status && again.Token == first.Token, "a retry gets %+v after %+v", again, first)
+	r.verify(request)
+}
+
+// verify repeats an Acquire as a holder does that doubts its grant: after it has acknowledged the answer. Whatever its
+// rights, it learns whether its session holds the lock.
+func (r *rightsDrill) verify(request lockfsm.Acquire) {
+	request.Acknowledged = request.Sequence
+	for range 2 { // the first deletes the stored answer
+		result, answered := r.call(request, r.caller != "").(lockfsm.Result)
+		lock := r.leader.Machine().Lock(request.Name)
+		if lock.Revocation != nil || lock.Session != request.Session && !r.has(access.OnNames, request.Name) && !r.rules.ReportOnly {
+			lock.Token = 0
+		}
+		r.demand(!answered || result.Current == lock.Token, "an acknowledged request is told the token %d, not %d", result.Current, lock.Token)
+	}
 }
 
 // open opens a session, and repeats the request after the rules have changed.
