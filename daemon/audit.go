@@ -123,8 +123,8 @@ func actionOf(request server.Request) string {
 	return ""
 }
 
-// noteActions remembers the administrative calls that this turn has started, until their outcomes are known. Their lines
-// have no rate limit, so a call that the rules have not admitted must get none.
+// noteActions remembers the administrative calls that this turn has started, until their outcomes are known. Their
+// lines have no rate limit, so a call that the rules have not admitted must get none.
 func (l *loop) noteActions() {
 	for _, call := range l.output.Administrative {
 		l.actions[call.ID] = call

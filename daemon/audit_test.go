@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/raft"
 	"lockd/server"
 )
 
@@ -47,8 +48,11 @@ func TestAClientInALoopNeitherFloodsTheAuditLogNorHidesOthers(t *testing.T) {
 }
 
 func TestAccessRulesNeedMembersThatAClientCannotPassFor(t *testing.T) {
-	open := Config{AccessRules: "rules.yaml", PeerAddress: "0.0.0.0:7401"}
-	require.ErrorContains(t, open.validateAccess(), "a client could pass as a member")
+	open := Config{
+		Member: 1, Members: map[raft.ID]string{1: "127.0.0.1:7401"}, Directory: "data",
+		AccessRules: "rules.yaml", PeerAddress: "0.0.0.0:7401",
+	}
+	require.ErrorContains(t, open.validate(), "a client could pass as a member")
 
 	encrypted, mutual, local, unruled := open, open, open, open
 	encrypted.PeerTLS, mutual.PeerTLS = &tls.Config{}, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}

@@ -216,8 +216,8 @@ func describeUse(command lockfsm.Command) string {
 	panic(fmt.Sprintf("server: a %T uses nothing that belongs to an identity", command))
 }
 
-// learnsHolder tells whether the answer to a command may have its lock's current token. A Release and a repeated Acquire
-// need no right, and must not serve as a Check of any name.
+// learnsHolder tells whether the answer to a command may have its lock's current token. A Release and a repeated
+// Acquire need no right, and must not serve as a Check of any name.
 func (s *Server) learnsHolder(a asker, command lockfsm.Command, result lockfsm.Result) bool {
 	switch c := command.(type) {
 	case lockfsm.Release:

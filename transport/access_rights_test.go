@@ -113,7 +113,7 @@ func (p proof) expectedDenial(allowed []string) server.Denial {
 }
 
 func (w *walk) rights(t *testing.T) {
-	for name, p := range w.proofs(t) {
+	for name, p := range proofs(t, w.key) {
 		t.Run(name, func(t *testing.T) {
 			for _, m := range w.Members {
 				c := w.caller(t, m, p)

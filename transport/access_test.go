@@ -5,12 +5,14 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,6 +23,7 @@ import (
 	"lockd/internal/harness/certtest"
 	"lockd/internal/harness/lockdtest"
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -83,6 +86,11 @@ func (c *ruledCluster) caller(node *daemon.Daemon, secret string) caller {
 	return caller{t: c.t, endpoint: node.ClientAddress(), web: node.HTTPAddress(), credential: secret}
 }
 
+func (c *ruledCluster) awaitLine(member raft.ID, pattern string) {
+	line := regexp.MustCompile(pattern)
+	await(c.t, func() bool { return line.MatchString(c.Logs[member].String()) })
+}
+
 func TestAnOverlongNameOrCredentialGetsAShortDenial(t *testing.T) {
 	t.Parallel()
 	c, long := startRuled(t, 1, rulesWithSecrets(callers...)), strings.Repeat("\x01", 2<<20)
@@ -129,6 +137,53 @@ func TestLongLivedConnectionsEndWhenTheirCredentialIsNoLongerValid(t *testing.T)
 	rest, _ := events.ReadString(0)
 	require.NotContains(t, rest, hold.Name)
 	require.Contains(t, rest, "connect again")
+}
+
+func TestLongLivedConnectionsEndWhenTheirJWTExpires(t *testing.T) {
+	t.Parallel()
+	key := newKey(t)
+	c := startRuled(t, 1, rulesWithIssuer(t, key))
+	const leeway = time.Minute
+	claims := map[string]any{"sub": "see", "exp": time.Now().Add(5*time.Second - leeway).Unix()}
+	brief := c.caller(c.Nodes[1], signJWT(t, jose.EdDSA, key, claims))
+	frames, inspect := brief.framed(), wire.Call{ID: 1, Request: server.Inspect{}}
+	require.Zero(t, denialOf(framedSender(frames)(inspect.Request)))
+	stream, err := lockdv1.NewLockdClient(brief.connection()).Connect(within(t))
+	require.NoError(t, err)
+	require.NoError(t, stream.Send(frame(t, inspect)))
+	_, err = stream.Recv()
+	require.NoError(t, err)
+
+	events, _ := bufio.NewReader(brief.get(within(t), "/v2/watch?prefix=team/").Body).ReadString(0)
+	require.Regexp(t, "expired.*connect again", events)
+
+	frames.ask(inspect)
+	_, err = frames.frames.Next()
+	require.ErrorIs(t, err, io.EOF)
+	require.NoError(t, stream.Send(frame(t, inspect)))
+	_, err = stream.Recv()
+	require.Equal(t, codes.Unauthenticated, status.Code(err))
+}
+
+// While rules are rolled out, the member that takes a call may not insist on an identity. A denial would be final.
+func TestACallThatIsRelayedWithoutAnIdentityMayBeRetriedElsewhere(t *testing.T) {
+	t.Parallel()
+	c, rules := &ruledCluster{t: t, directory: t.TempDir()}, rulesWithSecrets(callers...)
+	c.Server = lockdtest.New(t, 2, func(config *daemon.Config) {
+		config.AccessRules = certtest.Write(t, c.directory, fmt.Sprint(config.Member), []byte("report-only: true\n"+rules))
+		config.ElectionTimeout = time.Second
+	})
+	c.StartAll().AwaitReady()
+	leader := c.caller(c.Nodes[1], "").senders()["gRPC"](server.Inspect{}).(server.Inspected).Node.Leader
+	certtest.Write(t, c.directory, fmt.Sprint(leader), []byte(rules))
+	c.Nodes[leader].ReloadAccessRules()
+	c.awaitLine(leader, "access rules reloaded")
+
+	renew := lockfsm.Renew{Sessions: []lockfsm.SessionID{unknownSession.Session}}
+	require.Equal(t, server.Unauthenticated, denialOf(c.caller(c.Nodes[leader], "").senders()["gRPC"](renew)))
+	refusal := c.caller(c.Nodes[3-leader], "").senders()["relayed stream"](renew).(server.Refusal)
+	require.Equal(t, server.Stopping, refusal.Reason)
+	require.Zero(t, refusal.Denial)
 }
 
 // With rules, a member that requires certificates also lets clients connect that have only a credential.
@@ -200,7 +255,7 @@ func TestTheLeaderLogsWhoActedAndWhoWasDeniedThroughAFollower(t *testing.T) {
 		`msg="administrative action" member=\d identity=secret:revoke address=127.0.0.1:\d+ action="revoke \\"team/1\\", token 1" outcome="refused`,
 		`msg="access denied" member=\d identity=secret:see address=127.0.0.1:\d+ cause="secret:see lacks the right to lock \\"team/1\\"" outcome=refused`,
 	} {
-		await(t, func() bool { return regexp.MustCompile(line).MatchString(c.Logs[leader].String()) })
+		c.awaitLine(leader, line)
 	}
 }
 

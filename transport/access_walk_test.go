@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,10 +36,11 @@ const issuer = "https://issuer.example"
 
 // walkRules continue rulesWithSecrets.
 const walkRules = `  - {identities: ["cert:lock", "jwt:` + issuer + `/lock"], rights: [lock], prefixes: [team/]}
+  - {identities: ["jwt:` + issuer + `/see"], rights: [see], prefixes: [team/]}
   - {identities: ["secret:team-admin"], rights: [lock, see, revoke, manage], prefixes: [team/]}
   - {identities: ["secret:admin"], rights: [lock, see, revoke, manage], prefixes: [""]}
 issuers:
-  - {issuer: "` + issuer + `", audience: lockd, keys: keys.json}
+  - {issuer: "` + issuer + `", audience: lockd, keys: %q}
 `
 
 func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
@@ -49,6 +51,7 @@ func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
 	t.Run("owners", w.owners)
 	t.Run("resumed waits", w.resumedWaits)
 	t.Run("port for members", w.portForMembers)
+	t.Run("audit log", w.auditLog)
 	for _, m := range w.Members {
 		require.NotContains(t, m.Logged(), forgedAddress)
 	}
@@ -59,10 +62,7 @@ func startWalk(t *testing.T) *walk {
 	w := &walk{Cluster: tlscluster.New(t, 2), key: newKey(t)}
 	binary, err := trials.Build(t.Context(), w.Folder)
 	require.NoError(t, err)
-	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: w.key.Public()}}})
-	require.NoError(t, err)
-	certtest.Write(t, w.Folder, "keys.json", keys)
-	rules := rulesWithSecrets(slices.Concat(callers, []string{"team-admin", "admin"})...) + walkRules
+	rules := rulesWithIssuer(t, w.key)
 	w.Start(binary, w.WriteRules(rules), "--election-timeout=2s") // so that a busy machine keeps its leader
 	var inspected server.Inspected
 	send := framedSender(w.caller(t, w.Members[0], secret("admin")).framed())
@@ -72,6 +72,13 @@ func startWalk(t *testing.T) *walk {
 	})
 	w.leader = w.Members[inspected.Node.Leader-1]
 	return w
+}
+
+func rulesWithIssuer(t *testing.T, key ed25519.PrivateKey) string {
+	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public()}}})
+	require.NoError(t, err)
+	return rulesWithSecrets(slices.Concat(callers, []string{"team-admin", "admin"})...) +
+		fmt.Sprintf(walkRules, certtest.Write(t, t.TempDir(), "keys.json", keys))
 }
 
 func newKey(t *testing.T) ed25519.PrivateKey {
@@ -88,12 +95,12 @@ type proof struct {
 
 func secret(name string) proof { return proof{credential: name, rightsOf: name} }
 
-func (w *walk) proofs(t *testing.T) map[string]proof {
+func proofs(t *testing.T, key ed25519.PrivateKey) map[string]proof {
 	type claims = map[string]any
-	signed := func(changes claims) proof { return proof{credential: signJWT(t, jose.EdDSA, w.key, changes)} }
+	signed := func(changes claims) proof { return proof{credential: signJWT(t, jose.EdDSA, key, changes)} }
 	valid := signed(nil).credential
 	unsigned := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + strings.Split(valid, ".")[1] + "."
-	publicKey := []byte(w.key.Public().(ed25519.PublicKey))
+	publicKey := []byte(key.Public().(ed25519.PublicKey))
 	all := map[string]proof{
 		"nothing":                        {},
 		"wrong secret":                   {credential: "guessed"},

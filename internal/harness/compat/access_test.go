@@ -232,7 +232,7 @@ func (c *securedCluster) requireDenial(kind holderKind, name, explanation string
 	var longest time.Duration
 	for first := range c.Members {
 		began, command := time.Now(), c.holder(kind, "team/taken", c.Certificate(name, name), c.membersFrom(first)...)
-		holder := processtest.Start(c.t, command, holderTTL/2)
+		holder := processtest.Start(c.t, command, holderTTL-time.Second)
 		code, steps := holder.Finish()
 		longest = max(longest, time.Since(began))
 		require.Empty(c.t, steps, kind.name)
@@ -246,34 +246,39 @@ func (c *securedCluster) requireDenial(kind holderKind, name, explanation string
 
 func TestAccessDeniedToARenewalExtendsNoLease(t *testing.T) {
 	kinds := kindsBeforeRules(t)
-	t.Run("no identity", func(t *testing.T) { denyRenewals(t, kinds, "worker", "--client-ca=") })
+	t.Run("no identity", func(t *testing.T) {
+		denyRenewals(t, kinds, func(int) string { return "neither a client certificate nor a credential" }, "--client-ca=")
+	})
 	t.Run("another identity", func(t *testing.T) {
 		// The command line does not read a new certificate in time. It renews by the same code as the Go client.
 		libraries := slices.DeleteFunc(slices.Clone(kinds), func(kind holderKind) bool { return kind.once })
-		denyRenewals(t, libraries, "colleague")
+		denyRenewals(t, libraries, func(holder int) string { return fmt.Sprintf("cert:other-%d may not renew", holder) })
 	})
 }
 
-// denyRenewals gives holders a certificate with that name, and restarts the members with these flags. The work of each
+// denyRenewals gives holders certificates with other names, and restarts the members with these flags. The work of each
 // holder must end before its lock passes on.
-func denyRenewals(t *testing.T, kinds []holderKind, name string, flags ...string) {
+func denyRenewals(t *testing.T, kinds []holderKind, denial func(holder int) string, flags ...string) {
 	c := startSecured(t, currentBuild(t), enforcing)
 	_, err := c.commands.awaitNewestVersion()
 	require.NoError(t, err)
-	certificate := c.Certificate("holder", "worker")
 	var all []*handOver
-	for _, kind := range kinds {
+	for i, kind := range kinds {
 		h := &handOver{lock: "team/" + kind.name}
-		h.old = startWork(t, c.holder(kind, h.lock, certificate, c.Members...))
+		h.old = startWork(t, c.holder(kind, h.lock, c.Certificate(fmt.Sprint("holder-", i), "worker"), c.Members...))
 		h.queue(t, c.admin)
 		all = append(all, h)
 	}
-	c.Certificate("holder", name)
+	for i := range all { // each has its own, because the denials of one identity are logged only up to a limit
+		c.Certificate(fmt.Sprint("holder-", i), fmt.Sprint("other-", i))
+	}
 	for _, m := range c.Members {
 		c.restart(m, enforcing, flags...)
 	}
-	for _, h := range all {
+	for i, h := range all {
 		gap := h.gap(t)
+		denied := func(m *tlscluster.Member) bool { return strings.Contains(m.Logged(), denial(i)) }
+		require.True(t, slices.ContainsFunc(c.Members, denied), "%s: no member has logged %q", h.lock, denial(i))
 		require.Positive(t, gap, "the work on %s overlaps with the next", h.lock)
 		require.NotZero(t, h.old.ExitCode(), h.lock)
 		t.Logf("%s: the work has ended %s before the next grant", h.lock, gap.Round(time.Millisecond))

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/internal/harness/trace"
 	"lockd/internal/product/access"
@@ -36,7 +37,32 @@ func DrillOwners(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 		o.caller = draw.Pick(d, identities[1], draw.Pick(d, identities[1:]...))
 		draw.Pick(d, o.open, o.acquire, o.acquire, o.acquire, o.release, o.useSession, o.renewTwo)()
 	}
+	o.takeSetAtQuota()
 	return o.err
+}
+
+// takeSetAtQuota lets a set wait halfway for longer than its TTL. It must keep its ticket and its first lock.
+func (o *ownersDrill) takeSetAtQuota() {
+	o.caller = "cert:set"
+	set := server.BatchItem{Hold: server.Hold{TTL: time.Second}, Names: []string{"set/1", "set/2"}}
+	expect := func(quota int, state server.HoldState) {
+		caller := []access.Pattern{access.Pattern(o.caller)}
+		o.setRules(&access.Rules{
+			List:   []access.Rule{{Identities: caller, Rights: access.Lock, Prefixes: []string{""}}},
+			Quotas: []access.QuotaRule{{Identities: caller, Quota: access.Quota{Locks: quota}}},
+		})
+		answer, _ := o.ask(server.HoldBatch{Items: []server.BatchItem{set}}).(server.BatchAnswered)
+		if o.demand(len(answer.Items) == 1 && answer.Items[0].State == state, "a set is told %+v", answer); o.err == nil {
+			set.Ticket = answer.Items[0].Ticket
+		}
+	}
+	expect(1, server.HoldWaiting) // it has a ticket
+	expect(1, server.HoldWaiting) // and its first lock
+	for range 3 {
+		o.pass(set.TTL / 2)
+		expect(1, server.HoldDeferred)
+	}
+	expect(2, server.HoldHeld)
 }
 
 func (o *ownersDrill) shareCluster() {

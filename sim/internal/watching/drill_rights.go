@@ -56,15 +56,20 @@ func DrillRights(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 }
 
 func (r *rightsDrill) changeRules() {
-	r.rules = &access.Rules{ReportOnly: r.Chance(draw.Million / 8)}
+	rules := &access.Rules{ReportOnly: r.Chance(draw.Million / 8)}
 	patterns := slices.Sorted(maps.Keys(matched))
 	for range 1 + r.Below(6) {
-		r.rules.List = append(r.rules.List, access.Rule{
+		rules.List = append(rules.List, access.Rule{
 			Identities: []access.Pattern{draw.Pick(r.Draws, patterns...), draw.Pick(r.Draws, patterns...)},
 			Rights:     access.Right(1 + r.Below(15)),
 			Prefixes:   []string{draw.Pick(r.Draws, ruledPrefixes...), draw.Pick(r.Draws, ruledPrefixes[1:]...)},
 		})
 	}
+	r.setRules(rules)
+}
+
+func (r *rightsDrill) setRules(rules *access.Rules) {
+	r.rules = rules
 	r.steps.Add("the access rules become %v", *r.rules)
 	for _, m := range r.members {
 		m.inbox = append(m.inbox, r.rules)
