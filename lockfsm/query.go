@@ -2,6 +2,8 @@ package lockfsm
 
 import (
 	"cmp"
+	"iter"
+	"slices"
 	"strings"
 	"time"
 )
@@ -135,18 +137,32 @@ func (m *Machine) grantView(name string, held lock) LockView {
 // Locks lists at most limit held locks, in the byte order of their names. It lists names that begin with prefix and
 // come after the name after, or from the first one if after is empty. more reports whether others follow.
 func (m *Machine) Locks(prefix, after string, limit int) (views []LockView, more bool) {
-	for name, held := range m.locks.from(nameKey(max(prefix, after))) {
-		switch {
-		case string(name) == after:
-			continue
-		case !strings.HasPrefix(string(name), prefix):
-			return views, false
-		case len(views) >= limit:
-			return views, true
+	// They are counted first. A slice that grows would leave several times its size as garbage.
+	locks, count := m.locksAfter(prefix, after), 0
+	for range locks {
+		if more = count >= limit; more {
+			break
 		}
-		views = append(views, m.grantView(string(name), held))
+		count++
 	}
-	return views, false
+	views = slices.Grow(views, count)
+	for name, held := range locks {
+		if len(views) == count {
+			break
+		}
+		views = append(views, m.grantView(name, held))
+	}
+	return views, more
+}
+
+func (m *Machine) locksAfter(prefix, after string) iter.Seq2[string, lock] {
+	return func(yield func(string, lock) bool) {
+		for key, held := range m.locks.from(nameKey(max(prefix, after))) {
+			if name := string(key); name != after && !(strings.HasPrefix(name, prefix) && yield(name, held)) {
+				return
+			}
+		}
+	}
 }
 
 // Waiters lists at most limit waiters of a lock, from the first one whose place is higher than after. With place zero

@@ -99,7 +99,10 @@ func (s *Server) list(from Origin, q List) Listed {
 	answer := Listed{Last: s.machine.Last(), Revision: s.machine.Revision(), Time: s.machine.Time()}
 	for _, prefix := range s.gate.visible(from, q.Prefix).From(q.After) {
 		locks, more := s.machine.Locks(prefix, q.After, page(q.Limit)-len(answer.Locks))
-		if answer.Locks, answer.More = append(answer.Locks, locks...), more; more {
+		if answer.Locks != nil { // a page of one prefix, which is the usual case, is not copied
+			locks = append(answer.Locks, locks...)
+		}
+		if answer.Locks, answer.More = locks, more; more {
 			break
 		}
 	}

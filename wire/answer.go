@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
 
@@ -67,7 +68,12 @@ func refusalFromProto(m *lockdv1.Refusal) (server.Refusal, bool) {
 }
 
 // readable replaces bytes that are not UTF-8 by U+FFFD. Protobuf would refuse the whole frame because of them.
-func readable(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+func readable(text string) string {
+	if utf8.ValidString(text) { // which is much faster than the search of ToValidUTF8
+		return text
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
+}
 
 // each converts the items of a list. An empty list becomes nil.
 func each[From, To any](list []From, convert func(From) To) []To {

@@ -33,14 +33,31 @@ func cutFrame(data []byte, most int) (payload, rest []byte, err error) {
 
 // Splitter finds the frames in a stream of bytes that arrive in pieces.
 type Splitter struct {
-	Most    int    // bytes that a frame's payload may have
-	partial []byte // the beginning of a frame that is not complete yet
+	Most int // bytes that a frame's payload may have
+
+	// These have the beginning of a frame that is not complete yet. One growing slice would leave five times its size
+	// as garbage, and the garbage collector would slow down the goroutine that also reads everybody's renewals.
+	pieces  [][]byte
+	partial []byte // what follows the pieces
+	missing int    // bytes until the frame is complete, once its header is known
 }
+
+// pieceBytes is the minimum size of a Splitter's piece.
+const pieceBytes = 4 << 10
 
 // Split adds data, and calls take with the payload of each frame that is now complete. The payload may be used until
 // take returns. Split returns the first error: one from take, or one that wraps ErrFrameOversized or ErrFrameCorrupt.
 func (s *Splitter) Split(data []byte, take func(payload []byte) error) (err error) {
 	s.partial = append(s.partial, data...)
+	if s.missing -= len(data); s.missing > 0 {
+		if len(s.partial) >= pieceBytes {
+			s.pieces, s.partial = append(s.pieces, s.partial), nil
+		}
+		return nil
+	}
+	if s.pieces != nil {
+		s.pieces, s.partial = nil, bytes.Join(append(s.pieces, s.partial), nil)
+	}
 	rest := s.partial
 	for err == nil {
 		var payload []byte
@@ -51,6 +68,10 @@ func (s *Splitter) Split(data []byte, take func(payload []byte) error) (err erro
 	}
 	if len(rest) < len(s.partial) {
 		s.partial = bytes.Clone(rest) // nothing is left in most cases, and an idle connection then needs no memory
+	}
+	if s.missing = 0; err == nil && len(rest) >= frameHeader {
+		length, _ := claimedLength(rest, s.Most) // cutFrame has checked it
+		s.missing = frameHeader + length - len(rest)
 	}
 	return err
 }
