@@ -123,14 +123,16 @@ func (g *gatekeeper) allowsInit(call transport.Call) (_ server.Refusal, allowed 
 		return server.Refusal{}, true
 	}
 	rules, identity, need := g.files.Current().Rules, access.Identity(call.From.Identity), operation.Of(call.Request).Needs
-	if rules.RightsOf(identity).Meet(need) {
-		g.audit.action(call.From, actionOf(call.Request), "accepted")
-		return server.Refusal{}, true
+	if !rules.RightsOf(identity).Meet(need) {
+		g.audit.denied(time.Now(), server.Denied{
+			From: call.From, Detail: need.Denial(identity), Served: rules.ReportOnly, Request: call.Request,
+		})
+		if !rules.ReportOnly {
+			return server.Refusal{Reason: server.Invalid, Denial: server.Forbidden, Detail: need.Denial(identity)}, false
+		}
 	}
-	g.audit.denied(time.Now(), server.Denied{
-		From: call.From, Detail: need.Denial(identity), Served: rules.ReportOnly, Request: call.Request,
-	})
-	return server.Refusal{Reason: server.Invalid, Denial: server.Forbidden, Detail: need.Denial(identity)}, rules.ReportOnly
+	g.audit.action(call.From, actionOf(call.Request), "accepted")
+	return server.Refusal{}, true
 }
 
 // metrics stay at zero on a node without rules.

@@ -74,3 +74,13 @@ func TestTheAuditLogIsWrittenAtEveryLevel(t *testing.T) {
 	audit.flush(now.Add(auditWindow))
 	require.Regexp(t, "(?s)administrative action.*access denied.*further denials", text.String())
 }
+
+func TestAnActionIsLoggedIfItsCallerHangsUpInTheSameTurn(t *testing.T) {
+	var text bytes.Buffer
+	audit := &auditLog{logger: slog.New(slog.NewTextHandler(&text, nil))}
+	l := &loop{gatekeeper: &gatekeeper{audit: audit}, actions: map[server.CallID]server.Call{}}
+	l.output.Administrative = []server.Call{{ID: 1, Request: server.Transfer{}}}
+	l.noteActions()
+	require.Contains(t, text.String(), `action="transfer leadership" outcome="unknown: the caller has hung up"`)
+	require.Empty(t, l.actions)
+}

@@ -178,10 +178,12 @@ func (s *Server) handleHold(call Call, request Hold) {
 	s.proposeHold(call, h)
 }
 
-// deferHold refuses a Hold at a limit. A set that holds its earlier locks is renewed first. If it expired, its client
-// would begin again with a new ticket, take that for progress, and never give up.
+// deferHold refuses a Hold at a limit. A set that holds its earlier locks is renewed first, after each third of its
+// TTL. If it expired, its client would begin again with a new ticket, take that for progress, and never give up.
 func (s *Server) deferHold(call Call, h *holdCall, refusal Answer) {
-	if h.step == 0 {
+	session, _ := s.machine.Session(h.Ticket)
+	left := session.Left - (s.node.ClockAt(s.now) - s.machine.Time())
+	if h.step == 0 || 3*left > 2*session.TTL {
 		s.reply(call.ID, refusal)
 		return
 	}

@@ -170,6 +170,9 @@ func TestASetThatReachesItsQuotaHalfwayKeepsItsTicket(t *testing.T) {
 	first := c.leader().server.machine.Current("team/1")
 	for range 10 {
 		require.Equal(t, codeQuota, ask().Code)
+		entries := c.leader().entries
+		require.Equal(t, codeQuota, ask().Code)
+		require.Equal(t, entries, c.leader().entries, "a client in a loop writes nothing")
 		c.pass(time.Second)
 	}
 	c.setRules(sharing(access.Quota{Locks: 2}))

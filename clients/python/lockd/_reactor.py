@@ -38,7 +38,7 @@ class Cluster:
         self.scheduler: tuple[Reactor, Scheduler] | None = None
 
     def refresh_credential(self) -> None:
-        """Is for callers, so that a new request has the file's present content, and no renewal waits for a disk."""
+        """Is for callers, so that a new request has a recent credential, and no renewal waits for a disk."""
         if self.credential:
             self.credential.refresh_unless_busy()
 
