@@ -8,6 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/daemon"
+	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/lockdtest"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -68,4 +71,13 @@ func TestACallWithoutItsRightIsNoAdministrativeActionEvenIfItsCallerHangsUp(t *t
 	require.NoError(t, frames.Close())
 	c.awaitLine(1, "administrative action.*secret:revoke")
 	require.NotRegexp(t, "administrative action.*secret:retired", c.Logs[1].String())
+}
+
+func TestABootstrapIsLoggedEvenIfTheRulesOnlyReport(t *testing.T) {
+	t.Parallel()
+	rules := certtest.Write(t, t.TempDir(), "rules.yaml", []byte("report-only: true\n"+rulesWithSecrets(callers...)))
+	c := &ruledCluster{t: t}
+	c.Server = lockdtest.New(t, 1, func(config *daemon.Config) { config.AwaitInit, config.AccessRules = true, rules }).StartAll()
+	require.Zero(t, denialOf(framedSender(c.caller(c.Nodes[1], "retired").framed())(server.Init{})))
+	c.awaitLine(1, `administrative action.*secret:retired.*"bootstrap the cluster" outcome=accepted`)
 }

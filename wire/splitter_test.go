@@ -50,3 +50,17 @@ func TestALargeFrameIsCopiedOnlyTwice(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.InDelta(t, 2, float64(after.TotalAlloc-before.TotalAlloc)/float64(len(frame)), 0.5)
 }
+
+func TestASplitterRepeatsItsError(t *testing.T) {
+	frame, ignore := AppendFrame(nil, make([]byte, 3*pieceBytes)), func([]byte) error { return nil }
+	frame[pieceBytes]++
+	s := Splitter{Most: MaxFrame}
+	require.NoError(t, s.Split(frame[:pieceBytes], ignore))
+	require.NoError(t, s.Split(frame[pieceBytes:2*pieceBytes], ignore))
+	require.ErrorIs(t, s.Split(frame[2*pieceBytes:], ignore), ErrFrameCorrupt)
+	require.ErrorIs(t, s.Split(nil, ignore), ErrFrameCorrupt)
+
+	s = Splitter{Most: pieceBytes}
+	require.ErrorIs(t, s.Split(frame[:frameHeader], ignore), ErrFrameOversized)
+	require.ErrorIs(t, s.Split(nil, ignore), ErrFrameOversized)
+}
