@@ -1,10 +1,10 @@
 package lockfsm
 
-// usage is what one identity has: live sessions; held, revoked and kept locks; waiters; and notices.
-type usage struct{ sessions, locks, waiters, notices int }
+// usage is what one identity has: live and ending sessions; held, revoked and kept locks; waiters; and notices.
+type usage struct{ sessions, ending, locks, waiters, notices int }
 
-// account is derived state. A live session points to that of its identity, so that a grant needs no search by a long
-// name. Snapshots share those pointers, and never follow them.
+// account is what the sessions of an identity point to, so that they share its long name, and a grant needs no search
+// by that. Snapshots share those pointers. They read only the identity, which never changes; the usage is derived.
 type account struct {
 	identity string
 	usage
@@ -18,10 +18,12 @@ func (all accounts) of(identity string) *account {
 	if identity == "" {
 		return nil
 	}
-	if all[identity] == nil {
-		all[identity] = &account{identity: identity}
+	a := all[identity]
+	if a == nil {
+		a = &account{identity: identity}
+		all[identity] = a
 	}
-	return all[identity]
+	return a
 }
 
 // charge changes an account, unless that is nil.
@@ -29,8 +31,11 @@ func (all accounts) charge(a *account, change usage) {
 	if a == nil {
 		return
 	}
-	a.usage = usage{a.sessions + change.sessions, a.locks + change.locks, a.waiters + change.waiters, a.notices + change.notices}
-	assert(min(a.sessions, a.locks, a.waiters, a.notices) >= 0, "an identity gives back only what it was charged")
+	a.usage = usage{
+		a.sessions + change.sessions, a.ending + change.ending, a.locks + change.locks,
+		a.waiters + change.waiters, a.notices + change.notices,
+	}
+	assert(min(a.sessions, a.ending, a.locks, a.waiters, a.notices) >= 0, "an identity gives back only what it was charged")
 	if a.usage == (usage{}) {
 		delete(all, a.identity)
 	}
@@ -57,10 +62,13 @@ func (m *Machine) accountOf(id SessionID) *account {
 	if len(m.accounts) == 0 {
 		return nil
 	}
+	if ended, ending := m.ending.get(sessionKey(id)); ending {
+		return ended.account
+	}
 	if s := m.session(id); s != nil {
 		return s.account
 	}
-	return m.accounts[m.identityOf(id)]
+	return nil
 }
 
 // holderAccount returns the account that a held, revoked or kept lock is on, or nil.
@@ -73,8 +81,11 @@ func (m *Machine) holderAccount(name string, l *lock) *account {
 
 // eachCharge calls f for each record of the primary state that counts for an identity, or would if it had one.
 func (m *Machine) eachCharge(f func(identity string, u usage)) {
-	for id := range m.sessions.all() {
-		f(m.identityOf(SessionID(id)), usage{sessions: 1})
+	for _, s := range m.sessions.all() {
+		f(s.account.name(), usage{sessions: 1})
+	}
+	for _, ended := range m.ending.all() {
+		f(ended.account.name(), usage{ending: 1})
 	}
 	m.eachGrant(func(name string, l lock) { f(m.holderIdentity(name, &l), usage{locks: 1}) })
 	for _, w := range m.queue.all() {
@@ -85,18 +96,8 @@ func (m *Machine) eachCharge(f func(identity string, u usage)) {
 	}
 }
 
-func (m *Machine) countAccounts() accounts {
-	all := accounts{}
+// countInto charges empty accounts with all that their identities have.
+func (m *Machine) countInto(all accounts) accounts {
 	m.eachCharge(func(identity string, u usage) { all.charge(all.of(identity), u) })
 	return all
-}
-
-// restoreAccounts comes after all records are read. Until then there is no account, so reading charges nothing.
-func (m *Machine) restoreAccounts() {
-	m.accounts = m.countAccounts()
-	for id, identity := range m.identities.all() {
-		if s := m.sessions.edit(id); s != nil {
-			s.account = m.accounts[identity]
-		}
-	}
 }

@@ -17,8 +17,8 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("session %d: %s", id, broken)
 		}
 	}
-	for id, owner := range m.ending.all() {
-		if broken := m.checkEnding(SessionID(id), owner); broken != "" {
+	for id, ended := range m.ending.all() {
+		if broken := m.checkEnding(SessionID(id), ended.owner); broken != "" {
 			return fmt.Errorf("ending session %d: %s", id, broken)
 		}
 	}
@@ -121,7 +121,7 @@ func (m *Machine) checkEnding(id SessionID, owner string) string {
 }
 
 func (m *Machine) checkSession(id SessionID, s session) string {
-	byNonce := m.OpenedWith(s.nonce, m.identityOf(id))
+	byNonce := m.OpenedWith(s.nonce, s.account.name())
 	_, expires := m.sessionsByDeadline.get(expiryKey{s.deadline, id})
 	switch {
 	case id == 0 || uint64(id) > m.revision || generation(id) != generation(m.revision):
@@ -132,8 +132,6 @@ func (m *Machine) checkSession(id SessionID, s session) string {
 		return "its deadline is not one TTL after an entry"
 	case s.nonce != 0 && byNonce != id || !expires:
 		return "it is not found by its nonce and its deadline"
-	case s.account != m.accounts[m.identityOf(id)]:
-		return "it has the account of another identity"
 	case s.requests > MaxRequests:
 		return "it has more requests than allowed"
 	}

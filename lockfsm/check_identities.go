@@ -7,12 +7,12 @@ import (
 
 // checkIdentities verifies who the sessions belong to, and counts again what each identity has.
 func (m *Machine) checkIdentities() error {
-	for id, identity := range m.identities.all() {
-		if _, lives := m.sessions.get(id); !lives && !m.Ending(SessionID(id)) || !validIdentity(identity) {
-			return fmt.Errorf("session %d has an identity that is not allowed, or does not exist", id)
+	for _, o := range m.ownedSessions() {
+		if !validIdentity(o.account.identity) || o.account != m.accounts[o.account.identity] {
+			return fmt.Errorf("session %d has an identity that is not allowed, or not the account of that identity", o.id)
 		}
 	}
-	recounted := m.countAccounts()
+	recounted := m.countInto(accounts{})
 	agree := len(recounted) == len(m.accounts)
 	m.eachCharge(func(identity string, _ usage) {
 		agree = agree && m.accounts[identity].used() == recounted[identity].used()
@@ -24,8 +24,8 @@ func (m *Machine) checkIdentities() error {
 }
 
 func (m *Machine) identityTextBytes() (bytes int64) {
-	for _, identity := range m.identities.all() {
-		bytes += identityBytes(identity)
+	for _, o := range m.ownedSessions() {
+		bytes += identityBytes(o.account.identity)
 	}
 	for _, asked := range m.minimums.all() {
 		bytes += identityBytes(asked.identity)

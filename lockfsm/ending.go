@@ -44,8 +44,9 @@ func (m *Machine) clearSessions(sessions []SessionID, cause Cause, applied *Appl
 	limit = applied.Work + max(m.step, MaxRequests) // one session's answers never hold up the next session's locks
 	for _, id := range sessions {
 		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) && m.deleteNotices(id, math.MaxUint64, limit, applied) {
-			m.ending.delete(sessionKey(id))
-			m.deleteIdentity(id)
+			ended, _ := m.ending.delete(sessionKey(id))
+			m.textBytes -= identityBytes(ended.account.name())
+			m.accounts.charge(ended.account, usage{ending: -1})
 		}
 	}
 }
@@ -144,8 +145,8 @@ func (m *Machine) afterEnd(name string, l lock) lock {
 
 // ownerOf returns the owner of a session that lives or is ending.
 func (m *Machine) ownerOf(id SessionID) string {
-	if owner, ending := m.ending.get(sessionKey(id)); ending {
-		return owner
+	if ended, ending := m.ending.get(sessionKey(id)); ending {
+		return ended.owner
 	}
 	s, _ := m.sessions.get(sessionKey(id))
 	return s.owner

@@ -1,6 +1,7 @@
 package lockfsm
 
 import (
+	"encoding/binary"
 	"fmt"
 	"time"
 	"unicode"
@@ -145,6 +146,9 @@ func validName(name string) bool {
 // owners are written to terminals, logs and metrics unchanged, where an escape sequence could rewrite what an operator
 // sees.
 func printable(text string) bool {
+	for len(text) >= 8 && printableASCII(binary.LittleEndian.Uint64([]byte(text[:8]))) {
+		text = text[8:]
+	}
 	for i := range len(text) {
 		switch c := text[i]; {
 		case c < ' ' || c == '\x7f':
@@ -154,6 +158,13 @@ func printable(text string) bool {
 		}
 	}
 	return true
+}
+
+// printableASCII tests eight bytes at once. A byte below the space gets its high bit by the subtraction, and DEL by the
+// addition.
+func printableASCII(word uint64) bool {
+	const each = 0x0101010101010101
+	return (word|(word-' '*each)|(word+each))&(0x80*each) == 0
 }
 
 func printableBeyondASCII(text string) bool {

@@ -1,5 +1,7 @@
 package lockfsm
 
+import "slices"
+
 // MaxIdentity is the maximum length of an identity, in bytes.
 const MaxIdentity = 512
 
@@ -106,8 +108,11 @@ func (m *Machine) callerAccount(session SessionID) *account {
 
 // identityOf returns the identity that has opened a session which lives or is ending, if any.
 func (m *Machine) identityOf(id SessionID) string {
-	identity, _ := m.identities.get(sessionKey(id))
-	return identity
+	if s, lives := m.sessions.get(sessionKey(id)); lives {
+		return s.account.name()
+	}
+	ended, _ := m.ending.get(sessionKey(id))
+	return ended.account.name()
 }
 
 // holderIdentity returns the identity that a held, revoked or kept lock belongs to, if any.
@@ -119,16 +124,26 @@ func (m *Machine) holderIdentity(name string, l *lock) string {
 	return asked.identity
 }
 
-func (m *Machine) addIdentity(id SessionID, identity string) {
-	if identity != "" {
-		m.identities.set(sessionKey(id), identity)
-		m.textBytes += identityBytes(identity)
-	}
+// ownedSession is a live or ending session that belongs to an identity.
+type ownedSession struct {
+	id      sessionKey
+	account *account
 }
 
-func (m *Machine) deleteIdentity(id SessionID) {
-	identity, _ := m.identities.delete(sessionKey(id))
-	m.textBytes -= identityBytes(identity)
+// ownedSessions lists them in the order of their IDs.
+func (p *primary) ownedSessions() (owned []ownedSession) {
+	for id, s := range p.sessions.all() {
+		if s.account != nil {
+			owned = append(owned, ownedSession{id, s.account})
+		}
+	}
+	for id, ended := range p.ending.all() {
+		if ended.account != nil {
+			owned = append(owned, ownedSession{id, ended.account})
+		}
+	}
+	slices.SortFunc(owned, func(a, b ownedSession) int { return a.id.compare(b.id) })
+	return owned
 }
 
 func validIdentity(identity string) bool { return len(identity) <= MaxIdentity && printable(identity) }

@@ -1,9 +1,12 @@
 package lockfsm
 
 import (
+	"bytes"
 	"encoding/hex"
 	"testing"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -119,4 +122,23 @@ func TestOnlyAClientsCommandWithAValidIdentityIsAttributed(t *testing.T) {
 		_, err := Decode(data)
 		require.Error(t, err, what)
 	}
+}
+
+func TestEveryPairOfBytesIsJudgedAtEveryPlaceInAnIdentity(t *testing.T) {
+	for at := range 10 {
+		text := []byte("cert:a ~ team/web")
+		for pair := range 1 << 16 {
+			text[at], text[at+1] = byte(pair), byte(pair>>8)
+			if want := utf8.Valid(text) && !bytes.ContainsFunc(text, unicode.IsControl); validIdentity(string(text)) != want {
+				t.Fatalf("%q must be valid: %v", text, want)
+			}
+		}
+	}
+}
+
+func TestASnapshotWithAnOwnerOfNoSessionIsRefused(t *testing.T) {
+	s := tellOfOwners(t)
+	id := byte(s.openAs(Caller{Identity: "i"}).Session)
+	_, err := Restore(bytes.Replace(s.machine.Snapshot().Encode(), []byte{id, 1, 'i'}, []byte{id - 1, 1, 'i'}, 1))
+	require.ErrorIs(t, err, ErrInvariant)
 }

@@ -14,13 +14,7 @@ func Restore(data []byte) (*Machine, error) {
 	r.readVersion()
 	m.version = r.version
 	m.readHeader(r)
-	if r.version >= version8 {
-		readTree(r, m.readIdentity)
-	}
-	readTree(r, m.readSession)
-	if r.version >= version6 {
-		readTree(r, m.readEnding)
-	}
+	owners := m.readSessions(r)
 	readTree(r, m.readLock)
 	if r.version >= version9 {
 		readTree(r, m.readCoholder)
@@ -38,7 +32,7 @@ func Restore(data []byte) (*Machine, error) {
 	if err := r.end(); err != nil {
 		return nil, err
 	}
-	m.restoreAccounts()
+	m.accounts = m.countInto(owners)
 	if err := m.Check(); err != nil {
 		return nil, &FormatError{What: r.what, Offset: len(data), Cause: fmt.Errorf("%w: %w", ErrInvariant, err)}
 	}
@@ -78,13 +72,43 @@ func (m *Machine) readHeader(r *reader) {
 	m.rulesRequired = r.version >= version8 && r.flag()
 }
 
-func (m *Machine) readIdentity(r *reader) (sessionKey, bool) {
-	id, identity := SessionID(r.unsigned()), r.text()
-	m.addIdentity(id, identity)
-	return sessionKey(id), identity != ""
+// sessionReader reads the owners of the sessions, and then the sessions.
+type sessionReader struct {
+	*Machine
+	owners    accounts
+	unclaimed map[sessionKey]*account // of the sessions that are yet to be read
 }
 
-func (m *Machine) readSession(r *reader) (sessionKey, bool) {
+// readSessions returns the accounts that the sessions point to. The machine must not get them before all records are
+// read, so that reading charges nothing.
+func (m *Machine) readSessions(r *reader) accounts {
+	sessions := sessionReader{m, accounts{}, map[sessionKey]*account{}}
+	if r.version >= version8 {
+		readTree(r, sessions.readOwner)
+	}
+	readTree(r, sessions.readSession)
+	if r.version >= version6 {
+		readTree(r, sessions.readEnding)
+	}
+	if len(sessions.unclaimed) > 0 {
+		r.fail(ErrInvariant)
+	}
+	return sessions.owners
+}
+
+func (m sessionReader) readOwner(r *reader) (sessionKey, bool) {
+	id, identity := sessionKey(r.unsigned()), r.text()
+	m.unclaimed[id] = m.owners.of(identity)
+	m.textBytes += identityBytes(identity)
+	return id, identity != ""
+}
+
+func (m sessionReader) claim(id sessionKey) *account {
+	defer delete(m.unclaimed, id)
+	return m.unclaimed[id]
+}
+
+func (m sessionReader) readSession(r *reader) (sessionKey, bool) {
 	id := sessionKey(r.unsigned())
 	s := session{
 		nonce:        r.unsigned(),
@@ -92,6 +116,7 @@ func (m *Machine) readSession(r *reader) (sessionKey, bool) {
 		deadline:     time.Duration(r.signed()),
 		owner:        r.text(),
 		acknowledged: Sequence(r.unsigned()),
+		account:      m.claim(id),
 	}
 	if r.version >= version6 {
 		s.refused = refusal{Sequence(r.unsigned()), Sequence(r.unsigned())}
@@ -100,14 +125,14 @@ func (m *Machine) readSession(r *reader) (sessionKey, bool) {
 	m.sessions.set(id, s)
 	m.sessionsByDeadline.set(expiryKey{s.deadline, SessionID(id)}, struct{}{})
 	if s.nonce != 0 {
-		m.sessionByNonce.set(nonceKey{s.nonce, m.identityOf(SessionID(id))}, SessionID(id))
+		m.sessionByNonce.set(nonceKey{s.nonce, s.account.name()}, SessionID(id))
 	}
 	return id, true
 }
 
-func (m *Machine) readEnding(r *reader) (sessionKey, bool) {
+func (m sessionReader) readEnding(r *reader) (sessionKey, bool) {
 	id := sessionKey(r.unsigned())
-	m.ending.set(id, r.text())
+	m.ending.set(id, endedSession{r.text(), m.claim(id)})
 	return id, true
 }
 

@@ -19,9 +19,9 @@ func (m *Machine) open(c Open, applied *Applied) Result {
 	m.cachedSession = cachedSession{}
 	m.sessionsByDeadline.set(expiryKey{opened.deadline, id}, struct{}{})
 	if c.Nonce != 0 {
-		m.sessionByNonce.set(nonceKey{c.Nonce, identity}, id)
+		m.sessionByNonce.set(nonceKey{c.Nonce, opened.account.name()}, id)
 	}
-	m.addIdentity(id, identity)
+	m.textBytes += identityBytes(identity)
 	m.accounts.charge(opened.account, usage{sessions: 1})
 	return Result{Status: OK, Session: id, TTL: c.TTL}
 }
@@ -129,7 +129,7 @@ func (m *Machine) removeSession(id SessionID, applied *Applied) {
 	if s.nonce != 0 {
 		m.sessionByNonce.delete(nonceKey{s.nonce, s.account.name()})
 	}
-	m.accounts.charge(s.account, usage{sessions: -1})
-	m.ending.set(sessionKey(id), s.owner)
+	m.accounts.charge(s.account, usage{sessions: -1, ending: 1})
+	m.ending.set(sessionKey(id), endedSession{s.owner, s.account})
 	applied.Ended = append(applied.Ended, id)
 }

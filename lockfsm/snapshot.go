@@ -26,7 +26,6 @@ func (m *Machine) Snapshot() *Snapshot {
 	frozen.maximums = m.maximums.clone()
 	frozen.revoked = m.revoked.clone()
 	frozen.notices = m.notices.clone()
-	frozen.identities = m.identities.clone()
 	return &Snapshot{frozen}
 }
 
@@ -94,8 +93,19 @@ func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 }
 
 func (s *Snapshot) writeSessions(w *writer) bool {
-	return (s.version < version8 || writeTree(w, &s.identities, appendSessionText)) &&
-		writeTree(w, &s.sessions, s.version.appendSession) && (s.version < version6 || writeTree(w, &s.ending, appendSessionText))
+	return (s.version < version8 || s.writeOwners(w)) &&
+		writeTree(w, &s.sessions, s.version.appendSession) && (s.version < version6 || writeTree(w, &s.ending, appendEnded))
+}
+
+func (s *Snapshot) writeOwners(w *writer) bool {
+	owned := s.ownedSessions()
+	w.buffer = binary.AppendUvarint(w.buffer, uint64(len(owned)))
+	for _, o := range owned {
+		if w.buffer = appendSessionText(w.buffer, o.id, o.account.identity); !w.flush() {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *Snapshot) writeGrants(w *writer) bool {
@@ -170,6 +180,10 @@ func (v Version) appendSession(dst []byte, id sessionKey, s session) []byte {
 		dst = appendFlag(dst, s.understands)
 	}
 	return dst
+}
+
+func appendEnded(dst []byte, id sessionKey, ended endedSession) []byte {
+	return appendSessionText(dst, id, ended.owner)
 }
 
 func appendSessionText(dst []byte, id sessionKey, text string) []byte {

@@ -17,7 +17,6 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 		"lockfsm.session.waiting":         "Restore counts the session's waiters",
 		"lockfsm.session.requests":        "Restore counts the session's stored requests",
 		"lockfsm.session.highestSequence": "Restore finds it among the session's stored requests",
-		"lockfsm.session.account":         "Restore finds it by the session's identity",
 		"lockfsm.lock.waiters":            "Restore counts the lock's waiters",
 	})
 	sent := filledMachine()
@@ -32,7 +31,6 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 	compareAndEmpty(audit, &sent.maximums, &restored.maximums)
 	compareAndEmpty(audit, &sent.revoked, &restored.revoked)
 	compareAndEmpty(audit, &sent.notices, &restored.notices)
-	compareAndEmpty(audit, &sent.identities, &restored.identities)
 	audit.Compare(sent.primary, restored.primary)
 }
 
@@ -61,16 +59,17 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 // and the same lock, because they can't be read otherwise. Other invariants don't hold.
 func filledMachine() *Machine {
 	m := New()
-	revocation := new(Revocation)
+	revocation, owner := new(Revocation), new(account)
 	f := fieldtest.NewFiller(
-		Newest, SessionID(7), sessionKey(7), revocation, &account{},
+		Newest, SessionID(7), sessionKey(7), revocation, owner,
 		m.sessions, m.ending, m.locks, m.coholders, m.queue, m.requests, m.minimums, m.maximums, m.revoked, m.notices,
 	)
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
 	m.sessions.set(fieldtest.Fill(f, sessionKey(0)), fieldtest.Fill(f, session{}))
-	m.identities.set(7, fieldtest.Fill(f, ""))
-	m.ending.set(8, fieldtest.Fill(f, ""))
+	*owner = fieldtest.Fill(f, account{})
+	owner.usage = usage{} // Restore counts it
+	m.ending.set(6, fieldtest.Fill(f, endedSession{}))
 	m.locks.set(nameKey(inQueue.name), fieldtest.Fill(f, lock{}))
 	coholder := fieldtest.Fill(f, lock{})
 	coholder.place = inQueue.place
@@ -93,9 +92,7 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	r.readVersion()
 	m.version = r.version
 	m.readHeader(r)
-	readTree(r, m.readIdentity)
-	readTree(r, m.readSession)
-	readTree(r, m.readEnding)
+	m.readSessions(r)
 	readTree(r, m.readLock)
 	readTree(r, m.readCoholder)
 	readTree(r, m.readWaiter)

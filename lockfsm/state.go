@@ -25,7 +25,7 @@ type primary struct {
 	origin    UnixTime // the time of day at cluster time zero, by the last Stamp; zero: there was none
 
 	sessions tree[sessionKey, session]
-	ending   tree[sessionKey, string]  // the owners of sessions that have ended, and are not cleared yet
+	ending   tree[sessionKey, endedSession]
 	locks    tree[nameKey, lock]       // the oldest grant of each lock that is taken
 	queue    tree[queueKey, waiter]    // the waiters of each lock, in order of their places
 	requests tree[requestKey, request] // stored answers, and Acquires that still wait
@@ -36,9 +36,7 @@ type primary struct {
 	revoked  tree[queueKey, revokedGrant]  // whose locks are still unavailable
 	notices  tree[noticeKey, *Revocation]  // that the clients of the sessions have not acknowledged
 
-	// These are empty below version 8.
-	identities    tree[sessionKey, string] // of the live and ending sessions that belong to one
-	rulesRequired bool
+	rulesRequired bool // false below version 8
 
 	coholders tree[queueKey, lock] // the grants that are not the oldest of their lock; empty below version 9
 }
@@ -88,7 +86,13 @@ type session struct {
 	waiting         int
 	requests        int
 	highestSequence Sequence // no stored request has a higher number; derived, like the counts
-	account         *account // of its identity, or nil; derived, too
+	account         *account // of its identity, or nil
+}
+
+// endedSession is what is left of a session that has ended, until it is cleared.
+type endedSession struct {
+	owner   string
+	account *account
 }
 
 // refusal stands for the Acquires of a session that were refused or canceled when no answer could be stored. A copy of
