@@ -59,7 +59,7 @@ func (a *account) name() string {
 
 // accountOf returns the account of the identity of a session that lives or is ending, or nil.
 func (m *Machine) accountOf(id SessionID) *account {
-	if len(m.accounts) == 0 {
+	if len(m.accounts) == 0 { // also while a snapshot is read, which must charge nothing
 		return nil
 	}
 	if ended, ending := m.ending.get(sessionKey(id)); ending {

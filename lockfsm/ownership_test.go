@@ -125,7 +125,7 @@ func TestOnlyAClientsCommandWithAValidIdentityIsAttributed(t *testing.T) {
 }
 
 func TestEveryPairOfBytesIsJudgedAtEveryPlaceInAnIdentity(t *testing.T) {
-	for at := range 10 {
+	for at := range 16 {
 		text := []byte("cert:a ~ team/web")
 		for pair := range 1 << 16 {
 			text[at], text[at+1] = byte(pair), byte(pair>>8)
