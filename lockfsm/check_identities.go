@@ -7,9 +7,9 @@ import (
 
 // checkIdentities verifies who the sessions belong to, and counts again what each identity has.
 func (m *Machine) checkIdentities() error {
-	for _, o := range m.ownedSessions() {
-		if !validIdentity(o.account.identity) || o.account != m.accounts[o.account.identity] {
-			return fmt.Errorf("session %d has an identity that is not allowed, or not the account of that identity", o.id)
+	for id, owner := range m.ownedSessions {
+		if !validIdentity(owner.identity) || owner != m.accounts[owner.identity] {
+			return fmt.Errorf("session %d has an identity that is not allowed, or not the account of that identity", id)
 		}
 	}
 	recounted := m.countInto(accounts{})
@@ -24,8 +24,8 @@ func (m *Machine) checkIdentities() error {
 }
 
 func (m *Machine) identityTextBytes() (bytes int64) {
-	for _, o := range m.ownedSessions() {
-		bytes += identityBytes(o.account.identity)
+	for _, owner := range m.ownedSessions {
+		bytes += identityBytes(owner.identity)
 	}
 	for _, asked := range m.minimums.all() {
 		bytes += identityBytes(asked.identity)

@@ -1,7 +1,5 @@
 package lockfsm
 
-import "slices"
-
 // MaxIdentity is the maximum length of an identity, in bytes.
 const MaxIdentity = 512
 
@@ -124,26 +122,18 @@ func (m *Machine) holderIdentity(name string, l *lock) string {
 	return asked.identity
 }
 
-// ownedSession is a live or ending session that belongs to an identity.
-type ownedSession struct {
-	id      sessionKey
-	account *account
-}
-
-// ownedSessions lists them in the order of their IDs.
-func (p *primary) ownedSessions() (owned []ownedSession) {
+// ownedSessions yields each live or ending session that belongs to an identity, with that identity's account.
+func (p *primary) ownedSessions(yield func(sessionKey, *account) bool) {
 	for id, s := range p.sessions.all() {
-		if s.account != nil {
-			owned = append(owned, ownedSession{id, s.account})
+		if s.account != nil && !yield(id, s.account) {
+			return
 		}
 	}
 	for id, ended := range p.ending.all() {
-		if ended.account != nil {
-			owned = append(owned, ownedSession{id, ended.account})
+		if ended.account != nil && !yield(id, ended.account) {
+			return
 		}
 	}
-	slices.SortFunc(owned, func(a, b ownedSession) int { return a.id.compare(b.id) })
-	return owned
 }
 
 func validIdentity(identity string) bool { return len(identity) <= MaxIdentity && printable(identity) }

@@ -13,7 +13,7 @@ import (
 
 var shop, billing = Caller{Identity: "cert:shop"}, Caller{Identity: "cert:billing"}
 
-func tellOfOwners(t *testing.T) *story {
+func tellOfOwners(t testing.TB) *story {
 	s := tell(t)
 	s.do(Upgrade{To: AccessVersion})
 	return s
@@ -26,6 +26,23 @@ func (s *story) as(by Caller, command Command) Result {
 
 func (s *story) openAs(by Caller) Request {
 	return Request{Session: s.as(by, Open{TTL: time.Hour}).Session}
+}
+
+// owning is a story with a session of nobody, a kept lock of an identity, and an ending session between two live ones.
+func owning(t testing.TB) *story {
+	s := tellOfOwners(t)
+	s.machine.Configure(Settings{Step: 1})
+	s.open()
+	s.do(RequireRules{Required: true})
+	first, ending, last := s.openAs(shop), s.openAs(billing), s.openAs(shop)
+	for _, name := range []string{"a", "b", "c"} {
+		s.as(billing, Acquire{Request: ending, Name: name, AtLeast: time.Hour})
+	}
+	s.as(shop, Acquire{Request: first, Name: "lock"})
+	s.as(shop, Acquire{Request: last, Name: "lock", Wait: Forever})
+	s.as(billing, Close{Session: ending.Session})
+	require.True(t, s.machine.Ending(ending.Session))
+	return s
 }
 
 func (s *story) requireDenied(why Objections, by Caller, command Command) {

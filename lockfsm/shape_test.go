@@ -27,6 +27,16 @@ func (s *story) enter(shapes ...Shape) (results []Result) {
 	return results
 }
 
+// sharing is a story in which a shared lock and a lock with seats each have two holders and a waiter.
+func sharing(t testing.TB) *story {
+	s := tellOfShapes(t)
+	s.enter(Shared, Shared, Exclusive)
+	for range 3 {
+		s.do(Acquire{Request: Request{Session: s.open(), Sequence: 1}, Name: "seats", Wait: Forever, Shape: 2})
+	}
+	return s
+}
+
 func (s *story) leave(results ...Result) {
 	for _, r := range results {
 		s.do(Close{Session: r.Session})

@@ -3,6 +3,7 @@ package lockfsm
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 	"time"
 )
 
@@ -98,7 +99,7 @@ func (s *Snapshot) writeSessions(w *writer) bool {
 }
 
 func (s *Snapshot) writeOwners(w *writer) bool {
-	owned := s.ownedSessions()
+	owned := s.sortedOwners()
 	w.buffer = binary.AppendUvarint(w.buffer, uint64(len(owned)))
 	for _, o := range owned {
 		if w.buffer = appendSessionText(w.buffer, o.id, o.account.identity); !w.flush() {
@@ -106,6 +107,24 @@ func (s *Snapshot) writeOwners(w *writer) bool {
 		}
 	}
 	return true
+}
+
+// ownedSession is a live or ending session that belongs to an identity.
+type ownedSession struct {
+	id      sessionKey
+	account *account
+}
+
+// sortedOwners lists the owned sessions in the order of their IDs. It allocates nothing in a cluster without rules.
+func (s *Snapshot) sortedOwners() (owned []ownedSession) {
+	for id, owner := range s.ownedSessions {
+		if owned == nil {
+			owned = make([]ownedSession, 0, s.sessions.len()+s.ending.len())
+		}
+		owned = append(owned, ownedSession{id, owner})
+	}
+	slices.SortFunc(owned, func(a, b ownedSession) int { return a.id.compare(b.id) })
+	return owned
 }
 
 func (s *Snapshot) writeGrants(w *writer) bool {

@@ -47,6 +47,8 @@ func TestSnapshotBytesNeverChange(t *testing.T) {
 	}
 	require.Equal(t, "f233e31c58ffdd65fb74ea6cb16c7294feeb660d9575b08136cb19932cacb84f", sum(keeping(t)), "with minimum times")
 	require.Equal(t, "0354fcef4c7f4d3b9f3551fe9726bf1fd8d8d272fa039f69b1a877e7c28f79df", sum(revoking(t)), "with revocations")
+	require.Equal(t, "0e9605026bf9f09583ae1ab94cc9ab432e6951f361b2f475d0c26e46a5761adb", sum(owning(t)), "with identities")
+	require.Equal(t, "ab455ee709c6385e6072f3b1cb886eb7b5cbb50c5c29e5e0d2dede5656857282", sum(sharing(t)), "with several holders")
 }
 
 // requireRestores checks that nothing of a machine is missing in its snapshot.
@@ -141,6 +143,22 @@ func TestSnapshotIsEncodedElsewhere(t *testing.T) {
 	require.Equal(t, expected, <-encoded)
 }
 
+// A snapshot shares its accounts with the machine, which goes on charging them and drops those that become empty.
+func TestSnapshotWithIdentitiesIsEncodedElsewhere(t *testing.T) {
+	s := owning(t)
+	expected := s.machine.Snapshot().Encode()
+	snapshot, encoded := s.machine.Snapshot(), make(chan []byte)
+	go func() { encoded <- snapshot.Encode() }()
+	s.later(2 * time.Hour)
+	s.do(Expire{Sessions: s.machine.Due(nil, s.at, 10)})
+	for range 20 {
+		s.do(Clock{})
+	}
+	require.Empty(t, s.machine.accounts)
+	require.Equal(t, expected, <-encoded)
+	require.Equal(t, expected, snapshot.Encode())
+}
+
 // requireSound checks that any data either fails to restore, or restores to a machine that passes Check and encodes to
 // the same bytes.
 func requireSound(t require.TestingT, data []byte) {
@@ -157,7 +175,8 @@ func requireSound(t require.TestingT, data []byte) {
 
 func TestRestoreOfDamagedBytes(t *testing.T) {
 	var data []byte
-	for _, s := range []*story{revoking(t), keeping(t), busy(t)} {
+	for _, s := range []*story{sharing(t), owning(t), revoking(t), keeping(t), busy(t)} {
+		requireRestores(t, s.machine)
 		data = s.machine.Snapshot().Encode()
 		for size := range data {
 			_, err := Restore(data[:size])
@@ -247,5 +266,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(busy(f).machine.Snapshot().Encode())
 	f.Add(keeping(f).machine.Snapshot().Encode())
 	f.Add(revoking(f).machine.Snapshot().Encode())
+	f.Add(owning(f).machine.Snapshot().Encode())
+	f.Add(sharing(f).machine.Snapshot().Encode())
 	f.Fuzz(func(t *testing.T, data []byte) { requireSound(t, data) })
 }
