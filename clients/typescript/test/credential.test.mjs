@@ -240,6 +240,16 @@ for (const quota of ["sessions", "locks"]) {
   });
 }
 
+test("a set that reaches the quota halfway gives up", async (t) => {
+  const { app, limitApp } = await serve(t);
+  const nextToken = () => app.using("app/a", { waitMs: 60_000 }, (lock) => BigInt(lock.token));
+  const before = await nextToken();
+  await limitApp("locks");
+  const set = app.lockAll(["app/a", "app/b"], { ttlMs: 3000, waitMs: 60_000 });
+  await assert.rejects(set, { code: "unavailable", message: /quota .locks: 1/ });
+  assert.equal(await nextToken(), before + 2n, "the set has taken its first name only once");
+});
+
 test("a refused release is retried for the whole TTL", () => {
   const simulation = new Simulation();
   simulation.command("release", simulation.hold("a", { ttlMs: 100_000 }));
