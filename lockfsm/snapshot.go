@@ -115,7 +115,7 @@ type ownedSession struct {
 	account *account
 }
 
-// sortedOwners lists the owned sessions in the order of their IDs. It allocates nothing in a cluster without rules.
+// sortedOwners lists the owned sessions in the order of their IDs. It allocates nothing if there are none.
 func (s *Snapshot) sortedOwners() (owned []ownedSession) {
 	for id, owner := range s.ownedSessions {
 		if owned == nil {

@@ -143,20 +143,22 @@ func TestSnapshotIsEncodedElsewhere(t *testing.T) {
 	require.Equal(t, expected, <-encoded)
 }
 
-// A snapshot shares its accounts with the machine, which goes on charging them and drops those that become empty.
-func TestSnapshotWithIdentitiesIsEncodedElsewhere(t *testing.T) {
-	s := owning(t)
-	expected := s.machine.Snapshot().Encode()
-	snapshot, encoded := s.machine.Snapshot(), make(chan []byte)
-	go func() { encoded <- snapshot.Encode() }()
-	s.later(2 * time.Hour)
-	s.do(Expire{Sessions: s.machine.Due(nil, s.at, 10)})
-	for range 20 {
-		s.do(Clock{})
+// A snapshot shares the nodes of every tree, and the accounts, with a machine that goes on to empty them all.
+func TestSnapshotStaysWhileEverythingInItEnds(t *testing.T) {
+	for _, s := range []*story{busy(t), keeping(t), revoking(t), owning(t), sharing(t)} {
+		expected := s.machine.Snapshot().Encode()
+		snapshot, encoded := s.machine.Snapshot(), make(chan []byte, 1)
+		go func() { encoded <- snapshot.Encode() }()
+		s.later(24 * time.Hour)
+		s.do(Expire{Sessions: s.machine.Due(nil, s.at, 10)})
+		for range 20 { // sessions end in steps
+			s.do(Clock{})
+		}
+		require.Zero(t, s.machine.locks.len())
+		require.Empty(t, s.machine.accounts)
+		require.Equal(t, expected, <-encoded)
+		require.Equal(t, expected, snapshot.Encode())
 	}
-	require.Empty(t, s.machine.accounts)
-	require.Equal(t, expected, <-encoded)
-	require.Equal(t, expected, snapshot.Encode())
 }
 
 // requireSound checks that any data either fails to restore, or restores to a machine that passes Check and encodes to
