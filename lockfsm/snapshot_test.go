@@ -154,6 +154,8 @@ func TestSnapshotStaysWhileEverythingInItEnds(t *testing.T) {
 		for range 20 { // sessions end in steps
 			s.do(Clock{})
 		}
+		require.Zero(t, s.machine.sessions.len())
+		require.Zero(t, s.machine.ending.len())
 		require.Zero(t, s.machine.locks.len())
 		require.Empty(t, s.machine.accounts)
 		require.Equal(t, expected, <-encoded)
