@@ -14,7 +14,7 @@ import (
 	"lockd/client/session"
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/certificates"
-	"lockd/internal/product/owner"
+	"lockd/internal/product/clienthook"
 	"lockd/lockfsm"
 )
 
@@ -49,7 +49,7 @@ type settings struct {
 
 func newSettings(options []Option) settings {
 	s := settings{
-		owner:         owner.Running(os.Args[0]),
+		owner:         clienthook.DefaultOwner(os.Args[0]),
 		drift:         session.DefaultDrift,
 		logger:        slog.New(slog.DiscardHandler),
 		clock:         boottime.Now,

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"lockd/internal/product/formation"
-	"lockd/internal/product/roster"
 	"lockd/raft"
 	"lockd/wal"
 )
@@ -42,7 +41,7 @@ func (d *Daemon) promise(m raft.Membership) bool {
 		return false
 	}
 	d.formation.promised(m)
-	d.logger.Info("promised to bootstrap a cluster", "members", roster.Describe(m))
+	d.logger.Info("promised to bootstrap a cluster", "members", formation.DescribeMembership(m))
 	d.peers.Reintroduce()
 	return true
 }
@@ -60,7 +59,7 @@ func (d *Daemon) enterCluster(c formation.Target) {
 	if c.Joins() {
 		d.logger.Info("cluster joined", "cluster", c.Cluster.String())
 	} else {
-		d.logger.Info("cluster formed", "cluster", c.Cluster.String(), "members", roster.List(roster.IDs(c.Membership.Members)))
+		d.logger.Info("cluster formed", "cluster", c.Cluster.String(), "members", formation.ListIDs(formation.MemberIDs(c.Membership.Members)))
 	}
 	node, err := d.newServer(c.Cluster, stored)
 	if err != nil {

@@ -3,7 +3,7 @@ package daemon
 import (
 	"time"
 
-	"lockd/internal/product/roster"
+	"lockd/internal/product/formation"
 	"lockd/raft"
 )
 
@@ -68,8 +68,8 @@ func (l *loop) noteMembership() {
 	status, known := node.Status(), node.Known()
 	l.formation.setMembership(node)
 	l.peerAddresses.setMembers(known, status.Since)
-	l.logger.Info("membership", "since", uint64(status.Since), "members", roster.List(roster.IDs(status.Membership.Members)),
-		"learners", roster.List(roster.IDs(status.Membership.Learners)), "joint", status.Membership.Joint(), "addresses", describeAddresses(known))
+	l.logger.Info("membership", "since", uint64(status.Since), "members", formation.ListIDs(formation.MemberIDs(status.Membership.Members)),
+		"learners", formation.ListIDs(formation.MemberIDs(status.Membership.Learners)), "joint", status.Membership.Joint(), "addresses", describeAddresses(known))
 }
 
 // noteHole logs that entries of the log are missing, and later that all of them are back.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockd/internal/product/roster"
+	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -177,7 +177,7 @@ func (c *Config) validate() error {
 		return errors.New("above and await-init exclude each other: pass the token to lockd init --above")
 	}
 	if _, listed := c.Members[c.Member]; !listed {
-		return fmt.Errorf("member %d is not in its own list of members, which are %s", c.Member, roster.List(c.ids()))
+		return fmt.Errorf("member %d is not in its own list of members, which are %s", c.Member, formation.ListIDs(c.ids()))
 	}
 	if _, err := lockfsm.NextEpoch(c.Above, 0); err != nil {
 		return fmt.Errorf("above %d: %w", c.Above, err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/product/roster"
+	"lockd/internal/product/formation"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -105,14 +105,14 @@ func (d *Daemon) oneWayLinks() error {
 		return nil
 	}
 	return fmt.Errorf("this node reaches the members %s, and they don't reach it at %s. If that address is wrong, run lockd member "+
-		"update %d=HOST:PORT", roster.List(ids), d.config.Members[d.config.Member], d.config.Member)
+		"update %d=HOST:PORT", formation.ListIDs(ids), d.config.Members[d.config.Member], d.config.Member)
 }
 
 // missingTerms says what keeps a node from voting that has lost its last record.
 func missingTerms(s *raft.Status) string {
 	switch voters := s.Membership.Members; {
 	case len(s.Awaits) > 0:
-		return fmt.Sprintf("has not heard from members %s: start them, or, if one is gone for good, lockd member remove %d", roster.List(s.Awaits), s.Awaits[0])
+		return fmt.Sprintf("has not heard from members %s: start them, or, if one is gone for good, lockd member remove %d", formation.ListIDs(s.Awaits), s.Awaits[0])
 	case len(voters) == 1 && voters[0].ID == s.ID:
 		return "there are no other voters to ask: see lockd recover --help"
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"lockd/internal/product/roster"
+	"lockd/internal/product/formation"
 	"lockd/raft"
 	"lockd/wire"
 )
@@ -63,7 +63,7 @@ func (a *peerAddresses) noteHello(hello wire.Hello) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	changed := false
-	if m, found := roster.Find(hello.Membership, hello.From); found && a.usable(m.Address) && a.advertised[hello.From] != m.Address {
+	if m, found := formation.FindMember(hello.Membership, hello.From); found && a.usable(m.Address) && a.advertised[hello.From] != m.Address {
 		a.advertised[hello.From], changed = m.Address, true
 	}
 	if !slices.ContainsFunc(a.known, func(m raft.Member) bool { return m.ID == hello.From && m.Incarnation == hello.Incarnation }) {
@@ -96,7 +96,7 @@ func (a *peerAddresses) dialTargets() (at map[raft.ID]string, unknown []raft.ID)
 	if len(a.known) == 0 && !a.joining {
 		maps.Copy(at, a.configured)
 	}
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(roster.IDs(a.known), maps.Keys(a.laterMembers))))) {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(formation.MemberIDs(a.known), maps.Keys(a.laterMembers))))) {
 		if addresses := a.candidatesOf(id); len(addresses) > 0 {
 			at[id] = addresses[0]
 		} else if id != a.self {

@@ -11,9 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"lockd/internal/product/firstsnapshot"
 	"lockd/internal/product/formation"
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -64,7 +62,7 @@ func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, fmt.Errorf("recovery: %w", err)
 	}
-	first := firstsnapshot.Recovered(epoch, r.Machine.Version(), lockfsm.Settings{GrantsFrom: recovery.GrantDelay})
+	first := formation.RecoveredSnapshot(epoch, r.Machine.Version(), lockfsm.Settings{GrantsFrom: recovery.GrantDelay})
 	addresses := r.Locate(recovery)
 	for _, id := range slices.Sorted(slices.Values(recovery.Members)) {
 		first.Membership.Members = append(first.Membership.Members, raft.Member{ID: id, Incarnation: randomNonzero(), Address: addresses[id]})
@@ -153,7 +151,7 @@ func (r *Recovery) validate() error {
 	case r.GrantDelay < 0 || r.GrantDelay > lockfsm.MaxTTL:
 		return fmt.Errorf("a grant delay is from 0 to %v, not %v", lockfsm.MaxTTL, r.GrantDelay)
 	case ids[0] == 0 || len(slices.Compact(slices.Clone(ids))) < len(ids):
-		return fmt.Errorf("the members %s are not different ones, from 1 on", roster.List(ids))
+		return fmt.Errorf("the members %s are not different ones, from 1 on", formation.ListIDs(ids))
 	}
 	if err := r.validateAddresses(); err != nil {
 		return err
@@ -171,7 +169,7 @@ func (r *Recovery) validate() error {
 func (r *Recovery) validateAddresses() error {
 	for _, id := range slices.Sorted(maps.Keys(r.Addresses)) {
 		if !slices.Contains(r.Members, id) {
-			return fmt.Errorf("member %d has an address, and is not among the members %s", id, roster.List(r.Members))
+			return fmt.Errorf("member %d has an address, and is not among the members %s", id, formation.ListIDs(r.Members))
 		}
 	}
 	return (&Config{Members: r.Addresses}).validateMembers()

@@ -10,7 +10,6 @@ import (
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
-	"lockd/sim/internal/contract"
 	"lockd/sim/internal/environment"
 	"lockd/wire"
 )
@@ -126,7 +125,7 @@ func (c *client) open() {
 		Random: draw.New(w.config.Seed, "pauses", c.place, int(c.sessionsOpened)),
 	}
 	c.session = session.New(config, c.now())
-	c.watch = sessionWatch{contract: contract.New(c.session, config, c.now()), ttl: ttl, lease: contract.SafeLease(ttl, w.knobs.drift)}
+	c.watch = sessionWatch{ttl: ttl, lease: safeLease(ttl, w.knobs.drift)}
 	for _, worker := range c.workers {
 		worker.begin()
 	}

@@ -8,7 +8,6 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
-	"lockd/sim/internal/contract"
 )
 
 // checkAnswer checks a reply as it leaves its server. Every call gets one answer, which says what the log has decided.
@@ -207,7 +206,7 @@ func (j *judge) wrongHolding(m *member, c *call, answer server.ItemAnswer) strin
 	case session != nil && hold.Name != "" && (session.TTL != hold.TTL || session.Owner != hold.Owner):
 		return "the ticket has another TTL or owner than was asked for"
 	case answer.State == server.HoldHeld:
-		short := contract.SafeLease(hold.TTL, j.world.knobs.drift) - answer.Lease
+		short := safeLease(hold.TTL, j.world.knobs.drift) - answer.Lease
 		return unless(short >= 0 && short < 2*millisecond && j.renewsInTime(hold.TTL, g, answer.Holding), "the lease or the time of the next call is wrong")
 	}
 	return unless(answer.Next <= max(hold.TTL/3, second), "the next call would come too late")

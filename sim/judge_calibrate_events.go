@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/server"
-	"lockd/sim/internal/watching"
 )
 
 // eventCalibrationCases are the cases for the oracles of revocations, watchers and the histories of locks.
@@ -96,8 +96,8 @@ func judgeAfterHandover() *judge {
 func watches(alter func(*watcher, *server.Watched)) func() {
 	return func() {
 		j := judgeAfterHandover()
-		from, to := server.Cursor{Cluster: watching.Cluster, Revision: 2}, server.Cursor{Cluster: watching.Cluster, Revision: 9}
-		r := &watcher{member: &member{}, next: server.Watch{From: from}, copied: watching.NewCopy()}
+		from, to := server.Cursor{Cluster: lockmodel.Cluster, Revision: 2}, server.Cursor{Cluster: lockmodel.Cluster, Revision: 9}
+		r := &watcher{member: &member{}, next: server.Watch{From: from}, copied: lockmodel.NewCopy()}
 		answer := server.Watched{Next: server.Watch{From: to}}
 		for e := range j.eventsBetween(from, to) {
 			answer.Events = append(answer.Events, *e)

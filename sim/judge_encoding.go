@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
-	"lockd/sim/internal/codec"
 	"lockd/wire"
 )
 
@@ -31,7 +31,7 @@ func (j *judge) checkEnvelopeEncoding(sent raft.Envelope, version lockfsm.Versio
 	}
 	decoded, err := wire.DecodeEnvelope(encoded, version)
 	sent.Incarnation = 0 // the connection tells it
-	if err != nil || !hasNewerFields(sent.Message, version) && !codec.Same(sent, decoded) {
+	if err != nil || !hasNewerFields(sent.Message, version) && !lockmodel.Same(sent, decoded) {
 		j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", sent.Message, sent.Message, version, decoded.Message, err)
 	}
 }
@@ -53,7 +53,7 @@ func (j *judge) checkCommandEncoding(m *member, request server.Request) {
 	}
 	if version := m.server.Machine().Version(); version.Supports(command) && lockfsm.Validate(command) == lockfsm.OK {
 		decoded, err := lockfsm.Decode(version.Encode(nil, command))
-		if err != nil || !codec.Same(command, decoded) {
+		if err != nil || !lockmodel.Same(command, decoded) {
 			j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", command, command, version, decoded, err)
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
-	"lockd/sim/internal/codec"
 )
 
 // pastGrant is a grant as the model's events have described it so far, and the entries that have made and revoked it.
@@ -77,7 +77,7 @@ func (j *judge) wrongGrants(past []pastGrant, answer server.HistoryListed) strin
 			j.world.hit(historyIncomplete)
 			return ""
 		}
-		if len(listed) == 0 || !codec.Same(listed[0], should) {
+		if len(listed) == 0 || !lockmodel.Same(listed[0], should) {
 			return fmt.Sprintf("grant %d should be %s", len(answer.Grants)-len(listed)+1, describe(should))
 		}
 		listed = listed[1:]

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
-	"lockd/sim/internal/codec"
 )
 
 // maxPage is the most items that a listing has.
@@ -34,7 +34,7 @@ func (j *judge) wrongQueryAnswer(m *member, c *call, answer server.Answer) strin
 		return unless(revision <= j.model.Revision, "no such entry is committed")
 	}
 	j.world.hit(queryCompared)
-	if should := j.model.answerTo(c.request); !codec.Same(answer, should) {
+	if should := j.model.answerTo(c.request); !lockmodel.Same(answer, should) {
 		return fmt.Sprintf("it should be %+v", should)
 	}
 	return ""

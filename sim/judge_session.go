@@ -6,7 +6,6 @@ import (
 
 	"lockd/client/session"
 	"lockd/lockfsm"
-	"lockd/sim/internal/contract"
 )
 
 // Package contract checks each step of a client's session, on the client's own clock. The checks here need to know the
@@ -14,7 +13,6 @@ import (
 
 // sessionWatch is what the judge has seen of a client's present session.
 type sessionWatch struct {
-	contract   *contract.Checker // nil: it has found a mistake, and the run goes on
 	ttl, lease time.Duration
 	open       []*sentRequest // that have no final answer yet
 	// disturbedAt is when the session last had a reason to change its route or to pause: a refusal, a broken
@@ -36,7 +34,7 @@ type sentRequest struct {
 }
 
 func (s *sessionWatch) find(correlation session.Correlation) int {
-	return slices.IndexFunc(s.open, func(r *sentRequest) bool { return contract.Number(r.Correlation) == contract.Number(correlation) })
+	return slices.IndexFunc(s.open, func(r *sentRequest) bool { return requestNumber(r.Correlation) == requestNumber(correlation) })
 }
 
 func (r *sentRequest) waits() bool {
@@ -47,12 +45,6 @@ func (r *sentRequest) waits() bool {
 // checkSession checks a session that has taken an input and was drained.
 func (c *client) checkSession(input session.Input) {
 	s := &c.watch
-	if s.contract != nil {
-		if err := s.contract.Check(c.now(), input, &c.output); err != nil {
-			s.contract = nil
-			c.world.judge.fail(Protocol, "after %T%+v, the session of client %d %v", input, input, c.place+1, err)
-		}
-	}
 	c.noteInput(input)
 	for _, send := range c.output.Sends {
 		c.noteSend(send)
@@ -191,3 +183,10 @@ func (c *client) checkRequestTime(r *sentRequest) {
 			c.place+1, w.Now()-since, r.Command, r.Command, bound)
 	}
 }
+
+func safeLease(ttl time.Duration, drift int64) time.Duration {
+	fast, slow := time.Duration(session.Million+drift), time.Duration(session.Million-drift)
+	return ttl/fast*slow + ttl%fast*slow/fast
+}
+
+func requestNumber(correlation session.Correlation) uint64 { return uint64(correlation) >> 16 }

@@ -5,15 +5,15 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
-	"lockd/sim/internal/watching"
 )
 
 // checkWatched checks the answer to a watcher's call, and applies it to the watcher's copy.
 func (j *judge) checkWatched(r *watcher, answer server.Watched) {
-	wrong := watching.WrongChanges(r.next, answer, j.eventsBetween, j.model.Revision)
+	wrong := lockmodel.WrongChanges(r.next, answer, j.eventsBetween, j.model.Revision)
 	if wrong == "" {
 		wrong = j.wrongCopy(r, answer)
 	}
@@ -48,7 +48,7 @@ func (j *judge) watchWaitsUntil(m *member, c *call, watch server.Watch) time.Dur
 
 // hasNews reports whether a member has a state to describe to a watcher, or has applied an event for it.
 func (j *judge) hasNews(m *member, w *watchedCall, watch server.Watch) bool {
-	if watch.Listing || watch.From.Cluster != watching.Cluster {
+	if watch.Listing || watch.From.Cluster != lockmodel.Cluster {
 		return true
 	}
 	from, to := watch.From, server.Cursor{Revision: m.server.Machine().Revision() + 1}
@@ -71,7 +71,7 @@ func (j *judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
 			events := j.stateAt(raft.Index(revision)).applied.Events
 			for i := range events {
 				at := server.Cursor{Revision: revision, Index: uint32(i)}
-				if !watching.IsBefore(at, from) && watching.IsBefore(at, to) && !yield(&events[i]) {
+				if !lockmodel.IsBefore(at, from) && lockmodel.IsBefore(at, to) && !yield(&events[i]) {
 					return
 				}
 			}
@@ -91,7 +91,7 @@ func (j *judge) wrongCopy(r *watcher, answer server.Watched) string {
 		return ""
 	}
 	j.world.hit(watcherCompared)
-	return r.copied.Differs(watching.CopyOf(j.model.Model, r.next.Prefix))
+	return r.copied.Differs(lockmodel.CopyOf(j.model.Model, r.next.Prefix))
 }
 
 // wrongWithoutEvents demands a reason for an answer that is a reset or a progress mark.
@@ -100,8 +100,8 @@ func (j *judge) wrongWithoutEvents(m *member, asked server.Watch, answer server.
 	case server.ResetStart:
 		return unless(asked.From == server.Cursor{}, "the watcher has a cursor")
 	case server.ResetUnknownCursor:
-		ahead := watching.IsBefore(server.Cursor{Revision: m.serving.revision + 1}, asked.From)
-		return unless(asked.From.Cluster != watching.Cluster || ahead, "the member has come to that cursor")
+		ahead := lockmodel.IsBefore(server.Cursor{Revision: m.serving.revision + 1}, asked.From)
+		return unless(asked.From.Cluster != lockmodel.Cluster || ahead, "the member has come to that cursor")
 	case server.ResetBehind:
 		j.world.hit(watcherFellBehind)
 		return unless(j.mayHaveDropped(m, asked.From), "the member has room for all events since that cursor")

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"lockd/internal/product/firstsnapshot"
+	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -76,7 +76,7 @@ func (k *knobs) firstShapedSnapshot() raft.Snapshot {
 	if k.upgrades {
 		version = lockfsm.Oldest
 	}
-	return firstsnapshot.Recovered(0, version, lockfsm.Settings{Step: k.step})
+	return formation.RecoveredSnapshot(0, version, lockfsm.Settings{Step: k.step})
 }
 
 // drawShape draws the shape of a request for a lock. It draws nothing in a run without shapes.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -12,7 +13,6 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
-	"lockd/sim/internal/watching"
 	"lockd/wire"
 )
 
@@ -69,7 +69,7 @@ func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, ti
 		Raft:    w.knobs.raft(m.id, incarnation, election, draw.New(w.config.Seed, "election", m.place, int(m.Boot()))),
 		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: clockInterval,
 		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
-		EventBytes: w.knobs.eventBytes, Cluster: watching.Cluster,
+		EventBytes: w.knobs.eventBytes, Cluster: lockmodel.Cluster,
 	}
 	var err error
 	if m.server, err = server.New(config, stored, m.Now()); err != nil {

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/server"
 	"lockd/sim/draw"
-	"lockd/sim/internal/watching"
 )
 
 // watcher follows the events of some locks, and keeps a copy of their state. It calls the members directly, moves from
@@ -17,14 +17,14 @@ type watcher struct {
 	member *member
 	turn   uint64 // counts its calls: only the latest counts
 	next   server.Watch
-	copied watching.Copy
+	copied lockmodel.Copy
 	saved  *bookmark // nil: none
 }
 
 // bookmark is an earlier position of a watcher, to which it may go back like a program that restarts from a file.
 type bookmark struct {
 	next   server.Watch
-	copied watching.Copy
+	copied lockmodel.Copy
 }
 
 func (w *world) startWatchers() {
@@ -42,7 +42,7 @@ func (r *watcher) begin() {
 	r.next = server.Watch{Prefix: draw.Pick(d, "", "", "", "a", "own-", "own-1", "free"), Limit: draw.Pick(d, 0, 0, 1, 3, 20)}
 	if d.Chance(draw.Million / 4) {
 		now := r.world.judge.model.Revision
-		r.next.From = draw.Pick(d, server.Cursor{Cluster: watching.Cluster + 1, Revision: now}, server.Cursor{Cluster: watching.Cluster, Revision: now + 1<<30})
+		r.next.From = draw.Pick(d, server.Cursor{Cluster: lockmodel.Cluster + 1, Revision: now}, server.Cursor{Cluster: lockmodel.Cluster, Revision: now + 1<<30})
 	}
 }
 

@@ -107,7 +107,6 @@ func Run(config Config) (report Report) {
 		fail(Liveness, "%v after a majority had healed, %s", w.livenessTimeout(), w.whyNotConverged())
 	}
 	w.judge.checkHistory(&w.history)
-	w.judge.runDrills()
 	if workers := w.workers(); w.probeGrants < uint64(workers) && !destroyed {
 		fail(Exercise, "%d workers were to be served after the healing, and %d grants were made", workers, w.probeGrants)
 	}

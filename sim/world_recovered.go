@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"lockd/internal/product/firstsnapshot"
+	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -84,7 +84,7 @@ func (w *world) takeOver(left predecessorState) {
 	w.judge = newJudge(w)
 	if w.config.Profile == Delayed {
 		w.formerLease = left.longestTTL
-		w.startFrom(firstsnapshot.Recovered(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}))
+		w.startFrom(formation.RecoveredSnapshot(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}))
 	}
 	w.judge.highestTold, w.resource.formerToken = left.told, left.told
 	if lockfsm.Token(w.epoch) < left.told {

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"lockd/internal/product/firstsnapshot"
+	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
@@ -18,11 +18,11 @@ import (
 func (w *world) reinstall() {
 	luck := draw.New(w.config.Seed, "reinstallation")
 	earlier := newPredecessor(w, luck.Uint64())
-	earlier.startFrom(firstsnapshot.Fresh(luck.Uint64()))
+	earlier.startFrom(formation.FreshSnapshot(luck.Uint64()))
 	earlier.begin()
 	earlier.runUntil(predecessorTime, func() bool { return false })
 	w.Tell("all servers are wiped, and bootstrap a new cluster")
-	w.startFrom(firstsnapshot.Fresh(luck.Uint64()))
+	w.startFrom(formation.FreshSnapshot(luck.Uint64()))
 	w.HashRun(earlier.Hash())
 	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.Sessions))
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"lockd/internal/product/webpage"
+	"lockd/transport/internal/webpage"
 )
 
 // certificateCheck refuses requests without a client certificate, except on public paths. The TLS handshake can't do

@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"lockd/internal/product/poller"
+	"lockd/internal/product/socket"
 )
 
 // clientConn is the socket of a client, as package tls reads and writes it.
@@ -15,7 +15,7 @@ import (
 type clientConn struct {
 	net.Conn
 	raw     net.Conn     // without wrappers
-	polled  *poller.Conn // nil: the preface is not read yet, or gRPC serves the connection
+	polled  *socket.Conn // nil: the preface is not read yet, or gRPC serves the connection
 	arrived []byte       // data that were received but not read yet
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"lockd/internal/product/connlimit"
-	"lockd/internal/product/poller"
+	"lockd/internal/product/socket"
 	"lockd/server"
 	"lockd/wire"
 )
@@ -28,7 +28,7 @@ const (
 // framedService serves framed connections: see wire.FramedPreface.
 type framedService struct {
 	clients   *Clients
-	poller    *poller.Poller
+	poller    *socket.Poller
 	outbox    outbox
 	connected sync.WaitGroup
 	ended     sync.Once
@@ -43,7 +43,7 @@ type framedService struct {
 
 func newFramedService(clients *Clients) *framedService {
 	s := &framedService{clients: clients, connections: map[*framedConnection]struct{}{}}
-	s.poller = poller.New(s.post)
+	s.poller = socket.NewPoller(s.post)
 	s.outbox = outbox{poller: s.poller, woken: make(chan struct{}, 1), ended: make(chan struct{})}
 	go s.outbox.run()
 	go s.watch()
@@ -51,13 +51,13 @@ func newFramedService(clients *Clients) *framedService {
 }
 
 // serve takes over a connection whose preface was read. With TLS, connection is the tls.Conn above the socket.
-func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *connlimit.Slot) error {
+func (s *framedService) serve(connection net.Conn, client *clientConn, slot *connlimit.Slot) error {
 	var first []byte
 	if s.clients.authenticates() {
 		first = readFirstFrame(connection)
 	}
-	f := &framedConnection{service: s, connection: connection, socket: socket, frames: wire.Splitter{Most: MaxRequest}}
-	from := server.Origin{Address: socket.RemoteAddr().String()}
+	f := &framedConnection{service: s, connection: connection, socket: client, frames: wire.Splitter{Most: MaxRequest}}
+	from := server.Origin{Address: client.RemoteAddr().String()}
 	f.conversation = s.clients.newConversation(slot, from, func() { s.outbox.add(f) })
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -65,11 +65,11 @@ func (s *framedService) serve(connection net.Conn, socket *clientConn, slot *con
 		return errStopping
 	}
 	var err error
-	socket.polled, err = s.poller.Add(socket.Conn, socket.raw, poller.Handler{Receive: f.received, Sent: f.wake, Ended: f.end})
+	client.polled, err = s.poller.Add(client.Conn, client.raw, socket.Handler{Receive: f.received, Sent: f.wake, Ended: f.end})
 	if err != nil {
 		return err
 	}
-	slot.OnEvict(socket.polled.Close)
+	slot.OnEvict(client.polled.Close)
 	s.connections[f] = struct{}{}
 	s.connected.Add(1)
 	s.clients.streams.Add(1)

@@ -3,7 +3,7 @@ package transport
 import (
 	"sync"
 
-	"lockd/internal/product/poller"
+	"lockd/internal/product/socket"
 )
 
 // roundBytes is how much the outbox writes before it leaves further pages of listings to its next round. One goroutine
@@ -12,7 +12,7 @@ const roundBytes = 256 << 10
 
 // outbox lists the framed connections that have something to send.
 type outbox struct {
-	poller *poller.Poller
+	poller *socket.Poller
 	woken  chan struct{}
 	ended  chan struct{}
 	mutex  sync.Mutex
@@ -20,7 +20,7 @@ type outbox struct {
 
 	// Only run uses the rest.
 	buffers buffers
-	written []*poller.Conn
+	written []*socket.Conn
 }
 
 func (o *outbox) add(f *framedConnection) {

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // Report has the results of one run of a benchmark. The JSON is complete.
@@ -80,7 +80,7 @@ func (r *Report) Write(file string) error {
 
 // write replaces a file atomically. If the disk is full, the previous figures stay.
 func write(file, text string) error {
-	return atomicfile.Write(file, 0o644, func(file io.Writer) error {
+	return safefile.Write(file, 0o644, func(file io.Writer) error {
 		_, err := io.WriteString(file, text)
 		return err
 	})

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 )
 
 // signalGrace is for how long further signals are ignored after the first: runners of jobs send several.
@@ -21,7 +21,7 @@ func cancellable(out io.Writer, command func(context.Context, io.Writer) error) 
 	// With a handler, a write to a closed pipe fails instead of killing the process. The signal itself says nothing,
 	// since broken sockets raise it, too.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	ending := append(signals.NotIgnored([]os.Signal{syscall.SIGHUP}), syscall.SIGINT, syscall.SIGTERM)
+	ending := append(commandline.NotIgnored([]os.Signal{syscall.SIGHUP}), syscall.SIGINT, syscall.SIGTERM)
 	signalled, restore := signal.NotifyContext(context.Background(), ending...)
 	unwatch := context.AfterFunc(signalled, func() { time.AfterFunc(signalGrace, restore) })
 	ctx, cancel := context.WithCancelCause(signalled)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 	"lockd/trials"
 )
 
@@ -130,7 +130,7 @@ func (t *trialFlags) proxies() *cobra.Command {
 		Use: "proxies", Args: cobra.NoArgs,
 		Short: "Use a cluster through HAProxy and nginx, configured as in the manual",
 		RunE: func(*cobra.Command, []string) error {
-			page, err := smallfile.Read(manual, maxManualMiB)
+			page, err := safefile.Read(manual, maxManualMiB)
 			if err != nil {
 				return err
 			}

@@ -17,8 +17,8 @@ import (
 	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
-	"lockd/internal/product/atomicfile"
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
+	"lockd/internal/product/safefile"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -113,7 +113,7 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 	replay, written := x.saveForReplay(smallest, report, smallest.Schedule != world.Schedule)
 	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, report), origin)
 	for _, line := range explain.Lines(report.Trace, explanationLines) {
-		fmt.Fprintln(out, plaintext.Line(line.Text))
+		fmt.Fprintln(out, commandline.PlainLine(line.Text))
 	}
 	if replay != "" {
 		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(report.Trace))
@@ -199,7 +199,7 @@ func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) 
 }
 
 func replayOfFile(file string, world sim.Config) string {
-	if atomicfile.IsStdout(file) {
+	if safefile.IsStdout(file) {
 		file = "FILE"
 	}
 	command := "go run ./cmd/chaos replay " + quoteForShell(file)

@@ -14,7 +14,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/exitcode"
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // resultFiles are the reports that a campaign writes besides its summary.
@@ -33,7 +33,7 @@ func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 // messagesBeside is where people read messages while files of these names are written: standard error if one of the
 // files is standard output.
 func messagesBeside(out io.Writer, files ...string) io.Writer {
-	if slices.ContainsFunc(files, atomicfile.IsStdout) {
+	if slices.ContainsFunc(files, safefile.IsStdout) {
 		return stderr()
 	}
 	return out
@@ -46,7 +46,7 @@ func checkReports(names ...string) {
 		if name == "" {
 			continue
 		}
-		if err := atomicfile.Check(name); err != nil {
+		if err := safefile.CheckWritable(name); err != nil {
 			warn("%s can't be written, so the exit code will not be 0: %v", name, err)
 		}
 	}
@@ -80,10 +80,10 @@ func asUTF8(text io.Reader) io.Reader {
 
 // writeTo writes a file that all users may read. A dash is standard output.
 func writeTo(name string, write func(io.Writer) error) error {
-	if atomicfile.IsStdout(name) {
+	if safefile.IsStdout(name) {
 		return write(meter.Beside(os.Stdout))
 	}
-	return atomicfile.Write(name, 0o644, write)
+	return safefile.Write(name, 0o644, write)
 }
 
 func writeJSON(summary any, out io.Writer) error {

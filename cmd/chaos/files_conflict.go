@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/report"
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // outputFlags name the files that commands write.
@@ -61,8 +61,8 @@ func inputsOf(flags *pflag.FlagSet, arguments []string) []string {
 // files one after another, but a page can't be followed by anything.
 func collide(first, second *pflag.Flag) bool {
 	name, other := first.Value.String(), second.Value.String()
-	if atomicfile.IsStdout(name) {
-		return first.Name == htmlFlag && atomicfile.IsStdout(other)
+	if safefile.IsStdout(name) {
+		return first.Name == htmlFlag && safefile.IsStdout(other)
 	}
 	if file, err := os.Stat(name); err == nil {
 		return file.Mode().IsRegular() && isSameFile(name, other)
@@ -78,7 +78,7 @@ func checkPageName(name string) error {
 	if strings.HasPrefix(name, "--") {
 		return fmt.Errorf("--html needs the name of a file, not %s", name)
 	}
-	if file, err := os.Stat(name); err != nil || !file.Mode().IsRegular() || atomicfile.IsStdout(name) {
+	if file, err := os.Stat(name); err != nil || !file.Mode().IsRegular() || safefile.IsStdout(name) {
 		return nil
 	}
 	file, err := os.Open(name)

@@ -15,7 +15,7 @@ import (
 	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/mutation"
 	"lockd/internal/harness/seedblock"
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // generatedCPU is the default of --cpu for generated mutants.
@@ -153,7 +153,7 @@ func (g *generatedSearch) checkJSON() error {
 	if g.json == "" {
 		return nil
 	}
-	if atomicfile.IsStdout(g.json) {
+	if safefile.IsStdout(g.json) {
 		return errors.New("--json can't be standard output, because it is rewritten after each result")
 	}
 	for _, input := range []string{g.EarlierFile, g.equivalent} {
@@ -163,7 +163,7 @@ func (g *generatedSearch) checkJSON() error {
 			return fmt.Errorf("--json would overwrite %s", input)
 		}
 	}
-	return atomicfile.Check(g.json)
+	return safefile.CheckWritable(g.json)
 }
 
 func (g *generatedSearch) save(findings *mutation.Findings) error {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"lockd/internal/harness/progress"
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
 )
 
 // meter shows the progress of the command on standard error. It runs for every command (verdict.go), and shows the
@@ -34,10 +34,10 @@ func progressWriter() io.Writer { return &meter }
 func phaseWriter() io.Writer { return io.MultiWriter(progressWriter(), stderr()) }
 
 // stdout is standard output for messages, which may quote files that anybody wrote.
-func stdout() io.Writer { return plaintext.EscapingText(meter.Beside(os.Stdout)) }
+func stdout() io.Writer { return commandline.EscapingText(meter.Beside(os.Stdout)) }
 
 // stderr is the same for standard error.
-func stderr() io.Writer { return plaintext.EscapingText(meter.Beside(os.Stderr)) }
+func stderr() io.Writer { return commandline.EscapingText(meter.Beside(os.Stderr)) }
 
 // printf prints to standard output.
 func printf(format string, arguments ...any) { fmt.Fprintf(stdout(), format, arguments...) }

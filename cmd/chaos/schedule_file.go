@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/product/plaintext"
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/commandline"
+	"lockd/internal/product/safefile"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/trials"
@@ -23,7 +23,7 @@ type scheduleFile struct {
 const maxScheduleMiB = 128
 
 func readSchedule(name string) (scheduleFile, error) {
-	text, err := smallfile.Read(name, maxScheduleMiB)
+	text, err := safefile.Read(name, maxScheduleMiB)
 	if err != nil {
 		return scheduleFile{}, err
 	}
@@ -38,7 +38,7 @@ func readSchedule(name string) (scheduleFile, error) {
 func stamped(s schedule.Schedule) func(io.Writer) error {
 	build := campaign.ThisBuild()
 	s.Commit, s.GoVersion = build.Commit, build.GoVersion
-	return func(out io.Writer) error { return s.Write(plaintext.Escaping(out)) }
+	return func(out io.Writer) error { return s.Write(commandline.Escaping(out)) }
 }
 
 // locate puts the file and the line before a mistake.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/exitcode"
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
 )
 
 // lastLine is what the running command has said about its verdict. It need not say anything: the verdict follows from
@@ -45,7 +45,7 @@ func (l *lastLine) text(code int) string {
 		line = "verdict: " + l.success
 	}
 	if l.detail != "" {
-		line += "; " + plaintext.Line(l.detail)
+		line += "; " + commandline.PlainLine(l.detail)
 	}
 	return line
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/product/access"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/pki"
-	"lockd/internal/product/plaintext"
 )
 
 func newCert() *cobra.Command {
@@ -199,7 +199,7 @@ func writeAndList(command *cobra.Command, files pki.Files, write func(pki.Files)
 		return err
 	}
 	for _, path := range files.Paths() {
-		fmt.Fprintln(command.OutOrStdout(), plaintext.Line(path))
+		fmt.Fprintln(command.OutOrStdout(), commandline.PlainLine(path))
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/cmd/lockd/internal/supervise"
 	"lockd/internal/product/clienthook"
-	"lockd/internal/product/supervise"
 )
 
 func newLock(environment []string) *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/product/supervise"
+	"lockd/cmd/lockd/internal/supervise"
 	"lockd/server"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -48,7 +48,7 @@ After an interruption or an error, run it again with the same arguments: it cont
 			return err
 		}
 		defer reached.Close()
-		ctx, stop := untilInterrupted(signals.Ending)
+		ctx, stop := untilInterrupted(commandline.EndingSignals)
 		defer stop()
 		return change.replace(ctx, reached, replacement{raft.ID(old), added})
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/pki"
-	"lockd/internal/product/plaintext"
 	"lockd/wal"
 )
 
@@ -69,7 +69,7 @@ func (p clusterPlan) write(command *cobra.Command) error {
 	if len(p.hosts)%2 == 0 {
 		say(command, fmt.Sprintf("%d members tolerate no more failures than %d do; an odd number is better", len(p.hosts), len(p.hosts)-1))
 	}
-	_, err = io.WriteString(command.OutOrStdout(), plaintext.Lines(p.nextSteps()))
+	_, err = io.WriteString(command.OutOrStdout(), commandline.PlainLines(p.nextSteps()))
 	return err
 }
 

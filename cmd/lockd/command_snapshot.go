@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/product/atomicfile"
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
+	"lockd/internal/product/safefile"
 )
 
 type savedSnapshot struct {
@@ -33,12 +33,12 @@ is -, the snapshot goes to standard output, and the summary to standard error.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
-		if atomicfile.IsStdout(arguments[0]) {
+		if safefile.IsStdout(arguments[0]) {
 			command.SetOut(command.ErrOrStderr())
 		}
 		return servers.ask(func(ctx context.Context, reached *client.Client) error {
 			saved := savedSnapshot{File: arguments[0]}
-			err := atomicfile.Write(saved.File, 0o600, func(file io.Writer) error {
+			err := safefile.Write(saved.File, 0o600, func(file io.Writer) error {
 				backup, err := reached.Backup(ctx, file)
 				saved.Index, saved.Bytes = number(backup.Index), int64(backup.Bytes)
 				return err
@@ -47,7 +47,7 @@ is -, the snapshot goes to standard output, and the summary to standard error.`,
 				return err
 			}
 			return printer.print(saved, func(table io.Writer) {
-				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", plaintext.Line(saved.File), saved.Bytes, saved.Index)
+				fmt.Fprintf(table, "%s: %d bytes, as of entry %d\n", commandline.PlainLine(saved.File), saved.Bytes, saved.Index)
 			})
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -25,7 +25,7 @@ type otherMember struct {
 
 // awaitSpare returns the status as soon as the cluster has a spare voter, or when the wait is over.
 func (f *serverFlags) awaitSpare(wait time.Duration) (clusterStatus, error) {
-	ctx, stop := untilInterrupted(signals.Ending)
+	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
 	reached, err := f.dial()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 	"lockd/server"
 )
 
@@ -76,7 +76,7 @@ an earlier command has stopped, pass the cursor of its last line as --from.`,
 // printEvents returns when it is interrupted, when nobody reads its output any more, or if no server sends a first
 // event within the timeout.
 func (p *printer) printEvents(reached *client.Client, prefix, from string, timeout time.Duration) error {
-	ctx, stop := untilInterrupted(signals.Ending)
+	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -20,7 +20,7 @@
 //
 // # Running a command under a lock
 //
-// `lockd lock NAME -- COMMAND` takes the lock, and package internal/product/supervise runs the command: no process of
+// `lockd lock NAME -- COMMAND` takes the lock, and package cmd/lockd/internal/supervise runs the command: no process of
 // the command is alive when another holder is granted the lock. The lock is released when all of them have exited.
 package main
 

@@ -10,7 +10,6 @@ import (
 
 	"lockd/client"
 	"lockd/internal/product/commandline"
-	"lockd/internal/product/plaintext"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -161,7 +160,7 @@ func sentence(err error) string {
 
 func oneLine(err error) string {
 	lines := strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' || r == '\r' })
-	return plaintext.Line(strings.Join(lines, "; "))
+	return commandline.PlainLine(strings.Join(lines, "; "))
 }
 
 func hint(err error) string {

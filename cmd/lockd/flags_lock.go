@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/clienthook"
 	"lockd/internal/product/lockset"
-	"lockd/internal/product/owner"
 	"lockd/lockfsm"
 )
 
@@ -76,7 +76,7 @@ func (s *lockRequest) waitTimeout() time.Duration {
 // ownerOption names the client that runs a program. The program's arguments are left out, because they may hold
 // secrets.
 func (s *lockRequest) ownerOption(program string) client.Option {
-	return client.WithOwner(cmp.Or(*s.owner, owner.Running(program)))
+	return client.WithOwner(cmp.Or(*s.owner, clienthook.DefaultOwner(program)))
 }
 
 func (s *lockRequest) options() []client.MutexOption {

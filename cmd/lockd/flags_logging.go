@@ -11,8 +11,6 @@ import (
 
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/logqueue"
-	"lockd/internal/product/plaintext"
-	"lockd/internal/product/signals"
 )
 
 // logTimeout bounds how long a member waits for the reader of its log before it starts or exits.
@@ -38,7 +36,7 @@ func hasLog(command *cobra.Command) bool { return command.Flags().Lookup("log-fo
 // open returns a logger that never blocks, and a function to call before the process exits. Until then, a closed pipe
 // does not kill the process, whichever library writes to it.
 func (l *logging) open(out io.Writer) (logger *slog.Logger, finish func()) {
-	restore := signals.CatchBrokenPipe()
+	restore := logqueue.CatchBrokenPipe()
 	logger, queue := logqueue.Wrap(l.logger(out))
 	return logger, func() {
 		queue.Flush(logTimeout)
@@ -53,9 +51,9 @@ func (l *logging) logger(out io.Writer) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if l.format.String() == "json" || l.format.String() == "auto" && !isTerminal(out) {
-		return slog.New(slog.NewJSONHandler(plaintext.Escaping(out), options))
+		return slog.New(slog.NewJSONHandler(commandline.Escaping(out), options))
 	}
-	return slog.New(slog.NewTextHandler(plaintext.Escaping(out), options))
+	return slog.New(slog.NewTextHandler(commandline.Escaping(out), options))
 }
 
 func isTerminal(out io.Writer) bool {

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-
-	"lockd/internal/product/memory"
 )
 
 const (
@@ -57,7 +55,7 @@ func (m *memoryFlag) Set(text string) error {
 
 // keep makes the process stay within its memory, and returns the budget for the state of each of its members.
 func (m *memoryFlag) keep(members int64, logger *slog.Logger) int64 {
-	limit, found := int64(*m), memory.Limit()
+	limit, found := int64(*m), memoryLimit()
 	switch {
 	case limit == 0 && found > 0 && found < minMemory:
 		logger.Warn("the process may use less memory than lockd needs: check GOMEMLIMIT, the cgroup and resource limits",
@@ -67,7 +65,7 @@ func (m *memoryFlag) keep(members int64, logger *slog.Logger) int64 {
 	}
 	limit = cmp.Or(limit, found)
 	logger.Info("memory", "bytes", limit, "state_budget", stateBudget(limit, members))
-	memory.Keep(limit)
+	keepMemoryBelow(limit)
 	return stateBudget(limit, members)
 }
 

@@ -16,7 +16,7 @@ import (
 	"lockd/client"
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/clienthook"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 )
 
 // defaultEndpoints are where `lockd dev` serves.
@@ -90,7 +90,7 @@ func (f *serverFlags) ask(call func(context.Context, *client.Client) error) erro
 		return err
 	}
 	defer reached.Close()
-	ctx, stop := untilInterrupted(signals.Ending)
+	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
 	ctx, cancel := f.within(ctx)
 	defer cancel()
@@ -101,7 +101,7 @@ func (f *serverFlags) ask(call func(context.Context, *client.Client) error) erro
 func untilInterrupted(stops []os.Signal) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	arrived := make(chan os.Signal, 1)
-	signal.Notify(arrived, signals.NotIgnored(stops)...)
+	signal.Notify(arrived, commandline.NotIgnored(stops)...)
 	go func() {
 		select {
 		case s := <-arrived:

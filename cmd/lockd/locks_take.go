@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/lockset"
-	"lockd/internal/product/signals"
 )
 
 // releaseTimeout bounds how long lock waits for the servers to release the lock, after its command has exited.
@@ -29,7 +29,7 @@ var errPartLost = errors.New("a lock was released or revoked while the others we
 // takeLocks waits for the locks. A set starts again, with the rest of its wait, if one of its locks is taken from it.
 func takeLocks(servers *serverFlags, request *lockRequest, reached *client.Client, notes io.Writer, names ...string) (*heldLocks, error) {
 	defer servers.refusals.print(notes)()
-	ctx, stop := untilInterrupted(signals.Ending)
+	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
 	for began := time.Now(); ; {
 		if held, err := takeOnce(ctx, servers, request, reached, began, names); !errors.Is(err, errPartLost) {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc/grpclog"
 
+	"lockd/cmd/lockd/internal/supervise"
 	"lockd/internal/product/commandline"
-	"lockd/internal/product/supervise"
 )
 
 func main() {

@@ -20,11 +20,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockd/internal/supervise"
 	"lockd/daemon"
 	"lockd/internal/harness/testbed/process"
 	"lockd/internal/harness/testbed/processtest"
 	"lockd/internal/harness/testtune"
-	"lockd/internal/product/supervise"
 )
 
 // asLockd makes the test's binary run as lockd. The name does not begin with LOCKD_, which would be a setting.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/product/plaintext"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
+	"lockd/internal/product/logqueue"
 )
 
 // say writes a warning or an error to standard error. A command that runs a member waits for at most logTimeout:
@@ -17,7 +17,7 @@ func say(command *cobra.Command, text string) {
 	if command.HasParent() && strings.HasPrefix(text, command.CommandPath()+": ") {
 		text = strings.TrimPrefix(text, "lockd ") // the line begins with that name already
 	}
-	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+plaintext.Line(text)) }
+	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+commandline.PlainLine(text)) }
 	if !hasLog(command) {
 		write()
 		return
@@ -25,7 +25,7 @@ func say(command *cobra.Command, text string) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		defer signals.CatchBrokenPipe()()
+		defer logqueue.CatchBrokenPipe()()
 		write()
 	}()
 	select {

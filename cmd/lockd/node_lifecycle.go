@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"lockd/daemon"
-	"lockd/internal/product/signals"
+	"lockd/internal/product/commandline"
 	"lockd/wal"
 )
 
@@ -90,6 +90,6 @@ func stopAll(nodes []*daemon.Daemon) error {
 
 func notifyStops(others ...os.Signal) (<-chan os.Signal, func()) {
 	received := make(chan os.Signal, 2)
-	signal.Notify(received, signals.NotIgnored(append(others, stops...))...)
+	signal.Notify(received, commandline.NotIgnored(append(others, stops...))...)
 	return received, func() { signal.Stop(received) }
 }

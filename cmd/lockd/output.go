@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/product/commandline"
-	"lockd/internal/product/plaintext"
 )
 
 // printer prints the result of a command, for people or for programs.
@@ -33,14 +32,14 @@ func newPrinter(command *cobra.Command) *printer {
 func (p *printer) print(value any, text func(table io.Writer)) error {
 	out := p.command.OutOrStdout()
 	if p.format.String() == "json" {
-		encoder := json.NewEncoder(plaintext.Escaping(out))
+		encoder := json.NewEncoder(commandline.Escaping(out))
 		encoder.SetEscapeHTML(false)
 		return encoder.Encode(value)
 	}
 	var lines strings.Builder
 	text(&lines)
 	table := newTable(out)
-	if _, err := io.WriteString(table, plaintext.Lines(lines.String())); err != nil {
+	if _, err := io.WriteString(table, commandline.PlainLines(lines.String())); err != nil {
 		return err
 	}
 	return table.Flush()
@@ -52,7 +51,7 @@ func newTable(out io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(out,
 func row(table io.Writer, cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
-		texts[i] = plaintext.Line(fmt.Sprint(cell))
+		texts[i] = commandline.PlainLine(fmt.Sprint(cell))
 	}
 	fmt.Fprintln(table, strings.Join(texts, "\t"))
 }

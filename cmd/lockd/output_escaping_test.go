@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -69,5 +69,5 @@ func TestErrorsAndLogsArePrintedAsText(t *testing.T) {
 
 func TestOrdinaryTextIsPrintedUnchanged(t *testing.T) {
 	const text = "größe/שלום/می\u200cخواهم/👩\u200d💻 C:\\jobs"
-	require.Equal(t, text, plaintext.Line(text))
+	require.Equal(t, text, commandline.PlainLine(text))
 }

@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // maxSettingsMiB bounds the configuration file.
@@ -24,7 +24,7 @@ const maxSettingsMiB = 1
 // readFile reads the settings of a YAML file as people save it: in UTF-8 or, with its byte-order mark, UTF-16, with any
 // line ends, tabs and no-break spaces. A key may be written in capitals and with underscores. An error names its line.
 func readFile(path string, known []string) (map[string]*yaml.Node, error) {
-	content, err := smallfile.Read(path, maxSettingsMiB)
+	content, err := safefile.Read(path, maxSettingsMiB)
 	if err != nil {
 		return nil, usageError("configuration: %w", err)
 	}

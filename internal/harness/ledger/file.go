@@ -8,8 +8,7 @@ import (
 	"io"
 	"os"
 
-	"lockd/internal/product/atomicfile"
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 const (
@@ -20,10 +19,10 @@ const (
 
 // read returns the content of a ledger's file. The error wraps fs.ErrNotExist if there is no such file.
 func read(path string) (*content, error) {
-	if info, err := os.Stat(path); atomicfile.IsStdout(path) || err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); safefile.IsStdout(path) || err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("it must be a regular file, and not standard output")
 	}
-	text, err := smallfile.Read(path, maxFileMiB)
+	text, err := safefile.Read(path, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +76,7 @@ func checkHeader(text []byte) error {
 
 // write replaces the file as a whole, so a process that is killed leaves the old content or the new one.
 func write(path string, c *content) error {
-	return atomicfile.Write(path, 0o644, func(file io.Writer) error {
+	return safefile.Write(path, 0o644, func(file io.Writer) error {
 		encoder := json.NewEncoder(file)
 		encoder.SetIndent("", "  ")
 		encoder.SetEscapeHTML(false)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // blockSize is the number of consecutive seeds that belong to one shard, and to one process at a time. If shards took
@@ -64,7 +64,7 @@ func Open(path string, plan Plan) (*Ledger, error) {
 
 // openLockFile opens the lock file of a ledger. The ledger's own file can't hold locks, because each save replaces it.
 func openLockFile(path string) (*os.File, error) {
-	target, err := atomicfile.ResolveLinks(path)
+	target, err := safefile.ResolveLinks(path)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"lockd/internal/harness/mutagen"
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // The results of a generated mutant.
@@ -71,7 +71,7 @@ func (f Finding) outcome() string {
 
 // ReadFindings reads the JSON of an earlier experiment.
 func ReadFindings(file string) (*Findings, error) {
-	content, err := smallfile.Read(file, findingsLimitMiB)
+	content, err := safefile.Read(file, findingsLimitMiB)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ type Equivalents map[string]string
 // ReadEquivalents reads a file with an ID and a reason on each line. Empty lines and those that begin with # are
 // ignored.
 func ReadEquivalents(file string) (Equivalents, error) {
-	content, err := smallfile.Read(file, findingsLimitMiB)
+	content, err := safefile.Read(file, findingsLimitMiB)
 	if err != nil {
 		return nil, err
 	}

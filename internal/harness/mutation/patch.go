@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // Mutant is a bug that can be put into the service, as a unified diff:
@@ -99,7 +99,7 @@ func ReadAll(folder, only string) ([]Mutant, error) {
 const maxFileMiB = 8
 
 func readFile(path string) (Mutant, error) {
-	text, err := smallfile.Read(path, maxFileMiB)
+	text, err := safefile.Read(path, maxFileMiB)
 	if err != nil {
 		return Mutant{}, err
 	}

@@ -11,8 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockd/internal/product/atomicfile"
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // Table is the published list of mutants, by name: a Markdown file that people read, and with which later searches
@@ -50,7 +49,7 @@ go run ./cmd/chaos mutants --bases 5 --shrink --markdown docs/mutants.md
 
 // ReadTable reads a published table.
 func ReadTable(name string) (Table, error) {
-	content, err := smallfile.Read(name, maxFileMiB)
+	content, err := safefile.Read(name, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +87,7 @@ func (t Table) write(name string) error {
 		bug := strings.NewReplacer("||", "or", "|", "or").Replace(r.bug) // a bar would end the cell
 		fmt.Fprintf(&text, "| %s | %s | %s | %s | %d | %.2f | %s |\n", r.name, r.pkg, bug, r.judge, r.seeds, r.cpu, r.faults)
 	}
-	return atomicfile.Write(name, 0o644, func(file io.Writer) error {
+	return safefile.Write(name, 0o644, func(file io.Writer) error {
 		_, err := text.WriteTo(file)
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/internal/product/plaintext"
+	"lockd/internal/product/commandline"
 )
 
 const (
@@ -85,7 +85,7 @@ func (m *Meter) Write(text []byte) (int, error) {
 func (m *Meter) show(out io.Writer, line string, width int) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	line = plaintext.Line(line)
+	line = commandline.PlainLine(line)
 	switch {
 	case m.midLine:
 	case width > 0:

@@ -16,10 +16,8 @@ import (
 // pure are the packages that decide. Equal inputs must give equal outputs, on every machine.
 var pure = []string{
 	"lockd/raft", "lockd/lockfsm", "lockd/server", "lockd/client/session", "lockd/linearizability",
-	"lockd/internal/product/firstsnapshot", "lockd/internal/product/operation", "lockd/internal/product/autojoin",
-	"lockd/internal/product/formation", "lockd/internal/product/roster", "lockd/internal/product/leadersearch",
-	"lockd/internal/product/access",
-	"lockd/internal/product/lockset",
+	"lockd/internal/product/access", "lockd/internal/product/autojoin", "lockd/internal/product/formation",
+	"lockd/internal/product/leadersearch", "lockd/internal/product/lockset", "lockd/internal/product/operation",
 }
 
 // harmless is what pure packages may import beside each other; permitted limits some of these.

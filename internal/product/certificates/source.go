@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // maxFileMiB bounds each file. A bundle of all public CAs has about a quarter of a mebibyte.
@@ -54,7 +54,7 @@ func (s *source) read() ([][]byte, []fingerprint, error) {
 	texts, prints := make([][]byte, len(s.paths)), make([]fingerprint, len(s.paths))
 	var errs []error
 	for i, path := range s.paths {
-		text, err := smallfile.Read(path, maxFileMiB)
+		text, err := safefile.Read(path, maxFileMiB)
 		if err != nil {
 			errs = append(errs, err)
 			text = []byte(err.Error())

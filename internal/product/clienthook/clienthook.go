@@ -1,4 +1,4 @@
-// Package clienthook gives package clienttest and the command line what the API of package client does not offer.
+// Package clienthook has what package client shares with package clienttest and the command line, outside its API.
 // Package client sets the variables when it is initialized. It imports this package, so its types appear as any.
 package clienthook
 

@@ -1,5 +1,6 @@
 // Package commandline has what the command lines of lockd and chaos share, so that they look and behave alike: the
-// layout of the help, aliases of flags, the table of exit codes, and the version command.
+// layout of the help, aliases of flags, the table of exit codes, the version command, the signals that end a program,
+// and the printing of other people's text, which must not control a terminal or reorder the text around it.
 package commandline
 
 import (

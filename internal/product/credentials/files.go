@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 // files are those from which a policy was read, as they were then.
@@ -43,7 +43,7 @@ func (f files) changed() bool {
 }
 
 func readFile(path string) ([]byte, fingerprint, error) {
-	content, err := smallfile.Read(path, maxFileMiB)
+	content, err := safefile.Read(path, maxFileMiB)
 	if err != nil {
 		return nil, fingerprint{path: path, sum: sha256.Sum256([]byte(err.Error())), failure: true}, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/internal/product/firstsnapshot"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -53,7 +52,7 @@ func foundedBy(m raft.Membership, cluster wal.ClusterID) bool {
 // setting.
 func (c Target) FirstSnapshot() raft.Snapshot {
 	if random, draw := randomStart(c.Membership); c.Cluster == random {
-		first := firstsnapshot.Fresh(draw)
+		first := FreshSnapshot(draw)
 		first.Membership = c.Membership
 		return first
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -119,7 +118,7 @@ func (f *Formation) checkMember(hello wire.Hello) error {
 // wasRemoved tells whether the sender has certainly been removed from the cluster: it belonged to it with the same data
 // directory, and the membership that is committed here is later than the one that it knows.
 func (f *Formation) wasRemoved(hello wire.Hello) bool {
-	m, found := roster.Find(hello.Membership, hello.From)
+	m, found := FindMember(hello.Membership, hello.From)
 	return f.committed && wal.ClusterID(hello.Cluster) == f.identity.Cluster && hello.Since < f.since && found && m.Incarnation == hello.Incarnation
 }
 
@@ -154,7 +153,7 @@ func lostDirectoryError(id raft.ID, has, expected uint64) error {
 // sender may be the leader, from which this member then learns of that membership. Consensus decides which of its
 // messages count.
 func (f *Formation) hasNewerMembership(hello wire.Hello) bool {
-	m, found := roster.Find(hello.Membership, hello.From)
+	m, found := FindMember(hello.Membership, hello.From)
 	return wal.ClusterID(hello.Cluster) == f.identity.Cluster && hello.Since > f.since && found && m.Incarnation == hello.Incarnation
 }
 
@@ -162,7 +161,7 @@ func (f *Formation) hasNewerMembership(hello wire.Hello) bool {
 // counts this very data directory as a member.
 func (f *Formation) checkClusterToJoin(hello wire.Hello) error {
 	self, founded := f.identity.Member, wal.ClusterID(hello.Cluster) != wal.ClusterID{}
-	m, found := roster.Find(hello.Membership, self)
+	m, found := FindMember(hello.Membership, self)
 	var err error
 	switch {
 	case !founded:

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -139,7 +138,7 @@ func (f *Formation) Pending() error {
 	}
 	if len(f.chosen.Members) == 0 || f.heldBack {
 		if missing := f.unheard(); len(missing) > 0 {
-			return errors.New("the cluster is not formed: nothing was heard of the members " + roster.List(missing))
+			return errors.New("the cluster is not formed: nothing was heard of the members " + ListIDs(missing))
 		}
 		if f.heldBack && len(f.formedPeers) > 0 {
 			return f.earlierClusterError()
@@ -150,7 +149,7 @@ func (f *Formation) Pending() error {
 		return fmt.Errorf("the cluster is not formed: %w", f.conflict())
 	}
 	if undecided := f.withoutPromise(); len(undecided) > 0 {
-		return errors.New("the cluster is not formed: this member waits for the promise of the members " + roster.List(undecided))
+		return errors.New("the cluster is not formed: this member waits for the promise of the members " + ListIDs(undecided))
 	}
 	return errors.New("the cluster is being formed")
 }

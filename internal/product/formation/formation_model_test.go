@@ -6,7 +6,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -116,7 +115,7 @@ func (n *model) check() {
 	for i, a := range n.founded {
 		for _, b := range n.founded[:i] {
 			if !sameMembers(a, b) && slices.ContainsFunc(a.Members, func(m raft.Member) bool { return slices.Contains(b.Members, m) }) {
-				n.t.Fatalf("a directory is in two clusters: %s, and %s", roster.Describe(a), roster.Describe(b))
+				n.t.Fatalf("a directory is in two clusters: %s, and %s", DescribeMembership(a), DescribeMembership(b))
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -71,7 +70,7 @@ func TestAMemberTellsWhereItListens(t *testing.T) {
 	a, b, _ := formedTrio(t)
 	require.Empty(t, a.Hello(2).Membership.Members[0].Address)
 	a.config.PeerAddress = "a:7401"
-	told, _ := roster.Find(a.Hello(2).Membership, 1)
+	told, _ := FindMember(a.Hello(2).Membership, 1)
 	require.Equal(t, "a:7401", told.Address)
 	require.NoError(t, b.Admit(a.Hello(2)))
 	require.Empty(t, a.membership.Members[0].Address, "what the log says stays as it is")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"lockd/internal/product/roster"
 	"lockd/raft"
 	"lockd/wal"
 	"lockd/wire"
@@ -45,7 +44,7 @@ func (f *Formation) checkFounder(hello wire.Hello) error {
 	if !slices.Contains(f.config.Initial, hello.From) {
 		return fmt.Errorf("member %d is unknown to member %d, whose members are %s. Give all initial members the "+
 			"same list of members, and start a later one with join: true",
-			hello.From, f.identity.Member, roster.List(f.config.Initial))
+			hello.From, f.identity.Member, ListIDs(f.config.Initial))
 	}
 	founded := wal.ClusterID(hello.Cluster) != wal.ClusterID{}
 	judge := f.checkPromise
@@ -82,7 +81,7 @@ func (f *Formation) checkPromise(hello wire.Hello) error {
 	}
 	if len(hello.Membership.Members) > 0 && !sameMembers(hello.Membership, f.chosen) {
 		return voidPromise("members %d and %d have promised to bootstrap different clusters: %s, and %s",
-			hello.From, f.identity.Member, roster.Describe(hello.Membership), roster.Describe(f.chosen))
+			hello.From, f.identity.Member, DescribeMembership(hello.Membership), DescribeMembership(f.chosen))
 	}
 	return nil
 }
@@ -103,7 +102,7 @@ func (f *Formation) checkFoundedCluster(hello wire.Hello) error {
 	case !found:
 		return fmt.Errorf("member %d has formed a cluster of the members %s, to which member %d does not belong. To "+
 			"add it, start it with join: true, and run the command that it logs",
-			hello.From, roster.List(roster.IDs(hello.Membership.All())), self)
+			hello.From, ListIDs(MemberIDs(hello.Membership.All())), self)
 	case expected != f.identity.Incarnation:
 		return lostDirectoryError(self, f.identity.Incarnation, expected)
 	}
@@ -154,7 +153,7 @@ func (f *Formation) conflict() error {
 	for _, id := range f.config.Initial {
 		if other := f.hellos[id].Membership; len(other.Members) > 0 && !sameMembers(other, would) {
 			return voidPromise("member %d has promised to bootstrap a cluster of %s, and member %d has heard of %s",
-				id, roster.Describe(other), f.identity.Member, roster.Describe(would))
+				id, DescribeMembership(other), f.identity.Member, DescribeMembership(would))
 		}
 	}
 	return nil
@@ -190,7 +189,7 @@ func ClusterOf(m raft.Membership) (cluster wal.ClusterID) {
 }
 
 func incarnationOf(m raft.Membership, id raft.ID) (uint64, bool) {
-	member, found := roster.Find(m, id)
+	member, found := FindMember(m, id)
 	return member.Incarnation, found
 }
 

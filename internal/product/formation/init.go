@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"lockd/internal/product/roster"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wire"
@@ -27,7 +26,7 @@ var errAwaitsInit = errors.New("the cluster is not formed: all initial members a
 func (f *Formation) earlierClusterError() error {
 	return fmt.Errorf("the cluster is not formed: the members %s belonged to a cluster when they last connected, so "+
 		"lockd init has no effect. If they are gone for good, restart member %d",
-		roster.List(slices.Sorted(maps.Keys(f.formedPeers))), f.identity.Member)
+		ListIDs(slices.Sorted(maps.Keys(f.formedPeers))), f.identity.Member)
 }
 
 // releasedByInit is Hello.Version of an empty member that was released. It tells the member's promise from that of one
@@ -49,7 +48,7 @@ func (f *Formation) Init(above lockfsm.Token, connected []raft.ID) {
 // followInit releases the member if the hello has a promise that stems from an Init, and includes its data directory.
 func (f *Formation) followInit(hello wire.Hello) {
 	expected, _ := incarnationOf(hello.Membership, f.identity.Member)
-	includes := expected == f.identity.Incarnation && slices.Equal(roster.IDs(hello.Membership.Members), f.config.Initial)
+	includes := expected == f.identity.Incarnation && slices.Equal(MemberIDs(hello.Membership.Members), f.config.Initial)
 	if f.heldBack && includes && hello.Version == releasedByInit {
 		f.release(lockfsm.Token(hello.Since))
 	}

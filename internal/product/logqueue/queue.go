@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"lockd/internal/product/signals"
 )
 
 // Capacity is the maximum number of records that wait to be written.
@@ -102,7 +101,7 @@ func (q *Queue) pop() (e entry, found bool) {
 
 // drain catches SIGPIPE only while it runs: how the signal is treated otherwise is the program's choice.
 func (q *Queue) drain() {
-	defer signals.CatchBrokenPipe()()
+	defer CatchBrokenPipe()()
 	for e, found := q.pop(); found; e, found = q.pop() {
 		if e.handler.Handle(e.ctx, e.record) == nil {
 			q.reportDropped()

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"lockd/internal/product/atomicfile"
+	"lockd/internal/product/safefile"
 )
 
 // The extensions of certificates and of their keys.
@@ -64,12 +64,12 @@ func create(path string, content []byte) error {
 // certificate is not left beside a new key.
 func (f Files) Replace() error {
 	for _, path := range f.Paths() {
-		if err := atomicfile.Check(path); err != nil {
+		if err := safefile.CheckWritable(path); err != nil {
 			return err
 		}
 	}
 	for _, path := range f.Paths() {
-		err := atomicfile.Write(path, permissions(path), func(file io.Writer) error {
+		err := safefile.Write(path, permissions(path), func(file io.Writer) error {
 			_, err := file.Write(f[path])
 			return err
 		})

@@ -9,17 +9,17 @@ import (
 	"io/fs"
 	"os"
 
-	"lockd/internal/product/smallfile"
+	"lockd/internal/product/safefile"
 )
 
 const maxFileMiB = 1
 
 func readPair(stem string) (tls.Certificate, error) {
-	certificate, err := smallfile.Read(stem+certificateExtension, maxFileMiB)
+	certificate, err := safefile.Read(stem+certificateExtension, maxFileMiB)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := smallfile.Read(stem+keyExtension, maxFileMiB)
+	key, err := safefile.Read(stem+keyExtension, maxFileMiB)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -32,7 +32,7 @@ func readPair(stem string) (tls.Certificate, error) {
 
 // readCertificates returns the certificates in a file, of which there is at least one.
 func readCertificates(path string) (all []*x509.Certificate, err error) {
-	text, err := smallfile.Read(path, maxFileMiB)
+	text, err := safefile.Read(path, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}

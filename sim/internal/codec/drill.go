@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
@@ -108,7 +109,7 @@ func (c codec[T]) check(d draw.Draws, what string, value T, valid []byte) error 
 	if got := c.encode(value); !bytes.Equal(got, valid) {
 		return fmt.Errorf("%s is encoded as %x, and should be as %x", what, got, valid)
 	}
-	if got, err := c.decode(valid); err != nil || !Same(got, value) {
+	if got, err := c.decode(valid); err != nil || !lockmodel.Same(got, value) {
 		return fmt.Errorf("%s is decoded as %+v: %v", what, got, err)
 	}
 	_, err := c.decode(append(slices.Clone(valid), 0))

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -82,7 +83,7 @@ func (w *watchDrill) charge(r *reader, events int) {
 }
 
 func (w *watchDrill) wrongAnswer(r *reader, answer server.Watched) string {
-	if wrong := WrongChanges(r.next, answer, w.between, w.leader.Machine().Revision()); wrong != "" {
+	if wrong := lockmodel.WrongChanges(r.next, answer, w.between, w.leader.Machine().Revision()); wrong != "" {
 		return wrong
 	}
 	bytes := 0
@@ -103,7 +104,7 @@ func (w *watchDrill) wrongAnswer(r *reader, answer server.Watched) string {
 	if wrong := r.copied.Follow(answer); wrong != "" || answer.Next.Listing || answer.Next.From != w.leader.end() {
 		return wrong
 	}
-	return r.copied.Differs(w.state.under(r.next.Prefix))
+	return r.copied.Differs(w.state.Under(r.next.Prefix))
 }
 
 // hasReason reports whether a reset or a progress mark is justified. Other answers need no reason.
@@ -172,3 +173,8 @@ func (w *watchDrill) hasNews(r *reader) bool {
 	}
 	return false
 }
+
+const (
+	maxEvents   = 500 // in one answer
+	shortAnswer = 8   // events in an answer out of turn, at most
+)

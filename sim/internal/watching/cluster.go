@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -35,7 +36,7 @@ type cluster struct {
 
 	events []lockfsm.Event // all that the leader has reported
 	bytes  int             // of them
-	state  Copy            // made from them
+	state  lockmodel.Copy  // made from them
 }
 
 type member struct {
@@ -47,7 +48,7 @@ type member struct {
 }
 
 func newCluster(d draw.Draws, steps *trace.Steps, maxCalls, memory int) *cluster {
-	c := &cluster{Draws: d, steps: steps, waiting: map[server.CallID]func(server.Answer){}, state: NewCopy()}
+	c := &cluster{Draws: d, steps: steps, waiting: map[server.CallID]func(server.Answer){}, state: lockmodel.NewCopy()}
 	c.config = server.Config{
 		Raft: raft.Config{
 			ElectionTimeout: 2 * time.Second, Heartbeat: 500 * time.Millisecond, Drift: 1000, Random: d,
@@ -55,7 +56,7 @@ func newCluster(d draw.Draws, steps *trace.Steps, maxCalls, memory int) *cluster
 			MaxUncommittedBytes: 1 << 20, ChunkBytes: 1 << 16,
 		},
 		Version: lockfsm.Newest, SnapshotBytes: draw.Pick(d, 1<<10, 1<<14, 1<<30), ClockInterval: time.Minute,
-		MaxCalls: maxCalls, EventBytes: memory, Cluster: Cluster,
+		MaxCalls: maxCalls, EventBytes: memory, Cluster: lockmodel.Cluster,
 	}
 	steps.Add("three members start, each with room for %d calls and %d bytes of events", maxCalls, memory)
 	c.members = []*member{c.start(1), c.start(2), c.start(3)}
@@ -207,16 +208,16 @@ func (c *cluster) deliver(replies []server.Reply) {
 
 // end returns the cursor behind all that a member has applied.
 func (m *member) end() server.Cursor {
-	return server.Cursor{Cluster: Cluster, Revision: m.Machine().Revision() + 1}
+	return server.Cursor{Cluster: lockmodel.Cluster, Revision: m.Machine().Revision() + 1}
 }
 
 // number returns how many events lie before a cursor.
 func (c *cluster) number(at server.Cursor) int {
-	return sort.Search(len(c.events), func(i int) bool { return !IsBefore(cursorOf(&c.events[i]), at) })
+	return sort.Search(len(c.events), func(i int) bool { return !lockmodel.IsBefore(cursorOf(&c.events[i]), at) })
 }
 
 func cursorOf(e *lockfsm.Event) server.Cursor {
-	return server.Cursor{Cluster: Cluster, Revision: e.Revision, Index: e.Index}
+	return server.Cursor{Cluster: lockmodel.Cluster, Revision: e.Revision, Index: e.Index}
 }
 
 // between is the cluster's Log.

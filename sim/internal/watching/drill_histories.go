@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
-	"lockd/sim/internal/codec"
 )
 
 // The bytes that a lock's history and each of its grants count as, beside their texts.
@@ -88,7 +88,7 @@ func (h *historyDrill) list(name string) int {
 		return 0
 	}
 	for i := range listed {
-		h.demand(codec.Same(&listed[i], &past[len(past)-1-i]), "grant %d in the history of %q is not the one that was made", i+1, name)
+		h.demand(lockmodel.Same(&listed[i], &past[len(past)-1-i]), "grant %d in the history of %q is not the one that was made", i+1, name)
 	}
 	if len(listed) > 0 {
 		h.demand(answer.Horizon.Revision < listed[len(listed)-1].EndedRevision, "the history of %q has a grant before its horizon", name)

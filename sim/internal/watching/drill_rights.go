@@ -233,7 +233,7 @@ func (r *rightsDrill) hasExactly(right access.Right, prefixes []string) bool {
 
 // visible returns the held locks with a prefix that the caller may see.
 func (r *rightsDrill) visible(prefix string) (names []string) {
-	for _, name := range r.state.takenNames() {
+	for _, name := range r.state.TakenNames() {
 		if r.sees(prefix, name) {
 			names = append(names, name)
 		} else if strings.HasPrefix(name, prefix) {

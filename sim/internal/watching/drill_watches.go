@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -123,7 +124,7 @@ func (w *watchDrill) jump(r *reader) {
 	if w.leave(r); r.next.Listing || len(w.events) == 0 || w.Chance(draw.Million/4) {
 		return
 	}
-	at := server.Cursor{Cluster: Cluster, Revision: draw.Pick(w.Draws, w.follower.restoredAt+1, r.member.end().Revision)}
+	at := server.Cursor{Cluster: lockmodel.Cluster, Revision: draw.Pick(w.Draws, w.follower.restoredAt+1, r.member.end().Revision)}
 	at.Revision = min(max(1, at.Revision+uint64(w.Below(3))-1), w.leader.end().Revision)
 	r.next.From, r.whole = draw.Pick(w.Draws, at, at, cursorOf(&w.events[w.Below(len(w.events))])), false
 }
@@ -172,7 +173,7 @@ func (w *watchDrill) call(r *reader) {
 	w.settle()
 	full := w.inFlight(r.member) >= w.config.MaxCalls
 	r.due, r.looked = (w.now + server.ProgressInterval).Truncate(tick), w.number(r.next.From)
-	r.early = IsBefore(r.member.end(), r.next.From)
+	r.early = lockmodel.IsBefore(r.member.end(), r.next.From)
 	if behind := w.number(r.member.end()) - r.looked; r.next.From != (server.Cursor{}) && behind > farBack {
 		w.reached.FarBack++
 	}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package main
+
+import "math"
+
+// resourceLimit returns no limit: resource limits are only read on Linux.
+func resourceLimit() uint64 { return math.MaxUint64 }

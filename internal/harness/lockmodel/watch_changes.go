@@ -1,0 +1,70 @@
+package lockmodel
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"lockd/lockfsm"
+	"lockd/server"
+)
+
+// Cluster is server.Config.Cluster in all simulations.
+const Cluster = 7
+
+const (
+	maxEvents   = 500 // in one answer
+	shortAnswer = 8   // events in an answer out of turn, at most
+)
+
+// Log yields the events that a cluster has had from one cursor to before another.
+type Log func(from, to server.Cursor) iter.Seq[*lockfsm.Event]
+
+// IsBefore compares the positions of two cursors.
+func IsBefore(a, b server.Cursor) bool {
+	return a.Revision < b.Revision || a.Revision == b.Revision && a.Index < b.Index
+}
+
+// WrongChanges compares the changes in an answer with the events between the two cursors, in a log that ends with the
+// entry revision. It returns what is wrong, or "".
+func WrongChanges(asked server.Watch, answer server.Watched, log Log, revision uint64) string {
+	from, to, room := asked.From, answer.Next.From, maxEvents
+	if answer.Reset != 0 {
+		from = to
+	}
+	if asked.Limit > 0 {
+		room = min(room, asked.Limit)
+	}
+	switch {
+	case to.Cluster != Cluster || from.Cluster != Cluster || to.Revision > revision+1 || IsBefore(to, from):
+		return "the next cursor goes back, or is not in this log"
+	case answer.Next.Prefix != asked.Prefix || answer.Next.Limit != asked.Limit:
+		return "the next call has another prefix or limit"
+	case answer.Synced != ((asked.Listing || answer.Reset != 0) && !answer.Next.Listing):
+		return "the end of a listing, and nothing else, is marked as synced"
+	case len(answer.Events) > room:
+		return "it has too many events"
+	case answer.Next.Listing && len(answer.Events) < min(room, shortAnswer):
+		return "it has room for more of the listing"
+	}
+	return wrongEvents(asked, answer.Events, log(from, to))
+}
+
+func wrongEvents(asked server.Watch, events []lockfsm.Event, happened iter.Seq[*lockfsm.Event]) string {
+	changes := slices.DeleteFunc(slices.Clone(events), func(e lockfsm.Event) bool { return e.Kind == lockfsm.EventPresent })
+	for e := range happened {
+		switch {
+		case !strings.HasPrefix(e.Name, asked.Prefix):
+		case asked.Listing && (e.Name > asked.AfterName || e.Name == asked.AfterName && e.Place > asked.AfterPlace):
+		case len(changes) == 0 || !Same(e, &changes[0]):
+			return fmt.Sprintf("the next event should be number %d of entry %d, in which %q is %v", e.Index, e.Revision, e.Name, e.Kind)
+		default:
+			changes = changes[1:]
+		}
+	}
+	if len(changes) > 0 {
+		return "it has events that the log does not have between the two cursors"
+	}
+	return ""
+}

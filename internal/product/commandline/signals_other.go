@@ -1,0 +1,7 @@
+//go:build unix && !linux
+
+package commandline
+
+import "os"
+
+func systemEnding() []os.Signal { return unixEnding() }

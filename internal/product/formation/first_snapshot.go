@@ -1,0 +1,45 @@
+package formation
+
+import (
+	"fmt"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// The log of a new cluster begins with a snapshot, to which the caller adds the membership.
+
+// startIndexes is the number of indexes at which a fresh log may begin. As many again are left for counting below 2^53,
+// where the next generation begins and a double is no longer exact.
+const startIndexes = 1 << 52
+
+// FreshSnapshot returns the first snapshot of a cluster that knows of no earlier one. draw must be 64 random bits.
+//
+// Sessions, tickets and places are log indexes, and a client of an earlier cluster at the same addresses still sends
+// its own. So the log begins at a random index, and that client finds its session unknown. Two clusters that write a
+// and b entries share an index once in 2^52 / (a + b) pairs. Tokens begin with 1.
+func FreshSnapshot(draw uint64) raft.Snapshot {
+	machine := lockfsm.New()
+	machine.Advance(1+draw%startIndexes, 0, new(lockfsm.Applied))
+	return snapshotOf(machine)
+}
+
+// RecoveredSnapshot returns the first snapshot of a cluster that succeeds a lost one, in which version was in force.
+// That version stays in force. Otherwise the new cluster would refuse calls that the old one took, until every member
+// has started and told the leader which version it supports. Settings raise the version to one that has them.
+func RecoveredSnapshot(epoch lockfsm.Epoch, version lockfsm.Version, settings lockfsm.Settings) raft.Snapshot {
+	if settings != (lockfsm.Settings{}) {
+		version = max(version, lockfsm.SettingsVersion)
+	}
+	machine := lockfsm.NewIn(epoch)
+	upgrade := lockfsm.Oldest.Encode(nil, lockfsm.Upgrade{To: version})
+	if err := machine.Apply(uint64(epoch)+1, 0, upgrade, new(lockfsm.Applied)); err != nil {
+		panic(fmt.Sprintf("firstsnapshot: %v", err))
+	}
+	machine.Configure(settings)
+	return snapshotOf(machine)
+}
+
+func snapshotOf(machine *lockfsm.Machine) raft.Snapshot {
+	return raft.Snapshot{Index: raft.Index(machine.Revision()), Term: 1, Data: machine.Snapshot().Encode()}
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package memory
-
-import "math"
-
-// resourceLimit returns no limit: resource limits are only read on Linux.
-func resourceLimit() uint64 { return math.MaxUint64 }

@@ -1,5 +1,0 @@
-//go:build !linux || race || msan || asan
-
-package poller
-
-func forbidRings(*Poller) {}

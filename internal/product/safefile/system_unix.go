@@ -1,0 +1,25 @@
+//go:build unix
+
+package safefile
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// copyOwner does nothing unless root calls it: nobody else may change an owner.
+func copyOwner(temporary *os.File, old fs.FileInfo) {
+	if owner, is := old.Sys().(*syscall.Stat_t); is {
+		_ = temporary.Chown(int(owner.Uid), int(owner.Gid))
+	}
+}
+
+// syncDirectory makes a rename durable.
+func syncDirectory(path string) error {
+	directory, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return finish(directory, nil)
+}

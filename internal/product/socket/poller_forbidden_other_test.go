@@ -1,0 +1,5 @@
+//go:build !linux || race || msan || asan
+
+package socket
+
+func forbidRings(*Poller) {}
