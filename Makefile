@@ -26,4 +26,4 @@ dist: ## build the artifacts of a release into dist/; TARGETS="linux/amd64 ..." 
 	packaging/build dist $(TARGETS)
 
 baseline: ## record what a release promises: make baseline VERSION=0.3.0 COMMIT=...
-	go run ./internal/harness/compat/baseline $(VERSION) $(COMMIT)
+	GOFLAGS="-trimpath $$(go env GOFLAGS)" go run ./internal/harness/compat/baseline $(VERSION) $(COMMIT)

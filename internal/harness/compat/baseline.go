@@ -53,10 +53,11 @@ func WriteBaseline(root, commit, target string) error {
 	return os.CopyFS(target, os.DirFS(w.staged))
 }
 
-// checkVersion returns an error if the checkout calls itself anything but version. Before 0.3.0 it has no number.
+// checkVersion returns an error if the checkout calls itself anything but version, with or without "-dev": a commit may
+// be declared a release after it was made. Before 0.3.0 it has no number.
 func checkVersion(checkout, version string) error {
 	found, err := search(filepath.Join(checkout, "internal/product/release/*.go"), versionConstant, "")
-	if err == nil && len(found) > 0 && found[0] != version {
+	if err == nil && len(found) > 0 && strings.TrimSuffix(found[0], "-dev") != version {
 		return fmt.Errorf("the commit is version %s, not %s", found[0], version)
 	}
 	return err
