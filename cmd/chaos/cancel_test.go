@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/testbed/process"
 	"lockd/internal/harness/testbed/processtest"
 	"lockd/schedule"
@@ -77,7 +76,7 @@ func TestACancelledReplayWritesItsFiles(t *testing.T) {
 		require.NoError(t, err, s)
 		require.Empty(t, file.Oracle)
 		require.Equal(t, campaign.ThisBuild(), campaign.Build{Commit: file.Commit, GoVersion: file.GoVersion})
-		require.Equal(t, exitcode.Pass, execute([]string{"check", filepath.Join(folder, "h.jsonl")}), s)
+		require.Equal(t, campaign.ExitPass, execute([]string{"check", filepath.Join(folder, "h.jsonl")}), s)
 	}
 }
 
@@ -87,7 +86,7 @@ func TestACancelledRunWritesWhatItCan(t *testing.T) {
 	summary := readSummary(t, filepath.Join(folder, "s.json"))
 	require.Equal(t, "cancelled", summary.EndedBy)
 	require.EqualValues(t, 1_000_000_000, summary.Seeds+summary.NotRun)
-	require.Equal(t, exitcode.Harness, summary.Code)
+	require.Equal(t, campaign.ExitHarness, summary.Code)
 }
 
 func TestAnUnsafeRunShowsThroughAClosedOutputAndALostReport(t *testing.T) {
@@ -98,7 +97,7 @@ func TestAnUnsafeRunShowsThroughAClosedOutputAndALostReport(t *testing.T) {
 	c := fakeCampaign(t, 1<<40, brittle)
 	files := resultFiles{json: t.TempDir(), junit: filepath.Join(t.TempDir(), "junit.xml")}
 	err = cancellable(writer, func(ctx context.Context, out io.Writer) error { return runCampaign(ctx, c, files, out) })
-	require.Equal(t, exit(exitcode.Unsafe), err)
+	require.Equal(t, exit(campaign.ExitUnsafe), err)
 	junit, err := os.ReadFile(files.junit)
 	require.NoError(t, err)
 	require.Contains(t, string(junit), "it is gone")
@@ -121,7 +120,7 @@ func TestACancelledShrinkWritesTheBestSchedule(t *testing.T) {
 	require.NoError(t, err)
 	for _, said := range []string{"a cancellation ended the search", "there is no schedule to write"} {
 		var out bytes.Buffer
-		require.Equal(t, exit(exitcode.Unknown), s.shrink(ctx, world, &out))
+		require.Equal(t, exit(campaign.ExitUnknown), s.shrink(ctx, world, &out))
 		require.Contains(t, out.String(), said)
 		file, err := readSchedule(s.output)
 		require.NoError(t, err)

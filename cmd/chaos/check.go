@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/linearizability"
 )
 
@@ -54,7 +54,7 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 			checkReports(c.html)
 			code := c.checkAll(files)
 			written := writePage(c.html, c.reported.page)
-			if code == exitcode.Usage { // which has no place among the codes of runs
+			if code == campaign.ExitUsage { // which has no place among the codes of runs
 				return exitWith(code)
 			}
 			return exitWithWorst(code, written)
@@ -69,7 +69,7 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 
 // worstChecked are the codes of files, the one that matters most first. A violation counts more than another file that
 // can't be read.
-var worstChecked = []int{exitcode.Unsafe, exitcode.Usage, exitcode.Unknown}
+var worstChecked = []int{campaign.ExitUnsafe, campaign.ExitUsage, campaign.ExitUnknown}
 
 // checkAll returns the worst exit code of all histories.
 func (c checker) checkAll(names []string) int {
@@ -82,14 +82,14 @@ func (c checker) checkAll(names []string) int {
 	}
 	if len(names) > 1 {
 		fmt.Fprintln(c.complaints, "Each file was checked by itself. If they are from the clients of one run, add --merge.")
-		verdict.explain("%d of %d histories passed", countOf(codes, exitcode.Pass), len(names))
+		verdict.explain("%d of %d histories passed", countOf(codes, campaign.ExitPass), len(names))
 	}
 	for _, code := range worstChecked {
 		if slices.Contains(codes, code) {
 			return code
 		}
 	}
-	return exitcode.Pass
+	return campaign.ExitPass
 }
 
 // check checks the history in these files, and returns its exit code.
@@ -99,7 +99,7 @@ func (c checker) check(title string, names ...string) int {
 	if err != nil {
 		fmt.Fprintf(c.complaints, "chaos: %s: %v\n", title, err)
 		c.reported.unread = append(c.reported.unread, fmt.Sprintf("%s could not be read: %v", title, err))
-		return exitcode.Usage
+		return campaign.ExitUsage
 	}
 	meter.Set("checking the %s of %s", counted(len(history.Operations), "operation"), title)
 	judged := linearizability.Judge(history, c.steps)
@@ -112,10 +112,10 @@ func (c checker) check(title string, names ...string) int {
 			c.note("%s breaks off in line %d: from there on, its clients may have given back what they held", f.Name, f.TornLine)
 		}
 	}
-	if code == exitcode.Unsafe && len(files) > 1 && c.clockError == 0 {
+	if code == campaign.ExitUnsafe && len(files) > 1 && c.clockError == 0 {
 		c.note("This takes the clocks of all files as exact. If they are of several machines, set --clock-error.")
 	}
-	if code == exitcode.Pass && history.Rules.Tokens == linearizability.NoTokens {
+	if code == campaign.ExitPass && history.Rules.Tokens == linearizability.NoTokens {
 		c.note("There are no tokens: a holder that goes on after it has lost its lock can't be refused by a resource.")
 	}
 	return code
@@ -152,11 +152,11 @@ func (c checker) print(title string, history *linearizability.History, verdict l
 	fmt.Fprintln(c.out)
 	switch {
 	case result == linearizability.Pass:
-		return exitcode.Pass
+		return campaign.ExitPass
 	case result == linearizability.Fail:
 		c.note("%s: %s", verdict.Violation.Oracle, verdict.Violation.Message)
 		c.suggestRules(history, verdict.Violation)
-		return exitcode.Unsafe
+		return campaign.ExitUnsafe
 	case verdict.Open != "":
 		c.note("undecided: %d of %d grants could be checked, and break no rule\n%s", max(grants-verdict.OpenGrants, 0), grants, verdict.Open)
 	case verdict.Result == linearizability.Undecided:
@@ -164,7 +164,7 @@ func (c checker) print(title string, history *linearizability.History, verdict l
 	default:
 		c.note("vacuous: no lock was granted, so the history shows nothing")
 	}
-	return exitcode.Unknown
+	return campaign.ExitUnknown
 }
 
 // suggestRules names a field of the header whose absence is a common cause of such a violation.

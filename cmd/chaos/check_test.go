@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 )
 
 const historyHeader = `{"history":"lock-history","version":1,"drift_ppm":0,"slack_ns":0}
@@ -47,20 +47,20 @@ func check(t *testing.T, texts ...string) (string, int) {
 	var code exit
 	switch {
 	case err == nil:
-		return out.String(), exitcode.Pass
+		return out.String(), campaign.ExitPass
 	case errors.As(err, &code):
 		return out.String(), int(code)
 	}
-	return err.Error(), exitcode.Usage
+	return err.Error(), campaign.ExitUsage
 }
 
 func TestCheckPassesAndConvicts(t *testing.T) {
 	out, code := check(t, oneGrant)
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, campaign.ExitPass, code)
 	require.Contains(t, out, "pass: 1 operations, 1 locks, 1 grants")
 
 	out, code = check(t, twoGrants)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	require.Contains(t, out, "token-sweep: lock \"a\"")
 	page, err := os.ReadFile("../../docs/history.md")
 	require.NoError(t, err)
@@ -71,29 +71,29 @@ func TestCheckPassesAndConvicts(t *testing.T) {
 // A history that shows nothing is no pass, and a violation is worse, whatever the order of the files.
 func TestCheckGivesTheWorst(t *testing.T) {
 	out, code := check(t, historyHeader)
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, campaign.ExitUnknown, code)
 	require.Contains(t, out, "vacuous")
 	require.NotContains(t, out, "pass")
 	_, code = check(t, oneGrant, historyHeader, oneGrant)
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, campaign.ExitUnknown, code)
 	_, code = check(t, twoGrants, historyHeader, oneGrant)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	_, code = check(t, historyHeader, twoGrants)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 }
 
 // A file that can't be read is reported, and the files before and after it are still checked.
 func TestCheckReadsOn(t *testing.T) {
 	for _, order := range [][]string{{twoGrants, "nonsense"}, {"nonsense", twoGrants}} {
 		out, code := check(t, order...)
-		require.Equal(t, exitcode.Unsafe, code)
+		require.Equal(t, campaign.ExitUnsafe, code)
 		require.Contains(t, out, "token-sweep: lock \"a\"")
 		require.Contains(t, out, "line 1")
 	}
 	_, code := check(t, "nonsense", oneGrant)
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 	_, code = check(t, historyHeader, "nonsense")
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 }
 
 // PowerShell redirects into files like that.
@@ -101,14 +101,14 @@ func TestCheckReadsUTF16(t *testing.T) {
 	text, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(twoGrants)
 	require.NoError(t, err)
 	says, code := check(t, text)
-	require.Equal(t, exitcode.Unsafe, code, says)
+	require.Equal(t, campaign.ExitUnsafe, code, says)
 }
 
 func TestCheckIsCalledWrongly(t *testing.T) {
 	_, code := check(t)
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 	out, code := check(t, oneGrant+"nonsense")
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 	require.Contains(t, out, "line 4")
 }
 
@@ -120,7 +120,7 @@ func TestCheckReadsTheDocumentedExample(t *testing.T) {
 	require.True(t, found)
 	example, _, _ := strings.Cut(rest, "```")
 	out, code := check(t, example)
-	require.Equal(t, exitcode.Pass, code, out)
+	require.Equal(t, campaign.ExitPass, code, out)
 	require.Contains(t, out, "4 operations, 1 locks, 1 grants")
 }
 
@@ -128,20 +128,20 @@ func TestCheckMergesTheFilesOfClients(t *testing.T) {
 	const first = oneGrant + `{"event":"call","operation":2,"at_ns":9,"client":1,"kind":"release","lock":"a","token":1}`
 	second := historyHeader + strings.TrimPrefix(twoGrants, oneGrant)
 	out, code := check(t, first, second)
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, campaign.ExitPass, code)
 	require.Contains(t, out, "add --merge")
 	_, code = check(t, "--merge", "--clock-error=2ns", first, second)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	_, code = check(t, "--merge", "--clock-error=3ns", first, second)
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, campaign.ExitPass, code)
 	_, code = check(t, "--clock-error=3ns", first, second)
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 }
 
 func TestCheckSaysHowMuchItCouldJudge(t *testing.T) {
 	text := strings.NewReplacer(`"version":1`, `"version":2,"ends_with_connection":true`, `"client":1`, `"session":1`).Replace(twoGrants)
 	out, code := check(t, text+`{"event":"ca`)
-	require.Equal(t, exitcode.Unknown, code, out)
+	require.Equal(t, campaign.ExitUnknown, code, out)
 	require.Contains(t, out, "1 of 2 grants could be checked")
 	require.Contains(t, out, "breaks off in line 6")
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
@@ -84,7 +83,7 @@ func (t *trialFlags) run(trial func(context.Context, trials.Setup) error) error 
 		ctx, cancel := context.WithTimeout(ctx, t.limit)
 		defer cancel()
 		err := trial(ctx, s)
-		if errors.Is(err, exit(exitcode.Unsafe)) {
+		if errors.Is(err, exit(campaign.ExitUnsafe)) {
 			printf("with %v\ndata and logs are in %s\n", campaign.ThisBuild(), s.Folder)
 		}
 		return err
@@ -106,7 +105,7 @@ func (t *trialFlags) inFolder(trial func(context.Context, trials.Setup) error) e
 		}
 		warn("the trial was cancelled: %v", cmp.Or(err, context.Cause(ctx)))
 		verdict.explain("the trial was cancelled")
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	})
 }
 
@@ -120,7 +119,7 @@ func conclude(violations, brokenBounds []string) error {
 	}
 	if len(violations)+len(brokenBounds) > 0 {
 		verdict.explain("%s", slices.Concat(violations, brokenBounds)[0])
-		return exit(exitcode.Unsafe)
+		return exit(campaign.ExitUnsafe)
 	}
 	return nil
 }

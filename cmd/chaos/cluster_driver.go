@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/trials"
 )
 
@@ -53,17 +53,17 @@ func tryRules(ctx context.Context, out io.Writer, s trials.Setup, driver string)
 		switch {
 		case r.Broken != "":
 			fmt.Fprintf(out, "VIOLATION: %s: %s: see docs/clients.md, %s\n", r.Name, r.Problem, r.Broken)
-			codes = append(codes, exitcode.Unsafe)
+			codes = append(codes, campaign.ExitUnsafe)
 		case r.Problem != "":
 			fmt.Fprintf(out, "UNDECIDED: %s: %s\n", r.Name, r.Problem)
-			codes = append(codes, exitcode.Unknown)
+			codes = append(codes, campaign.ExitUnknown)
 		default:
 			fmt.Fprintf(out, "pass: %s\n", r.Name)
-			codes = append(codes, exitcode.Pass)
+			codes = append(codes, campaign.ExitPass)
 		}
 	}
-	verdict.explain("%d of %s passed", countOf(codes, exitcode.Pass), counted(len(codes), "rule"))
-	return exitcode.Worst(codes), nil
+	verdict.explain("%d of %s passed", countOf(codes, campaign.ExitPass), counted(len(codes), "rule"))
+	return campaign.WorstExit(codes), nil
 }
 
 func printDriverReport(out io.Writer, r *trials.DriverReport) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/trials"
@@ -132,7 +132,7 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 		return err
 	}
 	out := messagesBeside(stdout(), t.save, t.history, t.html)
-	rules := exitcode.Pass
+	rules := campaign.ExitPass
 	if t.driver != "" {
 		if rules, err = tryRules(ctx, out, setup, t.driver); err != nil {
 			return err
@@ -148,11 +148,11 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	}
 	written := writeReport(t.history, func(w io.Writer) error { return linearizability.Encode(w, &report.History) })
 	printReport(out, s, &report)
-	if rules == exitcode.Pass || report.Unsafe() { // otherwise the verdict says how many rules have passed
+	if rules == campaign.ExitPass || report.Unsafe() { // otherwise the verdict says how many rules have passed
 		verdict.explain("%s", describeReport(&report))
 	}
-	code := exitcode.Worst([]int{rules, reportCode(&report), written, writeTrial(t.html, s, &report)})
-	if code != exitcode.Pass {
+	code := campaign.WorstExit([]int{rules, reportCode(&report), written, writeTrial(t.html, s, &report)})
+	if code != campaign.ExitPass {
 		fmt.Fprintf(out, "data and logs are in %s\n", setup.Folder)
 	}
 	return exitWith(code)
@@ -162,13 +162,13 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 func reportCode(r *trials.Report) int {
 	switch {
 	case r.Unsafe():
-		return exitcode.Unsafe
+		return campaign.ExitUnsafe
 	case len(r.Unserved) > 0:
-		return exitcode.Stuck
+		return campaign.ExitStuck
 	case len(r.Inconclusive()) > 0:
-		return exitcode.Unknown
+		return campaign.ExitUnknown
 	}
-	return exitcode.Pass
+	return campaign.ExitPass
 }
 
 // clientGroupCommand is a process with some of a trial's clients.

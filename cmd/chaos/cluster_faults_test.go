@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/linearizability"
 	"lockd/schedule"
 	"lockd/sim"
@@ -24,11 +24,11 @@ func TestATrialEndsWithWhatIsWorst(t *testing.T) {
 		spoil func(*trials.Report)
 		code  int
 	}{
-		"all is well":             {func(*trials.Report) {}, exitcode.Pass},
-		"safety before all":       {func(r *trials.Report) { r.Violations, r.Unserved = violation, []int{3} }, exitcode.Unsafe},
-		"a client was not served": {func(r *trials.Report) { r.Unserved, r.Grants = []int{3}, 0 }, exitcode.Stuck},
-		"it was cancelled":        {func(r *trials.Report) { r.Cancelled = true }, exitcode.Unknown},
-		"nothing was granted":     {func(r *trials.Report) { r.Grants = 0 }, exitcode.Unknown},
+		"all is well":             {func(*trials.Report) {}, campaign.ExitPass},
+		"safety before all":       {func(r *trials.Report) { r.Violations, r.Unserved = violation, []int{3} }, campaign.ExitUnsafe},
+		"a client was not served": {func(r *trials.Report) { r.Unserved, r.Grants = []int{3}, 0 }, campaign.ExitStuck},
+		"it was cancelled":        {func(r *trials.Report) { r.Cancelled = true }, campaign.ExitUnknown},
+		"nothing was granted":     {func(r *trials.Report) { r.Grants = 0 }, campaign.ExitUnknown},
 	} {
 		report := pass
 		c.spoil(&report)
@@ -38,8 +38,8 @@ func TestATrialEndsWithWhatIsWorst(t *testing.T) {
 
 func TestABrokenBoundFailsTheTrial(t *testing.T) {
 	require.NoError(t, conclude(nil, nil))
-	require.ErrorIs(t, conclude([]string{"two held a lock"}, nil), exit(exitcode.Unsafe))
-	require.ErrorIs(t, conclude(nil, []string{"less than 1s without a grant"}), exit(exitcode.Unsafe))
+	require.ErrorIs(t, conclude([]string{"two held a lock"}, nil), exit(campaign.ExitUnsafe))
+	require.ErrorIs(t, conclude(nil, []string{"less than 1s without a grant"}), exit(campaign.ExitUnsafe))
 }
 
 func TestATrialThatFailsSaysWhy(t *testing.T) {
@@ -59,8 +59,8 @@ func TestATrialIsNotReplayed(t *testing.T) {
 	require.NoError(t, writeTo(file, stamped(trials.DrawSchedule(1, 5, 10, time.Minute))))
 	_, err := fileWorld(file)
 	require.ErrorContains(t, err, "chaos cluster --schedule "+file)
-	require.Equal(t, exitcode.Usage, execute([]string{"replay", file}))
-	require.Equal(t, exitcode.Usage, execute([]string{"shrink", file, "--output", file + ".small"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"replay", file}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"shrink", file, "--output", file + ".small"}))
 	follows := faultTrial{follow: file, trialFlags: &trialFlags{}}
 	s, err := follows.schedule(nil)
 	require.NoError(t, err, "--schedule takes it")
@@ -77,7 +77,7 @@ func TestATrialIsCalledRightly(t *testing.T) {
 		{"cluster", "kills", "--kills", "0"}, {"cluster", "failover", "--runs", "0"}, {"cluster", "far", "--runs", "-1"},
 		{"cluster", "queue", "--sessions", "1"}, {"cluster", "fulldisk", "--file-systems", "tmpfs,fat"},
 	} {
-		require.Equal(t, exitcode.Usage, execute(arguments), "%v", arguments)
+		require.Equal(t, campaign.ExitUsage, execute(arguments), "%v", arguments)
 	}
 }
 

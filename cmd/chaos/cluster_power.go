@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/power"
 	"lockd/trials"
 )
@@ -51,7 +51,7 @@ func checkPowerFlags(trial power.Trial) error {
 func (t *trialFlags) cutPower(trial power.Trial) error {
 	if err := power.CheckMachine(trial.FileSystems); err != nil {
 		verdict.explain("%v", err)
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return t.run(func(ctx context.Context, s trials.Setup) (err error) {
 		if s.Binary, err = t.lockdWithSmallFiles(ctx, s); err != nil {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/coverage"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/mutation"
 	"lockd/internal/harness/scope"
 	"lockd/internal/harness/seedblock"
@@ -72,7 +72,7 @@ func (x *coverageRun) run(ctx context.Context, out io.Writer) error {
 	verdict.explain("%.2f %% of the statements reached", result.Percent())
 	if len(result.Failed) > 0 {
 		verdict.explain("a seed failed in %s; %s", counted(len(result.Failed), "profile"), verdict.detail)
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return concludeMinimum(out, result.Percent(), x.minimum)
 }
@@ -90,14 +90,14 @@ func concludeMinimum(out io.Writer, percent, minimum float64) error {
 	}
 	fmt.Fprintf(out, "FAILED: %.2f %% is less than --min %v\n", percent, minimum)
 	verdict.explain("%.2f %% is less than --min %v", percent, minimum)
-	return exit(exitcode.Unknown)
+	return exit(campaign.ExitUnknown)
 }
 
 // measurementError gives the error of a measurement its exit code.
 func measurementError(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, context.Canceled) {
 		warn("cancelled")
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	if errors.Is(err, seedblock.ErrNoProfile) || errors.Is(err, mutation.ErrNoMutant) || errors.Is(err, scope.ErrNoCheckout) {
 		return err

@@ -4,19 +4,19 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/product/commandline"
 )
 
 // exitCodes is the source of the tables in the help and in docs/reference.md.
 var exitCodes = []commandline.ExitCode{
-	{Code: exitcode.Pass, Meaning: "Everything passed."},
-	{Code: exitcode.Unsafe, Meaning: "Safety was violated, or a trial of real processes broke one of its bounds."},
-	{Code: exitcode.Stuck, Meaning: "A client was not served after the faults had stopped, or a run does not terminate."},
-	{Code: exitcode.Nondeterministic, Meaning: "One seed gave two different runs."},
-	{Code: exitcode.Unknown, Meaning: "The result is inconclusive, or the command was cancelled."},
-	{Code: exitcode.Usage, Meaning: "A flag, an argument or an input file is invalid."},
-	{Code: exitcode.Harness, Meaning: "The simulator or the self-test of its oracles failed, or a report can't be written."},
+	{Code: campaign.ExitPass, Meaning: "Everything passed."},
+	{Code: campaign.ExitUnsafe, Meaning: "Safety was violated, or a trial of real processes broke one of its bounds."},
+	{Code: campaign.ExitStuck, Meaning: "A client was not served after the faults had stopped, or a run does not terminate."},
+	{Code: campaign.ExitNondeterministic, Meaning: "One seed gave two different runs."},
+	{Code: campaign.ExitUnknown, Meaning: "The result is inconclusive, or the command was cancelled."},
+	{Code: campaign.ExitUsage, Meaning: "A flag, an argument or an input file is invalid."},
+	{Code: campaign.ExitHarness, Meaning: "The simulator or the self-test of its oracles failed, or a report can't be written."},
 }
 
 var exitCodesHelp = "Exit codes:\n" + commandline.ExitCodesHelp(exitCodes) +
@@ -35,14 +35,14 @@ func (h harnessError) Unwrap() error { return h.error }
 // codeOfError is the exit code for an error that is not an exit.
 func codeOfError(err error) int {
 	if _, broken := errors.AsType[harnessError](err); broken {
-		return exitcode.Harness
+		return campaign.ExitHarness
 	}
-	return exitcode.Usage
+	return campaign.ExitUsage
 }
 
 // exitWith returns the error that makes chaos exit with code, or nil if the code is that of a pass.
 func exitWith(code int) error {
-	if code == exitcode.Pass {
+	if code == campaign.ExitPass {
 		return nil
 	}
 	return exit(code)
@@ -59,4 +59,4 @@ func countOf(codes []int, code int) (count int) {
 }
 
 // exitWithWorst is exitWith for the most severe of the codes.
-func exitWithWorst(codes ...int) error { return exitWith(exitcode.Worst(codes)) }
+func exitWithWorst(codes ...int) error { return exitWith(campaign.WorstExit(codes)) }

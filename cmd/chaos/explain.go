@@ -14,8 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
-	"lockd/internal/harness/explain"
+	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/safefile"
@@ -101,25 +100,25 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 	if origin != "" && ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx) // the signal has ended the shrinking, and what was found is worth one more run
 	}
-	report := x.Watch(ctx, runWithProgress, smallest)
-	code, page := exitcode.OfVerdict(report.Verdict), exitcode.Pass
-	if report.Oracle != sim.Cancelled { // an earlier page is worth more than an empty one
-		page = writeRun(x.html, "chaos explain", smallest, report)
+	r := x.Watch(ctx, runWithProgress, smallest)
+	code, page := campaign.ExitOfVerdict(r.Verdict), campaign.ExitPass
+	if r.Oracle != sim.Cancelled { // an earlier page is worth more than an empty one
+		page = writeRun(x.html, "chaos explain", smallest, r)
 	}
-	if report.Verdict == sim.Pass || report.Oracle == sim.Cancelled || report.Trace == nil {
-		printUnexplained(out, report)
+	if r.Verdict == sim.Pass || r.Oracle == sim.Cancelled || r.Trace == nil {
+		printUnexplained(out, r)
 		return exitWithWorst(code, page)
 	}
-	replay, written := x.saveForReplay(smallest, report, smallest.Schedule != world.Schedule)
-	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, report), origin)
-	for _, line := range explain.Lines(report.Trace, explanationLines) {
+	replay, written := x.saveForReplay(smallest, r, smallest.Schedule != world.Schedule)
+	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, r), origin)
+	for _, line := range report.Explain(r.Trace, explanationLines) {
 		fmt.Fprintln(out, commandline.PlainLine(line.Text))
 	}
 	if replay != "" {
-		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(report.Trace))
+		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(r.Trace))
 	}
-	verdict.explain("seed %d: %s", report.Seed, report.Oracle)
-	return exitWithWorst(code, exitcode.Worst([]int{page, written}))
+	verdict.explain("seed %d: %s", r.Seed, r.Oracle)
+	return exitWithWorst(code, campaign.WorstExit([]int{page, written}))
 }
 
 // smallestWorld shrinks a run. It returns the run itself if that passes, or does not fail again with its recorded
@@ -174,7 +173,7 @@ func (x *explaining) saveForReplay(world sim.Config, r sim.Report, shrunk bool) 
 		saved, code = x.writeSchedule(campaign.Recorded(world, r))
 	}
 	switch {
-	case shrunk && code != exitcode.Pass:
+	case shrunk && code != campaign.ExitPass:
 		return "", code
 	case shrunk:
 		return replayOfFile(saved, world), code
@@ -190,7 +189,7 @@ func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) 
 		file, err := os.CreateTemp("", fmt.Sprintf("chaos-seed-%d-*.json", s.Seed))
 		if err != nil {
 			warn("the schedule was not written: %v; name a file with --%s", err, saveScheduleFlag)
-			return "", exitcode.Harness
+			return "", campaign.ExitHarness
 		}
 		name = file.Name()
 		file.Close() // it is empty, and is replaced as a whole

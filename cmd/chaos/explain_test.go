@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/sim/objectstore"
@@ -30,13 +29,13 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())
 	code, found := executeAndCapture(t, strings.Fields("run --profile beyond-leases --duration 3s --seeds 2000 --stop --jobs 1 --html run.html")...)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	page, err := os.ReadFile("run.html")
 	require.NoError(t, err)
 	require.Contains(t, string(page), "This page draws 1 of 1 failed run.")
 
 	code, explained := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "10")...)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	explained = regexp.MustCompile(`(?m)^chaos explain \[.*\n`).ReplaceAllString(explained, "") // the progress
 	require.LessOrEqual(t, strings.Count(explained, "\n"), 30)
 	require.Regexp(t, `^seed \d+ fails with .*until --max-runs 10 ended the search\)\nexpected: .+\nactual: .+`, explained)
@@ -44,7 +43,7 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.Greater(t, len(numbers), 3)
 
 	code, timeline := executeAndCapture(t, suggested(t, explained, "more:")...)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	require.Contains(t, timeline, " fires again")
 	require.Contains(t, timeline, numbers[len(numbers)-1][1]+" ")
 	require.FileExists(t, "report.html")
@@ -52,12 +51,12 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	_, whole := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "0")...)
 	require.Equal(t, []string{"replay", "--seed"}, suggested(t, whole, "more:")[:2], "a run that is not shrunk")
 	code, _ = executeAndCapture(t, suggested(t, whole, "more:")...)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 }
 
 func TestARunThatPassesHasNothingToExplain(t *testing.T) {
 	code, out := executeAndCapture(t, strings.Fields("explain 0x11 --profile calm --nodes 1 --clients 1 --duration 1s")...)
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, campaign.ExitPass, code)
 	require.Equal(t, "seed 17 passes: there is nothing to explain\nverdict: pass\n", out)
 }
 
@@ -89,7 +88,7 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 		"replay 17":                                     "--seed 17",
 	} {
 		code, out := executeAndCapture(t, strings.Fields(line)...)
-		require.Equal(t, exitcode.Usage, code, line)
+		require.Equal(t, campaign.ExitUsage, code, line)
 		require.Contains(t, out, want, line)
 	}
 }
@@ -97,7 +96,7 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 func TestFlagsChooseTheEventsOfATimeline(t *testing.T) {
 	timeline := func(flags string) []string {
 		code, out := executeAndCapture(t, strings.Fields("replay --seed 1 --profile calm --nodes 3 --clients 2 --duration 1s "+flags)...)
-		require.Equal(t, exitcode.Pass, code)
+		require.Equal(t, campaign.ExitPass, code)
 		lines := regexp.MustCompile(`(?m)^ +[\d.]+  #\d+ .*`).FindAllString(out, -1)
 		require.NotEmpty(t, lines, flags)
 		return lines
@@ -116,7 +115,7 @@ func TestACancelledExplanationEndsAndWritesNoPage(t *testing.T) {
 	cancel()
 	x := explaining{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, MaxRuns: 10}, html: "page.html"}
 	world := sim.Config{Seed: 1, Profile: sim.Calm, Members: 1, Clients: 1, Duration: time.Minute, Schedule: &schedule.Schedule{}}
-	require.Equal(t, exit(exitcode.Unknown), x.explain(ctx, world, io.Discard))
+	require.Equal(t, exit(campaign.ExitUnknown), x.explain(ctx, world, io.Discard))
 	require.NoFileExists(t, "page.html")
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"lockd/explore"
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/sim"
 )
 
@@ -113,11 +112,11 @@ func conclusion(r explore.Report) string {
 func explorationCode(r explore.Report) int {
 	switch {
 	case r.Violation != nil:
-		return exitcode.Unsafe
+		return campaign.ExitUnsafe
 	case r.Unfinished:
-		return exitcode.Unknown
+		return campaign.ExitUnknown
 	}
-	return exitcode.Pass
+	return campaign.ExitPass
 }
 
 func (x *exploration) failures(r explore.Report) []campaign.Failure {

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/explore"
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
 )
 
 func TestExplore(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "explored.json")
-	require.Equal(t, exitcode.Pass, execute([]string{"explore", "--nodes", "2", "--terms", "2", "--crashes", "1", "--json", file}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"explore", "--nodes", "2", "--terms", "2", "--crashes", "1", "--json", file}))
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var e explored
@@ -24,14 +24,14 @@ func TestExplore(t *testing.T) {
 	require.Greater(t, e.States, 1000)
 	require.Empty(t, e.Failed)
 
-	require.Equal(t, exitcode.Pass, execute([]string{"explore", "--depth", "4"}), "as deep as it was told to look")
-	require.Equal(t, exitcode.Unknown, execute([]string{"explore", "--time-limit", "1ns"}), "what was not looked at may be unsafe")
+	require.Equal(t, campaign.ExitPass, execute([]string{"explore", "--depth", "4"}), "as deep as it was told to look")
+	require.Equal(t, campaign.ExitUnknown, execute([]string{"explore", "--time-limit", "1ns"}), "what was not looked at may be unsafe")
 }
 
 // A search for a mutant reads the result of the explorer, which names the command that finds the failure again.
 func TestExplorationThatFails(t *testing.T) {
 	found := explore.Report{States: 5, Depth: 2, Unfinished: true, Violation: &explore.Violation{Invariant: explore.Durability, Message: "gone"}}
-	require.Equal(t, exitcode.Unsafe, explorationCode(found))
+	require.Equal(t, campaign.ExitUnsafe, explorationCode(found))
 	require.Equal(t, "durability: gone, after 3 actions", conclusion(found))
 	x := exploration{bounds: explore.Bounds{Nodes: 3, Depth: 9, Terms: 2}}
 	content, err := json.Marshal(explored{Failed: x.failures(found), CPU: 1.5})

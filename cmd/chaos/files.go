@@ -13,7 +13,6 @@ import (
 	"golang.org/x/text/transform"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/product/safefile"
 )
 
@@ -55,22 +54,22 @@ func checkReports(names ...string) {
 // writeReport writes a file, unless its name is empty. It prints an error, and returns the exit code for it.
 func writeReport(name string, write func(io.Writer) error) int {
 	if name == "" {
-		return exitcode.Pass
+		return campaign.ExitPass
 	}
 	if err := writeTo(name, write); err != nil {
 		warn("%s was not written: %v", name, err)
-		return exitcode.Harness
+		return campaign.ExitHarness
 	}
-	return exitcode.Pass
+	return campaign.ExitPass
 }
 
 // write writes all files but the page, and returns the exit code so far. The JSON comes last, since it has that code.
 func (f resultFiles) write(r campaign.Result) int {
 	junit := writeReport(f.junit, func(out io.Writer) error { return writeJUnit(r, out) })
 	summary := r.Summary()
-	summary.Code = exitcode.Worst([]int{summary.Code, junit})
+	summary.Code = campaign.WorstExit([]int{summary.Code, junit})
 	written := writeReport(f.json, func(out io.Writer) error { return writeJSON(summary, out) })
-	return exitcode.Worst([]int{summary.Code, written})
+	return campaign.WorstExit([]int{summary.Code, written})
 }
 
 // asUTF8 also reads text that was saved as UTF-16, as PowerShell does. The byte-order mark tells.

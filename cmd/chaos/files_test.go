@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 )
 
 // executeAndCapture returns the exit code of a command line, and all that it printed.
@@ -37,7 +37,7 @@ func TestHugeFilesAreRefused(t *testing.T) {
 		{"cluster", "proxies", "--manual", huge},
 	} {
 		code, printed := executeAndCapture(t, arguments...)
-		require.Equal(t, exitcode.Usage, code, printed)
+		require.Equal(t, campaign.ExitUsage, code, printed)
 		require.Contains(t, printed, "than the limit of")
 		require.Contains(t, printed, huge)
 	}

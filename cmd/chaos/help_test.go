@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/reference"
 	"lockd/internal/product/commandline"
 )
@@ -101,6 +100,6 @@ func TestAFlagHasTheSameTypeInEveryCommand(t *testing.T) {
 }
 
 func TestAnUnknownHelpTopicIsAUsageError(t *testing.T) {
-	require.Equal(t, exitcode.Usage, execute([]string{"help", "nope"}))
-	require.Equal(t, exitcode.Usage, execute([]string{"help", "cluster", "nope"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"help", "nope"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"help", "cluster", "nope"}))
 }

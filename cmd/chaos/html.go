@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 	"lockd/sim"
@@ -58,7 +57,7 @@ func addRun(page *report.Page, world sim.Config, r sim.Report) {
 	if r.Verdict != sim.Pass && run.Log.Violation == nil {
 		run.Paragraphs = append(run.Paragraphs, fmt.Sprintf("%s: %s", r.Oracle, r.Message))
 	}
-	run.Explanation = explain.Lines(run.Log, explanationLines)
+	run.Explanation = report.Explain(run.Log, explanationLines)
 	if r.Oracle == sim.Linearizable || r.Oracle == sim.Sweep {
 		run.Search = report.Search(&r.History)
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 	"lockd/sim/exhibits"
@@ -44,8 +43,8 @@ func story(name, verdict string, log *trace.Log, paragraphs ...string) report.Ru
 	return run
 }
 
-func storyLine(at time.Duration, sentence string, id trace.ID) explain.Line {
-	return explain.Line{Text: fmt.Sprintf("%.3f  %s", at.Seconds(), sentence), Event: id}
+func storyLine(at time.Duration, sentence string, id trace.ID) report.Line {
+	return report.Line{Text: fmt.Sprintf("%.3f  %s", at.Seconds(), sentence), Event: id}
 }
 
 // twinStory has the sentences that the command prints. Each leads to the last event up to its time.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 	"lockd/linearizability"
@@ -29,7 +29,7 @@ type checkedHistories struct {
 }
 
 func (c *checkedHistories) add(next checkedHistory) {
-	order := []int{exitcode.Unsafe, exitcode.Unknown, exitcode.Pass}
+	order := []int{campaign.ExitUnsafe, campaign.ExitUnknown, campaign.ExitPass}
 	c.worst, c.count = append(c.worst, next), c.count+1
 	slices.SortStableFunc(c.worst, func(a, b checkedHistory) int {
 		return cmp.Compare(slices.Index(order, a.code), slices.Index(order, b.code))

@@ -26,7 +26,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/product/commandline"
 )
 
@@ -66,7 +66,7 @@ func execute(arguments []string) int {
 	var code exit
 	switch {
 	case err == nil:
-		return exitcode.Pass
+		return campaign.ExitPass
 	case errors.As(err, &code):
 		return int(code)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 )
 
@@ -19,24 +18,24 @@ func TestRunAndReplay(t *testing.T) {
 	folder := t.TempDir()
 	file := filepath.Join(folder, "schedule.json")
 	small := []string{"--duration", "2s", "--nodes", "3"}
-	require.Equal(t, exitcode.Pass, execute(append([]string{"run", "--seeds", "3", "--twice", "--junit", filepath.Join(folder, "junit.xml")}, small...)))
-	require.Equal(t, exitcode.Pass, execute(append([]string{"replay", "--seed", "2", "--save-schedule", file}, small...)))
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--trace", "--until", "500"}))
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--history", filepath.Join(folder, "history")}))
-	require.Equal(t, exitcode.Pass, execute([]string{"check", filepath.Join(folder, "history")}))
-	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--save-schedule", filepath.Join(folder, "smaller.json")}), "a run that passes")
-	require.Equal(t, exitcode.Pass, execute([]string{"profiles"}))
+	require.Equal(t, campaign.ExitPass, execute(append([]string{"run", "--seeds", "3", "--twice", "--junit", filepath.Join(folder, "junit.xml")}, small...)))
+	require.Equal(t, campaign.ExitPass, execute(append([]string{"replay", "--seed", "2", "--save-schedule", file}, small...)))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", file, "--trace", "--until", "500"}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", file, "--history", filepath.Join(folder, "history")}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"check", filepath.Join(folder, "history")}))
+	require.Equal(t, campaign.ExitUnknown, execute([]string{"shrink", file, "--save-schedule", filepath.Join(folder, "smaller.json")}), "a run that passes")
+	require.Equal(t, campaign.ExitPass, execute([]string{"profiles"}))
 }
 
 func TestCommandsKnowTheProfileOfObjects(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "schedule.json")
-	require.Equal(t, exitcode.Pass, execute([]string{"run", "--profile", "objects", "--seeds", "3", "--twice", "--oracle", "late-write"}))
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", "--profile", "objects", "--seed", "2", "--save-schedule", file}))
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--trace", "--until", "50"}))
-	require.Equal(t, exitcode.Unknown, execute([]string{"shrink", file, "--save-schedule", "-"}), "a run that passes")
-	require.Equal(t, exitcode.Usage, execute([]string{"replay", file, "--history", "-"}))
-	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects", "--nodes", "3"}))
-	require.Equal(t, exitcode.Usage, execute([]string{"run", "--profile", "objects,default", "--oracle", "late-write"}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"run", "--profile", "objects", "--seeds", "3", "--twice", "--oracle", "late-write"}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", "--profile", "objects", "--seed", "2", "--save-schedule", file}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", file, "--trace", "--until", "50"}))
+	require.Equal(t, campaign.ExitUnknown, execute([]string{"shrink", file, "--save-schedule", "-"}), "a run that passes")
+	require.Equal(t, campaign.ExitUsage, execute([]string{"replay", file, "--history", "-"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"run", "--profile", "objects", "--nodes", "3"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"run", "--profile", "objects,default", "--oracle", "late-write"}))
 }
 
 // A pipeline needs both, the exit code and the summary's file. Leases break beyond the bound of clocks: in the profile
@@ -44,7 +43,7 @@ func TestCommandsKnowTheProfileOfObjects(t *testing.T) {
 func TestAFailingCampaignWritesItsExitCode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "summary.json")
 	code := execute([]string{"run", "--profile", "beyond-leases", "--duration", "3s", "--seeds", "2000", "--stop", "--json", file})
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, campaign.ExitUnsafe, code)
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var summary campaign.Summary
@@ -64,7 +63,7 @@ func TestWrongCallsAreUsageErrors(t *testing.T) {
 		"explore extra", "explore --nodes 6", "explore --depth 0", "explore --terms 0", "explore --late -1", "explore --changes -1", "explore --time-limit 0s",
 		"mutants --dir " + t.TempDir(), "mutants --bases 0", "mutants --dir ../../mutants --pace no-such-file", "mutants --pace ../../docs/mutants.md --bases 2",
 	} {
-		require.Equal(t, exitcode.Usage, execute(strings.Fields(line)), line)
+		require.Equal(t, campaign.ExitUsage, execute(strings.Fields(line)), line)
 	}
 }
 
@@ -97,6 +96,6 @@ func TestReplayNamesTheOracle(t *testing.T) {
 
 func TestAnOracleMayBeChosenForASchedule(t *testing.T) {
 	const file = "../../sim/testdata/skipped-sync.json"
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", file, "--oracle", "guarantees"}))
-	require.Equal(t, exitcode.Usage, execute([]string{"replay", file, "--oracle", "nonsense"}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", file, "--oracle", "guarantees"}))
+	require.Equal(t, campaign.ExitUsage, execute([]string{"replay", file, "--oracle", "nonsense"}))
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
 )
 
@@ -174,7 +174,7 @@ func concludeMutants(out io.Writer, results []mutation.Result) error {
 		return harnessError{fmt.Errorf("%d of %d mutants could not be run", failed, len(results))}
 	}
 	if escaped > 0 {
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func concludeRegression(out io.Writer, g mutation.Regression) error {
 	if g.Late > g.MaxLate() {
 		fmt.Fprintln(out, "the runs find less than when the table was published")
 		verdict.explain("the mutants were caught, but later than in the published table")
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
 	"lockd/internal/harness/seedblock"
 	"lockd/internal/product/safefile"
@@ -108,7 +108,7 @@ func (g *generatedSearch) run(ctx context.Context, out io.Writer) (err error) {
 	verdict.explain("%s", findings.Summary(equivalent))
 	if err := findings.CheckComplete(equivalent); err != nil && g.minimum > 0 {
 		verdict.explain("--min can't be checked: %v", err)
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return concludeMinimum(out, findings.Percent(equivalent), g.minimum)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 )
 
 func TestMeasurementsCheckTheirFlagsAndMinimum(t *testing.T) {
@@ -41,7 +41,7 @@ func TestMeasurementsCheckTheirFlagsAndMinimum(t *testing.T) {
 		require.ErrorContains(t, run(line), complaint, line)
 	}
 	require.NoError(t, run("mutants --report FILE --min 50"))
-	require.Equal(t, exit(exitcode.Unknown), run("mutants --report FILE --min 51"))
+	require.Equal(t, exit(campaign.ExitUnknown), run("mutants --report FILE --min 51"))
 }
 
 func TestAMinimumNeedsCompleteFindings(t *testing.T) {
@@ -53,10 +53,10 @@ func TestAMinimumNeedsCompleteFindings(t *testing.T) {
 		code          int
 		verdict       string
 	}{
-		{"--report", killed, exitcode.Pass, "killed 1 of 1, 100.0 %"},
-		{"--report", killed + `, {"id": "b", "result": "not-searched"}`, exitcode.Unknown, "1 of 2 mutants were not searched"},
-		{"--report", `{"id": "f:g:o:h:1", "result": "survived"}`, exitcode.Unknown, "no mutant is left to count"},
-		{"--survivors", killed, exitcode.Pass, "nothing is left to search"},
+		{"--report", killed, campaign.ExitPass, "killed 1 of 1, 100.0 %"},
+		{"--report", killed + `, {"id": "b", "result": "not-searched"}`, campaign.ExitUnknown, "1 of 2 mutants were not searched"},
+		{"--report", `{"id": "f:g:o:h:1", "result": "survived"}`, campaign.ExitUnknown, "no mutant is left to count"},
+		{"--survivors", killed, campaign.ExitPass, "nothing is left to search"},
 	} {
 		require.NoError(t, os.WriteFile("findings", []byte(`{"mutants": [`+c.mutants+`]}`), 0o644))
 		code, out := executeAndCapture(t, "mutants", c.flag, "findings", "--equivalent", "labels", "--min", "10")
@@ -70,7 +70,7 @@ func TestAMeasurementOutsideACheckoutLeavesNoStaleResults(t *testing.T) {
 	t.Setenv("TMPDIR", ".")
 	require.NoError(t, os.WriteFile("findings", []byte(`{"mutants": [{"id": "a", "result": "survived"}]}`), 0o644))
 	code, out := executeAndCapture(t, "mutants", "--generate", "1", "--json", "findings")
-	require.Equal(t, exitcode.Usage, code, out)
+	require.Equal(t, campaign.ExitUsage, code, out)
 	require.True(t, filepath.IsAbs(os.TempDir()))
 	_, out = executeAndCapture(t, "mutants", "--report", "findings")
 	require.Contains(t, out, "has no results")

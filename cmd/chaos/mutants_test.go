@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
 )
 
@@ -34,7 +34,7 @@ func TestMutantsFailTheCommand(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, concludeMutants(&out, []mutation.Result{caught, caught}))
 	require.Empty(t, out.String())
-	require.Equal(t, exit(exitcode.Unknown), concludeMutants(&out, []mutation.Result{caught, escaped}))
+	require.Equal(t, exit(campaign.ExitUnknown), concludeMutants(&out, []mutation.Result{caught, escaped}))
 	require.Contains(t, out.String(), "1 of 2 mutants were not caught")
 	var broken harnessError
 	require.ErrorAs(t, concludeMutants(&out, []mutation.Result{escaped, failed}), &broken)
@@ -47,7 +47,7 @@ func TestRegressionFailsTheCommand(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, concludeRegression(&out, mutation.Regression{Searches: 100, Late: 33}))
 	require.Equal(t, "33 of 100 searches took more than three times the published median of their mutant; by chance up to 33 do\n", out.String())
-	require.Equal(t, exit(exitcode.Unknown), concludeRegression(&out, mutation.Regression{Searches: 100, Late: 34}))
+	require.Equal(t, exit(campaign.ExitUnknown), concludeRegression(&out, mutation.Regression{Searches: 100, Late: 34}))
 	require.Contains(t, out.String(), "find less")
 }
 

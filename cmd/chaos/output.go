@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/term"
 
-	"lockd/internal/harness/progress"
 	"lockd/internal/product/commandline"
 )
 
@@ -16,7 +15,7 @@ import (
 //
 // On a terminal the meter's line has to be erased before anything else is printed, so all output goes through the
 // functions below, and never to os.Stdout or fmt.Printf directly.
-var meter progress.Meter
+var meter progressMeter
 
 // startMeter shows the progress of a command until stop is called.
 func startMeter(title string) (stop func()) {

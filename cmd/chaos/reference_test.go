@@ -14,7 +14,7 @@ func TestReferenceHasTheFlags(t *testing.T) {
 }
 
 func TestReferenceHasTheExitCodes(t *testing.T) {
-	reference.Check(t, "chaos exit codes", reference.ExitCodes(t, exitCodes, "../../internal/harness/exitcode", ""))
+	reference.Check(t, "chaos exit codes", reference.ExitCodes(t, exitCodes, "../../internal/harness/campaign", "Exit"))
 }
 
 func TestOnlyTheValueOfJobsDependsOnTheMachine(t *testing.T) {

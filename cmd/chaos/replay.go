@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/trace"
 	"lockd/internal/product/commandline"
 	"lockd/linearizability"
@@ -94,7 +93,7 @@ func (p *replayFlags) replay(ctx context.Context, world sim.Config, out io.Write
 		p.file.warnOfMissed(report.Strikes)
 	}
 	p.explainVerdict(world, report)
-	return exitWithWorst(exitcode.OfVerdict(report.Verdict), written)
+	return exitWithWorst(campaign.ExitOfVerdict(report.Verdict), written)
 }
 
 // traced returns the run with the trace that the flags ask for, if any.
@@ -149,7 +148,7 @@ func wasStopped(world sim.Config, r sim.Report) bool {
 
 // write writes the files that the flags name, and returns the exit code for that.
 func (p *replayFlags) write(world sim.Config, r sim.Report) int {
-	return exitcode.Worst([]int{
+	return campaign.WorstExit([]int{
 		writeReport(p.record, stamped(campaign.Recorded(world, r))),
 		writeReport(p.history, func(file io.Writer) error { return linearizability.Encode(file, &r.History) }),
 		writeRun(p.html, "chaos replay", world, r),

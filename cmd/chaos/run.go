@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/report"
 	"lockd/sim"
 )
@@ -114,7 +113,7 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 // printFailure prints what broke, and the commands that show it again.
 func printFailure(out io.Writer, f campaign.Failure) {
 	fmt.Fprintf(out, "%s: %s: %s\n    %s\n", subjectOf(f), f.Oracle, f.Message, f.Command)
-	if f.World != "" && f.Code != exitcode.Nondeterministic {
+	if f.World != "" && f.Code != campaign.ExitNondeterministic {
 		fmt.Fprintf(out, "    go run ./cmd/chaos explain %s\n", strings.TrimPrefix(f.World, "--seed "))
 	}
 	fmt.Fprintf(out, "    with %v\n", campaign.ThisBuild())

@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 )
 
 // The JUnit file has one suite: a case for the runs of each profile that passed, and one for each failure. So a
@@ -82,7 +81,7 @@ func (s *suite) add(f campaign.Failure) {
 		c = testCase{Class: "chaos.campaign", Name: f.Message}
 	}
 	what := &junitProblem{Type: f.Oracle, Message: f.Message, Text: f.Command}
-	if f.Code == exitcode.Unknown || f.Code == exitcode.Harness {
+	if f.Code == campaign.ExitUnknown || f.Code == campaign.ExitHarness {
 		c.Error = what
 		s.Errors++
 	} else {

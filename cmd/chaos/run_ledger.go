@@ -6,7 +6,6 @@ import (
 	"os"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/ledger"
 )
 
 // openLedger opens the ledger of a campaign. With repeat, the campaign also takes the seeds of other commits.
@@ -35,7 +34,7 @@ func isSameFile(name, other string) bool {
 }
 
 // printLedger prints the newest failures of a ledger, the seeds of this run, and the totals.
-func printLedger(out io.Writer, r campaign.Result, totals ledger.Totals) {
+func printLedger(out io.Writer, r campaign.Result, totals campaign.LedgerTotals) {
 	fmt.Fprintln(out)
 	older := max(0, len(totals.Failures)-maxPrinted)
 	if older > 0 {
@@ -58,7 +57,7 @@ func printLedger(out io.Writer, r campaign.Result, totals ledger.Totals) {
 
 // reportSkipped names the seeds that --from has asked for in vain, also in the verdict. Otherwise somebody who tries a
 // fix on a failed seed would take the pass of the next seed for a success.
-func reportSkipped(out io.Writer, s ledger.Skipped) {
+func reportSkipped(out io.Writer, s campaign.SkippedSeeds) {
 	if s.Count == 0 {
 		return
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/harness/testbed/process"
 	"lockd/internal/harness/testbed/processtest"
 	"lockd/sim"
@@ -46,7 +45,7 @@ func TestALedgerKeepsFailuresAndLeavesOutCancelledSeeds(t *testing.T) {
 		}
 		return passing(c)
 	}), path)
-	require.Equal(t, exit(exitcode.Unsafe), err)
+	require.Equal(t, exit(campaign.ExitUnsafe), err)
 	out, err := runWithLedger(t.Context(), t, fakeCampaign(t, 4, passing), path)
 	require.NoError(t, err, "the exit code is that of this run's seeds")
 	require.Contains(t, out, "ledger: seed 1 failed: durability: it is gone\n    go run ./cmd/chaos replay --seed 1 --profile calm")
@@ -63,7 +62,7 @@ func TestALedgerThatCannotBeSavedEndsTheRun(t *testing.T) {
 		}
 		return sim.Report{Verdict: sim.Unknown} // a failure is saved at once
 	}), path)
-	require.Equal(t, exit(exitcode.Harness), err)
+	require.Equal(t, exit(campaign.ExitHarness), err)
 	require.Contains(t, out, "the campaign: ledger: the ledger "+path)
 	require.Contains(t, out, "not run: --ledger")
 }
@@ -83,9 +82,9 @@ func TestTheFlagsOfARunWithALedger(t *testing.T) {
 	require.Contains(t, out, "SKIPPED 3 seeds from 2 to 4, already recorded")
 	require.Contains(t, verdict.detail, "skipped 3 seeds from 2 to 4")
 	code, _ := executeAndCapture(t, "run", "--seeds", "1", "--ledger", "")
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 	code, _ = run("--json " + path)
-	require.Equal(t, exitcode.Usage, code)
+	require.Equal(t, campaign.ExitUsage, code)
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Contains(t, string(content), `"options": "--profile default --nodes 1 --duration 1s"`)

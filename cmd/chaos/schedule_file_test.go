@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/sim"
 )
 
@@ -24,12 +23,12 @@ func TestReplayOfAnEditedSchedule(t *testing.T) {
 		fault, said string
 		code        int
 	}{
-		{`"slow-disk","at":"200ms"`, "slow-disk: injected 2", exitcode.Pass},
-		{`"slow-disk","at":"500ms"`, "was written with commit abc, go1.0, and this is commit ", exitcode.Pass},
-		{`"kill","at":"2s"`, "line 3: schedule: fault 2: kill at 2s never comes: the faults end at 1s", exitcode.Pass},
-		{`"loss","at":"0s","place":"s1"`, "line 3: schedule: fault 2: loss at 0s found nothing to hit", exitcode.Pass},
-		{`"clock-jump","at":"0s","amount":-5`, "line 3: schedule: fault 2: clock-jump: a monotonic clock can't jump back", exitcode.Usage},
-		{`"upgrade","at":"0s","amount":256`, "line 3: schedule: fault 2: upgrade: the amount is a version", exitcode.Usage},
+		{`"slow-disk","at":"200ms"`, "slow-disk: injected 2", campaign.ExitPass},
+		{`"slow-disk","at":"500ms"`, "was written with commit abc, go1.0, and this is commit ", campaign.ExitPass},
+		{`"kill","at":"2s"`, "line 3: schedule: fault 2: kill at 2s never comes: the faults end at 1s", campaign.ExitPass},
+		{`"loss","at":"0s","place":"s1"`, "line 3: schedule: fault 2: loss at 0s found nothing to hit", campaign.ExitPass},
+		{`"clock-jump","at":"0s","amount":-5`, "line 3: schedule: fault 2: clock-jump: a monotonic clock can't jump back", campaign.ExitUsage},
+		{`"upgrade","at":"0s","amount":256`, "line 3: schedule: fault 2: upgrade: the amount is a version", campaign.ExitUsage},
 	} {
 		process := chaosProcess(t, "replay s.json")
 		require.NoError(t, os.WriteFile(filepath.Join(process.Dir, "s.json"), []byte(head+`{"number":1,"fault":`+c.fault+"}]}"), 0o600))
@@ -50,8 +49,8 @@ func TestBuildsAreEqualOnlyIfTheirSourcesAreKnown(t *testing.T) {
 // The files were written by version 0.1.0.
 func TestReleasedSchedulesStillRun(t *testing.T) {
 	const folder = "testdata/released-schedules/"
-	require.Equal(t, exitcode.Pass, execute([]string{"replay", folder + "record.json"}))
-	require.Equal(t, exitcode.Unsafe, execute([]string{"replay", folder + "shrink.json"}))
+	require.Equal(t, campaign.ExitPass, execute([]string{"replay", folder + "record.json"}))
+	require.Equal(t, campaign.ExitUnsafe, execute([]string{"replay", folder + "shrink.json"}))
 	for _, name := range []string{"cluster.json", "cluster-late.json"} {
 		s, err := (&faultTrial{follow: folder + name}).schedule(nil)
 		require.NoError(t, err)

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/internal/product/commandline"
 	"lockd/schedule"
 	"lockd/sim"
@@ -78,25 +77,25 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 	if errors.Is(err, campaign.ErrPasses) {
 		fmt.Fprintf(out, "seed %d passes: there is nothing to shrink\n", world.Seed)
 		verdict.explain("the run passes")
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	if again, is := errors.AsType[*campaign.NotReproducedError](err); is {
 		printNotReproduced(out, again)
-		return exit(exitcode.Nondeterministic)
+		return exit(campaign.ExitNondeterministic)
 	}
 	if err != nil {
 		return harnessError{err}
 	}
 	if shrunk.Oracle == "" && shrunk.Interrupted != nil {
 		fmt.Fprintf(out, "cancelled before seed %d had failed: there is no schedule to write\n", world.Seed)
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	s.printShrunk(out, shrunk)
 	verdict.success = "shrunk"
 	verdict.explain("%s fires with %s", shrunk.Oracle, counted(shrunk.After, "fault"))
 	code := s.write(shrunk, out)
 	if r := shrunk.Interrupted; r != nil {
-		return exitWithWorst(code, exitcode.OfVerdict(r.Verdict))
+		return exitWithWorst(code, campaign.ExitOfVerdict(r.Verdict))
 	}
 	return exitWith(code)
 }
@@ -158,7 +157,7 @@ func sum(numbers []int) (total int) {
 // write writes both files, and returns the exit code for that. A schedule whose file can't be written is printed.
 func (s *shrinking) write(r campaign.Shrunk, out io.Writer) int {
 	code := writeReport(s.output, stamped(r.Schedule))
-	if code != exitcode.Pass {
+	if code != campaign.ExitPass {
 		_ = stamped(r.Schedule)(out) // there is no other place left
 	} else if s.output != "-" {
 		arguments := s.output
@@ -168,5 +167,5 @@ func (s *shrinking) write(r campaign.Shrunk, out io.Writer) int {
 		fmt.Fprintf(out, "    go run ./cmd/chaos replay %s --trace\n", arguments)
 	}
 	figures := writeReport(s.json, func(file io.Writer) error { return json.NewEncoder(file).Encode(r) })
-	return exitcode.Worst([]int{code, figures})
+	return campaign.WorstExit([]int{code, figures})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -81,7 +80,7 @@ func TestShrinkNamesTheLimitThatEndedIt(t *testing.T) {
 func TestShrinkWritesNothingThatDoesNotFail(t *testing.T) {
 	folder := t.TempDir()
 	out, err := shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 10, RunWorld: func(sim.Config) sim.Report { return sim.Report{Verdict: sim.Pass} }})
-	require.Equal(t, exit(exitcode.Unknown), err)
+	require.Equal(t, exit(campaign.ExitUnknown), err)
 	require.Contains(t, out, "seed 5 passes")
 	out, err = shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 10, RunWorld: func(c sim.Config) sim.Report {
 		if c.Schedule != nil {
@@ -89,7 +88,7 @@ func TestShrinkWritesNothingThatDoesNotFail(t *testing.T) {
 		}
 		return brittle(c)
 	}})
-	require.Equal(t, exit(exitcode.Nondeterministic), err)
+	require.Equal(t, exit(campaign.ExitNondeterministic), err)
 	require.Contains(t, out, "the replay of the recorded schedule with 7 faults")
 	require.NoFileExists(t, filepath.Join(folder, "schedule.json"))
 }
@@ -98,7 +97,7 @@ func TestAScheduleThatCannotBeWrittenIsPrinted(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(folder, "schedule.json"), 0o700))
 	out, err := shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 100, RunWorld: brittle})
-	require.Equal(t, exit(exitcode.Harness), err)
+	require.Equal(t, exit(campaign.ExitHarness), err)
 	require.Contains(t, out, `{"fault":"kill","number":7`)
 	require.FileExists(t, filepath.Join(folder, "figures.json"))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/product/commandline"
 )
 
@@ -32,14 +32,14 @@ func (l *lastLine) explain(format string, arguments ...any) {
 }
 
 var verdictNames = map[int]string{
-	exitcode.Pass: "pass", exitcode.Unsafe: "fail", exitcode.Stuck: "stuck", exitcode.Nondeterministic: "nondeterministic",
-	exitcode.Unknown: "inconclusive", exitcode.Usage: "error", exitcode.Harness: "broken",
+	campaign.ExitPass: "pass", campaign.ExitUnsafe: "fail", campaign.ExitStuck: "stuck", campaign.ExitNondeterministic: "nondeterministic",
+	campaign.ExitUnknown: "inconclusive", campaign.ExitUsage: "error", campaign.ExitHarness: "broken",
 }
 
 // text returns the line for an exit code.
 func (l *lastLine) text(code int) string {
 	line := "verdict: " + verdictNames[code]
-	if code != exitcode.Pass {
+	if code != campaign.ExitPass {
 		line += fmt.Sprintf(" (exit code %d)", code)
 	} else if l.success != "" {
 		line = "verdict: " + l.success
@@ -75,7 +75,7 @@ func addProgressAndVerdicts(parent *cobra.Command) {
 func endWithVerdict(command *cobra.Command, err error) error {
 	code, concluded := errors.AsType[exit](err)
 	if err != nil && !concluded {
-		if code = exit(codeOfError(err)); code == exitcode.Usage && !verdict.begun {
+		if code = exit(codeOfError(err)); code == campaign.ExitUsage && !verdict.begun {
 			return err
 		}
 		warn("%v", err)

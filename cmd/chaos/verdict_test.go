@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/reference"
 	"lockd/internal/product/commandline"
 )
@@ -65,8 +65,8 @@ func TestANewCommandGetsAVerdictByItself(t *testing.T) {
 	}{
 		{func() error { return nil }, "verdict: pass\n", nil},
 		{func() error { skipTrial(errors.New("no root")); return nil }, "verdict: skipped; no root\n", nil},
-		{func() error { return conclude([]string{"two\nholders"}, nil) }, "verdict: fail (exit code 1); two holders\n", exit(exitcode.Unsafe)},
-		{func() error { return harnessError{errors.New("no disk")} }, "verdict: broken (exit code 70)\n", exit(exitcode.Harness)},
+		{func() error { return conclude([]string{"two\nholders"}, nil) }, "verdict: fail (exit code 1); two holders\n", exit(campaign.ExitUnsafe)},
+		{func() error { return harnessError{errors.New("no disk")} }, "verdict: broken (exit code 70)\n", exit(campaign.ExitHarness)},
 	} {
 		var out strings.Builder
 		root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"lockd/internal/harness/exitcode"
-	"lockd/internal/harness/ledger"
 	"lockd/sim"
 )
 
@@ -22,7 +20,7 @@ type Campaign struct {
 	StopAtFailure       bool          // begin no more worlds after the first failure
 	CPULimit, TimeLimit time.Duration // begin no more worlds after this time; zero: no limit
 
-	Ledger *ledger.Ledger // chooses the seeds and records them; nil: there is none
+	Ledger *Ledger // chooses the seeds and records them; nil: there is none
 
 	RunWorld  func(sim.Config) sim.Report
 	Calibrate func() error // tests the judges
@@ -70,7 +68,7 @@ func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Resu
 	r := Result{Tally: t, Campaign: c, NotRun: c.Count() - t.Seeds, CPU: ProcessorTime(), Wall: time.Since(c.began)}
 	if ctx.Err() != nil {
 		message := fmt.Sprintf("%v; seeds under way: %v", context.Cause(ctx), unfinished)
-		t.addCampaignFailure(c, "unknown", string(sim.Cancelled), message, exitcode.Unknown)
+		t.addCampaignFailure(c, "unknown", string(sim.Cancelled), message, ExitUnknown)
 		r.EndedBy = string(sim.Cancelled)
 	} else if r.NotRun > 0 {
 		r.EndedBy = context.Cause(seeding).Error()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -39,12 +38,12 @@ func TestExitCodes(t *testing.T) {
 		require.EqualValues(t, len(verdicts), s.Seeds)
 		return code
 	}
-	require.Equal(t, exitcode.Pass, ended(sim.Pass, sim.Pass))
-	require.Equal(t, exitcode.Unknown, ended(sim.Pass, sim.Vacuous))
-	require.Equal(t, exitcode.Unknown, ended(sim.Pass, sim.Unknown))
-	require.Equal(t, exitcode.Harness, ended(sim.Vacuous, sim.Broken))
-	require.Equal(t, exitcode.Stuck, ended(sim.Broken, sim.Stuck, sim.Pass))
-	require.Equal(t, exitcode.Unsafe, ended(sim.Stuck, sim.Unsafe, sim.Broken, sim.Unknown))
+	require.Equal(t, ExitPass, ended(sim.Pass, sim.Pass))
+	require.Equal(t, ExitUnknown, ended(sim.Pass, sim.Vacuous))
+	require.Equal(t, ExitUnknown, ended(sim.Pass, sim.Unknown))
+	require.Equal(t, ExitHarness, ended(sim.Vacuous, sim.Broken))
+	require.Equal(t, ExitStuck, ended(sim.Broken, sim.Stuck, sim.Pass))
+	require.Equal(t, ExitUnsafe, ended(sim.Stuck, sim.Unsafe, sim.Broken, sim.Unknown))
 }
 
 // A failure says what to type: the same world, whatever the campaign's lists were.
@@ -56,13 +55,13 @@ func TestFailureTellsHowToSeeItAgain(t *testing.T) {
 		return passes(c)
 	})
 	code, s := results(c)
-	require.Equal(t, exitcode.Unsafe, code)
+	require.Equal(t, ExitUnsafe, code)
 	require.EqualValues(t, 3, s.Passed)
 	require.Equal(t, []Failure{{
 		Seed: 18, Verdict: "unsafe", Oracle: "belief", Message: "two believe", Profile: "swarm",
 		Command: "go run ./cmd/chaos replay --seed 18 --profile swarm --nodes 3 --clients 8 --duration 1m0s --trace",
 		World:   "--seed 18 --profile swarm --nodes 3 --clients 8 --duration 1m0s",
-		Code:    exitcode.Unsafe,
+		Code:    ExitUnsafe,
 	}}, s.Failed)
 }
 
@@ -73,7 +72,7 @@ func TestSeedsThatDifferFail(t *testing.T) {
 		return sim.Report{Verdict: sim.Pass, Hash: runs.Add(1), Simulated: time.Second}
 	}
 	code, s := results(fake(t, SeedPlan{Seeds: 40}, moody))
-	require.Equal(t, exitcode.Nondeterministic, code)
+	require.Equal(t, ExitNondeterministic, code)
 	require.EqualValues(t, 2, s.Twice)
 	require.EqualValues(t, 42, runs.Load())
 	require.EqualValues(t, 42, s.Sim)
@@ -85,7 +84,7 @@ func TestSeedsThatDifferFail(t *testing.T) {
 		c := fake(t, SeedPlan{Seeds: 5, From: 1}, passes)
 		c.Twice, c.Jobs = true, jobs
 		code, s = results(c)
-		require.Equal(t, exitcode.Pass, code)
+		require.Equal(t, ExitPass, code)
 		require.EqualValues(t, 5, s.Twice)
 	}
 }
@@ -101,7 +100,7 @@ func TestFaultThatIsNeverSeenFails(t *testing.T) {
 		}
 	}
 	code, s := results(fake(t, SeedPlan{Profiles: "default,calm", Seeds: 2 * minSeeds}, wired(1, 0)))
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, ExitUnknown, code)
 	require.Len(t, s.Failed, 2, "each profile for itself")
 	require.Equal(t, "not-vacuous", s.Failed[0].Oracle)
 	require.Contains(t, s.Failed[0].Message, "split was injected 50 times")
@@ -110,9 +109,9 @@ func TestFaultThatIsNeverSeenFails(t *testing.T) {
 	require.Equal(t, FaultCount{100, 0}, s.Faults["split"])
 
 	code, _ = results(fake(t, SeedPlan{Seeds: minSeeds - 1}, wired(1, 0)))
-	require.Equal(t, exitcode.Pass, code, "too few worlds to say so")
+	require.Equal(t, ExitPass, code, "too few worlds to say so")
 	code, _ = results(fake(t, SeedPlan{Seeds: minSeeds}, wired(1, 1)))
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, ExitPass, code)
 }
 
 // Worlds in which no lock ever goes from one client to another say nothing about a lock service, whatever else happens
@@ -131,14 +130,14 @@ func TestWhatIsEssentialMustHappen(t *testing.T) {
 	}
 	const missing = "a lock passes from one client to another"
 	code, _ := results(fake(t, SeedPlan{Seeds: minSeeds}, long("")))
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, ExitPass, code)
 	code, s := results(fake(t, SeedPlan{Seeds: minSeeds}, long(missing)))
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, ExitUnknown, code)
 	require.Equal(t, "profile default: in 50 worlds it never happened that a lock passes from one client to another", s.Failed[0].Message)
 	code, _ = results(fake(t, SeedPlan{Seeds: minSeeds, Profiles: "calm"}, long(missing)))
-	require.Equal(t, exitcode.Pass, code, "a calm world need not reach it")
+	require.Equal(t, ExitPass, code, "a calm world need not reach it")
 	code, s = results(fake(t, SeedPlan{Seeds: minSeeds, Profiles: "versions"}, long("")))
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, ExitUnknown, code)
 	require.Equal(t, "profile versions: in 50 worlds it never happened that members run programs of different versions", s.Failed[0].Message)
 
 	known := sim.Run(sim.Config{Seed: 1, Members: 1, Clients: 1, Duration: time.Second}).Probes
@@ -152,7 +151,7 @@ func TestBrokenJudgesEndACampaign(t *testing.T) {
 	c := fake(t, SeedPlan{Seeds: 5}, passes)
 	c.Calibrate = func() error { return errors.New("a double grant passes") }
 	code, s := results(c)
-	require.Equal(t, exitcode.Harness, code)
+	require.Equal(t, ExitHarness, code)
 	require.Zero(t, s.Seeds)
 	require.Len(t, s.Failed, 1)
 	require.Equal(t, "calibration", s.Failed[0].Oracle)
@@ -164,7 +163,7 @@ func TestNothingRunIsUnknown(t *testing.T) {
 	c := fake(t, SeedPlan{Seeds: 5}, passes)
 	c.CPULimit = time.Nanosecond
 	code, s := results(c)
-	require.Equal(t, exitcode.Unknown, code)
+	require.Equal(t, ExitUnknown, code)
 	require.Zero(t, s.Seeds)
 }
 
@@ -184,7 +183,7 @@ func TestLimitsEndACampaign(t *testing.T) {
 	})
 	c.StopAtFailure = true
 	code, s := results(c)
-	require.Equal(t, exitcode.Stuck, code)
+	require.Equal(t, ExitStuck, code)
 	require.Len(t, s.Failed, 1)
 }
 
@@ -208,13 +207,13 @@ func TestEachShapeIsCountedAndMustBeGranted(t *testing.T) {
 		}))
 	}
 	code, s := run(sim.GrantsByShape{Exclusive: 1, Seats: 2, Shared: 3, Sets: 4})
-	require.Equal(t, exitcode.Pass, code)
+	require.Equal(t, ExitPass, code)
 	require.Equal(t, sim.GrantsByShape{Exclusive: 20, Seats: 40, Shared: 60, Sets: 80}, s.ByShape)
 	for missing := range 4 {
 		n := [...]uint64{1, 1, 1, 1}
 		n[missing] = 0
 		code, s = run(sim.GrantsByShape{Exclusive: n[0], Seats: n[1], Shared: n[2], Sets: n[3]})
-		require.Equal(t, exitcode.Unknown, code)
+		require.Equal(t, ExitUnknown, code)
 		require.Contains(t, s.Failed[0].Message, "a shape was never granted")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
 	"lockd/sim/objectstore"
@@ -86,7 +85,7 @@ const staleTokenRefused = "the resource refuses an old token"
 // calibrate shows the judges histories that are known to be right or wrong. If the judges fail, no world is run.
 func (t *Tally) calibrate(c *Campaign) bool {
 	if err := c.Calibrate(); err != nil {
-		t.addCampaignFailure(c, "broken", "calibration", err.Error(), exitcode.Harness)
+		t.addCampaignFailure(c, "broken", "calibration", err.Error(), ExitHarness)
 		return false
 	}
 	return true
@@ -95,20 +94,20 @@ func (t *Tally) calibrate(c *Campaign) bool {
 // checkCoverage adds the failures of the campaign as a whole: its worlds may prove less than they seem to.
 func (t *Tally) checkCoverage(c *Campaign) {
 	if t.Seeds == 0 {
-		t.addCampaignFailure(c, "unknown", "not-vacuous", "no world was run: nothing is known", exitcode.Unknown)
+		t.addCampaignFailure(c, "unknown", "not-vacuous", "no world was run: nothing is known", ExitUnknown)
 	}
 	for _, p := range t.Profiles {
 		for f, count := range p.Faults {
 			if p.Seeds >= minSeeds && count.Injected >= injectionsNeeded(schedule.Fault(f)) && count.Observed == 0 {
 				t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: %v was injected %d times in %d worlds, and never seen to make a difference: these runs say nothing about it",
-					p.Name, schedule.Fault(f), count.Injected, p.Seeds), exitcode.Unknown)
+					p.Name, schedule.Fault(f), count.Injected, p.Seeds), ExitUnknown)
 			}
 		}
 		if n := t.ByShape; p.Name == sim.Shapes && p.Seeds >= minShapeSeeds && min(n.Exclusive, n.Seats, n.Shared, n.Sets) == 0 {
-			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), exitcode.Unknown)
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), ExitUnknown)
 		}
 		for _, name := range p.missedProbes() {
-			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d worlds it never happened that %s", p.Name, p.Seeds, name), exitcode.Unknown)
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d worlds it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
 		}
 	}
 }

@@ -7,12 +7,13 @@
 // Tally adds up what the worlds have seen (tally.go), and at the end the campaign as a whole is judged: worlds in which
 // a fault never made a difference, or nothing essential happened, prove less than they seem to (coverage.go).
 //
-// With a ledger, a campaign runs only seeds that earlier ones have not run (ledger.go).
+// With a ledger, a campaign runs only seeds that earlier ones have not run (campaign_ledger.go, ledger.go).
 //
 // Shrink finds the fewest faults with which a world still fails (shrink.go).
 //
 // Worlds run under a Watchdog, so that a command that is cancelled, or meets an endless loop, can still say what it
 // knows (watchdog.go). Reports and schedules name the build that made them (build.go).
 //
-// The messages speak of the flags of chaos: a failure comes with the command that shows it again (command.go).
+// The messages speak of the flags of chaos: a failure comes with the command that shows it again (command.go), and
+// leads to an exit code (exit_code.go).
 package campaign

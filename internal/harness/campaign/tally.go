@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"lockd/internal/harness/exitcode"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -124,10 +123,10 @@ func (t *Tally) profile(world sim.Config) *ProfileTally {
 func (t *Tally) addFailure(o outcome) *Failure {
 	f := Failure{
 		Seed: o.world.Seed, Verdict: o.report.Verdict.String(), Oracle: string(o.report.Oracle), Message: o.report.Message,
-		Command: ReplayCommand(o.world) + " --trace", Profile: o.world.Profile, World: seedFlags(o.world), Code: exitcode.OfVerdict(o.report.Verdict),
+		Command: ReplayCommand(o.world) + " --trace", Profile: o.world.Profile, World: seedFlags(o.world), Code: ExitOfVerdict(o.report.Verdict),
 	}
-	if o.differs && f.Code != exitcode.Unsafe {
-		f.Verdict, f.Oracle, f.Message, f.Code = "nondeterministic", "nondeterminism", "two runs of the seed differ", exitcode.Nondeterministic
+	if o.differs && f.Code != ExitUnsafe {
+		f.Verdict, f.Oracle, f.Message, f.Code = "nondeterministic", "nondeterminism", "two runs of the seed differ", ExitNondeterministic
 		f.Command = runTwiceCommand(o.world)
 	}
 	if o.differs {
@@ -143,5 +142,5 @@ func (t *Tally) ExitCode() int {
 	for _, f := range t.Failures {
 		codes = append(codes, f.Code)
 	}
-	return exitcode.Worst(codes)
+	return WorstExit(codes)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/exitcode"
 	"lockd/sim"
 )
 
@@ -34,7 +33,7 @@ func TestAWorldThatHangsEndsTheCampaign(t *testing.T) {
 			c := fake(t, SeedPlan{Profiles: profile, Seeds: 1000, From: 7}, hangsAt(t, time.Second))
 			c.StallLimit, c.Jobs = time.Second, 1
 			code, s := results(c)
-			require.Equal(t, exitcode.Stuck, code)
+			require.Equal(t, ExitStuck, code)
 			require.Equal(t, "watchdog", s.EndedBy)
 			require.EqualValues(t, 7, s.Failed[0].Seed)
 			require.Contains(t, s.Failed[0].Message, "hangsAt", "the stack")
@@ -64,7 +63,7 @@ func TestACancelledCampaignWaitsForNoWorldThatHangs(t *testing.T) {
 			}
 			return passes(c)
 		}).Run(ctx, func(*Tally, *Failure) {}).Summary()
-		require.Equal(t, exitcode.Unknown, s.Code)
+		require.Equal(t, ExitUnknown, s.Code)
 		require.Equal(t, []uint64{4, 1}, []uint64{s.Passed, s.NotRun})
 		require.Contains(t, s.Failed[0].Message, "seeds under way: [3]")
 	})
@@ -75,7 +74,7 @@ func TestATimeLimitIsNoFailure(t *testing.T) {
 		c := fake(t, SeedPlan{Seeds: 100}, func(c sim.Config) sim.Report { <-time.After(time.Second); return passes(c) })
 		c.TimeLimit = 3 * time.Second
 		code, s := results(c)
-		require.Equal(t, exitcode.Pass, code)
+		require.Equal(t, ExitPass, code)
 		require.Equal(t, "--time-limit", s.EndedBy)
 		require.Equal(t, 100-s.Seeds, s.NotRun)
 	})

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/exitcode"
 	"lockd/sim"
 	"lockd/sim/objectstore"
 )
@@ -165,7 +164,7 @@ func (s search) runMutated(mutated program, result string, arguments []string) e
 	defer cancel()
 	output, err := mutated.command(ctx, arguments...).CombinedOutput()
 	var ended *exec.ExitError
-	if errors.As(err, &ended) && ended.ExitCode() != exitcode.Usage && ended.ExitCode() > 0 {
+	if errors.As(err, &ended) && ended.ExitCode() != campaign.ExitUsage && ended.ExitCode() > 0 {
 		return nil
 	}
 	if err != nil {

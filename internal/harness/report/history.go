@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 )
@@ -204,11 +203,11 @@ func describeReturn(o *linearizability.Operation) string {
 }
 
 // explain returns the checker's own account, and the two operations that contradict each other.
-func (t *historyTracer) explain(v *linearizability.Violation) (lines []explain.Line) {
+func (t *historyTracer) explain(v *linearizability.Violation) (lines []Line) {
 	for line := range strings.SplitSeq(fmt.Sprintf("%s: %s", v.Oracle, v.Message), "\n") {
-		lines = append(lines, explain.Line{Text: line})
+		lines = append(lines, Line{Text: line})
 	}
 	ids := []trace.ID{t.events[v.Operations[0]], t.events[v.Operations[1]]}
 	slices.Sort(ids)
-	return append(lines, explain.Events(t.log, slices.Compact(ids))...)
+	return append(lines, eventLines(t.log, slices.Compact(ids))...)
 }

@@ -1,4 +1,5 @@
-// Package report writes recorded runs as one HTML page that needs no network and no other file.
+// Package report shows recorded runs to people: as an explanation of a few lines (explain.go), and as one HTML page
+// that needs no network and no other file.
 //
 // The page draws a lane for each server and client. Its script is in page/, as modules that are checked by tsc and
 // Biome and are joined here, so building chaos needs no JavaScript tools.
@@ -22,7 +23,6 @@ import (
 	"regexp"
 	"strings"
 
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 )
 
@@ -47,7 +47,7 @@ type Page struct {
 type Run struct {
 	Name, Verdict string
 	Paragraphs    []string
-	Explanation   []explain.Line
+	Explanation   []Line
 	Log           *trace.Log
 	Charts        []Chart
 	Search        string // porcupine's own page, from Search; empty: there is none

@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 )
@@ -184,7 +183,7 @@ func TestManyNamesAndSpansStayWithinTheBudget(t *testing.T) {
 
 func TestTheVerdictCanBeReadWithoutTheScript(t *testing.T) {
 	page := Page{Title: "chaos"}
-	page.Add(Run{Name: "seed 1", Verdict: "unsafe", Explanation: []explain.Line{{Text: "a < b"}}, Log: trace.New(&trace.Options{}, nil)})
+	page.Add(Run{Name: "seed 1", Verdict: "unsafe", Explanation: []Line{{Text: "a < b"}}, Log: trace.New(&trace.Options{}, nil)})
 	var out strings.Builder
 	require.NoError(t, page.Write(&out))
 	require.Contains(t, out.String(), "<pre>chaos\n\nseed 1: unsafe\na &lt; b</pre>")

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"lockd/internal/harness/explain"
 	"lockd/internal/harness/trace"
 )
 
@@ -103,10 +102,10 @@ func newRunData(run Run, budget int) runData {
 }
 
 // lines joins the lines of one event, which were wrapped for a terminal. The page has no columns, and so no heading.
-func (c *encoder) lines(explanation []explain.Line) []lineData {
+func (c *encoder) lines(explanation []Line) []lineData {
 	lines := []lineData{}
 	for i, line := range explanation {
-		if line.Text == explain.Heading {
+		if line.Text == eventsHeading {
 			continue
 		}
 		if i > 0 && line.Event != 0 && line.Event == explanation[i-1].Event && lines[len(lines)-1].IsViolation {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"lockd/raft"
-	"lockd/sim/internal/filetrace"
+	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
 
@@ -14,7 +14,7 @@ func (m *Member) logFiles() wal.FS {
 		return &m.files
 	}
 	m.trace.Disk("begins to start, and has the files %s", strings.Join(m.fileNames(func(string) bool { return true }), ", "))
-	return filetrace.Wrap(&m.files, m.trace.FileOperation)
+	return rafttrace.WrapFiles(&m.files, m.trace.FileOperation)
 }
 
 // traceDisk checks for the record before the index is put into an interface, which allocates.

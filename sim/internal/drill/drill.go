@@ -18,7 +18,6 @@ import (
 	"lockd/raft"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
-	"lockd/sim/internal/filetrace"
 	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
@@ -97,7 +96,7 @@ func (d *drill) files() wal.FS {
 	if steps == nil {
 		return d.watch
 	}
-	return filetrace.Wrap(d.watch, func(level trace.Level, clause string) { steps.AddAt(level, "  the log %s", clause) })
+	return rafttrace.WrapFiles(d.watch, func(level trace.Level, clause string) { steps.AddAt(level, "  the log %s", clause) })
 }
 
 func (d *drill) oneIn(n int) bool { return d.Below(n) == 0 }

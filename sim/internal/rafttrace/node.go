@@ -1,5 +1,6 @@
 // Package rafttrace records what a Raft member does, for any state machine: its inputs, how they change its state, and
-// what it writes and sends. It sees a node only from outside, by its status and its output.
+// what it writes and sends. It sees a node only from outside, by its status and its output, and its log by
+// the operations on its files (files.go).
 package rafttrace
 
 import (
@@ -74,7 +75,7 @@ func (n *Node) Disk(clause string, arguments ...any) {
 	}
 }
 
-// FileOperation is a filetrace.Listener.
+// FileOperation is a FileListener.
 func (n *Node) FileOperation(level trace.Level, clause string) {
 	n.log.Add(n.event(trace.Disk, level, "%s", clause))
 }

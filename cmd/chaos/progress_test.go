@@ -1,4 +1,4 @@
-package progress
+package main
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ func elapse(d time.Duration) {
 
 func TestALogGetsLinesAtGrowingIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m Meter
+		var m progressMeter
 		var log strings.Builder
 		stop := m.Start(&log, "chaos run", 0)
 		elapse(3 * time.Second)
@@ -37,7 +37,7 @@ func TestALogGetsLinesAtGrowingIntervals(t *testing.T) {
 
 func TestATerminalHasOneLineThatGivesWayToOtherOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m Meter
+		var m progressMeter
 		var screen strings.Builder
 		stop := m.Start(&screen, "run", 15)
 		m.Set("%d of many seeds", 1)

@@ -1,4 +1,4 @@
-package ledger
+package campaign
 
 import (
 	"fmt"
@@ -15,31 +15,32 @@ const (
 	maxMessageLength   = 500
 )
 
-// content is a ledger as the file has it. The names in JSON are promised.
-type content struct {
-	Format        string     `json:"format"`
-	Version       int        `json:"version"`
-	DistinctSeeds uint64     `json:"distinct_seeds"`
-	Campaigns     []campaign `json:"campaigns"` // the one that was added to most recently comes last
-	Older         tally      `json:"older"`     // the sum of the campaigns beyond maxCampaigns
-	Failures      []Failure  `json:"failures"`  // the newest comes last
+// ledgerContent is a ledger as the file has it. The names in JSON are promised.
+type ledgerContent struct {
+	Format        string           `json:"format"`
+	Version       int              `json:"version"`
+	DistinctSeeds uint64           `json:"distinct_seeds"`
+	Campaigns     []ledgerCampaign `json:"campaigns"` // the one that was added to most recently comes last
+	Older         ledgerTally      `json:"older"`     // the sum of the campaigns beyond maxCampaigns
+	Failures      []LedgerFailure  `json:"failures"`  // the newest comes last
 }
 
-// campaign is all that one commit has run with the same options. Within a campaign a seed always means the same run.
-type campaign struct {
+// ledgerCampaign is all that one commit has run with the same options. Within a campaign a seed always means the same
+// run.
+type ledgerCampaign struct {
 	Commit  string `json:"commit"`
 	Options string `json:"options"`
-	tally
+	ledgerTally
 }
 
-type tally struct {
+type ledgerTally struct {
 	Seeds    seedSet           `json:"seeds"`
 	Profiles map[string]uint64 `json:"profiles,omitempty"` // the number of runs of each
 	Failed   uint64            `json:"failed"`
 }
 
-// Failure is a seed that did not pass.
-type Failure struct {
+// LedgerFailure is a seed that did not pass.
+type LedgerFailure struct {
 	Commit    string `json:"commit"`
 	GoVersion string `json:"go_version"`
 	Seed      uint64 `json:"seed,string"` // many readers of JSON round numbers above 2^53
@@ -50,26 +51,26 @@ type Failure struct {
 	Command   string `json:"command"`
 }
 
-// result is a seed that has a verdict. Its failure is nil if it has passed.
-type result struct {
+// seedResult is a seed that has a verdict. Its failure is nil if it has passed.
+type seedResult struct {
 	seed    uint64
 	profile string
-	failure *Failure
+	failure *LedgerFailure
 }
 
-func newContent() *content {
-	return &content{Format: formatName, Version: formatVersion, Campaigns: []campaign{}, Failures: []Failure{}}
+func newLedgerContent() *ledgerContent {
+	return &ledgerContent{Format: ledgerFormat, Version: ledgerVersion, Campaigns: []ledgerCampaign{}, Failures: []LedgerFailure{}}
 }
 
 // clone returns a copy that can be added to without changing c.
-func (c *content) clone() *content {
+func (c *ledgerContent) clone() *ledgerContent {
 	clone := *c
 	clone.Campaigns, clone.Failures = slices.Clone(c.Campaigns), slices.Clone(c.Failures)
 	return &clone
 }
 
 // add adds results to the campaign of commit and options, except for the seeds that the campaign has already.
-func (c *content) add(commit, options string, results []result) {
+func (c *ledgerContent) add(commit, options string, results []seedResult) {
 	if len(results) == 0 {
 		return
 	}
@@ -78,7 +79,7 @@ func (c *content) add(commit, options string, results []result) {
 		if to.Seeds.has(r.seed) {
 			continue
 		}
-		one := tally{Seeds: seedSet{{r.seed, r.seed}}, Profiles: map[string]uint64{r.profile: 1}}
+		one := ledgerTally{Seeds: seedSet{{r.seed, r.seed}}, Profiles: map[string]uint64{r.profile: 1}}
 		if r.failure != nil {
 			one.Failed = 1
 			c.addFailure(*r.failure)
@@ -86,23 +87,23 @@ func (c *content) add(commit, options string, results []result) {
 		to.add(one)
 	}
 	for c.Campaigns = append(c.Campaigns, to); len(c.Campaigns) > maxCampaigns; c.Campaigns = c.Campaigns[1:] {
-		c.Older.add(c.Campaigns[0].tally)
+		c.Older.add(c.Campaigns[0].ledgerTally)
 	}
 	c.DistinctSeeds = c.total().Seeds.count()
 }
 
 // takeCampaign removes the campaign of commit and options from the list and returns it, or returns an empty one.
-func (c *content) takeCampaign(commit, options string) campaign {
+func (c *ledgerContent) takeCampaign(commit, options string) ledgerCampaign {
 	for i, taken := range c.Campaigns {
 		if taken.Commit == commit && taken.Options == options {
 			c.Campaigns = slices.Delete(c.Campaigns, i, i+1)
 			return taken
 		}
 	}
-	return campaign{Commit: commit, Options: options}
+	return ledgerCampaign{Commit: commit, Options: options}
 }
 
-func (c *content) addFailure(f Failure) {
+func (c *ledgerContent) addFailure(f LedgerFailure) {
 	similar := 0
 	for _, known := range c.Failures {
 		if known.Commit == f.Commit && known.Command == f.Command {
@@ -122,23 +123,23 @@ func (c *content) addFailure(f Failure) {
 }
 
 // total adds up the whole ledger.
-func (c *content) total() tally {
-	total := c.sum(func(campaign) bool { return true })
+func (c *ledgerContent) total() ledgerTally {
+	total := c.sum(func(ledgerCampaign) bool { return true })
 	total.add(c.Older)
 	return total
 }
 
 // sum adds up the campaigns that include accepts.
-func (c *content) sum(include func(campaign) bool) (sum tally) {
+func (c *ledgerContent) sum(include func(ledgerCampaign) bool) (sum ledgerTally) {
 	for _, one := range c.Campaigns {
 		if include(one) {
-			sum.add(one.tally)
+			sum.add(one.ledgerTally)
 		}
 	}
 	return sum
 }
 
-func (t *tally) add(more tally) {
+func (t *ledgerTally) add(more ledgerTally) {
 	t.Seeds = union(t.Seeds, more.Seeds)
 	t.Failed += more.Failed
 	profiles := map[string]uint64{} // a new map, because copies of t share the old one

@@ -1,10 +1,4 @@
-// Package explain says in a few lines what an oracle has found, and which events led there.
-//
-// It knows no oracle. It follows causes back from the violation, and from the events that concern what the oracle's
-// sentence names: servers, clients, entries, terms, tokens, sessions, locks and files (choose.go). Every line is a fact
-// of the record. None says whose fault the failure is, because the place at which a bug shows is often not where it
-// is.
-package explain
+package report
 
 import (
 	"fmt"
@@ -14,6 +8,13 @@ import (
 	"lockd/internal/harness/trace"
 )
 
+// An explanation says in a few lines what an oracle has found, and which events led there.
+//
+// It knows no oracle. It follows causes back from the violation, and from the events that concern what the oracle's
+// sentence names: servers, clients, entries, terms, tokens, sessions, locks and files (explain_choose.go). Every line
+// is a fact of the record. None says whose fault the failure is, because the place at which a bug shows is often not
+// where it is.
+
 const (
 	maxWidth        = 240 // characters of an event's sentence
 	messageWidth    = 160
@@ -22,8 +23,8 @@ const (
 	maxStates       = 2
 )
 
-// Heading is the line that names the columns of the events.
-const Heading = "   true time  event    what happened, and after which other events"
+// eventsHeading is the line that names the columns of the events.
+const eventsHeading = "   true time  event    what happened, and after which other events"
 
 // Line is a line of an explanation.
 type Line struct {
@@ -31,17 +32,17 @@ type Line struct {
 	Event trace.ID // that it shows; zero: none
 }
 
-// Lines explains the violation of a log in at most maxLines lines, of which there must be room for 15. It returns nil
-// if no oracle has fired.
-func Lines(log *trace.Log, maxLines int) []Line {
+// Explain describes the violation of a log in at most maxLines lines, of which there must be room for 15. It returns
+// nil if no oracle has fired.
+func Explain(log *trace.Log, maxLines int) []Line {
 	v := log.Violation
 	if v == nil {
 		return nil
 	}
 	head, tail := describeViolation(v), describeStates(log)
-	events := Events(log, choose(log, maxLines-len(head)-len(tail)-1))
+	events := eventLines(log, choose(log, maxLines-len(head)-len(tail)-1))
 	if len(events) > 0 {
-		head = append(head, Line{Text: Heading})
+		head = append(head, Line{Text: eventsHeading})
 	}
 	return append(append(head, events...), tail...)
 }
@@ -81,9 +82,9 @@ func wrap(message string) (lines []string) {
 	return lines
 }
 
-// Events returns a line for each of some events that the log still has. Of the lines that share a time and a number,
-// only the first shows them.
-func Events(log *trace.Log, chosen []trace.ID) (lines []Line) {
+// eventLines returns a line for each of some events that the log still has. Of the lines that share a time and a
+// number, only the first shows them.
+func eventLines(log *trace.Log, chosen []trace.ID) (lines []Line) {
 	var previous *trace.Event
 	for _, id := range chosen {
 		e := log.Event(id)

@@ -1,5 +1,4 @@
-// Package filetrace describes each operation by which a log changes its files.
-package filetrace
+package rafttrace
 
 import (
 	"fmt"
@@ -8,16 +7,16 @@ import (
 	"lockd/wal"
 )
 
-// Listener receives a clause such as "removes the file x" before each operation, and a second one if that fails.
+// FileListener receives a clause such as "removes the file x" before each operation, and a second one if that fails.
 // Errors, and operations that take a name away, are trace.Major.
-type Listener func(level trace.Level, clause string)
+type FileListener func(level trace.Level, clause string)
 
-// Wrap returns a file system that tells the listener what it does.
-func Wrap(files wal.FS, listener Listener) wal.FS { return &fileSystem{files, listener} }
+// WrapFiles returns a file system that tells the listener of each operation by which a log changes its files.
+func WrapFiles(files wal.FS, listener FileListener) wal.FS { return &fileSystem{files, listener} }
 
 type fileSystem struct {
 	wal.FS
-	listener Listener
+	listener FileListener
 }
 
 // do tells of the operation first, because an oracle may end the run while it is carried out.

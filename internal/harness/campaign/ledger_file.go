@@ -1,4 +1,4 @@
-package ledger
+package campaign
 
 import (
 	"bytes"
@@ -12,33 +12,33 @@ import (
 )
 
 const (
-	formatName    = "chaos-ledger"
-	formatVersion = 1
-	maxFileMiB    = 64
+	ledgerFormat  = "chaos-ledger"
+	ledgerVersion = 1
+	maxLedgerMiB  = 64
 )
 
-// read returns the content of a ledger's file. The error wraps fs.ErrNotExist if there is no such file.
-func read(path string) (*content, error) {
+// readLedger returns the content of a ledger's file. The error wraps fs.ErrNotExist if there is no such file.
+func readLedger(path string) (*ledgerContent, error) {
 	if info, err := os.Stat(path); safefile.IsStdout(path) || err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("it must be a regular file, and not standard output")
 	}
-	text, err := safefile.Read(path, maxFileMiB)
+	text, err := safefile.Read(path, maxLedgerMiB)
 	if err != nil {
 		return nil, err
 	}
-	c, err := decode(bytes.TrimPrefix(text, []byte("\ufeff"))) // some editors add a byte-order mark
+	c, err := decodeLedger(bytes.TrimPrefix(text, []byte("\ufeff"))) // some editors add a byte-order mark
 	if err != nil {
 		return nil, fmt.Errorf("%w; the file was not changed", err)
 	}
 	return c, nil
 }
 
-// decode refuses fields that it does not know, because the next save would drop them.
-func decode(text []byte) (*content, error) {
-	if err := checkHeader(text); err != nil {
+// decodeLedger refuses fields that it does not know, because the next save would drop them.
+func decodeLedger(text []byte) (*ledgerContent, error) {
+	if err := checkLedgerHeader(text); err != nil {
 		return nil, err
 	}
-	c := newContent()
+	c := newLedgerContent()
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(c); err != nil {
@@ -53,8 +53,8 @@ func decode(text []byte) (*content, error) {
 	return c, nil
 }
 
-// checkHeader reads only the fields that all versions have, so that a newer file is not reported as damaged.
-func checkHeader(text []byte) error {
+// checkLedgerHeader reads only the fields that all versions have, so that a newer file is not reported as damaged.
+func checkLedgerHeader(text []byte) error {
 	var header struct {
 		Format  string
 		Version int
@@ -66,16 +66,16 @@ func checkHeader(text []byte) error {
 		return errors.New("it is truncated: restore it, or remove it to begin a new ledger")
 	case err != nil:
 		return fmt.Errorf("it is damaged, or not a ledger of chaos run: %w", err)
-	case header.Format != formatName || header.Version < 1:
-		return fmt.Errorf("it is not a ledger of chaos run, which has the format %q and a version", formatName)
-	case header.Version > formatVersion:
-		return fmt.Errorf("it has version %d, and this chaos reads up to version %d: use a newer chaos", header.Version, formatVersion)
+	case header.Format != ledgerFormat || header.Version < 1:
+		return fmt.Errorf("it is not a ledger of chaos run, which has the format %q and a version", ledgerFormat)
+	case header.Version > ledgerVersion:
+		return fmt.Errorf("it has version %d, and this chaos reads up to version %d: use a newer chaos", header.Version, ledgerVersion)
 	}
 	return nil
 }
 
-// write replaces the file as a whole, so a process that is killed leaves the old content or the new one.
-func write(path string, c *content) error {
+// writeLedger replaces the file as a whole, so a process that is killed leaves the old content or the new one.
+func writeLedger(path string, c *ledgerContent) error {
 	return safefile.Write(path, 0o644, func(file io.Writer) error {
 		encoder := json.NewEncoder(file)
 		encoder.SetIndent("", "  ")

@@ -1,6 +1,4 @@
-//go:build unix
-
-package ledger
+package campaign
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package explain
+package report
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"lockd/internal/harness/trace"
 )
 
-const most = 27
+const testLines = 27
 
 // story is a log in which each event has a number of its own.
 type story struct{ *trace.Log }
@@ -33,8 +33,8 @@ func (s story) busy() {
 
 func (s story) explain(t *testing.T, message string, causes ...trace.ID) string {
 	s.Fail(trace.Violation{Oracle: "some-oracle", Guarantee: "all is well", Message: message}, [2]trace.ID(append(causes, 0, 0)))
-	lines := Lines(s.Log, most)
-	require.LessOrEqual(t, len(lines), most)
+	lines := Explain(s.Log, testLines)
+	require.LessOrEqual(t, len(lines), testLines)
 	var text strings.Builder
 	for _, line := range lines {
 		fmt.Fprintln(&text, line.Text)

@@ -1,9 +1,4 @@
-// Package progress shows that a long command is alive, and how far it is.
-//
-// The command only says what its status is, as often as it likes. A timer decides when that is shown, so a command
-// that hangs or says nothing still shows its elapsed time. On a terminal the status is one line that changes. In a
-// pipe or a file it is a new line each time, at intervals that grow until they suit the log of a CI job.
-package progress
+package main
 
 import (
 	"fmt"
@@ -16,6 +11,12 @@ import (
 	"lockd/internal/product/commandline"
 )
 
+// The meter shows that a long command is alive, and how far it is.
+//
+// The command only says what its status is, as often as it likes. A timer decides when that is shown, so a command
+// that hangs or says nothing still shows its elapsed time. On a terminal the status is one line that changes. In a
+// pipe or a file it is a new line each time, at intervals that grow until they suit the log of a CI job.
+
 const (
 	firstLogInterval = 3 * time.Second
 	maxLogInterval   = 30 * time.Second
@@ -24,9 +25,9 @@ const (
 
 const eraseLine = "\r\x1b[K"
 
-// Meter shows the status of one command at a time. The zero value is ready, and shows nothing until Start. It is safe
-// for concurrent use.
-type Meter struct {
+// progressMeter shows the status of one command at a time. The zero value is ready, and shows nothing until Start. It
+// is safe for concurrent use.
+type progressMeter struct {
 	status atomic.Pointer[string] // not under the mutex: the work must not wait for whoever reads the output
 
 	mutex   sync.Mutex // orders all output
@@ -36,7 +37,7 @@ type Meter struct {
 
 // Start shows the status on out, after title, until stop is called. Width is the number of columns if out is a
 // terminal, and otherwise 0. Nothing is written after stop has returned.
-func (m *Meter) Start(out io.Writer, title string, width int) (stop func()) {
+func (m *progressMeter) Start(out io.Writer, title string, width int) (stop func()) {
 	m.Set("running")
 	stopped := make(chan struct{})
 	var timer sync.WaitGroup
@@ -68,21 +69,21 @@ func nextInterval(last time.Duration, width int) time.Duration {
 }
 
 // Set replaces the status.
-func (m *Meter) Set(format string, arguments ...any) {
+func (m *progressMeter) Set(format string, arguments ...any) {
 	status := fmt.Sprintf(format, arguments...)
 	m.status.Store(&status)
 }
 
 // Write makes text the status, without the carriage returns, newlines and spaces around it. It serves code that
 // reports its progress to an io.Writer.
-func (m *Meter) Write(text []byte) (int, error) {
+func (m *progressMeter) Write(text []byte) (int, error) {
 	if status := strings.TrimSpace(string(text)); status != "" {
 		m.Set("%s", status)
 	}
 	return len(text), nil
 }
 
-func (m *Meter) show(out io.Writer, line string, width int) {
+func (m *progressMeter) show(out io.Writer, line string, width int) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	line = commandline.PlainLine(line)
@@ -96,7 +97,7 @@ func (m *Meter) show(out io.Writer, line string, width int) {
 	}
 }
 
-func (m *Meter) erase() {
+func (m *progressMeter) erase() {
 	if m.drawnOn != nil {
 		fmt.Fprint(m.drawnOn, eraseLine)
 		m.drawnOn = nil
@@ -104,10 +105,10 @@ func (m *Meter) erase() {
 }
 
 // Beside returns a writer to out whose lines never mix with the status.
-func (m *Meter) Beside(out io.Writer) io.Writer { return besideWriter{m, out} }
+func (m *progressMeter) Beside(out io.Writer) io.Writer { return besideWriter{m, out} }
 
 type besideWriter struct {
-	meter *Meter
+	meter *progressMeter
 	out   io.Writer
 }
 
