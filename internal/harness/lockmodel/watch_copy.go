@@ -85,6 +85,12 @@ func (c Copy) TakenNames() (names []string) {
 	return slices.Compact(names)
 }
 
+// Holder returns the token and the session of a lock's exclusive grant, or zeros.
+func (c Copy) Holder(name string) (lockfsm.Token, lockfsm.SessionID) {
+	grant := c.grants[grantKey{name: name}]
+	return grant.token, grant.session
+}
+
 // Differs returns how the copy differs from the true state, or "".
 func (c Copy) Differs(should Copy) string {
 	if maps.Equal(c.grants, should.grants) && maps.Equal(c.waits, should.waits) {
@@ -99,15 +105,15 @@ func (c *Copy) Follow(answer server.Watched) string {
 		*c = NewCopy()
 	}
 	for i := range answer.Events {
-		if !c.apply(&answer.Events[i]) {
+		if !c.Apply(&answer.Events[i]) {
 			return fmt.Sprintf("event %d is impossible after the earlier ones", i+1)
 		}
 	}
 	return ""
 }
 
-// apply changes the copy by an event, and reports whether the event was possible in that state.
-func (c Copy) apply(e *lockfsm.Event) (possible bool) {
+// Apply changes the copy by an event, and reports whether the event was possible in that state.
+func (c Copy) Apply(e *lockfsm.Event) (possible bool) {
 	if e.Token == 0 {
 		_, waits := c.waits[e.Place]
 		if c.waits[e.Place] = (copiedWait{e.Name, string(e.Value), e.Session, e.Shape}); e.Kind == lockfsm.EventLeft {

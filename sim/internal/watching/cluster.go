@@ -191,7 +191,7 @@ func (m *member) store(out *server.Output) {
 func (c *cluster) note(events []lockfsm.Event) {
 	for i := range events {
 		c.bytes += eventBytes(&events[i])
-		c.demand(c.state.apply(&events[i]), "the leader reports an event that is impossible after the earlier ones")
+		c.demand(c.state.Apply(&events[i]), "the leader reports an event that is impossible after the earlier ones")
 	}
 	c.events = append(c.events, events...)
 }

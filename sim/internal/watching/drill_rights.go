@@ -172,7 +172,7 @@ func (r *rightsDrill) open() {
 
 func (r *rightsDrill) callOnName() {
 	name := draw.Pick(r.Draws, ruledNames...)
-	token := max(1, r.state.grants[grantKey{name: name}].token)
+	token := max(1, r.tokenOf(name))
 	switch r.Below(7) {
 	case 0:
 		r.call(server.Check{Name: name, Token: token}, r.has(access.Lock|access.See, name))
@@ -273,7 +273,7 @@ func (r *rightsDrill) watch() {
 	}
 	next.Limit = 0
 	name, before := draw.Pick(r.Draws, ruledNames...), len(r.events)
-	r.call(lockfsm.Release{Name: name, Token: max(1, r.state.grants[grantKey{name: name}].token)}, r.caller != "")
+	r.call(lockfsm.Release{Name: name, Token: max(1, r.tokenOf(name))}, r.caller != "")
 	happened := len(r.events) - before
 	if !r.sees(prefix, name) {
 		happened = 0

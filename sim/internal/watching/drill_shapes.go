@@ -90,7 +90,7 @@ func (s *shapesDrill) advance(item server.BatchItem, names []string) {
 // demandHolds demands that a ticket holds these of its names, and no others.
 func (s *shapesDrill) demandHolds(item server.BatchItem, names []string) {
 	for _, name := range item.Names {
-		holder := s.state.grants[grantKey{name: name}].session
+		_, holder := s.state.Holder(name)
 		s.demand((holder == item.Ticket) == slices.Contains(names, name), "ticket %d should hold %v, and lock %s has the holder %d", item.Ticket, names, name, holder)
 	}
 }
@@ -121,7 +121,7 @@ func (s *shapesDrill) lostSet() {
 	item := s.heldSet()
 	name := draw.Pick(s.Draws, item.Names...)
 	s.steps.Add("lock %s is revoked", name)
-	s.ask(lockfsm.Revoke{Name: name, Token: s.state.grants[grantKey{name: name}].token})
+	s.ask(lockfsm.Revoke{Name: name, Token: s.tokenOf(name)})
 	lost := s.call(item, server.HoldLost)
 	s.demand(lost.Revocation != nil && lost.Revocation.Name == name, "the set is not told which lock was revoked: %+v", lost)
 	s.demandHolds(item, item.Names)

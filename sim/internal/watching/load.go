@@ -16,18 +16,24 @@ func (c *cluster) acquisition(name string) lockfsm.Acquire {
 	return lockfsm.Acquire{Request: *last, Name: name}
 }
 
+// tokenOf returns the token of a lock's exclusive grant, or zero.
+func (c *cluster) tokenOf(name string) lockfsm.Token {
+	token, _ := c.state.Holder(name)
+	return token
+}
+
 // change takes a lock, queues for it, revokes it or releases it.
 func (c *cluster) change(name string, valueBytes int) {
-	held, taken := c.state.grants[grantKey{name: name}]
+	token := c.tokenOf(name)
 	switch what := c.Below(8); {
-	case !taken || what == 0:
+	case token == 0 || what == 0:
 		acquire := c.acquisition(name)
 		acquire.Wait, acquire.Value = lockfsm.Forever, make([]byte, valueBytes)
 		c.ask(acquire)
 	case what == 1:
-		c.ask(lockfsm.Revoke{Name: name, Token: held.token, By: "operator", Reason: draw.Pick(c.Draws, "hung", longReason)})
+		c.ask(lockfsm.Revoke{Name: name, Token: token, By: "operator", Reason: draw.Pick(c.Draws, "hung", longReason)})
 	default:
-		c.ask(lockfsm.Release{Name: name, Token: held.token})
+		c.ask(lockfsm.Release{Name: name, Token: token})
 	}
 }
 
@@ -48,7 +54,7 @@ func (c *cluster) flood(prefix string, count int) {
 		}
 		c.settle()
 		for _, name := range names {
-			c.send(c.leader, lockfsm.Release{Name: name, Token: c.state.grants[grantKey{name: name}].token}, func(server.Answer) {})
+			c.send(c.leader, lockfsm.Release{Name: name, Token: c.tokenOf(name)}, func(server.Answer) {})
 		}
 		c.settle()
 	}
