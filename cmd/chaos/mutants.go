@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
@@ -17,6 +20,8 @@ import (
 // mutantSearch is one `chaos mutants`.
 type mutantSearch struct {
 	mutation.Run
+	selection    mutation.Selection
+	correct      bool
 	folder, only string
 	markdown     string
 	pace         string // a published table to compare with
@@ -37,6 +42,9 @@ binary with the patches, without changing the sources, and runs seeds with one b
 A bug has escaped if half of the base seeds or more do not find it within --cpu, or if an oracle finds it that its
 patch does not name. The exit code is then 4.
 
+With --correct the patches are changes that are no bugs, and each must pass --seeds runs under all oracles. The exit
+code is 4 if one fails.
+
 With --generate the bugs are small mechanical changes to raft, wal, lockfsm, server, client/session, lockset and the
 member encoding in wire. Each faces the same seeds of all profiles, and then the package tests. The command prints the
 survivors and the share that was killed. Survivors change the exit code only with --min.`,
@@ -48,6 +56,9 @@ survivors and the share that was killed. Survivors change the exit code only wit
 			if err := makeTempDirAbsolute(); err != nil {
 				return err
 			}
+			if err := checkCorrectFlags(command.Flags(), x.correct); err != nil {
+				return err
+			}
 			generated, err := wantsGenerated(command.Flags())
 			if err != nil {
 				return err
@@ -56,12 +67,17 @@ survivors and the share that was killed. Survivors change the exit code only wit
 				g.adopt(&x, command.Flags())
 				return cancellable(command.OutOrStdout(), g.run)
 			}
+			x.Profiles = cmp.Or(g.Profiles, allProfiles)
 			return x.run(command.OutOrStdout())
 		},
 	}
 	flags := command.Flags()
 	flags.StringVar(&x.folder, "dir", "mutants", "`directory` with the patches")
 	flags.StringVar(&x.only, "only", "", "use only the patches with these comma-separated `names` or patterns, such as wal-* (default: all)")
+	flags.StringVar(&x.selection.Part, "part", "", "use only part `I/N` of the patches, by a hash of their names; I is any number, and N consecutive ones cover all patches")
+	flags.StringVar(&x.selection.Changed, "changed", "", "use only the patches that differ from this `commit`, or that change a file which does; with --part, use both selections")
+	flags.BoolVar(&x.correct, "correct", false, "use the patches in the subdirectory correct, which are no bugs and must pass")
+	flags.Uint64Var(&x.Seeds, "seeds", 200, "number of seeds for each patch of --correct")
 	flags.Uint64Var(&x.From, "from", 1, "the first base seed; the others follow a billion apart")
 	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of base seeds for each mutant; the table has their median")
 	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "maximum CPU time for each mutant and base seed")
@@ -69,7 +85,7 @@ survivors and the share that was killed. Survivors change the exit code only wit
 	flags.Uint64Var(&x.turn, "turn", 0, "index of the first mutant, modulo their count; vary it so that --time-limit does not always skip the same ones")
 	addJobsFlag(flags, &x.Jobs, "number of mutants to search for in parallel")
 	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each mutant")
-	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, other rows are kept")
+	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, --part or --changed, other rows are kept")
 	flags.StringVar(&x.pace, "pace", "", "compare with the table in this `file`, and fail if a mutant takes 200 times as many seeds, or if more searches are slow than chance explains")
 	g.addFlags(flags)
 	return command
@@ -77,8 +93,8 @@ survivors and the share that was killed. Survivors change the exit code only wit
 
 func (x *mutantSearch) check() error {
 	switch {
-	case x.BaseSeeds < 1 || x.Jobs < 1 || x.CPULimit <= 0:
-		return fmt.Errorf("--bases and --jobs must be at least 1, and --cpu must be positive")
+	case x.BaseSeeds < 1 || x.Jobs < 1 || x.Seeds < 1 || x.CPULimit <= 0:
+		return fmt.Errorf("--bases, --seeds and --jobs must be at least 1, and --cpu must be positive")
 	case x.TimeLimit < 0:
 		return fmt.Errorf("--time-limit %v is negative", x.TimeLimit)
 	case x.TimeLimit > 0 && x.markdown != "":
@@ -89,10 +105,42 @@ func (x *mutantSearch) check() error {
 	return nil
 }
 
+// checkCorrectFlags refuses the flags that need --correct, and those that make no sense with it.
+func checkCorrectFlags(flags *pflag.FlagSet, correct bool) error {
+	if !correct && flags.Changed("seeds") {
+		return errors.New("--seeds needs --correct")
+	}
+	for _, name := range slices.Concat(generatingFlags, []string{"bases", "cpu", "shrink", "markdown", "pace"}) {
+		if correct && flags.Changed(name) {
+			return fmt.Errorf("--correct can't be combined with --%s", name)
+		}
+	}
+	return nil
+}
+
+const allProfiles = "default,swarm,leases,beyond-clocks,beyond-disks,recovered,catch-up,slow,disks,far,versions,members,hold," +
+	"reinstalled,limits,rollbacks,delayed,bulk,retuned,orchestrated,quiet,crowded,long,repair,revocations,access,shapes,raft,calm"
+
+func (x *mutantSearch) patches() ([]mutation.Mutant, error) {
+	read := mutation.ReadAll
+	if x.correct {
+		read = mutation.ReadCorrect
+	}
+	mutants, err := read(x.folder, x.only)
+	if err != nil {
+		return nil, err
+	}
+	return x.selection.Pick(context.Background(), mutants)
+}
+
 func (x *mutantSearch) run(out io.Writer) error {
-	mutants, err := mutation.ReadAll(x.folder, x.only)
+	mutants, err := x.patches()
 	if err != nil {
 		return err
+	}
+	if len(mutants) == 0 {
+		verdict.explain("no patch is selected")
+		return nil
 	}
 	if x.pace != "" {
 		if x.Published, err = mutation.ReadTable(x.pace); err != nil {
@@ -108,10 +156,13 @@ func (x *mutantSearch) run(out io.Writer) error {
 	for _, left := range mutants[len(results):] {
 		fmt.Fprintf(out, "NOT SEARCHED within %v: %s\n", x.TimeLimit, left.Name)
 	}
+	if x.correct {
+		return concludeCorrect(out, results)
+	}
 	printMutants(out, results)
 	printStatistics(out, mutation.Summarize(results), x.BaseSeeds)
 	if x.markdown != "" {
-		if err := mutation.Publish(x.markdown, results, x.only != ""); err != nil {
+		if err := mutation.Publish(x.markdown, results, x.only != "" || x.selection != mutation.Selection{}); err != nil {
 			return harnessError{err}
 		}
 	}
@@ -175,6 +226,28 @@ func concludeMutants(out io.Writer, results []mutation.Result) error {
 	}
 	if escaped > 0 {
 		return exit(campaign.ExitUnknown)
+	}
+	return nil
+}
+
+// concludeCorrect fails if an oracle has convicted a correct change.
+func concludeCorrect(out io.Writer, results []mutation.Result) error {
+	convicted, failed := 0, 0
+	for _, r := range results {
+		fmt.Fprintln(out, r)
+		switch {
+		case r.Err != nil:
+			failed++
+		case r.Caught():
+			convicted++
+		}
+	}
+	verdict.explain("%d of %s passed", len(results)-convicted-failed, counted(len(results), "correct change"))
+	if failed > 0 {
+		return harnessError{fmt.Errorf("%d of %d changes could not be run", failed, len(results))}
+	}
+	if convicted > 0 {
+		return exit(exitcode.Unknown)
 	}
 	return nil
 }

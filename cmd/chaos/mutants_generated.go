@@ -24,8 +24,8 @@ const generatedCPU = 45 * time.Second
 // The flags of `chaos mutants` that select generated mutants, that need them, and that need patches.
 var (
 	generatingFlags = []string{"generate", "survivors", "report"}
-	generatedFlags  = []string{"sample", "profile", "skip-tests", "json", "equivalent", "min"}
-	patchFlags      = []string{"dir", "bases", "time-limit", "turn", "shrink", "markdown", "pace"}
+	generatedFlags  = []string{"sample", "skip-tests", "json", "equivalent", "min"}
+	patchFlags      = []string{"dir", "part", "changed", "bases", "time-limit", "turn", "shrink", "markdown", "pace"}
 )
 
 // generatedSearch is one `chaos mutants --generate`.
@@ -38,7 +38,7 @@ type generatedSearch struct {
 func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 45s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
-	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants only in this comma-separated `list` of profiles")
+	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants or correct changes only in this comma-separated `list` of profiles")
 	flags.BoolVar(&g.SkipTests, "skip-tests", false, "don't run the package tests on generated mutants that survive the simulator")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")
 	flags.StringVar(&g.EarlierFile, "survivors", "", "search again for the mutants in this `file` of --json that the simulator has not killed")
@@ -56,6 +56,8 @@ func wantsGenerated(flags *pflag.FlagSet) (bool, error) {
 	switch {
 	case len(modes) == 0 && len(given(generatedFlags)) > 0:
 		return false, fmt.Errorf("--%s needs --generate", given(generatedFlags)[0])
+	case len(modes) == 0 && flags.Changed("profile") && !flags.Changed("correct"):
+		return false, errors.New("--profile needs --generate or --correct")
 	case len(modes) == 0:
 		return false, nil
 	}

@@ -22,7 +22,7 @@ func writeTree(t *testing.T, files map[string]string) (root string) {
 }
 
 func patchOf(t *testing.T, name, path, hunks string) Mutant {
-	m, err := parse(name, "# A bug.\n# oracle: assertion\n--- a/"+path+"\n+++ b/"+path+"\n"+hunks)
+	m, err := parse(name, "# A bug.\n# oracle: assertion\n--- a/"+path+"\n+++ b/"+path+"\n"+hunks, false)
 	require.NoError(t, err)
 	return m
 }
@@ -113,7 +113,9 @@ func TestAPatchIsNotAppliedToAnotherFunction(t *testing.T) {
 func TestMutantsApply(t *testing.T) {
 	mutants, err := ReadAll(filepath.Join(projectRoot, "mutants"), "")
 	require.NoError(t, err)
-	for _, m := range mutants {
+	correct, err := ReadCorrect(filepath.Join(projectRoot, "mutants"), "")
+	require.NoError(t, err)
+	for _, m := range append(mutants, correct...) {
 		mutated, err := m.Apply(projectRoot)
 		if err != nil {
 			t.Errorf("%s: %v", m.Name, err) // one change often outdates several

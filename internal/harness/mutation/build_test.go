@@ -97,8 +97,8 @@ func TestATestThatAlwaysFailsCatchesNoMutant(t *testing.T) {
 	m.command = "test"
 	for _, shared := range []map[string]program{buildShared(root, t.TempDir(), []Mutant{m}, io.Discard), nil} {
 		m.oracles = []string{"TestOne"}
-		require.True(t, search{mutant: m, root: root, scratch: t.TempDir()}.run(shared).Caught())
+		require.True(t, search{Run: new(Run), mutant: m, root: root, scratch: t.TempDir()}.run(shared).Caught())
 		m.oracles = []string{"TestNever"}
-		require.ErrorContains(t, search{mutant: m, root: root, scratch: t.TempDir()}.run(shared).Err, "fails without the mutant")
+		require.ErrorContains(t, search{Run: new(Run), mutant: m, root: root, scratch: t.TempDir()}.run(shared).Err, "fails without the mutant")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -15,27 +16,33 @@ import (
 const testTimeout = 30 * time.Second
 
 // test runs the Go test that the patch names, with the mutant in it. The mutant is caught if the test fails, provided
-// that it passes without the mutant.
+// that it passes without the mutant. Many mutants name the same test, which has to pass only once.
 func (s search) test(tests program) (Detection, error) {
-	unmutated := program{path: tests.path}
-	if tests.variant == 0 {
-		unmutated.path = filepath.Join(s.scratch, "unmutated")
-		if err := s.mutant.target().build(context.Background(), s.root, "", unmutated.path); err != nil {
-			return Detection{}, err
-		}
-	}
-	control, err := s.runTest(unmutated)
-	if err != nil {
+	key := s.mutant.Package() + "." + s.mutant.oracles[0]
+	control, _ := s.controls.LoadOrStore(key, sync.OnceValue(func() error { return s.control(tests) }))
+	if err := control.(func() error)(); err != nil {
 		return Detection{}, err
-	}
-	if control.Caught {
-		return Detection{}, fmt.Errorf("%s fails without the mutant, too: %s", control.oracle, control.message)
 	}
 	return s.runTest(tests)
 }
 
+func (s search) control(tests program) error {
+	unmutated := program{path: tests.path}
+	if tests.variant == 0 {
+		unmutated.path = filepath.Join(s.scratch, "unmutated")
+		if err := s.mutant.target().build(context.Background(), s.root, "", unmutated.path); err != nil {
+			return err
+		}
+	}
+	d, err := s.runTest(unmutated)
+	if d.Caught {
+		return fmt.Errorf("%s fails without the mutant, too: %s", d.oracle, d.message)
+	}
+	return err
+}
+
 func (s search) runTest(tests program) (Detection, error) {
-	run := tests.command(context.Background(), "-test.run", "^"+regexp.QuoteMeta(s.mutant.oracles[0])+"$", "-test.timeout", testTimeout.String())
+	run := tests.command(context.Background(), "-test.run", "^"+regexp.QuoteMeta(s.mutant.oracles[0])+"$", "-test.failfast", "-test.timeout", testTimeout.String())
 	run.Dir = filepath.Join(s.root, s.mutant.Package())
 	output, err := run.CombinedOutput()
 	var failed *exec.ExitError

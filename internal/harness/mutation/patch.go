@@ -2,6 +2,7 @@ package mutation
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -25,9 +26,13 @@ import (
 //	 ...
 //
 // Line numbers are ignored. Apply says how a hunk finds its place.
+//
+// A correct change has the same form, but names nothing that finds it.
 type Mutant struct {
 	Name    string
 	Why     []string
+	file    string // that the patch was read from
+	correct bool   // it is no bug, and must pass
 	oracles []string
 	command string   // what looks for it: chaos run, chaos explore, or test
 	flags   []string // of that command
@@ -64,8 +69,15 @@ const judges = "oracle: "
 // Package is the one that the mutant is in.
 func (m Mutant) Package() string { return path.Dir(m.Files[0].Path) }
 
-// ReadAll reads the patches of a folder, or those with these names, with commas between; a name may be a pattern.
-func ReadAll(folder, only string) ([]Mutant, error) {
+// ReadAll reads the bugs in a folder, or those that only names. It is a comma-separated list of names and patterns.
+func ReadAll(folder, only string) ([]Mutant, error) { return readFolder(folder, only, false) }
+
+// ReadCorrect is the same for the correct changes, which are in the subfolder "correct".
+func ReadCorrect(folder, only string) ([]Mutant, error) {
+	return readFolder(filepath.Join(folder, "correct"), only, true)
+}
+
+func readFolder(folder, only string, correct bool) ([]Mutant, error) {
 	pattern := []string{"*"}
 	if only != "" {
 		pattern = strings.Split(strings.TrimSuffix(only, ","), ",")
@@ -85,7 +97,7 @@ func ReadAll(folder, only string) ([]Mutant, error) {
 				continue
 			}
 			read = append(read, path)
-			m, err := readFile(path)
+			m, err := readFile(path, correct)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
@@ -98,16 +110,16 @@ func ReadAll(folder, only string) ([]Mutant, error) {
 // maxFileMiB bounds patches and tables.
 const maxFileMiB = 8
 
-func readFile(path string) (Mutant, error) {
+func readFile(path string, correct bool) (Mutant, error) {
 	text, err := safefile.Read(path, maxFileMiB)
 	if err != nil {
 		return Mutant{}, err
 	}
-	return parse(strings.TrimSuffix(filepath.Base(path), ".patch"), string(text))
+	return parse(path, string(text), correct)
 }
 
-func parse(name, text string) (Mutant, error) {
-	m := Mutant{Name: name, command: "run"}
+func parse(file, text string, correct bool) (Mutant, error) {
+	m := Mutant{Name: strings.TrimSuffix(filepath.Base(file), ".patch"), file: file, correct: correct, command: "run"}
 	var current *hunk
 	for number, line := range splitLines(strings.TrimPrefix(text, "\uFEFF")) {
 		switch {
@@ -128,10 +140,19 @@ func parse(name, text string) (Mutant, error) {
 			return m, fmt.Errorf("line %d is no part of a unified diff", number+1)
 		}
 	}
-	if len(m.Why) == 0 || len(m.oracles) == 0 || len(m.Files) == 0 {
-		return m, fmt.Errorf("a patch changes a file, and says in # lines why the bug is plausible and which oracles find it")
+	return m, m.check()
+}
+
+func (m Mutant) check() error {
+	switch {
+	case len(m.Why) == 0 || len(m.Files) == 0:
+		return errors.New("a patch begins with # lines that say what it does, and then changes a file")
+	case m.correct && (len(m.oracles) > 0 || m.command != "run"):
+		return errors.New("a correct change must pass all oracles, so it has no line oracle:, test: or explore:")
+	case !m.correct && len(m.oracles) == 0:
+		return errors.New("a bug needs a line oracle: or test: that says what finds it")
 	}
-	return m, nil
+	return nil
 }
 
 // ignoredLine matches the lines of a diff that say nothing about the new content.

@@ -23,7 +23,7 @@ const sketch = `# A bug.
 `
 
 func TestPatchIsApplied(t *testing.T) {
-	m, err := parse("sketch", sketch)
+	m, err := parse("sketch", sketch, false)
 	require.NoError(t, err)
 	require.Equal(t, []string{"A bug."}, m.Why)
 	require.Equal(t, []string{"assertion", "durability"}, m.oracles)
@@ -38,7 +38,7 @@ func TestPatchIsApplied(t *testing.T) {
 
 // A patch whose lines are gone, or stand in two places, is not applied somewhere else.
 func TestStalePatchIsRefused(t *testing.T) {
-	m, err := parse("sketch", sketch)
+	m, err := parse("sketch", sketch, false)
 	require.NoError(t, err)
 	for _, content := range []string{"first\n2nd\nthird\ntenth\n", "first\nsecond\nthird\ntenth\nfirst\nsecond\nthird\n"} {
 		_, err := m.Apply(writeTree(t, map[string]string{"one.txt": content}))
@@ -47,7 +47,7 @@ func TestStalePatchIsRefused(t *testing.T) {
 }
 
 func TestPatchesAreReadAsToolsAndEditorsSaveThem(t *testing.T) {
-	clean, err := parse("sketch", sketch)
+	clean, err := parse("sketch", sketch, false)
 	require.NoError(t, err)
 	for name, text := range map[string]string{
 		"git diff":        strings.Replace(sketch, "--- a/", "\ndiff --git a/one.txt b/one.txt\nindex 1234567..89abcde 100644\n--- a/", 1),
@@ -55,7 +55,7 @@ func TestPatchesAreReadAsToolsAndEditorsSaveThem(t *testing.T) {
 		"Windows":         "\uFEFF" + strings.ReplaceAll(sketch, "\n", "\r\n"),
 		"no last newline": strings.TrimSuffix(sketch, "\n"),
 	} {
-		m, err := parse("sketch", text)
+		m, err := parse("sketch", text, false)
 		require.NoError(t, err, name)
 		require.Equal(t, clean, m, name)
 	}
@@ -64,9 +64,17 @@ func TestPatchesAreReadAsToolsAndEditorsSaveThem(t *testing.T) {
 func TestPatchSaysWhy(t *testing.T) {
 	for _, text := range []string{"", "# only words\n", "--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n", "# why\nwhat is this\n",
 		"# why\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n"} {
-		_, err := parse("bad", text)
+		_, err := parse("bad", text, false)
 		require.Error(t, err, "%q", text)
 	}
+}
+
+func TestACorrectChangeNamesNothingThatFindsIt(t *testing.T) {
+	_, err := parse("sketch", sketch, true)
+	require.ErrorContains(t, err, "must pass all oracles")
+	m, err := parse("sketch", strings.Replace(sketch, "# oracle: assertion, durability\n", "", 1), true)
+	require.NoError(t, err)
+	require.Equal(t, []string{"--profile", "default", "--twice"}, m.flags)
 }
 
 // Several names are all wanted: one that does not exist is not passed over.
@@ -80,7 +88,7 @@ func TestMutantsAreChosenByName(t *testing.T) {
 
 // A patch may ask to be looked for by the explorer.
 func TestPatchThatIsExplored(t *testing.T) {
-	m, err := parse("sketch", "# A bug.\n# oracle: durability\n# explore: --terms 2\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n")
+	m, err := parse("sketch", "# A bug.\n# oracle: durability\n# explore: --terms 2\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n", false)
 	require.NoError(t, err)
 	require.Equal(t, "explore", m.command)
 	require.Equal(t, []string{"--terms", "2"}, m.flags)
@@ -88,7 +96,7 @@ func TestPatchThatIsExplored(t *testing.T) {
 }
 
 func TestAPatchMayNameATest(t *testing.T) {
-	m, err := parse("sketch", strings.Replace(sketch, "# oracle: assertion, durability\n# run: --profile default --twice", "# test: TestIt", 1))
+	m, err := parse("sketch", strings.Replace(sketch, "# oracle: assertion, durability\n# run: --profile default --twice", "# test: TestIt", 1), false)
 	require.NoError(t, err)
 	require.Equal(t, "test", m.command)
 	require.Equal(t, []string{"TestIt"}, m.oracles)

@@ -43,9 +43,14 @@ func Compare(published Table, results []Result) (g Regression) {
 	return g
 }
 
-// MaxLate is how many searches may be late by chance: four standard deviations above the mean, which chance exceeds
-// once in ten thousand runs or so.
+// MaxLate is how many searches may be late: chance makes more of them late at most once in ten thousand runs. It sums
+// the binomial distribution, since a run may have only a few mutants.
 func (g Regression) MaxLate() int {
-	mean := lateChance * float64(g.Searches)
-	return int(mean + 4*math.Sqrt(mean*(1-lateChance)))
+	logChance := float64(g.Searches) * math.Log(1-lateChance) // that exactly `late` searches are late
+	for late, more := 0, 1.0; ; late++ {
+		if more -= math.Exp(logChance); more <= 1e-4 {
+			return late
+		}
+		logChance += math.Log(float64(g.Searches-late) / float64(late+1) * lateChance / (1 - lateChance))
+	}
 }

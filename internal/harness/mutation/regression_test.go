@@ -29,6 +29,9 @@ func TestRegressionIsJudgedOverAllMutants(t *testing.T) {
 	g := Compare(hundred(33))
 	require.Equal(t, Regression{Searches: 100, Late: 33}, g)
 	require.Equal(t, 33, g.MaxLate())
+	for searches, maxLate := range map[int]int{0: 0, 1: 1, 5: 5, 10: 7} {
+		require.Equal(t, maxLate, Regression{Searches: searches}.MaxLate(), searches)
+	}
 }
 
 // A mutant that escaped was late. One that is not published, is not found by seeds, or could not be run is not

@@ -19,6 +19,7 @@ type Detection struct {
 	oracle  string // the judge that fired first, whether it was expected or not
 	message string
 	world   string // the flags of the world; empty when no single world is at fault
+	replay  string // the command that repeats the failure
 }
 
 // Result is what came of the search for a mutant.
@@ -51,6 +52,9 @@ func (r Result) sort() {
 func (r Result) String() string {
 	if r.Err != nil {
 		return fmt.Sprintf("%s: %v", r.Mutant.Name, r.Err)
+	}
+	if r.Mutant.correct {
+		return r.verdict()
 	}
 	d := r.Median()
 	line := fmt.Sprintf("%s: %s after %d seeds and %.2f CPU s", r.Mutant.Name, r.CaughtBy(), d.Seeds, d.CPU)

@@ -33,8 +33,13 @@ type Run struct {
 	Shrink    bool          // also shrink the schedule with which each mutant was found
 	Published Table         // says after how many seeds a search is in vain
 
+	Profiles string // for correct changes
+	Seeds    uint64 // for each correct change
+
 	Report   func(Result) // is called when the search for a mutant is over, from several goroutines
 	Progress io.Writer    // is told how the mutants are built
+
+	controls sync.Map // by package and test: a func() error that runs the test without a mutant, once
 }
 
 // Search looks for the mutants, a few at a time. It returns their results in the order of the mutants, of which the
@@ -92,6 +97,11 @@ func (s search) run(shared map[string]program) Result {
 	}
 	if s.mutant.command == "test" {
 		found, err := s.test(mutated)
+		result.Err, result.Detections = err, []Detection{found}
+		return result
+	}
+	if s.mutant.correct {
+		found, err := s.try(mutated)
 		result.Err, result.Detections = err, []Detection{found}
 		return result
 	}
