@@ -247,7 +247,7 @@ func concludeCorrect(out io.Writer, results []mutation.Result) error {
 		return harnessError{fmt.Errorf("%d of %d changes could not be run", failed, len(results))}
 	}
 	if convicted > 0 {
-		return exit(exitcode.Unknown)
+		return exit(campaign.ExitUnknown)
 	}
 	return nil
 }
