@@ -20,9 +20,8 @@ import (
 
 	"lockd/client"
 	"lockd/daemon"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/lockdtest"
-	"lockd/internal/harness/testbed/processtest"
 	"lockd/server"
 )
 
@@ -123,11 +122,11 @@ func replaceFile(t *testing.T, path, content string) {
 	require.NoError(t, os.Rename(path+".new", path))
 }
 
-func logInto(log *processtest.Buffer) client.Option {
+func logInto(log *fixture.Buffer) client.Option {
 	return client.WithLogger(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})))
 }
 
-func awaitRetry(t *testing.T, log *processtest.Buffer) {
+func awaitRetry(t *testing.T, log *fixture.Buffer) {
 	require.Eventually(t, func() bool { return strings.Contains(log.String(), "refused, retrying") }, accessPatience, accessPollPeriod)
 }
 
@@ -199,7 +198,7 @@ func TestEveryKindOfCallShowsTheCredential(t *testing.T) {
 
 func TestAHolderKeepsItsLockWhenItsSecretIsReplacedLate(t *testing.T) {
 	overBothChannels(t, 3, func(t *testing.T, g *guarded) {
-		log := new(processtest.Buffer)
+		log := new(fixture.Buffer)
 		c, file := g.connect(oldSecret, logInto(log))
 		session, mutex := g.hold(c, 6*time.Second)
 		g.changeRules(newSecret, "app/")
@@ -215,7 +214,7 @@ func TestAHolderKeepsItsLockWhenItsSecretIsReplacedLate(t *testing.T) {
 
 func TestAReleaseWaitsForAGoodCredential(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
-		log := new(processtest.Buffer)
+		log := new(fixture.Buffer)
 		c, file := g.connect(oldSecret, logInto(log))
 		_, mutex := g.hold(c, time.Hour)
 		g.changeRules(newSecret, "app/")
@@ -232,7 +231,7 @@ func TestAReleaseWaitsForAGoodCredential(t *testing.T) {
 
 func TestALostSessionNamesTheDenialAndDoesNotConnectInALoop(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
-		log := new(processtest.Buffer)
+		log := new(fixture.Buffer)
 		c, _ := g.connect(oldSecret, logInto(log))
 		for range 100 {
 			require.NoError(t, errorOf(c.NewSession(within(t), 3*time.Second)))
@@ -348,7 +347,7 @@ func dialFar(leaked *atomic.Bool) client.Option {
 func TestTheCredentialIsNotSentToAnotherMachineInPlain(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		var leaked atomic.Bool
-		log := new(processtest.Buffer)
+		log := new(fixture.Buffer)
 		c, _ := g.connect(adminSecret, dialFar(&leaked), logInto(log))
 		require.ErrorContains(t, errorOf(c.Status(within(t), c.Endpoints()[0])), "only to a loopback address")
 		go c.NewSession(within(t), time.Minute) //nolint:errcheck // it tries until the client is closed
@@ -358,7 +357,7 @@ func TestTheCredentialIsNotSentToAnotherMachineInPlain(t *testing.T) {
 }
 
 func TestTheCredentialIsSentToAnotherMachineOverTLS(t *testing.T) {
-	authority := certtest.NewAuthority(t, "ca")
+	authority := fixture.NewAuthority(t, "ca")
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		config := authority.Config(t, "client", authority)
 		config.Certificates = nil
@@ -369,7 +368,7 @@ func TestTheCredentialIsSentToAnotherMachineOverTLS(t *testing.T) {
 }
 
 func TestAConnectionIsReplacedWhenItsCertificateExpires(t *testing.T) {
-	authority := certtest.NewAuthority(t, "ca")
+	authority := fixture.NewAuthority(t, "ca")
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		config := authority.Config(t, "client", authority)
 		lasting := config.Certificates[0]

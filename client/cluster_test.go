@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -74,7 +74,7 @@ func newCluster(t *testing.T, size int) *cluster {
 	}
 	c.apply(lockfsm.Upgrade{To: lockfsm.Newest}, func(server.Answer) {})
 	for i := range size {
-		addresses, err := freeport.Addresses(1)
+		addresses, err := testbed.FreeAddresses(1)
 		require.NoError(t, err)
 		m := &member{cluster: c, number: i, address: addresses[0]}
 		c.members = append(c.members, m)

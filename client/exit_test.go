@@ -19,7 +19,7 @@ import (
 
 	"lockd/client"
 	"lockd/client/clienttest"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // workerAt is the environment variable that makes this program a worker, and tells it the endpoints.
@@ -74,7 +74,7 @@ func stopWorker(ctx context.Context, endpoints []string, rival *client.Client, n
 	worker.Env = append(os.Environ(), workerAt+"="+strings.Join(endpoints, ","),
 		"GORACE=atexit_sleep_ms=0") // the race detector would have the program sleep for a second before it exits
 	worker.Stderr = os.Stderr
-	var p process.Process
+	var p testbed.Process
 	output, err := p.StartReading(worker)
 	if err != nil {
 		return 0, err

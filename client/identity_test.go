@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 // becomeTwin gives a client of app another identity. The old secret is withdrawn, or its connection would keep it.
@@ -57,7 +57,7 @@ func TestLocksLeaveTheSessionOfAnEarlierIdentity(t *testing.T) {
 // If the Release were given up, the session would renew its lock for ever once the identity is back.
 func TestAForbiddenReleaseSucceedsWhenTheIdentityIsBack(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
-		log := new(processtest.Buffer)
+		log := new(fixture.Buffer)
 		c, file := g.connect(oldSecret, logInto(log))
 		_, mutex := g.hold(c, time.Hour)
 		g.becomeTwin(file)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 )
 
 // clientOf returns a client that knows only these endpoints.
@@ -104,7 +104,7 @@ func TestAnUnreachableLeaderIsReachedByRelay(t *testing.T) {
 
 // newBalancer returns the address of a load balancer that passes each connection to the next server.
 func newBalancer(t *testing.T, servers ...string) string {
-	p, err := proxy.Start(proxy.Config{To: servers})
+	p, err := testbed.StartProxy(testbed.ProxyConfig{To: servers})
 	require.NoError(t, err)
 	t.Cleanup(p.Close)
 	return p.Address()
@@ -158,10 +158,10 @@ func TestADirectConnectionReplacesTheRelay(t *testing.T) {
 	require.NoError(t, held.Lock(within(t)))
 	require.Equal(t, 1, c.relaysBy(0))
 
-	direct, err := proxy.Start(proxy.Config{Listen: nowhere, To: []string{c.members[1].address}})
+	direct, err := testbed.StartProxy(testbed.ProxyConfig{Listen: nowhere, To: []string{c.members[1].address}})
 	require.NoError(t, err)
 	t.Cleanup(direct.Close)
-	require.Eventually(t, func() bool { return len(proxy.Openings(direct)) > 0 }, testTimeout, time.Millisecond,
+	require.Eventually(t, func() bool { return len(testbed.Openings(direct)) > 0 }, testTimeout, time.Millisecond,
 		"the direct way was not tried again")
 	require.Eventually(t, func() bool {
 		s.client.links[1].mutex.Lock()

@@ -16,7 +16,7 @@ import (
 
 	"lockd/client"
 	"lockd/client/clienttest"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/testtune"
 )
 
@@ -69,7 +69,7 @@ func TestAStoppedProcessIsToldOnResuming(t *testing.T) {
 	endpoints := clienttest.Start(t).Endpoints()
 	command := exec.Command(os.Args[0])
 	command.Env = append(os.Environ(), pausedAt+"="+strings.Join(endpoints, ","))
-	holder := processtest.Start(t, command, time.Minute)
+	holder := fixture.StartChild(t, command, time.Minute)
 	require.Equal(t, "holding", holder.Line())
 
 	holder.Send(syscall.SIGSTOP)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/load"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 func (g *guarded) limitApp(quota string) {
@@ -59,7 +59,7 @@ func TestTheQuotaOfSessionsIsNamedAlthoughOtherCallsSucceed(t *testing.T) {
 		g.limitApp("sessions: 1")
 		c, _ := g.connect(oldSecret, client.WithServerTimeout(2*time.Second))
 		session, held := g.hold(c, time.Hour)
-		others := load.New(t.Context())
+		others := testbed.NewLoad(t.Context())
 		others.Go(func(ctx context.Context) error {
 			_ = session.Mutex(held.Name()).TryLock(ctx) // any answer will do
 			return nil
@@ -82,7 +82,7 @@ func TestAWaitAtAQuotaGoesOnWhenThereIsRoom(t *testing.T) {
 				g.limitApp(quota)
 				holder, _ := g.connect(oldSecret)
 				session, _ := g.hold(holder, time.Hour)
-				log, done := new(processtest.Buffer), make(chan error, len(names))
+				log, done := new(fixture.Buffer), make(chan error, len(names))
 				for _, name := range names {
 					c, _ := g.connect(oldSecret, logInto(log))
 					go func() { done <- c.Do(within(t), name, noWork) }()

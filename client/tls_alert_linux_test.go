@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/credentials"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 )
 
 // Other systems may discard the alert when the connection is reset.
 func TestAFailedWriteTellsThatACertificateIsRequired(t *testing.T) {
-	authority := certtest.NewAuthority(t, "authority")
+	authority := fixture.NewAuthority(t, "authority")
 	config := authority.Config(t, "server", authority)
 	config.NextProtos = []string{"h2"}
 	listener, err := tls.Listen("tcp", "127.0.0.1:0", config)

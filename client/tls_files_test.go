@@ -13,22 +13,22 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/server"
 )
 
 func TestAClientOutlivesItsCertificate(t *testing.T) {
 	directory := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		authority := certtest.NewAuthority(t, "authority")
+		authority := fixture.NewAuthority(t, "authority")
 		issue := func(name string) {
 			certificate, key := authority.Issue(t, name, time.Hour)
-			certtest.Write(t, directory, "cert.pem", certificate)
-			certtest.Write(t, directory, "key.pem", key)
+			fixture.WriteFile(t, directory, "cert.pem", certificate)
+			fixture.WriteFile(t, directory, "key.pem", key)
 		}
 		issue("first")
 		files := TLSFiles{
-			Authorities: certtest.Write(t, directory, "ca.pem", authority.PEM),
+			Authorities: fixture.WriteFile(t, directory, "ca.pem", authority.PEM),
 			Certificate: filepath.Join(directory, "cert.pem"), Key: filepath.Join(directory, "key.pem"),
 		}
 		listener := bufconn.Listen(1 << 16)

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"lockd/internal/harness/lockdtest"
-	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed"
 	"lockd/raft"
 	"lockd/wire/lockdv1"
 )
@@ -36,7 +36,7 @@ func newCluster(t testing.TB, size int) *cluster {
 
 // freeAddress returns an address that is still free when its member restarts, which one with port 0 may not be.
 func (c *cluster) freeAddress() string {
-	addresses, err := freeport.Addresses(1)
+	addresses, err := testbed.FreeAddresses(1)
 	require.NoError(c.t, err)
 	return addresses[0]
 }

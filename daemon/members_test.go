@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/daemon"
-	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed"
 	"lockd/raft"
 	"lockd/wire/lockdv1"
 )
 
 // newcomer prepares a node with an empty directory that is to join. The other members are not told of it.
 func (c *cluster) newcomer(id raft.ID) {
-	m, err := layout.NewMember(c.t.TempDir(), int(id))
+	m, err := testbed.NewLayout(c.t.TempDir(), int(id))
 	require.NoError(c.t, err)
 	config := c.Place(c.Configs[1], m)
 	config.Join, config.Members = true, maps.Clone(c.Members)

@@ -13,7 +13,7 @@ import (
 	"lockd/client"
 	"lockd/daemon"
 	"lockd/internal/harness/lockdtest"
-	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed"
 	"lockd/raft"
 )
 
@@ -95,7 +95,7 @@ func TestANewMemberJoinsByItselfIfTheClusterAllowsIt(t *testing.T) {
 		c := newCluster(t, 0)
 		c.Server = lockdtest.New(t, 1, func(config *daemon.Config) { config.AutoJoin = allowed }).StartAll()
 		c.awaitReady(1)
-		m, err := layout.NewMember(t.TempDir(), 2)
+		m, err := testbed.NewLayout(t.TempDir(), 2)
 		require.NoError(t, err)
 		config := c.Place(c.Configs[1], m)
 		config.AutoJoin, config.Members = true, maps.Clone(c.Members)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/daemon"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/lockdtest"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -75,7 +75,7 @@ func TestACallWithoutItsRightIsNoAdministrativeActionEvenIfItsCallerHangsUp(t *t
 
 func TestABootstrapIsLoggedEvenIfTheRulesOnlyReport(t *testing.T) {
 	t.Parallel()
-	rules := certtest.Write(t, t.TempDir(), "rules.yaml", []byte("report-only: true\n"+rulesWithSecrets(callers...)))
+	rules := fixture.WriteFile(t, t.TempDir(), "rules.yaml", []byte("report-only: true\n"+rulesWithSecrets(callers...)))
 	c := &ruledCluster{t: t}
 	c.Server = lockdtest.New(t, 1, func(config *daemon.Config) { config.AwaitInit, config.AccessRules = true, rules }).StartAll()
 	require.Zero(t, denialOf(framedSender(c.caller(c.Nodes[1], "retired").framed())(server.Init{})))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/tlscluster"
+	"lockd/internal/harness/fixture"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -157,7 +157,7 @@ func (w *walk) owners(t *testing.T) {
 	running.Wait()
 }
 
-func (w *walk) claim(t *testing.T, m *tlscluster.Member, name string) {
+func (w *walk) claim(t *testing.T, m *fixture.Member, name string) {
 	r := w.newRegistry(t)
 	for way, send := range w.senders(w.caller(t, m, claimants[name])) {
 		if m == w.leader || !isDirect(way) {

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/daemon"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/lockdtest"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -60,7 +60,7 @@ type ruledCluster struct {
 
 func startRuled(t *testing.T, size int, rules string, configure ...func(*daemon.Config)) *ruledCluster {
 	c := &ruledCluster{t: t, directory: t.TempDir()}
-	path := certtest.Write(t, c.directory, "rules.yaml", []byte(rules))
+	path := fixture.WriteFile(t, c.directory, "rules.yaml", []byte(rules))
 	c.Server = lockdtest.New(t, size, append(configure, func(config *daemon.Config) {
 		config.AccessRules = path
 		if size > 1 {
@@ -77,7 +77,7 @@ func (c *ruledCluster) replaceRules(rules, witness string) {
 		return c.caller(c.Nodes[1], witness).senders()["gRPC"](server.Inspect{}).(server.Inspected).AccessRules
 	}
 	before := digest()
-	certtest.Write(c.t, c.directory, "rules.yaml", []byte(rules))
+	fixture.WriteFile(c.t, c.directory, "rules.yaml", []byte(rules))
 	c.Nodes[1].ReloadAccessRules()
 	await(c.t, func() bool { return digest() != before })
 }
@@ -170,12 +170,12 @@ func TestACallThatIsRelayedWithoutAnIdentityMayBeRetriedElsewhere(t *testing.T) 
 	t.Parallel()
 	c, rules := &ruledCluster{t: t, directory: t.TempDir()}, rulesWithSecrets(callers...)
 	c.Server = lockdtest.New(t, 2, func(config *daemon.Config) {
-		config.AccessRules = certtest.Write(t, c.directory, fmt.Sprint(config.Member), []byte("report-only: true\n"+rules))
+		config.AccessRules = fixture.WriteFile(t, c.directory, fmt.Sprint(config.Member), []byte("report-only: true\n"+rules))
 		config.ElectionTimeout = time.Second
 	})
 	c.StartAll().AwaitReady()
 	leader := c.caller(c.Nodes[1], "").senders()["gRPC"](server.Inspect{}).(server.Inspected).Node.Leader
-	certtest.Write(t, c.directory, fmt.Sprint(leader), []byte(rules))
+	fixture.WriteFile(t, c.directory, fmt.Sprint(leader), []byte(rules))
 	c.Nodes[leader].ReloadAccessRules()
 	c.awaitLine(leader, "access rules reloaded")
 
@@ -189,7 +189,7 @@ func TestACallThatIsRelayedWithoutAnIdentityMayBeRetriedElsewhere(t *testing.T) 
 // With rules, a member that requires certificates also lets clients connect that have only a credential.
 func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T) {
 	t.Parallel()
-	authority := certtest.NewAuthority(t, "clients")
+	authority := fixture.NewAuthority(t, "clients")
 	c := startRuled(t, 1, rulesWithSecrets("see", "unnamed"), func(config *daemon.Config) {
 		config.ClientTLS = authority.Config(t, "member", authority)
 		config.HTTPTLS = config.ClientTLS
@@ -230,7 +230,7 @@ func TestACertificateOrACredentialIsEnoughAndReportingOpensNothing(t *testing.T)
 
 	require.Equal(t, http.StatusOK, get(bare, "unnamed", "/v1/status"))
 	reporting := "report-only: true\nquotas: [{identities: ['secret:*'], locks: 1}]\n" + rulesWithSecrets("see", "unnamed")
-	certtest.Write(t, c.directory, "rules.yaml", []byte(reporting))
+	fixture.WriteFile(t, c.directory, "rules.yaml", []byte(reporting))
 	c.Nodes[1].ReloadAccessRules()
 	await(t, func() bool { return overGRPC(certified, server.Inspect{}).(server.Inspected).ReportOnly })
 	require.Equal(t, http.StatusOK, get(certified, "", "/v1/locks"))
@@ -263,7 +263,7 @@ func TestOnlyAnAdministratorBootstrapsACluster(t *testing.T) {
 	t.Parallel()
 	c := &ruledCluster{t: t, directory: t.TempDir()}
 	c.Server = lockdtest.New(t, 1, func(config *daemon.Config) {
-		config.AwaitInit, config.AccessRules = true, certtest.Write(t, c.directory, "rules.yaml", []byte(rulesWithSecrets(callers...)))
+		config.AwaitInit, config.AccessRules = true, fixture.WriteFile(t, c.directory, "rules.yaml", []byte(rulesWithSecrets(callers...)))
 	}).StartAll()
 	as := func(secret string) sender { return framedSender(c.caller(c.Nodes[1], secret).framed()) }
 	require.Equal(t, server.Forbidden, denialOf(as("reader")(server.Init{Above: 1 << 60})))

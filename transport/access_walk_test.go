@@ -17,17 +17,16 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/testtune"
-	"lockd/internal/harness/tlscluster"
 	"lockd/server"
 	"lockd/trials"
 )
 
 // walk calls two lockd processes, a leader and a follower, in every way and with every kind of proof.
 type walk struct {
-	*tlscluster.Cluster
-	leader *tlscluster.Member
+	*fixture.Cluster
+	leader *fixture.Member
 	key    ed25519.PrivateKey // of the issuer
 	made   atomic.Int64       // calls whose answers were checked
 }
@@ -59,7 +58,7 @@ func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
 }
 
 func startWalk(t *testing.T) *walk {
-	w := &walk{Cluster: tlscluster.New(t, 2), key: newKey(t)}
+	w := &walk{Cluster: fixture.NewCluster(t, 2), key: newKey(t)}
 	binary, err := trials.Build(t.Context(), w.Folder)
 	require.NoError(t, err)
 	rules := rulesWithIssuer(t, w.key)
@@ -78,7 +77,7 @@ func rulesWithIssuer(t *testing.T, key ed25519.PrivateKey) string {
 	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public()}}})
 	require.NoError(t, err)
 	return rulesWithSecrets(slices.Concat(callers, []string{"team-admin", "admin"})...) +
-		fmt.Sprintf(walkRules, certtest.Write(t, t.TempDir(), "keys.json", keys))
+		fmt.Sprintf(walkRules, fixture.WriteFile(t, t.TempDir(), "keys.json", keys))
 }
 
 func newKey(t *testing.T) ed25519.PrivateKey {
@@ -132,7 +131,7 @@ func signJWT(t *testing.T, algorithm jose.SignatureAlgorithm, key any, changes m
 	return text
 }
 
-func (w *walk) caller(t *testing.T, m *tlscluster.Member, p proof) caller {
+func (w *walk) caller(t *testing.T, m *fixture.Member, p proof) caller {
 	return caller{t: t, endpoint: m.Client, web: m.HTTP, tls: w.TLS(p.certificate), credential: p.credential}
 }
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/transport"
@@ -149,7 +149,7 @@ func TestAMillionPingsUseBoundedMemory(t *testing.T) {
 }
 
 func TestFramedConnectionsNeedACertificate(t *testing.T) {
-	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
+	ours, foreign := fixture.NewAuthority(t, "ours"), fixture.NewAuthority(t, "foreign")
 	served := ours.Config(t, "server", ours)
 	served.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return ours.Config(t, "renewed", ours), nil }
 	n, address := serveBadClients(t, served)
@@ -228,7 +228,7 @@ func TestAConnectionWithoutAPrefaceIsClosed(t *testing.T) {
 // pings.
 func TestCallsOfAClientThatVanishedAreHungUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ours := certtest.NewAuthority(t, "ours")
+		ours := fixture.NewAuthority(t, "ours")
 		n, network := &node{hungUp: map[server.CallID]bool{}}, newPipeListener()
 		clients := transport.NewClients(transport.ClientsConfig{
 			Listener: network, TLS: ours.Config(t, "server", ours), Call: n.call, Hangup: n.hangup, MaxStreamCalls: 4,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/transport"
@@ -81,7 +81,7 @@ func withAndWithoutTLS(t *testing.T, test func(t *testing.T, n *node, clients *t
 		test(t, n, clients, func() *framedClient { return dialFramed(t, address, nil) })
 	})
 	t.Run("TLS", func(t *testing.T) {
-		authority := certtest.NewAuthority(t, "ours")
+		authority := fixture.NewAuthority(t, "ours")
 		secrets := authority.Config(t, "127.0.0.1", authority)
 		secrets.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			return authority.Config(t, "127.0.0.1", authority), nil

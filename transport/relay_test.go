@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"lockd/internal/harness/certtest"
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -70,7 +70,7 @@ func (r *relayMember) acquire(ctx context.Context, request *lockdv1.AcquireReque
 var forever = durationpb.New(-time.Second)
 
 func TestMembersWithCertificatesRelay(t *testing.T) {
-	ours := certtest.NewAuthority(t, "ours")
+	ours := fixture.NewAuthority(t, "ours")
 	follower, leader := newRelayMembers(t, func(_ *member, c *transport.PeersConfig) { c.TLS = ours.Config(t, "member", ours) })
 	ended := follower.acquire(within(t), &lockdv1.AcquireRequest{Name: "a"})
 	await(t, func() bool { return leader.waiting() == 1 })
@@ -130,7 +130,7 @@ func awaitCall[Request any](t *testing.T, n *node) (call transport.Call) {
 func TestTheLastAnswerOfADistantLeaderArrives(t *testing.T) {
 	follower, leader := newRelayMembers(t, func(m *member, c *transport.PeersConfig) {
 		if m.id == 1 {
-			far, err := proxy.Delayed(c.Addresses[2], 150*time.Millisecond)
+			far, err := testbed.DelayedProxy(c.Addresses[2], 150*time.Millisecond)
 			require.NoError(t, err)
 			t.Cleanup(far.Close)
 			c.Addresses = map[raft.ID]string{2: far.Address()}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/raft"
 	"lockd/transport"
 )
 
 func TestMembersOfOneAuthorityConnect(t *testing.T) {
-	ours := certtest.NewAuthority(t, "ours")
+	ours := fixture.NewAuthority(t, "ours")
 	all := newMembers(t, 2, func(_ *member, c *transport.PeersConfig) { c.TLS = ours.Config(t, "member", ours) })
 	await(t, func() bool { return all[0].connected(2) && all[1].connected(1) })
 	all[0].Send([]raft.Envelope{{From: 1, To: 2, Message: &raft.StaleTerm{Term: 9}}})
@@ -23,7 +23,7 @@ func TestMembersOfOneAuthorityConnect(t *testing.T) {
 }
 
 func TestAMemberWithAForeignCertificateIsRefused(t *testing.T) {
-	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
+	ours, foreign := fixture.NewAuthority(t, "ours"), fixture.NewAuthority(t, "foreign")
 	all := newMembers(t, 2, func(m *member, c *transport.PeersConfig) {
 		c.TLS = ours.Config(t, "member", ours)
 		if m.id == 2 {
@@ -35,7 +35,7 @@ func TestAMemberWithAForeignCertificateIsRefused(t *testing.T) {
 }
 
 func TestEachDialUsesTheCurrentCertificates(t *testing.T) {
-	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
+	ours, foreign := fixture.NewAuthority(t, "ours"), fixture.NewAuthority(t, "foreign")
 	var current atomic.Pointer[tls.Config]
 	current.Store(ours.Config(t, "member", foreign))
 	all := newMembers(t, 2, func(_ *member, c *transport.PeersConfig) {
@@ -60,7 +60,7 @@ func readAfterHandshake(address string, from *tls.Config) error {
 }
 
 func TestWithoutACertificateOnlyProbesAreAnswered(t *testing.T) {
-	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
+	ours, foreign := fixture.NewAuthority(t, "ours"), fixture.NewAuthority(t, "foreign")
 	_, clients, _ := serve(t)
 	for _, public := range []bool{false, true} {
 		served := ours.Config(t, "server", ours)

@@ -13,14 +13,13 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/product/pki"
 )
 
 // balancer is a program in front of a cluster, through which alone clients reach it.
 type balancer struct {
-	process.Process
+	testbed.Process
 	name      string // for people
 	program   string // haproxy or nginx
 	text      string // its configuration, with the addresses and files of the documentation
@@ -125,15 +124,15 @@ func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, tru
 	if trust, err = makeCertificates(folder); err != nil {
 		return nil, nil, err
 	}
-	ports, err := layout.NewMember(folder, 0)
+	ports, err := testbed.NewLayout(folder, 0)
 	if err != nil {
 		return nil, nil, err
 	}
 	c = &Cluster{folder: folder}
 	for id := 1; id <= 3; id++ {
 		own := strings.NewReplacer("127.0.0.1", memberHosts+strconv.Itoa(id)).Replace
-		n := newNode(binary, layout.Member{
-			ID: id, Client: own(ports.Client), Peer: own(ports.Peer), HTTP: own(ports.HTTP), Data: layout.Data(folder, id),
+		n := newNode(binary, testbed.Layout{
+			ID: id, Client: own(ports.Client), Peer: own(ports.Peer), HTTP: own(ports.HTTP), Data: testbed.DataDirectory(folder, id),
 		})
 		n.trust = trust
 		certificate, key, authority := filepath.Join(folder, "proxy.pem"), filepath.Join(folder, "proxy.key"), filepath.Join(folder, "member-ca.pem")

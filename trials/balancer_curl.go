@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // curl makes calls with the program of that name, which follows no redirects.
@@ -37,7 +37,7 @@ func (c curl) call(ctx context.Context, timeout time.Duration, path, body string
 	if timeout > 0 {
 		arguments = append(arguments, "--max-time", fmt.Sprint(timeout.Seconds()))
 	}
-	command := process.Command(ctx, "curl", arguments...)
+	command := testbed.Command(ctx, "curl", arguments...)
 	var output, trouble bytes.Buffer
 	command.Stdout, command.Stderr = &output, &trouble
 	if err := command.Run(); err != nil {

@@ -9,7 +9,7 @@ import (
 	"os"
 	"os/exec"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // maxGroups is the largest number of processes that the clients of a trial are spread over.
@@ -43,7 +43,7 @@ type clientProcess interface {
 
 // clientGroup is a process that runs some of the clients. A fault that stops or kills it reaches all of them.
 type clientGroup struct {
-	process.Process
+	testbed.Process
 	number   int
 	command  []string // a process that calls RunClients
 	config   groupConfig

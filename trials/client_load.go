@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // sessionTTL is that of the trials' clients: the shortest for which no session may be lost while a leader is replaced.
@@ -19,7 +19,7 @@ const contended = 3
 
 // recordedLoad is a number of clients that take and release locks, and record their grants in a history.
 type recordedLoad struct {
-	*load.Load
+	*testbed.Load
 	history  *History
 	clients  []*client.Client
 	sessions []*client.Session
@@ -27,7 +27,7 @@ type recordedLoad struct {
 
 // startLoad starts the clients, each with its own connections and session.
 func startLoad(ctx context.Context, endpoints []string, clients int, options ...client.Option) (*recordedLoad, error) {
-	l := &recordedLoad{Load: load.New(ctx), history: NewHistory()}
+	l := &recordedLoad{Load: testbed.NewLoad(ctx), history: NewHistory()}
 	for number := range clients {
 		if err := l.add(ctx, endpoints, number, options); err != nil {
 			l.end()

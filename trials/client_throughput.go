@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // throughputLoad is a number of clients that take and release locks of their own as fast as they can.
 type throughputLoad struct {
-	*load.Load
+	*testbed.Load
 	clients []*client.Client
 	began   time.Time
 }
@@ -38,7 +38,7 @@ func startThroughputLoad(ctx context.Context, c *Cluster, workers int, granted f
 		closeAll(clients)
 		return nil, err
 	}
-	m := &throughputLoad{load.New(ctx), clients, time.Now()}
+	m := &throughputLoad{testbed.NewLoad(ctx), clients, time.Now()}
 	for i, session := range sessions {
 		mutex := session.Mutex(fmt.Sprintf("load/%d/%d", workers, i), options...)
 		m.Go(func(ctx context.Context) error {

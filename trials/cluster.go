@@ -8,8 +8,7 @@ import (
 	"path/filepath"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/freeport"
-	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed"
 )
 
 // Cluster is a set of lockd processes, each with a data directory and a log file of its own.
@@ -55,7 +54,7 @@ func Start(ctx context.Context, binary, folder string, size int) (*Cluster, erro
 // newCluster finds addresses for a cluster that is not started yet. Its members do not know of each other before
 // setPeers.
 func newCluster(binary, folder string, size int) (*Cluster, error) {
-	members, err := layout.Cluster(folder, size)
+	members, err := testbed.NewLayouts(folder, size)
 	if err != nil {
 		return nil, err
 	}
@@ -140,4 +139,4 @@ func (c *Cluster) Running() int {
 func (c *Cluster) Node(id int) *Node { return c.Nodes[id-1] }
 
 // FreeAddresses finds loopback ports on which no process listens at the moment.
-func FreeAddresses(count int) ([]string, error) { return freeport.Addresses(count) }
+func FreeAddresses(count int) ([]string, error) { return testbed.FreeAddresses(count) }

@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"time"
 
-	"lockd/internal/harness/testbed/metrics"
+	"lockd/internal/harness/testbed"
 )
 
 func (n *Node) metrics(ctx context.Context) (map[string]float64, error) {
-	return metrics.Scrape(ctx, http.DefaultClient, n.HTTP)
+	return testbed.ScrapeMetrics(ctx, http.DefaultClient, n.HTTP)
 }
 
 // cpuTime returns the CPU time that the member's process has used, or 0 on a system where it has no such metric.

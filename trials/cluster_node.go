@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Node is one member.
@@ -22,15 +21,15 @@ type Node struct {
 	binary       string
 	data         string
 	arguments    []string
-	process      process.Process
+	process      testbed.Process
 	trust        *tls.Config // what its certificate is checked against; nil: it has none
 }
 
 // newNode returns a member that is not started yet. Its log file is beside its data directory.
-func newNode(binary string, m layout.Member) *Node {
+func newNode(binary string, m testbed.Layout) *Node {
 	return &Node{
 		ID: m.ID, Client: m.Client, HTTP: m.HTTP, peer: m.Peer, data: m.Data,
-		binary: binary, arguments: m.Serve(), process: process.Process{Log: m.Data + ".log"},
+		binary: binary, arguments: m.Serve(), process: testbed.Process{Log: m.Data + ".log"},
 	}
 }
 
@@ -40,7 +39,7 @@ func (n *Node) setPeers(address func(*Node) string, all []*Node) {
 	for _, other := range all {
 		peers[other.ID] = address(other)
 	}
-	n.arguments = append(n.arguments, layout.Peers(peers)...)
+	n.arguments = append(n.arguments, testbed.Peers(peers)...)
 }
 
 // PeerAddress is where the member listens for the other members.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed"
 )
 
 // ErrNoPrivilege says that this process may not mount file systems, or that this system does not have such a one.
@@ -50,7 +50,7 @@ func MountFileSystems(ctx context.Context, name, folder string, members int) (un
 		return err
 	}
 	for id := 1; id <= members; id++ {
-		path := layout.Data(folder, id)
+		path := testbed.DataDirectory(folder, id)
 		if err := os.Mkdir(path, 0o700); err != nil {
 			return nil, errors.Join(err, unmount())
 		}

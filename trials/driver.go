@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // driverTimeout is how long a driver may take for an answer. Time in which it is stopped does not count.
@@ -96,7 +96,7 @@ func (a driverAnswer) fits(r driverRequest) bool {
 
 // driver is a process that runs a client in any language, and speaks docs/protocol.md.
 type driver struct {
-	process.Process
+	testbed.Process
 	command string
 	input   io.Writer
 	lines   chan []byte // closed at the end of its output
@@ -104,7 +104,7 @@ type driver struct {
 
 // startDriver runs a shell command, which finds the members at these addresses.
 func startDriver(command, logFile string, addresses []string) (d *driver, err error) {
-	d = &driver{Process: process.Process{Log: logFile, Group: true}, command: command, lines: make(chan []byte, 1)}
+	d = &driver{Process: testbed.Process{Log: logFile, Group: true}, command: command, lines: make(chan []byte, 1)}
 	shell := exec.Command("sh", "-c", command)
 	shell.Env = append(os.Environ(), "LOCKD_URLS=http://"+strings.Join(addresses, ",http://"))
 	if d.input, err = shell.StdinPipe(); err != nil {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 	"lockd/schedule"
 )
 
@@ -106,7 +106,7 @@ func (n *nemesis) flap(ctx context.Context, s schedule.Strike) {
 func (n *nemesis) lose(ctx context.Context, s schedule.Strike) {
 	affected := n.linksFrom(s.Place)
 	if s.Lasts == 0 {
-		s.Lasts = schedule.Duration(proxy.Retransmission)
+		s.Lasts = schedule.Duration(testbed.Retransmission)
 		n.impair(ctx, s, affected, &Impairment{Dead: true})
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 )
 
 // host is a process of a trial: a member, or a group of clients. Numbers begin at 1.
@@ -65,7 +65,7 @@ func newNetwork(peers []string, groups [][]string) (*Network, error) {
 }
 
 func (n *Network) connect(dialled direction, to string) (err error) {
-	n.proxies[dialled], err = proxy.Start(proxy.Config{
+	n.proxies[dialled], err = testbed.StartProxy(testbed.ProxyConfig{
 		To: []string{to}, Out: n.link(dialled), Back: n.link(direction{dialled.to, dialled.from}),
 	})
 	if err != nil {
@@ -77,7 +77,7 @@ func (n *Network) connect(dialled direction, to string) (err error) {
 // link is the link of a direction, which is made when it is first needed.
 func (n *Network) link(d direction) *Link {
 	if n.links[d] == nil {
-		n.links[d] = proxy.NewLink()
+		n.links[d] = testbed.NewLink()
 	}
 	return n.links[d]
 }
@@ -98,7 +98,7 @@ func (n *Network) address(from, to host) string {
 func (n *Network) framed(group host) bool {
 	notHTTP2 := func(opening []byte) bool { return !bytes.HasPrefix(opening, []byte("PRI ")) }
 	for dialled, p := range n.proxies {
-		if dialled.from == group && slices.ContainsFunc(proxy.Openings(p), notHTTP2) {
+		if dialled.from == group && slices.ContainsFunc(testbed.Openings(p), notHTTP2) {
 			return true
 		}
 	}

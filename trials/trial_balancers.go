@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 const (
@@ -221,7 +221,7 @@ func (t *balancedCluster) commands(ctx context.Context, f *balancerTrial) error 
 	ended := make(chan error, proxiedCommands)
 	for i := range proxiedCommands {
 		go func() {
-			command := process.Command(ctx, t.binary, "lock", fmt.Sprintf("%s/%d", f.lock("command"), i), "--", "true")
+			command := testbed.Command(ctx, t.binary, "lock", fmt.Sprintf("%s/%d", f.lock("command"), i), "--", "true")
 			command.Env = append(os.Environ(), "LOCKD_ENDPOINTS="+strings.Join(f.endpoints, ","), "LOCKD_TLS_CA="+filepath.Join(t.folder, "member-ca.pem"))
 			output, err := command.CombinedOutput()
 			if err != nil {

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // What Cron runs. Each job is due on all machines, in each tick, and takes a millisecond.
@@ -82,7 +82,7 @@ func (m cronMachine) keepRunning(ctx context.Context, command []string, log stri
 	if err != nil {
 		return 0, err
 	}
-	machine := process.Process{Log: log}
+	machine := testbed.Process{Log: log}
 	for ; ; killed++ {
 		arguments := append(slices.Clone(command[1:]), string(config))
 		if err := machine.Start(exec.CommandContext(ctx, command[0], arguments...)); err != nil {

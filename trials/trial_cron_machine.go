@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // cronMachine is a machine of the trial Cron: a group of processes.
@@ -109,7 +109,7 @@ func (m *cronMachine) execute(ctx context.Context, name, run string, deadly bool
 	if deadly {
 		script += fmt.Sprintf("; kill -KILL -%d; sleep 60", os.Getpid())
 	}
-	command := process.Command(ctx, m.Lockd, "lock", "-n", "--quiet", "--at-least", cronMinimum.String(), "--ttl", cronTTL.String(),
+	command := testbed.Command(ctx, m.Lockd, "lock", "-n", "--quiet", "--at-least", cronMinimum.String(), "--ttl", cronTTL.String(),
 		"--endpoints", strings.Join(m.Endpoints, ","), name, "--", "sh", "-c", script)
 	command.Stderr = os.Stderr
 	err := command.Run()

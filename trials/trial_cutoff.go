@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // cutoffTTLs are the TTLs that the runs of Cutoff take in turn.
@@ -46,7 +46,7 @@ type cutoffRun struct {
 	ttl          time.Duration
 	ignoresTERM  bool // its command ignores SIGTERM
 	proxies      []*Proxy
-	lockd        process.Process
+	lockd        testbed.Process
 	output       *os.File // of the command
 	group        int
 	commandEnded time.Time
@@ -120,7 +120,7 @@ func (r *cutoffRun) run(ctx context.Context, c *Cluster, contender *client.Clien
 	if err := r.disconnect(); err != nil {
 		return err
 	}
-	for process.GroupRuns(r.group) {
+	for testbed.GroupRuns(r.group) {
 		select {
 		case err := <-granted: // a violation, unless the last process has exited just now
 			r.commandEnded = time.Now()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 	"lockd/linearizability"
 	"lockd/schedule"
 )
@@ -166,7 +166,7 @@ func (s *runningTrial) startGroups() error {
 		}
 		s.groups = append(s.groups, &clientGroup{
 			number: number, command: s.trial.Crew, recorder: s.recorder, config: s.groupConfig(number),
-			Process:     process.Process{Log: filepath.Join(s.trial.Folder, fmt.Sprintf("clients-%d.log", number))},
+			Process:     testbed.Process{Log: filepath.Join(s.trial.Folder, fmt.Sprintf("clients-%d.log", number))},
 			nextProcess: func() int { return int(processes.Add(1)) },
 			framed:      func() bool { return s.network.framed(host{true, number}) },
 		})

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Languages lets the examples in other languages take, check and release a lock. The error names a program that is not
@@ -49,7 +49,7 @@ func runNode(ctx context.Context, example string, environment []string, output i
 }
 
 func run(ctx context.Context, output io.Writer, folder string, environment []string, name string, arguments ...string) error {
-	command := process.Command(ctx, name, arguments...)
+	command := testbed.Command(ctx, name, arguments...)
 	command.Dir, command.Env = folder, environment
 	command.Stdout, command.Stderr = output, output
 	return command.Run()

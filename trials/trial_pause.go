@@ -20,7 +20,7 @@ import (
 
 	"lockd/client"
 	"lockd/fence"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // pauseTTL is that of the holder that is stopped.
@@ -96,7 +96,7 @@ func Pause(ctx context.Context, c *Cluster, runs int, holder []string, progress 
 
 // pauseOnce returns how long after it was continued the holder's context ended, and what the holder got wrong.
 func pauseOnce(ctx context.Context, next *client.Client, arguments []string, name, resource string) (told time.Duration, violation string, err error) {
-	var holder process.Process
+	var holder testbed.Process
 	output, err := holder.StartReading(exec.CommandContext(ctx, arguments[0], arguments[1:]...))
 	if err != nil {
 		return 0, "", err
@@ -119,7 +119,7 @@ func pauseOnce(ctx context.Context, next *client.Client, arguments []string, nam
 }
 
 // pauseWhile stops a process while do runs, and returns when it continued the process.
-func pauseWhile(p *process.Process, do func() error) (continued time.Duration, err error) {
+func pauseWhile(p *testbed.Process, do func() error) (continued time.Duration, err error) {
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return 0, err
 	}

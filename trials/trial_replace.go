@@ -12,8 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Replace kills the leader for good and puts another machine in its place, by the commands that docs/operations.md
@@ -48,7 +47,7 @@ func Replace(ctx context.Context, c *Cluster, clients int, progress io.Writer) (
 // join starts a node of the next number, with an empty directory, which finds the others at these addresses. The others
 // do not know it yet.
 func (c *Cluster) join(address func(*Node) string) (*Node, error) {
-	m, err := layout.NewMember(c.folder, len(c.Nodes)+1)
+	m, err := testbed.NewLayout(c.folder, len(c.Nodes)+1)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +109,7 @@ func (c *Cluster) awaitVoter(ctx context.Context, n *Node) error {
 
 // lockd runs a command of lockd's command line.
 func (c *Cluster) lockd(ctx context.Context, arguments ...string) ([]byte, error) {
-	command := process.Command(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
+	command := testbed.Command(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
 	output, err := command.Output()
 	if failed, is := errors.AsType[*exec.ExitError](err); is {
 		return nil, fmt.Errorf("lockd %s: %w: %s", strings.Join(arguments, " "), err, failed.Stderr)

@@ -13,8 +13,7 @@ import (
 	"syscall"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/product/certificates"
 )
 
@@ -34,7 +33,7 @@ var certificateFiles = []string{"*.pem", "*.key"}
 type installation struct {
 	setup   Setup
 	cluster *Cluster
-	proxies []*proxy.Proxy
+	proxies []*testbed.Proxy
 	ports   []port
 }
 
@@ -101,7 +100,7 @@ func (i *installation) editRules(n *Node) error {
 func (i *installation) configure(n *Node) (err error) {
 	i.ports = append(i.ports, port{n.peer, "member"}, port{n.Client, "client"}, port{n.HTTP, "client"})
 	for _, address := range []*string{&n.peer, &n.Client} {
-		p, err := proxy.Delayed(*address, 0)
+		p, err := testbed.DelayedProxy(*address, 0)
 		if err != nil {
 			return err
 		}
@@ -147,7 +146,7 @@ func (i *installation) directories() []string {
 
 // lockd runs a command on the operator's machine.
 func (i *installation) lockd(ctx context.Context, arguments ...string) (err error) {
-	command := process.Command(ctx, i.setup.Binary, arguments...)
+	command := testbed.Command(ctx, i.setup.Binary, arguments...)
 	if command.Path, err = filepath.Abs(command.Path); err != nil { // a relative path would start at command.Dir
 		return err
 	}

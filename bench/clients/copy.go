@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"lockd/bench/clients/programs"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // copyCommand is the first argument of this program when it runs as a copy of one of the programs.
@@ -40,7 +40,7 @@ func (t *trial) startCopy(name string) error {
 	command := exec.Command(t.binary, arguments...)
 	command.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+t.servers.addresses[len(t.copies)%len(t.servers.addresses)])
 	command.Stdout = t.pipe
-	running := &process.Process{Log: filepath.Join(t.folder, "copy-"+name+".log")}
+	running := &testbed.Process{Log: filepath.Join(t.folder, "copy-"+name+".log")}
 	if err := running.Start(command); err != nil {
 		return err
 	}

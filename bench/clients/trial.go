@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockd/bench/clients/programs"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // patience is how long something may take before it counts as never. Consul takes the longest: it may need twice the
@@ -25,7 +25,7 @@ type trial struct {
 	long      string // while this file exists, a job goes on
 	servers   *servers
 	pipe      *os.File // where the copies write
-	copies    map[string]*process.Process
+	copies    map[string]*testbed.Process
 	record    *record
 }
 
@@ -45,7 +45,7 @@ func (o *options) try(ctx context.Context, f *finding, folder string) ([]event, 
 		return nil, err
 	}
 	t := &trial{options: o, contender: f.contender, binary: binary, folder: folder, long: filepath.Join(folder, "long"), servers: running,
-		pipe: writer, copies: make(map[string]*process.Process), record: newRecord()}
+		pipe: writer, copies: make(map[string]*testbed.Process), record: newRecord()}
 	read := make(chan struct{})
 	go func() { defer close(read); readEvents(reader, t.record) }()
 	err = t.run(ctx)

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Relay measures the machine alone. A command goes from a client to a leader, from there to two followers, and into the
@@ -112,7 +112,7 @@ func serve(ctx context.Context, folder string, member int, ends []*os.File) erro
 	command := exec.CommandContext(ctx, itself, Command, strconv.Itoa(len(ends)))
 	command.ExtraFiles = append([]*os.File{log}, ends...)
 	command.Stderr = os.Stderr
-	err = new(process.Process).Start(command) // it is killed when ctx is done, or says itself why it exits
+	err = new(testbed.Process).Start(command) // it is killed when ctx is done, or says itself why it exits
 	for _, inherited := range command.ExtraFiles {
 		err = errors.Join(err, inherited.Close())
 	}

@@ -10,7 +10,7 @@ import (
 	"lockd/bench/report"
 	"lockd/bench/service"
 	"lockd/bench/workload"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 const (
@@ -55,7 +55,7 @@ func Snapshot(ctx context.Context, c *service.Cluster) (workload.Figures, error)
 // probe's latencies.
 func work(ctx context.Context, group *service.SessionGroup) (wait func() ([]time.Duration, error)) {
 	var latencies []time.Duration
-	working := load.New(ctx)
+	working := testbed.NewLoad(ctx)
 	for i, session := range group.Sessions {
 		mutex := session.Mutex(fmt.Sprintf("busy/%d", i))
 		working.Go(func(ctx context.Context) error {

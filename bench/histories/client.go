@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // clientVariable is the environment variable that makes this program a client. Its value is a job in JSON.
@@ -61,7 +61,7 @@ func runClient(ctx context.Context) error {
 
 // clientProcess is a process that executes runClient. It is killed when its context ends.
 type clientProcess struct {
-	process.Process
+	testbed.Process
 	number uint64
 	input  io.Writer
 	output *os.File

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/layout"
+	"lockd/internal/harness/testbed"
 	"lockd/raft"
 )
 
@@ -58,7 +58,7 @@ func (s *System) WithServers(servers int) *System {
 }
 
 func launchLockd(c *Cluster, binary string, timing Timing) error {
-	members, err := layout.Cluster(c.folder, c.System.Servers)
+	members, err := testbed.NewLayouts(c.folder, c.System.Servers)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func launchLockd(c *Cluster, binary string, timing Timing) error {
 		}
 		c.endpoints, c.web = append(c.endpoints, m.Client), append(c.web, m.HTTP)
 	}
-	settings := layout.Peers(peers)
+	settings := testbed.Peers(peers)
 	if c.trust != nil {
 		settings = append(settings, "--client-cert", c.pair, "--client-key", c.pair,
 			"--peer-cert", c.pair, "--peer-key", c.pair, "--peer-ca", c.authority)

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockd/internal/harness/testbed/metrics"
+	"lockd/internal/harness/testbed"
 )
 
 // Metrics are the metrics of a server, by the name of the series in Prometheus's format, with its labels.
@@ -21,7 +21,7 @@ func (c *Cluster) Metrics(ctx context.Context, p *Process) (Metrics, error) {
 	if at < 0 || at >= len(c.web) {
 		return nil, fmt.Errorf("%s: no metrics are served there", c.System.Name)
 	}
-	return metrics.Scrape(ctx, http.DefaultClient, c.web[at])
+	return testbed.ScrapeMetrics(ctx, http.DefaultClient, c.web[at])
 }
 
 // Since returns how much each series has risen.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/metrics"
+	"lockd/internal/harness/testbed"
 )
 
 const told = `# HELP lockd_loop_seconds How long a turn took.
@@ -25,7 +25,7 @@ go_info{version="go1 with a space"} 1
 `
 
 func TestMetricsAreParsed(t *testing.T) {
-	values, err := metrics.Parse([]byte(told))
+	values, err := testbed.ParseMetrics([]byte(told))
 	require.NoError(t, err)
 	m := Metrics(values)
 	require.Equal(t, 0.15, m["lockd_loop_seconds_sum"])
@@ -38,7 +38,7 @@ func TestMetricsAreParsed(t *testing.T) {
 
 func TestMetricsRise(t *testing.T) {
 	before := Metrics{"lockd_loop_seconds_count": 60, `lockd_loop_seconds_bucket{le="0.01"}`: 60}
-	values, err := metrics.Parse([]byte(told))
+	values, err := testbed.ParseMetrics([]byte(told))
 	require.NoError(t, err)
 	m := Metrics(values)
 	require.Equal(t, 40.0, m.Since(before)["lockd_loop_seconds_count"])

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Process is a server process.
@@ -16,7 +16,7 @@ type Process struct {
 	Data string
 
 	command []string
-	process process.Process
+	process testbed.Process
 }
 
 // NewProcess returns a process that is not started yet. Its output is appended to the file log.
@@ -25,7 +25,7 @@ func NewProcess(command []string, log string) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Process{command: append([]string{path}, command[1:]...), process: process.Process{Log: log}}, nil
+	return &Process{command: append([]string{path}, command[1:]...), process: testbed.Process{Log: log}}, nil
 }
 
 // Start runs the process, for the first time or again.

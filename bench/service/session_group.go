@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // parallelism is how many connections or sessions are opened or closed at the same time.
@@ -42,7 +42,7 @@ func openAll(count int, open func(i int) (Session, error)) ([]Session, error) {
 
 // Failure summarizes the errors of many clients, which mostly have the same cause: the first error, and how many there
 // are.
-func Failure(errs []error) error { return load.Summarize(errs) }
+func Failure(errs []error) error { return testbed.SummarizeErrors(errs) }
 
 // closeAll closes the sessions that were opened. One that can't be closed ends by its TTL.
 func closeAll(ctx context.Context, sessions []Session) {

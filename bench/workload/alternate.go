@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockd/bench/service"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // Turn is for how long Alternate loads one cluster before it goes on to another.
@@ -73,7 +73,7 @@ func (t *tally) takeTurn(ctx context.Context, c Contender) error {
 // TurnsOf returns the turns in which each session of a group takes its own lock.
 func TurnsOf(group *service.SessionGroup) TurnTaker {
 	return func(ctx context.Context) (int64, error) {
-		clients := load.New(context.Background())
+		clients := testbed.NewLoad(context.Background())
 		errs := make([]error, len(group.Sessions)) // a load ignores the errors of its last operations
 		for i, session := range group.Sessions {
 			mutex := session.Mutex(fmt.Sprintf("own-%d", i))
@@ -85,6 +85,6 @@ func TurnsOf(group *service.SessionGroup) TurnTaker {
 		time.Sleep(Turn)
 		clients.Stop()
 		_ = clients.Wait()
-		return clients.Done(), load.Summarize(errs)
+		return clients.Done(), testbed.SummarizeErrors(errs)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"lockd/bench/service"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // Names of the metrics of a failover.
@@ -43,7 +43,7 @@ func Failover(ctx context.Context, c *service.Cluster) (Figures, error) {
 		return nil, err
 	}
 	stage := &failover{}
-	clients := load.New(ctx)
+	clients := testbed.NewLoad(ctx)
 	stage.unserved.Add(failoverClients)
 	for i, session := range group.Sessions {
 		clients.Go(stage.client(ctx, i, session))

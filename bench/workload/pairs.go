@@ -10,7 +10,7 @@ import (
 
 	"lockd/bench/report"
 	"lockd/bench/service"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 // Figures are a point's values, by the names of metrics.
@@ -97,7 +97,7 @@ func pair(ctx context.Context, mutex service.Mutex) (time.Duration, error) {
 
 // timedLoad is a load whose latencies are measured.
 type timedLoad struct {
-	*load.Load
+	*testbed.Load
 	cluster   *service.Cluster
 	duration  time.Duration
 	measuring atomic.Bool
@@ -110,7 +110,7 @@ type meter func() (time.Duration, error)
 
 func newLoad(c *service.Cluster, duration time.Duration) *timedLoad {
 	meters := map[string]meter{CPU: c.CPU, ClientCPU: ownCPU}
-	return &timedLoad{Load: load.New(context.Background()), cluster: c, duration: duration, meters: meters}
+	return &timedLoad{Load: testbed.NewLoad(context.Background()), cluster: c, duration: duration, meters: meters}
 }
 
 // worker repeats an operation until the load is over. The operation returns its latency. A negative one is not counted.

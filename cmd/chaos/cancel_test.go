@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/testbed/process"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -45,8 +45,8 @@ func chaosProcess(t *testing.T, line string) *exec.Cmd {
 // interrupt signals chaos once it has printed a text, and returns its folder. For SIGPIPE it closes the output.
 func interrupt(t *testing.T, line, awaited string, signal syscall.Signal) string {
 	command := chaosProcess(t, line)
-	command.Stderr = process.Stdout
-	chaos := processtest.Start(t, command, 5*time.Minute)
+	command.Stderr = testbed.Stdout
+	chaos := fixture.StartChild(t, command, 5*time.Minute)
 	chaos.After(awaited)
 	if signal == syscall.SIGPIPE {
 		require.NoError(t, chaos.Output.Close())

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/harness/misuse"
+	"lockd/cmd/chaos/internal/misuse"
 	"lockd/trials"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/cmd/chaos/internal/power"
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/power"
 	"lockd/trials"
 )
 

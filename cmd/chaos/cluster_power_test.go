@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/power"
+	"lockd/cmd/chaos/internal/power"
 	"lockd/trials"
 )
 

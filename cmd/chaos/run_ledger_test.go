@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/testbed/process"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/sim"
 )
 
@@ -94,8 +94,8 @@ func TestProcessesShareALedgerAndAKilledOneLeavesItsSeeds(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger.json")
 	// This process takes the first block of seeds and finishes none. It warns of the report once the ledger is open.
 	command := chaosProcess(t, "run --jobs 1 --profile thousand --duration 1h --junit none/j.xml --ledger "+path)
-	command.Stderr = process.Stdout
-	endless := processtest.Start(t, command, 5*time.Minute)
+	command.Stderr = testbed.Stdout
+	endless := fixture.StartChild(t, command, 5*time.Minute)
 	endless.After("none/j.xml can't be written")
 	awaitLockedBlock(t, path+".lock")
 	out, err := runWithLedger(t.Context(), t, fakeCampaign(t, 2, passing), path)

@@ -12,17 +12,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/product/certificates"
 )
 
 // issue writes a certificate and its key, in place of those that are there, and the authority.
-func issue(t *testing.T, authority *certtest.Authority, directory, name string) certificates.Files {
+func issue(t *testing.T, authority *fixture.Authority, directory, name string) certificates.Files {
 	t.Helper()
 	certificate, key := authority.Issue(t, name, time.Hour)
 	return certificates.Files{
-		Certificate: certtest.Write(t, directory, "cert.pem", certificate), Key: certtest.Write(t, directory, "key.pem", key),
-		Authorities: certtest.Write(t, directory, "ca.pem", authority.PEM),
+		Certificate: fixture.WriteFile(t, directory, "cert.pem", certificate), Key: fixture.WriteFile(t, directory, "key.pem", key),
+		Authorities: fixture.WriteFile(t, directory, "ca.pem", authority.PEM),
 	}
 }
 
@@ -37,7 +37,7 @@ func startSingleNode(t *testing.T, files certificates.Files) (node *child, clien
 
 func TestSIGHUPRenewsCertificatesAndDropsNoConnection(t *testing.T) {
 	t.Parallel()
-	before, after, directory := certtest.NewAuthority(t, "before"), certtest.NewAuthority(t, "after"), t.TempDir()
+	before, after, directory := fixture.NewAuthority(t, "before"), fixture.NewAuthority(t, "after"), t.TempDir()
 	node, clients, web := startSingleNode(t, issue(t, before, directory, "first"))
 	get := func(client *http.Client, path string) (shown, body string) {
 		response, err := client.Get("https://" + web + path)
@@ -100,15 +100,15 @@ func TestSIGHUPEndsNoNodeWithoutCertificates(t *testing.T) {
 // While a certificate is being renewed, the key may not match it. systemd does not start a node again after a usage
 // error, so this is none.
 func TestABadCertificateIsNoWrongSetting(t *testing.T) {
-	files := issue(t, certtest.NewAuthority(t, "authority"), t.TempDir(), "node")
-	certtest.Write(t, filepath.Dir(files.Key), "key.pem", []byte("half"))
+	files := issue(t, fixture.NewAuthority(t, "authority"), t.TempDir(), "node")
+	fixture.WriteFile(t, filepath.Dir(files.Key), "key.pem", []byte("half"))
 	got := lockd(nil, "serve", "--id=1", "--data", t.TempDir(), "--peers=1=127.0.0.1:7401", "--client-cert", files.Certificate, "--client-key", files.Key)
 	require.Equal(t, exitSystem, got.code)
 	require.Contains(t, got.errors, "--client-key "+files.Key+": tls: failed to find any PEM data")
 }
 
 func TestFilesThatHoldNoCertificatesAreNamed(t *testing.T) {
-	path := certtest.Write(t, t.TempDir(), "empty.pem", []byte("nothing"))
+	path := fixture.WriteFile(t, t.TempDir(), "empty.pem", []byte("nothing"))
 	got := lockd(nil, "status", "--tls-ca", path)
 	require.Equal(t, exitUsage, got.code)
 	require.Contains(t, got.errors, "--tls-ca "+path+": it holds no certificate in PEM form")

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 	"lockd/server"
 )
 
@@ -258,10 +258,10 @@ const abandonedTTL = 4 * time.Second
 // are dead when the next holder is granted the lock.
 func (f abandonedCommand) run(t *testing.T, servers []string) {
 	t.Helper()
-	network := proxy.NewLink()
+	network := testbed.NewLink()
 	var endpoints []string
 	for _, server := range servers {
-		way, err := proxy.Start(proxy.Config{To: []string{server}, Out: network, Back: network})
+		way, err := testbed.StartProxy(testbed.ProxyConfig{To: []string{server}, Out: network, Back: network})
 		require.NoError(t, err)
 		t.Cleanup(way.Close)
 		endpoints = append(endpoints, way.Address())
@@ -280,7 +280,7 @@ func (f abandonedCommand) run(t *testing.T, servers []string) {
 	require.ErrorIs(t, mutex.TryLock(within(t)), client.ErrBusy)
 
 	if f.strike == 0 {
-		network.Impair(&proxy.Impairment{Dead: true})
+		network.Impair(&testbed.Impairment{Dead: true})
 	} else {
 		p.Send(f.strike)
 	}

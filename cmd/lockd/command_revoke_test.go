@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 // holdForAMinute acquires a lock, and returns its token and its session. The maximum time makes a new cluster wait
@@ -35,7 +35,7 @@ func startRoomy(t *testing.T, arguments ...string) *child {
 	t.Helper()
 	p := prepare(t, append([]string{"lock", "--ttl", roomyTTL.String()}, arguments...)...)
 	p.command.Env = append(p.command.Env, "LOCKD_ENDPOINTS="+strings.Join(sharedCluster(t), ","))
-	p.Child = processtest.Start(t, p.command, roomyTTL+deadline)
+	p.Child = fixture.StartChild(t, p.command, roomyTTL+deadline)
 	return p
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/freeport"
+	"lockd/internal/harness/testbed"
 )
 
 func TestWatchPrintsTheStateAndThenEachEvent(t *testing.T) {
@@ -75,7 +75,7 @@ func TestWatchGoesOnFromACursor(t *testing.T) {
 func TestWatchFailsWithoutAServerOrWithABadCursor(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, exitUsage, ask(t, "watch", "--from", "yesterday").code)
-	nowhere, err := freeport.Addresses(1)
+	nowhere, err := testbed.FreeAddresses(1)
 	require.NoError(t, err)
 	got := lockd(nil, "watch", "--endpoints", nowhere[0], "--timeout", "200ms")
 	require.Equal(t, exitUnavailable, got.code)

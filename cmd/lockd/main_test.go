@@ -22,8 +22,8 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockd/internal/supervise"
 	"lockd/daemon"
-	"lockd/internal/harness/testbed/process"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/harness/testtune"
 )
 
@@ -141,9 +141,9 @@ func ask(t *testing.T, arguments ...string) outcome {
 
 // child is a lockd in a process of its own.
 type child struct {
-	*processtest.Child // nil until it runs
-	t                  *testing.T
-	command            *exec.Cmd
+	*fixture.Child // nil until it runs
+	t              *testing.T
+	command        *exec.Cmd
 }
 
 func prepare(t *testing.T, arguments ...string) *child {
@@ -167,14 +167,14 @@ func startAt(t *testing.T, endpoints []string, arguments ...string) *child {
 
 func (p *child) run() *child {
 	p.t.Helper()
-	p.Child = processtest.Start(p.t, p.command, deadline)
+	p.Child = fixture.StartChild(p.t, p.command, deadline)
 	return p
 }
 
 // runWithErrorsAsOutput is run for a test that reads standard error while the process runs.
 func (p *child) runWithErrorsAsOutput() *child {
 	p.t.Helper()
-	p.command.Stderr = process.Stdout
+	p.command.Stderr = testbed.Stdout
 	return p.run()
 }
 

@@ -22,10 +22,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"lockd/daemon"
-	"lockd/internal/harness/testbed/freeport"
-	"lockd/internal/harness/testbed/metrics"
-	"lockd/internal/harness/testbed/process"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 type alertRule struct {
@@ -89,7 +87,7 @@ func TestAlertsSelectEveryMetricByItsJob(t *testing.T) {
 
 func TestMonitoringUsesMetricsThatExist(t *testing.T) {
 	sharedCluster(t)
-	served, err := metrics.Scrape(t.Context(), http.DefaultClient, shared.nodes[0].HTTPAddress())
+	served, err := testbed.ScrapeMetrics(t.Context(), http.DefaultClient, shared.nodes[0].HTTPAddress())
 	require.NoError(t, err)
 	// Some metrics come only with TLS or after a measurement. TestReferenceHasTheMetrics sees those.
 	series := slices.AppendSeq(declaredMetrics(t), maps.Keys(served))
@@ -166,9 +164,9 @@ func startPrometheus(t *testing.T, nodes []*daemon.Daemon) string {
 	config := filepath.Join(directory, "prometheus.yaml")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil,
 		"scrape_configs: [{job_name: lockd, scrape_interval: 1s, static_configs: [{targets: ['%s']}]}]", strings.Join(targets, "', '")), 0o600))
-	addresses, err := freeport.Addresses(1)
+	addresses, err := testbed.FreeAddresses(1)
 	require.NoError(t, err)
-	processtest.Start(t, process.Command(t.Context(), os.Getenv("PROMETHEUS"),
+	fixture.StartChild(t, testbed.Command(t.Context(), os.Getenv("PROMETHEUS"),
 		"--config.file", config, "--storage.tsdb.path", directory, "--web.listen-address", addresses[0]), deadline)
 	return addresses[0]
 }

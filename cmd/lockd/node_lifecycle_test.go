@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/product/certificates"
 	"lockd/trials"
 	"lockd/wal"
@@ -168,9 +168,9 @@ func freeAddresses(t *testing.T, count int) []string {
 func TestTLSFromEndToEnd(t *testing.T) {
 	t.Parallel()
 	directory := t.TempDir()
-	authority := certtest.NewAuthority(t, "ours")
+	authority := fixture.NewAuthority(t, "ours")
 	node, operator := issue(t, authority, t.TempDir(), "node"), issue(t, authority, t.TempDir(), "operator")
-	stranger := issue(t, certtest.NewAuthority(t, "foreign"), t.TempDir(), "stranger")
+	stranger := issue(t, fixture.NewAuthority(t, "foreign"), t.TempDir(), "stranger")
 
 	clients, peers := freeAddresses(t, 3), freeAddresses(t, 3)
 	for i := range peers {

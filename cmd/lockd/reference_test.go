@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/reference"
 )
 
@@ -83,7 +83,7 @@ func TestReferenceHasTheMetrics(t *testing.T) {
 // certificateMetrics returns the metrics that lockd serve adds if it has TLS files.
 func certificateMetrics(t *testing.T) prometheus.Gatherer {
 	var reloaders certificateReloaders
-	files := issue(t, certtest.NewAuthority(t, "ca"), t.TempDir(), "member")
+	files := issue(t, fixture.NewAuthority(t, "ca"), t.TempDir(), "member")
 	_, err := reloaders.open(files, &tls.Config{MinVersion: tls.VersionTLS13}, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()

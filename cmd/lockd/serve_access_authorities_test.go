@@ -19,12 +19,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/daemon"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/product/certificates"
 )
 
-// descendant returns a certificate with its whole chain, or a root if parent is nil. Unlike those of certtest, it can
-// sign further CAs.
+// descendant returns a certificate with its whole chain, or a root if parent is nil. Unlike those of package fixture,
+// it can sign further CAs.
 func descendant(t *testing.T, parent *tls.Certificate, name string) *tls.Certificate {
 	public, private, err := ed25519.GenerateKey(nil)
 	require.NoError(t, err)
@@ -50,7 +50,7 @@ type securedMember struct {
 
 func configureMember(t *testing.T, memberCA, clientCA *tls.Certificate, flags ...string) *securedMember {
 	for prefix, trusted := range map[string]*tls.Certificate{"--peer-": memberCA, "--client-": clientCA} {
-		files := issue(t, certtest.NewAuthority(t, "own"), t.TempDir(), "member")
+		files := issue(t, fixture.NewAuthority(t, "own"), t.TempDir(), "member")
 		trust(t, files, trusted)
 		flags = append(flags, prefix+"cert", files.Certificate, prefix+"key", files.Key, prefix+"ca", files.Authorities)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/product/certificates"
 )
 
@@ -26,10 +26,10 @@ func serveWithRules(t *testing.T, rules string, members, clients certificates.Fi
 
 func TestAMemberWithRulesRefusesACAThatVouchesForMembersAndClients(t *testing.T) {
 	t.Parallel()
-	ours, theirs, directory := certtest.NewAuthority(t, "members"), certtest.NewAuthority(t, "clients"), t.TempDir()
+	ours, theirs, directory := fixture.NewAuthority(t, "members"), fixture.NewAuthority(t, "clients"), t.TempDir()
 	members, clients := issue(t, ours, t.TempDir(), "member"), issue(t, theirs, t.TempDir(), "member")
-	members.Authorities = certtest.Write(t, directory, "both.pem", append(ours.PEM, theirs.PEM...))
-	node, _ := serveWithRules(t, certtest.Write(t, directory, "rules.yaml", ruleFor("cert:reader")), members, clients)
+	members.Authorities = fixture.WriteFile(t, directory, "both.pem", append(ours.PEM, theirs.PEM...))
+	node, _ := serveWithRules(t, fixture.WriteFile(t, directory, "rules.yaml", ruleFor("cert:reader")), members, clients)
 	ended := node.wait()
 	require.Equal(t, exitUsage, ended.code)
 	require.Contains(t, ended.errors, `--peer-ca also accepts certificates of "CN=clients"`)
@@ -37,9 +37,9 @@ func TestAMemberWithRulesRefusesACAThatVouchesForMembersAndClients(t *testing.T)
 
 func TestSIGHUPPutsNewRulesInForceAndBadOnesLeaveTheOld(t *testing.T) {
 	t.Parallel()
-	authority, directory := certtest.NewAuthority(t, "clients"), t.TempDir()
-	node, web := serveWithRules(t, certtest.Write(t, directory, "rules.yaml", ruleFor("cert:other")),
-		issue(t, certtest.NewAuthority(t, "members"), t.TempDir(), "member"), issue(t, authority, t.TempDir(), "member"))
+	authority, directory := fixture.NewAuthority(t, "clients"), t.TempDir()
+	node, web := serveWithRules(t, fixture.WriteFile(t, directory, "rules.yaml", ruleFor("cert:other")),
+		issue(t, fixture.NewAuthority(t, "members"), t.TempDir(), "member"), issue(t, authority, t.TempDir(), "member"))
 	reader := &http.Client{Transport: &http.Transport{TLSClientConfig: authority.Config(t, "reader", authority)}}
 	says := func(path, text string) func() bool {
 		return func() bool {
@@ -54,11 +54,11 @@ func TestSIGHUPPutsNewRulesInForceAndBadOnesLeaveTheOld(t *testing.T) {
 	}
 	await(t, says("/v1/locks", "cert:reader lacks the right to see any name"))
 
-	certtest.Write(t, directory, "rules.yaml", ruleFor("cert:reader"))
+	fixture.WriteFile(t, directory, "rules.yaml", ruleFor("cert:reader"))
 	node.Send(syscall.SIGHUP)
 	await(t, says("/v1/locks", `"locks"`))
 
-	certtest.Write(t, directory, "rules.yaml", ruleFor("without a source"))
+	fixture.WriteFile(t, directory, "rules.yaml", ruleFor("without a source"))
 	node.Send(syscall.SIGHUP)
 	await(t, says("/metrics", "lockd_access_reload_failures_total 1"))
 	require.True(t, says("/metrics", "\nlockd_access_rules_stale 1")())

@@ -14,10 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/load"
-	"lockd/internal/harness/testbed/metrics"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 const (
@@ -47,17 +45,17 @@ func BenchmarkSizing(b *testing.B) {
 	}
 }
 
-func serveWithOneGiB(b *testing.B) (members []layout.Member, endpoints []string) {
-	members, err := layout.Cluster(b.TempDir(), 3)
+func serveWithOneGiB(b *testing.B) (members []testbed.Layout, endpoints []string) {
+	members, err := testbed.NewLayouts(b.TempDir(), 3)
 	require.NoError(b, err)
 	peers := map[int]string{}
 	for _, m := range members {
 		peers[m.ID], endpoints = m.Peer, append(endpoints, m.Client)
 	}
 	for _, m := range members {
-		command := exec.Command(os.Args[0], slices.Concat(m.Serve(), layout.Peers(peers), []string{"--memory", "1GiB"})...)
+		command := exec.Command(os.Args[0], slices.Concat(m.Serve(), testbed.Peers(peers), []string{"--memory", "1GiB"})...)
 		command.Env = append(os.Environ(), asLockd)
-		processtest.Start(b, command, time.Hour)
+		fixture.StartChild(b, command, time.Hour)
 	}
 	c, err := client.New(endpoints)
 	require.NoError(b, err)
@@ -83,7 +81,7 @@ func addSessions(ctx context.Context, endpoints []string, locksEach int) error {
 		adding.Go(func() { errs[i] = addSession(ctx, c, locksEach) })
 	}
 	adding.Wait()
-	return load.Summarize(errs)
+	return testbed.SummarizeErrors(errs)
 }
 
 func addSession(ctx context.Context, c *client.Client, locks int) error {
@@ -97,9 +95,9 @@ func addSession(ctx context.Context, c *client.Client, locks int) error {
 // footprint has the maximum of each measurement in bytes, by the unit in which it is reported.
 type footprint map[string]float64
 
-func (f footprint) sample(b *testing.B, members []layout.Member) {
+func (f footprint) sample(b *testing.B, members []testbed.Layout) {
 	for _, m := range members {
-		values, err := metrics.Scrape(b.Context(), http.DefaultClient, m.HTTP)
+		values, err := testbed.ScrapeMetrics(b.Context(), http.DefaultClient, m.HTTP)
 		require.NoError(b, err)
 		f["state-MiB"] = max(f["state-MiB"], values["lockd_state_bytes"])
 		f["resident-MiB"] = max(f["resident-MiB"], values["process_resident_memory_bytes"])

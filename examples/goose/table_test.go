@@ -12,15 +12,15 @@ import (
 
 	"lockd/client/clienttest"
 	lockdgoose "lockd/examples/goose"
-	"lockd/internal/harness/sqltest"
+	"lockd/internal/harness/fixture"
 )
 
 var nothing = &fstest.MapFile{Data: []byte("-- +goose Up\nSELECT 1;")}
 
 // goose looks for version 0 only if the store can't tell whether its table exists, as that of SQLite can't.
 func TestVersionTablesOfPlainGooseAreContinued(t *testing.T) {
-	t.Cleanup(sqltest.Stop)
-	db, err := sql.Open(sqltest.PostgreSQL.Driver, sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t)))
+	t.Cleanup(fixture.StopDatabases)
+	db, err := sql.Open(fixture.PostgreSQL.Driver, fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t)))
 	require.NoError(t, err)
 	defer db.Close()
 	_, err = db.Exec("CREATE SCHEMA shop")
@@ -45,7 +45,7 @@ func TestVersionTablesOfPlainGooseAreContinued(t *testing.T) {
 
 	_, err = db.Exec("CREATE ROLE app LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO app")
 	require.NoError(t, err)
-	limited, err := sql.Open(sqltest.PostgreSQL.Driver, sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t))+"&role=app")
+	limited, err := sql.Open(fixture.PostgreSQL.Driver, fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t))+"&role=app")
 	require.NoError(t, err)
 	defer limited.Close()
 	provider, err := lockdgoose.NewProvider(c.Locks(), "migrations", goose.DialectPostgres, limited, fstest.MapFS{"1_first.sql": nothing})

@@ -22,9 +22,9 @@ import (
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/objectfence"
 	"lockd/fence/s3fence/s3test"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/lockdtest"
-	"lockd/internal/harness/sqltest"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 func TestFencing(t *testing.T) {
@@ -51,8 +51,8 @@ func TestObjects(t *testing.T) {
 }
 
 func TestSQL(t *testing.T) {
-	t.Cleanup(sqltest.Stop)
-	database := sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t))
+	t.Cleanup(fixture.StopDatabases)
+	database := fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t))
 	p := setUp(t, "fencing-sql.md")
 	p.environment = []string{"DATABASE_URL=" + database}
 	require.Equal(t, "the balance is 100\n", p.output(t))
@@ -62,7 +62,7 @@ func TestSQL(t *testing.T) {
 func TestJobs(t *testing.T) {
 	js := natstest.Start(t)
 	p := setUp(t, "jobs.md", "nats://127.0.0.1:4222", js.Conn().ConnectedUrl())
-	worker := process.Process{Group: true}
+	worker := testbed.Process{Group: true}
 	require.NoError(t, worker.Start(p.command(p.last)))
 	defer func() {
 		assert.NoError(t, worker.Signal(syscall.SIGINT), "as Ctrl-C does")

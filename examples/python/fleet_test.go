@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 const (
@@ -72,7 +72,7 @@ func (u updates) String() string {
 }
 
 type worker struct {
-	*processtest.Child
+	*fixture.Child
 	language string
 	input    io.Writer
 	token    uint64 // of its latest grant
@@ -120,7 +120,7 @@ func (f *fleet) start(language string) {
 	command.Env = append(command.Env, workerVariable+"=1")
 	input, err := command.StdinPipe()
 	require.NoError(f.t, err)
-	w := &worker{Child: processtest.Start(f.t, command, time.Hour), language: language, input: input}
+	w := &worker{Child: fixture.StartChild(f.t, command, time.Hour), language: language, input: input}
 	f.workers[w] = true
 	go f.listen(w)
 }

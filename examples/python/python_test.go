@@ -12,8 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/sqltest"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 // TestPythonTests runs the tests of the guards with the servers that they need.
@@ -22,9 +21,9 @@ func TestPythonTests(t *testing.T) {
 	command := s.command(s.python, "-m", "unittest", "test_fence", "test_fence_s3", "test_fence_sql")
 	command.Stderr = os.Stderr // it says which drivers are skipped
 	command.Env = append(command.Env,
-		"LOCKD_TEST_POSTGRES="+sqltest.PostgreSQL.Address(t), "LOCKD_TEST_MARIADB="+sqltest.MariaDB.Address(t),
+		"LOCKD_TEST_POSTGRES="+fixture.PostgreSQL.Address(t), "LOCKD_TEST_MARIADB="+fixture.MariaDB.Address(t),
 		"LOCKD_TEST_S3="+strings.Join([]string{s.s3.URL, s.s3.Key, s.s3.Secret}, " "))
-	code, _ := processtest.Start(t, command, 10*time.Minute).Finish()
+	code, _ := fixture.StartChild(t, command, 10*time.Minute).Finish()
 	require.Zero(t, code)
 }
 
@@ -37,7 +36,7 @@ func TestTheManual(t *testing.T) {
 	require.NotEmpty(t, expected)
 
 	s := startServices(t)
-	child := processtest.Start(t, s.command(s.python, "-c", program), 2*time.Minute)
+	child := fixture.StartChild(t, s.command(s.python, "-c", program), 2*time.Minute)
 	code, output := child.Finish()
 	require.Zero(t, code, "%s", &child.Errors)
 	require.Equal(t, expected, output)

@@ -23,8 +23,8 @@ import (
 
 	"lockd/fence/s3fence"
 	"lockd/fence/s3fence/s3test"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/lockdtest"
-	"lockd/internal/harness/sqltest"
 )
 
 const (
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(workerVariable) != "" {
 		runWorker(os.Args[1])
 	}
-	defer sqltest.Stop()
+	defer fixture.StopDatabases()
 	m.Run()
 }
 
@@ -88,14 +88,14 @@ func findPython(t *testing.T) string {
 
 // createDatabase returns the URL of a new database.
 func createDatabase(t *testing.T) string {
-	server, name := sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t)), "test_"+strings.ToLower(rand.Text())
+	server, name := fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t)), "test_"+strings.ToLower(rand.Text())
 	_, err := openDatabase(t, server).Exec("CREATE DATABASE " + name)
 	require.NoError(t, err)
 	return strings.Replace(server, "/postgres?", "/"+name+"?", 1)
 }
 
 func openDatabase(t *testing.T, source string) *sql.DB {
-	database, err := sql.Open(sqltest.PostgreSQL.Driver, source)
+	database, err := sql.Open(fixture.PostgreSQL.Driver, source)
 	require.NoError(t, err)
 	t.Cleanup(func() { database.Close() })
 	return database

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client/clienttest"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 const testTimeout = 60 * time.Second
@@ -29,12 +29,12 @@ func build(t *testing.T) string {
 	return program
 }
 
-func start(t *testing.T, program string, arguments ...string) *processtest.Child {
-	return processtest.Start(t, exec.Command(program, arguments...), testTimeout)
+func start(t *testing.T, program string, arguments ...string) *fixture.Child {
+	return fixture.StartChild(t, exec.Command(program, arguments...), testTimeout)
 }
 
 // exits waits for the end of a process.
-func exits(t *testing.T, p *processtest.Child, status int) {
+func exits(t *testing.T, p *fixture.Child, status int) {
 	t.Helper()
 	code, _ := p.Finish()
 	require.Equal(t, status, code, "its errors: %s", &p.Errors)
@@ -59,7 +59,7 @@ func TestSharedFile(t *testing.T) {
 	t.Run("in turn", func(t *testing.T) {
 		t.Parallel()
 		url, document := serveDocument(t, program)
-		var workers []*processtest.Child
+		var workers []*fixture.Child
 		for range 3 {
 			workers = append(workers, start(t, program, "worker", "-endpoints", endpoints, "-store", url))
 		}
@@ -72,7 +72,7 @@ func TestSharedFile(t *testing.T) {
 
 // comeBack stops a first worker between its read and its write, and lets a second one finish after the first one's
 // lease is over. It then resumes the first worker and returns it.
-func comeBack(t *testing.T, program, endpoints string, flags ...string) (first *processtest.Child, document func() string) {
+func comeBack(t *testing.T, program, endpoints string, flags ...string) (first *fixture.Child, document func() string) {
 	url, document := serveDocument(t, program, flags...)
 	work := func(flags ...string) *exec.Cmd {
 		return exec.Command(program, append([]string{"worker", "-endpoints", endpoints, "-store", url, "-lock", t.Name(), "-ttl", "2s"}, flags...)...)
@@ -80,10 +80,10 @@ func comeBack(t *testing.T, program, endpoints string, flags ...string) (first *
 	confirming := work("-line", "first", "-confirm")
 	input, err := confirming.StdinPipe()
 	require.NoError(t, err)
-	first = processtest.Start(t, confirming, testTimeout)
+	first = fixture.StartChild(t, confirming, testTimeout)
 	first.After("press Enter")
 	first.Send(syscall.SIGSTOP)
-	exits(t, processtest.Start(t, work("-line", "second"), testTimeout), 0)
+	exits(t, fixture.StartChild(t, work("-line", "second"), testTimeout), 0)
 	require.Equal(t, "second\n", document())
 
 	_, err = io.WriteString(input, "\n")

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence/sqlfence"
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 )
 
 // TestALostAnswerToACommit loses the connection at the COMMIT, before and after the server has received it. The holder
@@ -34,7 +34,7 @@ func TestALostAnswerToACommit(t *testing.T) {
 // cutAtCommit returns the address of a proxy that closes a connection when the client commits. If the COMMIT arrives,
 // the server has carried it out by then.
 func cutAtCommit(t *testing.T, server string, arrives bool) string {
-	p, err := proxy.Start(proxy.Config{To: []string{server}, NewFilter: func() proxy.Filter {
+	p, err := testbed.StartProxy(testbed.ProxyConfig{To: []string{server}, NewFilter: func() testbed.Filter {
 		var committing atomic.Bool // both protocols have one request and one answer at a time here
 		return func(toServer bool, data []byte) bool {
 			if toServer && bytes.Contains(bytes.ToLower(data), []byte("commit")) {

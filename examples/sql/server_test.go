@@ -3,12 +3,12 @@ package main
 import (
 	"testing"
 
-	"lockd/internal/harness/sqltest"
+	"lockd/internal/harness/fixture"
 )
 
 // server is a database server, with what the tests ask of it in its own words.
 type server struct {
-	*sqltest.Server
+	*fixture.Database
 	waiting     string // a query that counts the transactions that wait for a lock
 	timeout     string // an option of the data source: how long the server lets a transaction be idle
 	sendTimeout string // another option: how long the server waits for a client that does not read
@@ -17,14 +17,14 @@ type server struct {
 
 var (
 	postgres = &server{
-		Server:      sqltest.PostgreSQL,
+		Server:      fixture.PostgreSQL,
 		waiting:     "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'",
 		timeout:     "idle_in_transaction_session_timeout=300",
 		sendTimeout: "tcp_user_timeout=1000",
 		large:       "SELECT repeat('x', 1000000) FROM generate_series(1, 200)",
 	}
 	mariadb = &server{
-		Server:      sqltest.MariaDB,
+		Server:      fixture.MariaDB,
 		waiting:     "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
 		timeout:     "idle_transaction_timeout=1",
 		sendTimeout: "net_write_timeout=1",
@@ -33,6 +33,6 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	defer sqltest.Stop()
+	defer fixture.StopDatabases()
 	m.Run()
 }

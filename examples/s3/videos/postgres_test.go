@@ -19,7 +19,7 @@ import (
 	"lockd/fence/jobfence/pgqueue"
 	"lockd/fence/jobfence/queuetest"
 	"lockd/fence/sqlfence"
-	"lockd/internal/harness/sqltest"
+	"lockd/internal/harness/fixture"
 )
 
 func TestTableIsAQueue(t *testing.T) {
@@ -84,7 +84,7 @@ func TestAnOldRetryDoesNotWaitForTheBacklog(t *testing.T) {
 
 func TestWorkersShareASerializableDatabase(t *testing.T) {
 	_, source := newSchema(t, createTable, "INSERT INTO job (id) SELECT generate_series(1, 400)")
-	db, err := sql.Open(sqltest.PostgreSQL.Driver, source+"&default_transaction_isolation=serializable")
+	db, err := sql.Open(fixture.PostgreSQL.Driver, source+"&default_transaction_isolation=serializable")
 	require.NoError(t, err)
 	defer db.Close()
 	queue, err := pgqueue.Open(t.Context(), db, "job", time.Hour)
@@ -155,8 +155,8 @@ func storeLengths(db *sql.DB, measure func(context.Context, jobfence.Job) (int, 
 // newSchema connects to an empty schema of PostgreSQL, and executes the statements there.
 func newSchema(t *testing.T, statements ...string) (db *sql.DB, source string) {
 	schema := "test_" + rand.Text()
-	source = sqltest.PostgreSQL.Source(sqltest.PostgreSQL.Address(t)) + "&search_path=" + schema
-	db, err := sql.Open(sqltest.PostgreSQL.Driver, source)
+	source = fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t)) + "&search_path=" + schema
+	db, err := sql.Open(fixture.PostgreSQL.Driver, source)
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })
 	for _, statement := range append([]string{"CREATE SCHEMA " + schema}, statements...) {

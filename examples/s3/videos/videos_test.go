@@ -13,13 +13,13 @@ import (
 	"lockd/examples/s3/internal/fleet"
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/s3fence/s3test"
-	"lockd/internal/harness/sqltest"
+	"lockd/internal/harness/fixture"
 )
 
 const videos = 1000
 
 func TestMain(m *testing.M) {
-	defer sqltest.Stop()
+	defer fixture.StopDatabases()
 	fleet.Main(m, main)
 }
 

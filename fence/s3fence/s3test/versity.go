@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"lockd/internal/harness/testbed/freeport"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Versity starts versitygw, from PATH or GOPATH/bin, on a temporary directory. On Linux the server also exits if the
@@ -21,7 +20,7 @@ func Versity(t testing.TB) Server {
 	server := Server{URL: "http://" + address, Key: "key", Secret: rand.Text()}
 	command := exec.Command(program, "--port", address, "--quiet", "--keep-alive", "posix", t.TempDir())
 	command.Env = []string{"ROOT_ACCESS_KEY=" + server.Key, "ROOT_SECRET_KEY=" + server.Secret}
-	gateway := &process.Process{Log: filepath.Join(t.TempDir(), "log")}
+	gateway := &testbed.Process{Log: filepath.Join(t.TempDir(), "log")}
 	if err := gateway.Start(command); err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +50,7 @@ func findVersity(t testing.TB) string {
 
 func freeAddress(t testing.TB) string {
 	t.Helper()
-	addresses, err := freeport.Addresses(1)
+	addresses, err := testbed.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}

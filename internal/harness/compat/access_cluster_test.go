@@ -21,8 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/certtest"
-	"lockd/internal/harness/tlscluster"
+	"lockd/internal/harness/fixture"
 	"lockd/server"
 )
 
@@ -40,7 +39,7 @@ rules:
 
 // securedCluster is three members with TLS, and their administrator, who uses the clients of this tree.
 type securedCluster struct {
-	*tlscluster.Cluster
+	*fixture.Cluster
 	t        *testing.T
 	admin    *client.Client
 	commands *cluster
@@ -48,10 +47,10 @@ type securedCluster struct {
 
 // startSecured starts a cluster with these rules, or without any if they are empty.
 func startSecured(t *testing.T, b build, rules string) *securedCluster {
-	c := &securedCluster{Cluster: tlscluster.New(t, 3), t: t}
+	c := &securedCluster{Cluster: fixture.NewCluster(t, 3), t: t}
 	c.Start(b.lockd(), c.flagsFor(rules)...)
 	c.commands = c.commandsOf("admin")
-	secret := certtest.Write(t, c.Folder, "admin.credential", []byte(adminSecret))
+	secret := fixture.WriteFile(t, c.Folder, "admin.credential", []byte(adminSecret))
 	var err error
 	c.admin, err = client.New(c.commands.endpoints, client.WithTLS(c.TLS("admin")), client.WithCredentialFile(secret))
 	require.NoError(t, err)
@@ -79,7 +78,7 @@ func (c *securedCluster) variables(certificate string) []string {
 }
 
 // restart restarts a member with the binary of this tree, and waits until it is ready.
-func (c *securedCluster) restart(m *tlscluster.Member, rules string, flags ...string) {
+func (c *securedCluster) restart(m *fixture.Member, rules string, flags ...string) {
 	m.Restart(currentBuild(c.t).lockd(), append(c.flagsFor(rules), flags...)...)
 	m.AwaitProbe("/readyz")
 }
@@ -97,7 +96,7 @@ func (c *securedCluster) awaitMode(mode string) {
 	}, time.Minute, pollInterval)
 }
 
-func (c *securedCluster) makeLeader(m *tlscluster.Member) {
+func (c *securedCluster) makeLeader(m *fixture.Member) {
 	if m.Probe("/leaderz") != nil {
 		succeed(c.t, c.commands.client("transfer-leader", strconv.Itoa(m.ID)))
 	}
@@ -109,13 +108,13 @@ func (c *securedCluster) show(lock string) server.Shown {
 	return shown
 }
 
-func (c *securedCluster) membersFrom(first int) []*tlscluster.Member {
+func (c *securedCluster) membersFrom(first int) []*fixture.Member {
 	first %= len(c.Members)
 	return slices.Concat(c.Members[first:], c.Members[:first])
 }
 
 // holder prepares a holder that shows the certificate in a file, and knows these members.
-func (c *securedCluster) holder(kind holderKind, lock, certificate string, members ...*tlscluster.Member) *exec.Cmd {
+func (c *securedCluster) holder(kind holderKind, lock, certificate string, members ...*fixture.Member) *exec.Cmd {
 	var addresses []string
 	for _, m := range members {
 		switch {
@@ -133,7 +132,7 @@ func (c *securedCluster) holder(kind holderKind, lock, certificate string, membe
 }
 
 // sidecar returns the URL of a proxy that shows a certificate to the member, for a client that can't.
-func (c *securedCluster) sidecar(m *tlscluster.Member, certificate string) string {
+func (c *securedCluster) sidecar(m *fixture.Member, certificate string) string {
 	config := c.TLS("")
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(certificate, certificate)

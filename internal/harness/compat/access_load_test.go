@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 	"lockd/server"
 )
 
@@ -31,13 +31,13 @@ type workload struct {
 type pair struct {
 	lock   string
 	holder *work
-	waiter *processtest.Child
+	waiter *fixture.Child
 	before server.Shown
 }
 
 // contender takes turns at a lock with all other contenders.
 type contender struct {
-	*processtest.Child
+	*fixture.Child
 	kind  string
 	read  chan struct{} // closed at the end of the output
 	mutex sync.Mutex
@@ -70,7 +70,7 @@ func (w *workload) addPair(kind holderKind, first int) {
 	p := pair{lock: fmt.Sprint("team/", kind.name, "/", monotonic())}
 	p.holder = startWork(w.t, w.untilDone(w.holder(kind, p.lock, w.certificate, w.membersFrom(first)...)))
 	waiter := w.holder(kind, p.lock, w.certificate, w.membersFrom(first+1)...)
-	p.waiter = processtest.Start(w.t, waiter, holderLifetime)
+	p.waiter = fixture.StartChild(w.t, waiter, holderLifetime)
 	require.Eventually(w.t, func() bool { return len(w.show(p.lock).Waiters) == 1 }, time.Minute, pollInterval)
 	p.before = w.show(p.lock)
 	w.pairs = append(w.pairs, p)
@@ -83,7 +83,7 @@ func (w *workload) addContender(kind holderKind, first int) {
 		const loop = `until [ -e "$DONE" ]; do "$0" "$@" || exit; done`
 		holder.Path, holder.Args = "/bin/sh", append([]string{"sh", "-c", loop}, holder.Args...)
 	}
-	c := &contender{Child: processtest.Start(w.t, holder, holderLifetime), kind: kind.name, read: make(chan struct{})}
+	c := &contender{Child: fixture.StartChild(w.t, holder, holderLifetime), kind: kind.name, read: make(chan struct{})}
 	w.contenders = append(w.contenders, c)
 	go c.follow()
 }

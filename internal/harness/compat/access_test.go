@@ -17,9 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	closedloop "lockd/internal/harness/testbed/load"
-	"lockd/internal/harness/testbed/processtest"
-	"lockd/internal/harness/tlscluster"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 // The lane "access" runs these tests, with the clients of the releases that know nothing of access rules.
@@ -135,11 +134,11 @@ func TestAccessRulesSurviveAMemberWithoutThemAndAreTurnedOff(t *testing.T) {
 }
 
 // startUnserved starts clients without any right that know only one member. The result checks that none got its lock.
-func (c *securedCluster) startUnserved(kinds []holderKind, m *tlscluster.Member) (check func()) {
-	stranger, started := c.Certificate("stranger", "stranger"), map[string]*processtest.Child{}
+func (c *securedCluster) startUnserved(kinds []holderKind, m *fixture.Member) (check func()) {
+	stranger, started := c.Certificate("stranger", "stranger"), map[string]*fixture.Child{}
 	for _, kind := range kinds {
 		lock := "unserved/" + kind.name
-		started[lock] = processtest.Start(c.t, c.holder(kind, lock, stranger, m), holderLifetime)
+		started[lock] = fixture.StartChild(c.t, c.holder(kind, lock, stranger, m), holderLifetime)
 	}
 	return func() {
 		for lock, holder := range started {
@@ -153,9 +152,9 @@ func (c *securedCluster) startUnserved(kinds []holderKind, m *tlscluster.Member)
 
 // keepCalling calls a member without a pause, to meet the moments in which it starts or leads. The result stops that,
 // and checks that each call was refused as unavailable.
-func (c *securedCluster) keepCalling(m *tlscluster.Member) (check func()) {
+func (c *securedCluster) keepCalling(m *fixture.Member) (check func()) {
 	require.NoError(c.t, m.AwaitListener(c.t.Context(), m.HTTP))
-	calls, connections := closedloop.New(c.t.Context()), &http.Transport{TLSClientConfig: c.TLS("stranger")}
+	calls, connections := testbed.NewLoad(c.t.Context()), &http.Transport{TLSClientConfig: c.TLS("stranger")}
 	for path, method := range map[string]string{
 		"/v1/sessions": http.MethodPost, "/v1/locks": http.MethodGet,
 		"/v2/history?name=team/contended&local=true": http.MethodGet, "/v2/watch": http.MethodGet,
@@ -188,14 +187,14 @@ func expectUnavailable(ctx context.Context, connections *http.Transport, method,
 }
 
 // leadBriefly makes a member the leader, and waits until it has handed leadership over by itself.
-func (c *securedCluster) leadBriefly(m *tlscluster.Member) {
+func (c *securedCluster) leadBriefly(m *fixture.Member) {
 	terms := func() int { return strings.Count(m.Logged(), "became leader") }
 	before := terms()
 	// The command fails if the member has handed over before the answer, so the member's log decides.
 	said, _ := c.commands.client("transfer-leader", strconv.Itoa(m.ID)).CombinedOutput()
 	require.Eventually(c.t, func() bool { return terms() > before }, time.Minute, pollInterval, "%s", said)
 	require.Eventually(c.t, func() bool {
-		return slices.ContainsFunc(c.Members, func(o *tlscluster.Member) bool { return o != m && o.Probe("/leaderz") == nil })
+		return slices.ContainsFunc(c.Members, func(o *fixture.Member) bool { return o != m && o.Probe("/leaderz") == nil })
 	}, time.Minute, pollInterval)
 }
 
@@ -232,7 +231,7 @@ func (c *securedCluster) requireDenial(kind holderKind, name, explanation string
 	var longest time.Duration
 	for first := range c.Members {
 		began, command := time.Now(), c.holder(kind, "team/taken", c.Certificate(name, name), c.membersFrom(first)...)
-		holder := processtest.Start(c.t, command, holderTTL-time.Second)
+		holder := fixture.StartChild(c.t, command, holderTTL-time.Second)
 		code, steps := holder.Finish()
 		longest = max(longest, time.Since(began))
 		require.Empty(c.t, steps, kind.name)
@@ -277,7 +276,7 @@ func denyRenewals(t *testing.T, kinds []holderKind, denial func(holder int) stri
 	}
 	for i, h := range all {
 		gap := h.gap(t)
-		denied := func(m *tlscluster.Member) bool { return strings.Contains(m.Logged(), denial(i)) }
+		denied := func(m *fixture.Member) bool { return strings.Contains(m.Logged(), denial(i)) }
 		require.True(t, slices.ContainsFunc(c.Members, denied), "%s: no member has logged %q", h.lock, denial(i))
 		require.Positive(t, gap, "the work on %s overlaps with the next", h.lock)
 		require.NotZero(t, h.old.ExitCode(), h.lock)

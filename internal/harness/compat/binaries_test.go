@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/trials"
 )
 
@@ -97,7 +97,7 @@ func (c mixedCluster) makeLeader(commands *cluster, n *trials.Node) {
 func (c mixedCluster) reinstall() {
 	c.Stop()
 	for _, n := range c.Nodes {
-		require.NoError(c.t, os.RemoveAll(layout.Data(c.folder, n.ID)))
+		require.NoError(c.t, os.RemoveAll(testbed.DataDirectory(c.folder, n.ID)))
 	}
 	c.start(c.Nodes...)
 }
@@ -123,7 +123,7 @@ func ask[T any](t *testing.T, c *cluster, name string, arguments ...string) (ans
 
 // holder is a running `lockd lock`, whose command prints its token and exits when its input is closed.
 type holder struct {
-	*processtest.Child
+	*fixture.Child
 	t     *testing.T
 	input io.Closer
 }
@@ -135,7 +135,7 @@ func startHolder(t *testing.T, c *cluster, name string) *holder {
 	command.Stderr = t.Output()
 	input, err := command.StdinPipe()
 	require.NoError(t, err)
-	return &holder{processtest.Start(t, command, time.Minute), t, input}
+	return &holder{fixture.StartChild(t, command, time.Minute), t, input}
 }
 
 // token waits for the grant.

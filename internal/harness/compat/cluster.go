@@ -13,14 +13,13 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/freeport"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // cluster is a running `lockd dev`, which has three members.
 type cluster struct {
 	build
-	process   process.Process
+	process   testbed.Process
 	announced json.RawMessage // what the process printed when it was ready
 	endpoints []string
 	urls      []string
@@ -41,7 +40,7 @@ func (b build) startCluster(data string) (c *cluster, err error) {
 
 func (b build) startOnFreePort(data string) (*cluster, error) {
 	const portRange = 23 // Reserving the whole range keeps the clusters of this process apart.
-	addresses, err := freeport.Addresses(portRange)
+	addresses, err := testbed.FreeAddresses(portRange)
 	if err != nil {
 		return nil, err
 	}

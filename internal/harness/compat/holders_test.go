@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
 )
 
 // holderTTL is the shortest TTL with which no session may be lost while a leader is replaced.
@@ -105,18 +105,18 @@ func typeScriptHolder(t *testing.T, version, library string) holderKind {
 
 // work is a running holder, and the times of the steps that it has reported.
 type work struct {
-	*processtest.Child
+	*fixture.Child
 	first int64
 	last  atomic.Int64
 	over  atomic.Bool // the holder and all its children have exited, and last is final
 }
 
 func startWork(t *testing.T, holder *exec.Cmd) *work {
-	return awaitWork(t, processtest.Start(t, holder, holderLifetime))
+	return awaitWork(t, fixture.StartChild(t, holder, holderLifetime))
 }
 
 // awaitWork waits until a holder has its lock.
-func awaitWork(t *testing.T, holder *processtest.Child) *work {
+func awaitWork(t *testing.T, holder *fixture.Child) *work {
 	w := &work{Child: holder}
 	first, err := strconv.ParseInt(w.Line(), 10, 64)
 	require.NoError(t, err)

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 	"lockd/server"
 	"lockd/trials"
 )
@@ -110,13 +110,13 @@ func (c mixedCluster) killLeader() *trials.Node {
 type handOver struct {
 	lock           string
 	token          uint64
-	calls, answers *proxy.Link // of the holder
+	calls, answers *testbed.Link // of the holder
 	old            *work
 	next           atomic.Int64 // when the waiter began its work; zero: not yet
 }
 
 func (s situation) prepare(t *testing.T, members mixedCluster, kind holderKind) *handOver {
-	h := &handOver{lock: kind.name, calls: proxy.NewLink(), answers: proxy.NewLink()}
+	h := &handOver{lock: kind.name, calls: testbed.NewLink(), answers: testbed.NewLink()}
 	stopping := stoppingTime
 	if s.losesAnswers && !kind.warns {
 		stopping = 0
@@ -133,7 +133,7 @@ func (h *handOver) proxies(t *testing.T, members mixedCluster, overHTTP bool) (a
 		if overHTTP {
 			to = n.HTTP
 		}
-		p, err := proxy.Start(proxy.Config{To: []string{to}, Out: h.calls, Back: h.answers})
+		p, err := testbed.StartProxy(testbed.ProxyConfig{To: []string{to}, Out: h.calls, Back: h.answers})
 		require.NoError(t, err)
 		t.Cleanup(p.Close)
 		addresses = append(addresses, p.Address())
@@ -160,10 +160,10 @@ func (h *handOver) queue(t *testing.T, c *client.Client) {
 
 func (s situation) take(t *testing.T, operator *cluster, h *handOver) {
 	if s.losesAnswers {
-		h.answers.Impair(&proxy.Impairment{Dead: true})
+		h.answers.Impair(&testbed.Impairment{Dead: true})
 	}
 	if s.losesCalls {
-		h.calls.Impair(&proxy.Impairment{Dead: true})
+		h.calls.Impair(&testbed.Impairment{Dead: true})
 	}
 	if s.forced {
 		succeed(t, operator.client("release", h.lock, strconv.FormatUint(h.token, 10)))

@@ -17,8 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/processtest"
-	"lockd/internal/harness/tlscluster"
+	"lockd/internal/harness/fixture"
 )
 
 const (
@@ -65,7 +64,7 @@ func TestReleasedBinaryKeepsItsLocksThroughAnUpgradeToShapes(t *testing.T) {
 }
 
 // hold asks for a ticket with these fields, and returns the answer.
-func (c *securedCluster) hold(m *tlscluster.Member, fields string) string {
+func (c *securedCluster) hold(m *fixture.Member, fields string) string {
 	caller := http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLS("admin")}}
 	defer caller.CloseIdleConnections()
 	body := strings.NewReader(`{"tickets": [{` + fields + `}]}`)
@@ -78,7 +77,7 @@ func (c *securedCluster) hold(m *tlscluster.Member, fields string) string {
 }
 
 // requireShapesRefused also checks that no old member takes such a request for an exclusive one.
-func (c *securedCluster) requireShapesRefused(upgraded []*tlscluster.Member) {
+func (c *securedCluster) requireShapesRefused(upgraded []*fixture.Member) {
 	for name, option := range shapeOptions {
 		_, err := c.admin.Locks().TryLock(c.t.Context(), name, option)
 		require.ErrorIs(c.t, err, errors.ErrUnsupported, name)
@@ -121,11 +120,11 @@ func (c *securedCluster) requireSeenAsTaken(released build, oldest *client.Lock)
 // requireQueueBehind checks that a client of each kind waits until the last holder has left, and is served in its turn.
 func (w *workload) requireQueueBehind(kinds []holderKind, holders [2]*client.Lock) {
 	name := holders[0].Name()
-	var waiters []*processtest.Child
+	var waiters []*fixture.Child
 	for i, kind := range kinds {
 		waiter := w.holder(kind, name, w.certificate, w.membersFrom(i)...)
 		waiter.Env = append(waiter.Env, "TURNS=1", "DONE="+w.Folder) // which exists, so it takes one turn
-		waiters = append(waiters, processtest.Start(w.t, waiter, holderLifetime))
+		waiters = append(waiters, fixture.StartChild(w.t, waiter, holderLifetime))
 		require.Eventually(w.t, func() bool { return len(w.show(name).Waiters) == i+1 }, time.Minute, pollInterval, kind.name)
 	}
 	require.NoError(w.t, holders[0].Unlock(w.t.Context()))

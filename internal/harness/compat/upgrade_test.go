@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	closedloop "lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 	"lockd/trials"
 )
 
@@ -84,13 +84,13 @@ func requireRefusals(t *testing.T, members mixedCluster, released build, upgrade
 
 // traffic is clients that contend for a few locks without a pause.
 type traffic struct {
-	*closedloop.Load
+	*testbed.Load
 	history *trials.History
 }
 
 func startTraffic(t *testing.T, members mixedCluster) traffic {
 	const clients, locks = 8, 3
-	running := traffic{closedloop.New(t.Context()), trials.NewHistory()}
+	running := traffic{testbed.NewLoad(t.Context()), trials.NewHistory()}
 	for number := range clients {
 		session, err := members.connect().NewSession(t.Context(), holderTTL)
 		require.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 
 	"lockd/internal/harness/scope"
 	"lockd/internal/harness/seedblock"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // crowdDivisor is how many times fewer seeds a profile with very many clients gets.
@@ -86,7 +86,7 @@ func (r Run) runProfiles(ctx context.Context, binary, counters string) (failed [
 
 func (r Run) runBlock(ctx context.Context, binary, counters string, block seedblock.Block) (seedblock.Outcome, error) {
 	var messages bytes.Buffer
-	command := process.Command(ctx, binary, block.Arguments(r.Jobs)...)
+	command := testbed.Command(ctx, binary, block.Arguments(r.Jobs)...)
 	command.Env, command.Stderr = append(os.Environ(), "GOCOVERDIR="+counters), &messages
 	output, exit := command.Output() // the summary says more than the exit code
 	outcome, err := seedblock.Read(output)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 )
 
 func TestAccessRulesAreTurnedOnChangedAndTurnedOffUnderLoad(t *testing.T) {
@@ -99,7 +99,7 @@ func (r *release) admitCredentials() {
 	const secret = "credential-of-cron"
 	keySet := r.kubectl("get --raw /openid/v1/jwks")
 	values := fmt.Appendf(nil, valuesWithCredentials, apiServerURL, keySet, sha256.Sum256([]byte(secret)))
-	r.changeRules("access.mode=enforced", "--values="+certtest.Write(r, r.TempDir(), "values.yaml", values))
+	r.changeRules("access.mode=enforced", "--values="+fixture.WriteFile(r, r.TempDir(), "values.yaml", values))
 	require.Contains(r, r.kubectl("get configmap lockd-access --output=yaml"), "sessions: 1000000\n")
 	for _, credential := range []string{secret, r.kubectl("create token default --audience=lockd")} {
 		c := r.connectWithCredential(credential)
@@ -109,7 +109,7 @@ func (r *release) admitCredentials() {
 }
 
 func (r *release) connectWithCredential(credential string) *client.Client {
-	file := certtest.Write(r, r.TempDir(), "credential", []byte(credential))
+	file := fixture.WriteFile(r, r.TempDir(), "credential", []byte(credential))
 	return r.connectWith(client.WithTLS(&tls.Config{RootCAs: r.clientTLS.RootCAs}), client.WithCredentialFile(file))
 }
 

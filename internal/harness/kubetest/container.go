@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 //go:embed container.sh
@@ -27,7 +27,7 @@ func (p *pod) runContainer(ctx context.Context, c container) bool {
 	if p.isBroken() {
 		return false
 	}
-	running := &process.Process{Log: p.node.logFile(p.Metadata.Name)}
+	running := &testbed.Process{Log: p.node.logFile(p.Metadata.Name)}
 	if err := running.Start(p.command(c)); err != nil {
 		p.node.logf("pod %s: %v", p.Metadata.Name, err)
 		return false
@@ -52,7 +52,7 @@ func (p *pod) isBroken() bool {
 }
 
 // watch reports a container's readiness until it exits, or its pod is deleted or broken.
-func (p *pod) watch(ctx context.Context, c container, running *process.Process) {
+func (p *pod) watch(ctx context.Context, c container, running *testbed.Process) {
 	ready, failures, nextProbe := false, 0, time.Now()
 	for pause(p.deleted, syncInterval) && running.Running() && !p.isBroken() {
 		if c.ReadinessProbe == nil || time.Now().Before(nextProbe) {

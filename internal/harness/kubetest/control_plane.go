@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 const (
@@ -63,14 +63,14 @@ func StartControlPlane(t *testing.T) *ControlPlane {
 }
 
 func (c *ControlPlane) writeCredentials(t *testing.T) {
-	ca, token := certtest.NewAuthority(t, "kubernetes"), rand.Text()
+	ca, token := fixture.NewAuthority(t, "kubernetes"), rand.Text()
 	certificate, key := ca.Issue(t, "kube-apiserver", time.Hour)
 	for name, content := range map[string][]byte{
 		"ca.pem": ca.PEM, "server.pem": certificate, "server.key": key,
 		"tokens.csv": []byte(token + ",admin,admin,system:masters\n"),
 		"kubeconfig": fmt.Appendf(nil, kubeconfig, apiServerURL, token),
 	} {
-		certtest.Write(t, c.directory, name, content)
+		fixture.WriteFile(t, c.directory, name, content)
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca.PEM)
@@ -79,9 +79,9 @@ func (c *ControlPlane) writeCredentials(t *testing.T) {
 
 // start starts servers, and waits until the API has the path.
 func (c *ControlPlane) start(t *testing.T, path string, commandLines ...[]string) {
-	var server *process.Process
+	var server *testbed.Process
 	for _, words := range commandLines {
-		server = &process.Process{Log: filepath.Join(c.directory, words[0]+".log")}
+		server = &testbed.Process{Log: filepath.Join(c.directory, words[0]+".log")}
 		command := exec.Command(words[0], words[1:]...)
 		command.Dir = c.directory
 		require.NoError(t, server.Start(command))
@@ -94,7 +94,7 @@ func (c *ControlPlane) start(t *testing.T, path string, commandLines ...[]string
 
 // Run runs helm or kubectl against this cluster, and returns what it has printed.
 func (c *ControlPlane) Run(ctx context.Context, program string, arguments ...string) (string, error) {
-	command := process.Command(ctx, program, arguments...)
+	command := testbed.Command(ctx, program, arguments...)
 	// Nothing of the user's environment may point the program to another cluster.
 	command.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + c.directory, "KUBECONFIG=" + filepath.Join(c.directory, "kubeconfig"),

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // nodeAddress is on the bridge that connects the pods. Their addresses follow it, and none is used twice.
@@ -37,7 +37,7 @@ func disconnect(ctx context.Context, address netip.Addr) error {
 
 func ip(ctx context.Context, commands ...string) error {
 	for _, command := range commands {
-		if _, err := output(process.Command(ctx, "ip", strings.Fields(command)...)); err != nil {
+		if _, err := output(testbed.Command(ctx, "ip", strings.Fields(command)...)); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 )
 
 const (
@@ -43,7 +43,7 @@ type release struct {
 	*testing.T
 	plane            *ControlPlane
 	node             *Node
-	members, clients *certtest.Authority
+	members, clients *fixture.Authority
 	clientTLS        *tls.Config // of the example application
 	values           []string    // for each install and upgrade; the last one for a key counts
 }
@@ -56,18 +56,18 @@ func newRelease(t *testing.T) *release {
 	}}
 	r.node = StartNode(t, r.plane, lockd)
 	r.kubectl("label namespace default pod-security.kubernetes.io/enforce=restricted")
-	r.members, r.clients = certtest.NewAuthority(t, "members"), certtest.NewAuthority(t, "clients")
+	r.members, r.clients = fixture.NewAuthority(t, "members"), fixture.NewAuthority(t, "clients")
 	r.createSecret("member", "member", r.members, "*.lockd-members.default.svc")
 	r.createSecret("client", jobName, r.clients)
 	r.clientTLS = r.clients.Config(t, "app", r.members)
 	return r
 }
 
-func (r *release) createSecret(name, subject string, ca *certtest.Authority, hosts ...string) {
+func (r *release) createSecret(name, subject string, ca *fixture.Authority, hosts ...string) {
 	directory := r.TempDir()
 	certificate, key := ca.Issue(r, subject, time.Hour, hosts...)
 	for file, content := range map[string][]byte{"tls.crt": certificate, "tls.key": key, "ca.crt": ca.PEM} {
-		certtest.Write(r, directory, file, content)
+		fixture.WriteFile(r, directory, file, content)
 	}
 	r.kubectl("create secret generic " + name + " --from-file=" + directory)
 }

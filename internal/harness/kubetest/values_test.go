@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // render renders the chart with values besides the required ones.
@@ -14,7 +14,7 @@ func render(t *testing.T, values string) (string, error) { return renderRelease(
 
 func renderRelease(t *testing.T, name, values string) (string, error) {
 	laneBinary(t)
-	return output(process.Command(t.Context(), "helm", "template", name, chart,
+	return output(testbed.Command(t.Context(), "helm", "template", name, chart,
 		"--set=image.repository=lockd,tls.member.secretName=member,tls.client.secretName=client",
 		"--set=access.administrators={cert:admin}", "--set="+values))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/load"
+	"lockd/internal/harness/testbed"
 )
 
 const (
@@ -28,7 +28,7 @@ type workload struct {
 	held           *client.Mutex
 	heldToken      uint64
 	holder         *client.Client
-	rival, workers *load.Load
+	rival, workers *testbed.Load
 
 	inside    atomic.Int32
 	lastToken atomic.Uint64
@@ -39,7 +39,7 @@ type workload struct {
 var errDoubleGrant = errors.New("a lock was granted twice")
 
 func startWorkload(t *testing.T, connect func() *client.Client) *workload {
-	w := &workload{holder: connect(), rival: load.New(t.Context()), workers: load.New(t.Context())}
+	w := &workload{holder: connect(), rival: testbed.NewLoad(t.Context()), workers: testbed.NewLoad(t.Context())}
 	session, err := w.holder.NewSession(t.Context(), ttl)
 	require.NoError(t, err)
 	w.held = session.Mutex("app/held")

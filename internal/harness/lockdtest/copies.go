@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // The environment of a copy: the endpoints of the service, and where it asks for its work.
@@ -76,7 +76,7 @@ type copies struct {
 	t         testing.TB
 	do        func(Work) error
 	asked     chan Work
-	processes map[int]*process.Process // those that were not killed, by the number of the copy
+	processes map[int]*testbed.Process // those that were not killed, by the number of the copy
 }
 
 // Outlast runs three copies of the program with these arguments. A copy is stopped in its work until another one has
@@ -85,7 +85,7 @@ type copies struct {
 //
 // do carries out each piece of work, one at a time, or refuses it by an error. When Outlast returns, no copy runs.
 func (s *Server) Outlast(do func(Work) error, arguments ...string) {
-	c := &copies{t: s.t, do: do, asked: make(chan Work), processes: map[int]*process.Process{}}
+	c := &copies{t: s.t, do: do, asked: make(chan Work), processes: map[int]*testbed.Process{}}
 	listener := httptest.NewServer(http.HandlerFunc(c.receive))
 	defer listener.Close()
 	for number := range 3 {
@@ -119,7 +119,7 @@ func (c *copies) start(number int, arguments []string, environment ...string) (e
 	command.Stdout, command.Stderr = os.Stderr, os.Stderr
 	_, err := command.StdinPipe()
 	require.NoError(c.t, err)
-	p := &process.Process{Group: true}
+	p := &testbed.Process{Group: true}
 	require.NoError(c.t, p.Start(command))
 	c.processes[number] = p
 	return p.Kill

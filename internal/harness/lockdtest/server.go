@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/daemon"
-	"lockd/internal/harness/testbed/layout"
-	"lockd/internal/harness/testbed/processtest"
+	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/raft"
 )
 
@@ -29,10 +29,10 @@ const patience = 20 * time.Second
 
 // Server is a cluster on 127.0.0.1, whose members run in the process of the test.
 type Server struct {
-	Members map[raft.ID]string              // the addresses of the initial members for each other
-	Configs map[raft.ID]daemon.Config       // a change takes effect when the member starts next
-	Nodes   map[raft.ID]*daemon.Daemon      // the members that run
-	Logs    map[raft.ID]*processtest.Buffer // which are printed if the test fails
+	Members map[raft.ID]string          // the addresses of the initial members for each other
+	Configs map[raft.ID]daemon.Config   // a change takes effect when the member starts next
+	Nodes   map[raft.ID]*daemon.Daemon  // the members that run
+	Logs    map[raft.ID]*fixture.Buffer // which are printed if the test fails
 
 	t testing.TB
 }
@@ -47,9 +47,9 @@ func StartThree(t testing.TB) *Server { return New(t, 3).StartAll() }
 func New(t testing.TB, size int, configure ...func(*daemon.Config)) *Server {
 	s := &Server{
 		t: t, Members: map[raft.ID]string{}, Configs: map[raft.ID]daemon.Config{},
-		Nodes: map[raft.ID]*daemon.Daemon{}, Logs: map[raft.ID]*processtest.Buffer{},
+		Nodes: map[raft.ID]*daemon.Daemon{}, Logs: map[raft.ID]*fixture.Buffer{},
 	}
-	members, release, err := layout.Reserve(t.TempDir(), size)
+	members, release, err := testbed.ReserveLayouts(t.TempDir(), size)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	for _, m := range members {
@@ -72,13 +72,13 @@ func New(t testing.TB, size int, configure ...func(*daemon.Config)) *Server {
 
 // Place returns config for the member m, with its addresses, its directory and a log of its own. The port for other
 // members is open from now on.
-func (s *Server) Place(config daemon.Config, m layout.Member) daemon.Config {
+func (s *Server) Place(config daemon.Config, m testbed.Layout) daemon.Config {
 	listener, err := net.Listen("tcp", m.Peer)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = listener.Close() }) // a member that was started has closed it
 	config.Member, config.Directory = raft.ID(m.ID), m.Data
 	config.PeerListener, config.PeerAddress, config.ClientAddress, config.HTTPAddress = listener, "", m.Client, m.HTTP
-	s.Logs[config.Member] = &processtest.Buffer{}
+	s.Logs[config.Member] = &fixture.Buffer{}
 	config.Logger = slog.New(slog.NewTextHandler(s.Logs[config.Member], nil))
 	return config
 }

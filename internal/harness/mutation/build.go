@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // program is a binary with a mutant in it: chaos, or the tests of the mutant's package.
@@ -22,7 +22,7 @@ type program struct {
 }
 
 func (p program) command(ctx context.Context, arguments ...string) *exec.Cmd {
-	command := process.Command(ctx, p.path, arguments...)
+	command := testbed.Command(ctx, p.path, arguments...)
 	command.Env = append(os.Environ(), fmt.Sprintf("%s=%d", selectorVariable, p.variant))
 	return command
 }
@@ -120,7 +120,7 @@ func (t target) build(ctx context.Context, root, overlay, binary string) error {
 		verb = []string{"test", "-c", "-vet=off"}
 	}
 	// Linking takes half the time without the tables for debuggers.
-	build := process.Command(ctx, "go", append(verb, "-ldflags", "-s -w", "-overlay", overlay, "-o", binary, ".")...)
+	build := testbed.Command(ctx, "go", append(verb, "-ldflags", "-s -w", "-overlay", overlay, "-o", binary, ".")...)
 	build.Dir, build.WaitDelay = filepath.Join(root, t.folder), time.Second
 	build.Env = append(build.Environ(), "GOTMPDIR="+filepath.Dir(binary)) // a go that is killed leaves its files behind
 	if output, err := build.CombinedOutput(); err != nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"lockd/internal/harness/mutagen"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // ErrNoMutant is returned when a selection of generated mutants is empty.
@@ -87,11 +87,11 @@ func patternHint(patterns ...string) string {
 
 // commitOf names the commit of a checkout. Only Go sources make it modified, since reports may be written beside them.
 func commitOf(ctx context.Context, root string) string {
-	commit, err := process.Command(ctx, "git", "-C", root, "rev-parse", "--short=12", "HEAD").Output()
+	commit, err := testbed.Command(ctx, "git", "-C", root, "rev-parse", "--short=12", "HEAD").Output()
 	if err != nil {
 		return unknownCommit
 	}
-	changes, err := process.Command(ctx, "git", "-C", root, "--no-optional-locks", "status", "--porcelain", "--",
+	changes, err := testbed.Command(ctx, "git", "-C", root, "--no-optional-locks", "status", "--porcelain", "--",
 		"*.go", "go.mod", "go.sum").Output()
 	if err != nil || len(changes) > 0 {
 		return strings.TrimSpace(string(commit)) + "+modified"

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Module is the name of the module that is measured.
@@ -95,7 +95,7 @@ func Load(ctx context.Context, folder string) (*Tree, error) {
 // Go runs the go command in a folder, and returns its standard output.
 func Go(ctx context.Context, folder string, arguments ...string) ([]byte, error) {
 	var complaints bytes.Buffer
-	command := process.Command(ctx, "go", arguments...)
+	command := testbed.Command(ctx, "go", arguments...)
 	command.Dir, command.Stderr = folder, &complaints
 	output, err := command.Output()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 	"lockd/sim"
 	"lockd/sim/objectstore"
 )
@@ -39,7 +39,7 @@ type Profile struct {
 // Swarm weighs a quarter as much as all others together, because it draws the widest range of runs. So does raft, which
 // stands for all profiles as far as consensus goes.
 func Profiles(ctx context.Context, binary, names string) ([]Profile, error) {
-	table, err := process.Command(ctx, binary, "profiles").Output()
+	table, err := testbed.Command(ctx, binary, "profiles").Output()
 	if err != nil {
 		return nil, fmt.Errorf("chaos profiles: %w", err)
 	}

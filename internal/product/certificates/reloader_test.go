@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/certtest"
+	"lockd/internal/harness/fixture"
 )
 
 const year = 365 * 24 * time.Hour
@@ -23,14 +23,14 @@ type renewing struct {
 	*testing.T
 	*Reloader
 	directory string
-	authority *certtest.Authority
+	authority *fixture.Authority
 	log       bytes.Buffer
 }
 
 func renew(t *testing.T, life time.Duration, test func(*renewing)) {
 	directory := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		r := &renewing{T: t, directory: directory, authority: certtest.NewAuthority(t, "authority")}
+		r := &renewing{T: t, directory: directory, authority: fixture.NewAuthority(t, "authority")}
 		r.write("ca.pem", r.authority.PEM)
 		r.issue("first", life)
 		r.open()
@@ -46,7 +46,9 @@ func (r *renewing) open() {
 	r.Reloader = opened
 }
 
-func (r *renewing) write(name string, content []byte) { certtest.Write(r, r.directory, name, content) }
+func (r *renewing) write(name string, content []byte) {
+	fixture.WriteFile(r, r.directory, name, content)
+}
 
 func (r *renewing) issue(name string, life time.Duration) {
 	certificate, key := r.authority.Issue(r, name, life)
@@ -123,7 +125,7 @@ func TestAMissingFileIsARenewalUnderWay(t *testing.T) {
 
 func TestWhatCannotBeUsedLeavesTheOldOneInUse(t *testing.T) {
 	renew(t, year, func(r *renewing) {
-		other := certtest.NewAuthority(r, "other")
+		other := fixture.NewAuthority(r, "other")
 		expired, key := r.authority.Issue(r, "expired", -time.Hour)
 		before := r.Current().RootCAs
 		for name, bad := range map[string]struct {
@@ -162,7 +164,7 @@ func TestWhatCannotBeUsedLeavesTheOldOneInUse(t *testing.T) {
 func TestLinksThatSwitch(t *testing.T) {
 	directory := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		r := &renewing{T: t, authority: certtest.NewAuthority(t, "authority")}
+		r := &renewing{T: t, authority: fixture.NewAuthority(t, "authority")}
 		for _, version := range []string{"first", "second"} {
 			r.directory = filepath.Join(directory, version)
 			require.NoError(t, os.Mkdir(r.directory, 0o700))

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/testbed/proxy"
+	"lockd/internal/harness/testbed"
 )
 
 // s3Transport uses each connection once, so that no request meets one that the server is closing.
@@ -62,7 +62,7 @@ func (f *fleet) recordWrite(key string, body []byte, status int, late bool) {
 
 // proxy returns an address that leads to a server through the worker's network.
 func (w *worker) proxy(server string) string {
-	p, err := proxy.Start(proxy.Config{To: []string{server}, NewFilter: func() proxy.Filter {
+	p, err := testbed.StartProxy(testbed.ProxyConfig{To: []string{server}, NewFilter: func() testbed.Filter {
 		return func(bool, []byte) bool {
 			w.awaitNetwork() // which also holds back the requests to S3
 			return true

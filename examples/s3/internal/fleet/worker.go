@@ -14,13 +14,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // worker is a machine that runs one copy.
 type worker struct {
 	fleet   *fleet
-	process process.Process
+	process testbed.Process
 	up      atomic.Bool  // the copy has reached S3
 	network sync.RWMutex // locked while nothing passes the proxies
 	stop    func()

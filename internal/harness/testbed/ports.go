@@ -1,0 +1,69 @@
+package testbed
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"sync/atomic"
+)
+
+// Ports are tried one after the other, so that none is given out twice in this process. The first one is random,
+// because other processes do the same.
+const lowestPort, portCount = 12_000, 20_000
+
+var (
+	firstPort  = rand.Int64N(portCount)
+	portsTried atomic.Int64
+)
+
+// FreeAddresses finds loopback ports on which no process listens at the moment. They lie below those that systems use
+// for the near ends of connections: one of these might otherwise have a server's port when that server starts again.
+func FreeAddresses(count int) ([]string, error) {
+	addresses, release, err := ReserveAddresses(count)
+	if err == nil {
+		release()
+	}
+	return addresses, err
+}
+
+// ReserveAddresses is like FreeAddresses, but until release is called, this package gives the ports to no other
+// process, even while their servers are stopped.
+func ReserveAddresses(count int) (addresses []string, release func(), err error) {
+	var claims []io.Closer
+	release = func() {
+		for _, c := range claims {
+			_ = c.Close() // it was never used
+		}
+	}
+	for attempts := 0; len(addresses) < count; attempts++ {
+		if attempts == portCount {
+			release()
+			return nil, nil, fmt.Errorf("no %d free ports are to be found between %d and %d: %w",
+				count, lowestPort, lowestPort+portCount, err)
+		}
+		port := int(lowestPort + (firstPort+portsTried.Add(1))%portCount)
+		if c, failure := claim(port); failure != nil {
+			err = failure
+		} else {
+			addresses, claims = append(addresses, loopback(port)), append(claims, c)
+		}
+	}
+	return addresses, release, nil
+}
+
+// claim reserves a free TCP port by binding the UDP port with the same number. That excludes other claims, leaves the
+// TCP port to its server, and ends with the process at the latest.
+func claim(port int) (io.Closer, error) {
+	claimed, err := net.ListenPacket("udp", loopback(port))
+	if err != nil {
+		return nil, err
+	}
+	if err := probePort(port); err != nil {
+		return nil, errors.Join(err, claimed.Close())
+	}
+	return claimed, nil
+}
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
