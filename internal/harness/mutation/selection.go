@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockd/internal/harness/testbed/process"
+	"lockd/internal/harness/testbed"
 )
 
 // Selection picks some of the patches. Its two parts add up, and the zero value picks all.
@@ -71,7 +71,7 @@ func changedFiles(ctx context.Context, root, commit string) (names []string, err
 		{"diff", "-z", "--name-only", "--no-renames", "--relative", "--end-of-options", commit, "--"},
 		{"ls-files", "-z", "--others", "--exclude-standard"},
 	} {
-		git := process.Command(ctx, "git", arguments...)
+		git := testbed.Command(ctx, "git", arguments...)
 		var complaints strings.Builder
 		git.Dir, git.Stderr = root, &complaints
 		output, err := git.Output()
