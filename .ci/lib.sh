@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the lanes share. A lane sources this file first, and then runs in the root of the tree until a command fails.
+# What the parts of the lanes share. A part sources this file first, and then runs in the root of the tree until a command fails.
 set -euo pipefail
 unset CDPATH
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -8,27 +8,30 @@ tree=$PWD
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# Each commit has seeds of its own.
-# shellcheck disable=SC2034 # the lanes use it
-first_seed=0x$(git rev-parse --short=12 HEAD 2>/dev/null || echo 1)
+# Without paths in its keys, Go's build cache also serves other clones, the releases and the overlays of mutants.
+GOFLAGS="-trimpath $(go env GOFLAGS)"
+export GOFLAGS
+
+# Each commit has seeds of its own. The nightly job sets others, because its commit may be that of the night before.
+# shellcheck disable=SC2034 # the parts use it
+first_seed=$((${FIRST_SEED:-0x$(git rev-parse --short=12 HEAD 2>/dev/null || echo 1)}))
 
 say() { printf -- '-- %s\n' "$*"; }
 
 # skip REASON says what was not checked, here and in the summary of .ci/run.
-skip() {
-  echo "SKIPPED in ${0##*/}: $*" | tee -a "${SKIPPED_FILE:-/dev/null}"
-  [ -z "${GITHUB_ACTIONS:-}" ] || echo "::warning title=skipped in ${0##*/}::$*"
-}
+skip() { echo "SKIPPED in ${0##*/}: $*" | tee -a "${SKIPPED_FILE:-/dev/null}"; }
 
-# chaos ARGUMENT... prints the command, so that a failure can be reproduced, and runs this tree's chaos.
+# chaos ARGUMENT... prints the command, so that a failure can be reproduced, and runs this tree's chaos. A trial that
+# this machine can't run exits with 0, so what it has skipped goes into the summary.
 chaos() {
   [ -x "$scratch/chaos" ] || go build -C "$tree" -o "$scratch/chaos" ./cmd/chaos
   say "chaos $*"
-  "$scratch/chaos" "$@"
+  "$scratch/chaos" "$@" | tee -i "$scratch/chaos.out" || return
+  sed -n '/^SKIPPED/p' "$scratch/chaos.out" >>"${SKIPPED_FILE:-/dev/null}"
 }
 
 # build_releases puts the sources and the lockd of each release into $scratch/VERSION, and the versions into $releases.
-# If the clone lacks a release's commit, it ends the lane.
+# If the clone lacks a release's commit, it ends the part.
 build_releases() {
   local listed release commit sources
   releases=
@@ -42,7 +45,7 @@ build_releases() {
     fi
     mkdir "$sources"
     git archive "$commit" | tar -xC "$sources"
-    go build -C "$sources" -trimpath -buildvcs=false -o lockd ./cmd/lockd # with -trimpath, the cache serves any directory
+    go build -C "$sources" -buildvcs=false -o lockd ./cmd/lockd
     releases+=" ${release%:*}"
   done
 }
@@ -65,7 +68,7 @@ installed() {
 }
 
 # install_packages PACKAGE... installs the Debian packages that are missing, without starting their services. It does
-# so only as root or on a CI machine with sudo. The lane checks afterwards for what it needs.
+# so only as root or on a CI machine with sudo. The part checks afterwards for what it needs.
 install_packages() (
   command -v apt-get >/dev/null || exit 0
   [ "$(dpkg-query -W -f '${db:Status-Status}\n' "$@" 2>/dev/null | grep -cx installed)" -lt $# ] || exit 0

@@ -1,5 +1,5 @@
 name: chaos
-# Worlds that nobody has seen: on every push from the commit's hash on, and many more by night.
+# Runs that nobody has seen: on every push from the commit's hash on, and many more by night.
 on:
   push:
   schedule:
@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       seeds:
-        description: how many worlds
+        description: how many runs
         default: "10000"
 permissions:
   contents: read
@@ -22,12 +22,12 @@ jobs:
     # Two jobs that began with the same ledger would run the same seeds. A push has no ledger, and waits for nothing.
     concurrency: chaos-${{ github.event_name == 'push' && github.run_id || github.ref }}-${{ matrix.shard }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       # By night the commit may be the one of the night before: the ledger leads to other seeds all the same.
       # A cache can't be replaced, so each job saves a new one, and the next restores the newest by its prefix.
       - id: ledger
         if: github.event_name != 'push'
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: ${{ runner.temp }}/ledger.json
           key: ledger-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -38,17 +38,17 @@ jobs:
           directory: .
           seeds: ${{ github.event_name == 'push' && '1000' || inputs.seeds || '40000' }}
           ledger: ${{ github.event_name != 'push' && format('{0}/ledger.json', runner.temp) || '' }}
-          profile: default,swarm,calm,members,catch-up,slow,far,leases,disks,recovered,versions,hold,reinstalled,delayed,limits,rollbacks,bulk,retuned,orchestrated,quiet,crowded,long,repair,raft,beyond-clocks
+          profile: all
           nodes: 5,3
           shard: ${{ matrix.shard }}
           time-limit: ${{ github.event_name == 'push' && '15m' || '90m' }}
       - if: always() && steps.ledger.outcome == 'success'
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: ${{ runner.temp }}/ledger.json
           key: ${{ steps.ledger.outputs.cache-primary-key }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: chaos-${{ strategy.job-index }}
           path: |
@@ -62,7 +62,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 5
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: chaos-*
       # No two shards have a seed in common, so their counts can be added.
@@ -75,7 +75,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/chaos
         with:
           directory: .
@@ -88,24 +88,35 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 350
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
       - run: go run ./cmd/chaos mutants --bases 5 --shrink --markdown "$RUNNER_TEMP/mutants.md"
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: mutants
           path: ${{ runner.temp }}/mutants.md
+
+  correct-changes:
+    if: github.event_name != 'push'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go run ./cmd/chaos mutants --correct --from "${GITHUB_RUN_ID}0000" --seeds 2000
 
   cluster:
     if: github.event_name != 'push'
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
       - run: go build -o "$RUNNER_TEMP/chaos" ./cmd/chaos

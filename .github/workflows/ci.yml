@@ -1,6 +1,12 @@
 name: ci
-# Every lane of .ci/run as a job of its own, and a search for known vulnerabilities.
-on: [push, pull_request]
+# The gate and the slow lanes that a change touches, each as a job, and a search for known vulnerabilities. By night, and
+# when it is started by hand, all lanes run, with seeds that no other run has had.
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "47 0 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
@@ -10,57 +16,68 @@ jobs:
     outputs:
       lanes: ${{ steps.list.outputs.lanes }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
       - id: list
         shell: bash
-        run: .ci/run --list | jq -Rnr '"lanes=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        # The night has no base. Nor has a new branch, or a forced push whose old commit is gone.
+        run: |
+          if git merge-base "$BASE" HEAD >/dev/null 2>&1; then
+            .ci/run --list gate
+            .ci/run --list changed "$BASE"
+          else
+            .ci/run --list all
+          fi | jq -Rnr '"lanes=" + ([inputs | split(": ") | {lane: .[0], parts: .[1]}] | tojson)' >>"$GITHUB_OUTPUT"
 
   lane:
     needs: list
     name: ${{ matrix.lane }}
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        lane: ${{ fromJSON(needs.list.outputs.lanes) }}
+        include: ${{ fromJSON(needs.list.outputs.lanes) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
-          # These lanes build the releases from the history.
-          fetch-depth: ${{ contains(fromJSON('["released", "revocations", "access"]'), matrix.lane) && '0' || '1' }}
-      - uses: actions/setup-go@v5
+          fetch-depth: 0 # the gate looks at recent commits, and releases are built from theirs
+      - uses: actions/setup-go@v6
         with:
           go-version: "1.26" # any patch release; go.mod names the oldest that works
           cache-dependency-path: "**/go.sum"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
-          node-version: 20
-      - if: matrix.lane == 'scripts'
-        run: pipx install ruff==0.16.9
-      - if: contains(fromJSON('["packages", "image", "reproducible"]'), matrix.lane)
-        uses: goreleaser/goreleaser-action@v6
+          node-version: 20 # the oldest that the client supports
+      # A skipped check fails here. The lanes install their other tools with apt-get, micromamba, npm and go.
+      - uses: mamba-org/setup-micromamba@v3
+      - if: matrix.lane == 'examples'
+        uses: hashicorp/setup-terraform@v4
         with:
-          version: v2.11.2
-          install-only: true
-      - if: contains(fromJSON('["kubernetes", "certificates"]'), matrix.lane)
-        uses: mamba-org/setup-micromamba@v2
-      - run: |
-          case $LANE in
-          packages | image) sudo --preserve-env env "PATH=$PATH" .ci/run "$LANE" ;; # they run containers
-          power) sudo --preserve-env env "PATH=$PATH" .ci/run "$LANE" ;; # it mounts file systems
-          kubernetes) sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 && .ci/run "$LANE" ;;
-          *) .ci/run "$LANE" ;;
-          esac
-        env:
+          terraform_wrapper: false
+      - if: matrix.lane == 'deployment'
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - env:
           LANE: ${{ matrix.lane }}
+          PARTS: ${{ matrix.parts }}
+          FIRST_SEED: ${{ contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && format('{0}0000', github.run_id) || '' }}
+        run: |
+          read -ra parts <<<"$PARTS"
+          case $LANE in
+          artifacts | storage) # they run containers and mount file systems
+            sudo env "PATH=$PATH" "HOME=$HOME" "FIRST_SEED=$FIRST_SEED" CI=true GITHUB_ACTIONS=true .ci/run "${parts[@]}" ;;
+          *) .ci/run "${parts[@]}" ;;
+          esac
 
   govulncheck:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
           check-latest: true # older patch releases have known vulnerabilities in the standard library

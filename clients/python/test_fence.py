@@ -33,7 +33,7 @@ def library(name):
 
 
 def server(variable):
-    """Returns the address of a server, which the lane python-guards starts."""
+    """Returns the address of a server, which .ci/run python-guards starts."""
     return os.environ.get(variable) or skip(f"{variable} names no server: run .ci/run python-guards")
 
 

@@ -1,4 +1,4 @@
-# Unit tests of the rules in the chart's PrometheusRule, which .ci/slow/monitoring renders into chart.yaml: for the
+# Unit tests of the rules in the chart's PrometheusRule, which .ci/run monitoring renders into chart.yaml: for the
 # release "lockd" in the namespace "locks", with two election locks.
 rule_files: [chart.yaml]
 evaluation_interval: 1m

@@ -1,4 +1,4 @@
-# A unit test of the dashboard's panel "Members down", whose query .ci/slow/monitoring records as members_down.
+# A unit test of the dashboard's panel "Members down", whose query .ci/run monitoring records as members_down.
 rule_files: [dashboard.yaml]
 evaluation_interval: 1m
 tests:

@@ -1,6 +1,6 @@
 name: chaos
 description: >-
-  Runs lockd in simulated clusters, others for each commit, and fails when a judge fires, when one seed gives two runs, or when nothing
+  Runs lockd in simulated clusters, others for each commit, and fails when an oracle fires, when one seed gives two runs, or when nothing
   can be concluded. For this repository, and for those that embed lockd. docs/chaos-commands.md is the manual of the command.
 
 inputs:
@@ -16,7 +16,7 @@ inputs:
     description: "The first seed. Empty: the first 48 bits of the commit's hash, so that every commit has runs of its own."
     default: ""
   profile:
-    description: The profile of the runs; several, with commas, are taken in turn.
+    description: The profile of the runs; several, with commas, are taken in turn. "all" mixes every profile that must pass.
     default: default
   nodes:
     description: "How many servers; several, with commas, are taken in turn. Empty: as the profile has it."
@@ -57,10 +57,11 @@ runs:
         DIRECTORY: ${{ inputs.directory }}
         GO_MOD: ${{ inputs.go-version-file }}
       run: |
-        directory=${DIRECTORY:-$GITHUB_ACTION_PATH/../../..}
+        # The cache of setup-go refuses a path that contains "." or "..".
+        directory=$(CDPATH='' cd -- "${DIRECTORY:-$GITHUB_ACTION_PATH/../../..}" && pwd)
         echo "directory=$directory" >>"$GITHUB_OUTPUT"
         echo "go-mod=${GO_MOD:-$directory/go.mod}" >>"$GITHUB_OUTPUT"
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v6
       with:
         go-version-file: ${{ steps.place.outputs.go-mod }}
         cache-dependency-path: ${{ steps.place.outputs.directory }}/go.sum
@@ -92,7 +93,7 @@ runs:
           --shard "$SHARD" --time-limit "$TIME_LIMIT" ${LEDGER:+--ledger "$LEDGER"} --json "$summary" --junit "$junit" \
           --html "$report" $ARGUMENTS > >(tee -i "$RUNNER_TEMP/$name.txt")
     - if: (failure() || cancelled()) && steps.run.outputs.report != ''
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ steps.run.outputs.artifact }}
         path: ${{ steps.run.outputs.report }}

@@ -21,7 +21,7 @@ import (
 	"lockd/internal/harness/testbed"
 )
 
-// The lane "access" runs these tests, with the clients of the releases that know nothing of access rules.
+// ".ci/run access" runs these tests, with the clients of the releases that know nothing of access rules.
 
 const exitDenied = 77
 

@@ -6,5 +6,5 @@
 // resources, affinity, liveness and startup probes, and Services that are not headless.
 //
 // The package creates network devices and mounts, and uses fixed ports, so its tests run only in the namespaces that
-// the lane "kubernetes" makes for them.
+// ".ci/run kubernetes" makes for them.
 package kubetest

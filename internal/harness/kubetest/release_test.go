@@ -33,7 +33,7 @@ const (
 func laneBinary(t *testing.T) string {
 	lockd := os.Getenv("KUBETEST_LOCKD")
 	if lockd == "" {
-		t.Skip("this test runs in the lane kubernetes")
+		t.Skip("this test needs a cluster: run .ci/run kubernetes")
 	}
 	return lockd
 }

@@ -28,7 +28,7 @@ func TestDocsNameWhatExists(t *testing.T) {
 func TestSourcesNamePagesThatExist(t *testing.T) {
 	tree := readTree(t)
 	for _, file := range tree.files {
-		if path.Ext(file) != ".go" && path.Ext(file) != ".yml" && !isLane(file) {
+		if path.Ext(file) != ".go" && path.Ext(file) != ".yml" && !isPart(file) {
 			continue
 		}
 		for _, page := range pagename.FindAllString(tree.text(t, file), -1) {
