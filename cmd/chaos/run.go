@@ -72,7 +72,7 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
 	// These are not list flags: a flag that is given twice replaces the list, and does not add to it.
-	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs; the seeds rotate through a comma-separated list")
+	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs, or all for a mix of every profile that must pass; the seeds rotate through a comma-separated list")
 	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; the seeds rotate through a comma-separated list (default: the profile's)")
 	addSizeFlags(flags, &p.WorldOptions)
 	flags.Uint64Var(&p.Seeds, "seeds", 100, "total number of seeds, over all shards")

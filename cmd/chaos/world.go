@@ -25,7 +25,7 @@ type target struct {
 func (t *target) addFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.Uint64Var(&t.seed, "seed", 0, "seed of the run; 0x... is hexadecimal")
-	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run; chaos profiles lists them")
+	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run, or all for the one that the seed has in that mix; chaos profiles lists them")
 	flags.IntVar(&t.Nodes, "nodes", 0, "number of members, 1 to 9 (default: the profile's)")
 	addSizeFlags(flags, &t.WorldOptions)
 }

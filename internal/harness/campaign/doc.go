@@ -3,9 +3,10 @@
 //
 // A world is named by a seed and a few options (world.go), or by a schedule of faults (schedule.go). A Campaign runs
 // the worlds of many seeds, a few at a time (campaign.go). Which world a seed means depends on the seed and on the
-// lists of profiles and node counts alone, so a campaign can be shared out to several machines (seed_plan.go). The
-// Tally adds up what the worlds have seen (tally.go), and at the end the campaign as a whole is judged: worlds in which
-// a fault never made a difference, or nothing essential happened, prove less than they seem to (coverage.go).
+// lists of profiles and node counts alone, so a campaign can be shared out to several machines (seed_plan.go,
+// all_profiles.go). The Tally adds up what the worlds have seen (tally.go), and at the end the campaign as a whole is
+// judged: worlds in which a fault never made a difference, or nothing essential happened, prove less than they seem to
+// (coverage.go).
 //
 // With a ledger, a campaign runs only seeds that earlier ones have not run (campaign_ledger.go, ledger.go).
 //

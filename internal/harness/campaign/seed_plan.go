@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,7 +40,7 @@ func (p *SeedPlan) Check() error {
 			o.Nodes = count
 		}
 		for _, o.Profile = range strings.Split(strings.TrimSuffix(p.Profiles, ","), ",") {
-			if _, err := o.World(0); err != nil {
+			if err := o.check(); err != nil {
 				return err
 			}
 			p.options = append(p.options, o)
@@ -69,9 +70,19 @@ func (p *SeedPlan) seed(n uint64) uint64 { return p.From + p.first + n*p.stride 
 
 // WorldOf is the world of a seed.
 func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
-	world, err := p.options[seed%uint64(len(p.options))].World(seed)
+	count := uint64(len(p.options))
+	turn := seed % count
+	if p.mixesAll() {
+		turn = spread(seed, nodesStep, count) // so that each shard has each number of nodes
+	}
+	world, err := p.options[turn].World(seed)
 	if err != nil {
 		panic(fmt.Sprintf("campaign: Check has accepted these options: %v", err))
 	}
 	return world
+}
+
+// mixesAll reports whether the list of profiles has AllProfiles.
+func (p *SeedPlan) mixesAll() bool {
+	return slices.Contains(strings.Split(p.Profiles, ","), AllProfiles)
 }

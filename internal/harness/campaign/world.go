@@ -11,7 +11,7 @@ import (
 
 // WorldOptions say which world a seed means. What is zero is as the profile has it.
 type WorldOptions struct {
-	Profile        string
+	Profile        string // or AllProfiles
 	Nodes, Clients int
 	Duration       time.Duration
 	Judge          string // the only judge that is heard, beside the product's own assertions; empty: all are
@@ -19,6 +19,9 @@ type WorldOptions struct {
 
 // World is the configuration of a seed's world. The error names the flag that is wrong.
 func (o WorldOptions) World(seed uint64) (sim.Config, error) {
+	if o.Profile == AllProfiles {
+		o = o.inMix(mixedProfile(seed))
+	}
 	profile, err := ProfileNamed(o.Profile)
 	if err != nil {
 		return sim.Config{}, err

@@ -1,0 +1,80 @@
+package campaign
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/sim"
+)
+
+func TestTheMixHasEveryProfileThatMustPass(t *testing.T) {
+	listed := []string{sim.BeyondLeases} // the exceptions, some of whose runs must fail
+	for _, share := range mix {
+		require.Positive(t, share.weight, share.profile)
+		listed = append(listed, share.profile)
+	}
+	var names []string
+	for _, p := range Profiles() {
+		names = append(names, p.Name)
+	}
+	require.ElementsMatch(t, names, listed, "a new profile needs a weight in mix, or must be an exception here")
+	require.NotContains(t, names, AllProfiles)
+}
+
+// A draw by lot would miss the share of the commonest profile by about ten seeds, and often by more.
+func TestEachShardOfAFewHundredSeedsHasTheMix(t *testing.T) {
+	const seeds = 400
+	var total float64
+	for _, share := range mix {
+		total += float64(share.weight)
+	}
+	for _, from := range []uint64{1, 0x5c95f1fc0000, 1<<64 - 100} {
+		for shards := uint64(1); shards <= 32; shards++ {
+			shard := fmt.Sprintf("%d/%d", shards, shards)
+			p := planned(t, SeedPlan{Profiles: AllProfiles, From: from, Seeds: seeds * shards, Shard: shard})
+			runs := map[string]int{}
+			for n := range p.Count() {
+				runs[p.WorldOf(p.seed(n)).Profile]++
+			}
+			for _, share := range mix {
+				require.InDelta(t, seeds*float64(share.weight)/total, runs[share.profile], 6, "%s in shard %s from %d", share.profile, shard, from)
+			}
+		}
+	}
+}
+
+func TestEachShardRunsEachProfileWithEachNumberOfNodes(t *testing.T) {
+	p := planned(t, SeedPlan{Profiles: AllProfiles, NodeCounts: "5,3", Seeds: 100_000, Shard: "1/2"})
+	nodes := map[string]map[int]bool{}
+	for _, share := range mix {
+		nodes[share.profile] = map[int]bool{}
+	}
+	for n := range p.Count() {
+		world := p.WorldOf(p.seed(n))
+		nodes[world.Profile][world.Members] = true
+	}
+	require.Equal(t, map[int]bool{1: true}, nodes["objects"])
+	delete(nodes, "objects")
+	for profile, seen := range nodes {
+		require.Equal(t, map[int]bool{3: true, 5: true}, seen, profile)
+	}
+}
+
+// The commands replay, explain and shrink take one seed, with the options of the campaign.
+func TestASeedOfTheMixIsTheSameRunByItself(t *testing.T) {
+	options := WorldOptions{Profile: AllProfiles, Judge: string(sim.Guarantees)}
+	p := planned(t, SeedPlan{WorldOptions: options, Profiles: AllProfiles, Seeds: 100})
+	for seed := range p.Count() {
+		world, err := options.World(seed)
+		require.NoError(t, err)
+		require.Equal(t, p.WorldOf(seed), world)
+		require.Contains(t, ReplayCommand(world), "--profile "+mixedProfile(seed)+" ")
+	}
+}
+
+func TestAnOptionMustSuitEveryProfileOfTheMix(t *testing.T) {
+	p := SeedPlan{WorldOptions: WorldOptions{Judge: string(sim.Revocation)}, Profiles: AllProfiles, Seeds: 1, Shard: "1/1"}
+	require.ErrorContains(t, p.Check(), `no oracle "revocation" in the profile raft`)
+}
