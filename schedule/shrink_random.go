@@ -51,14 +51,23 @@ const maxFailures = 16
 
 // dropRandomly removes random parts until enough attempts in a row have failed that trying each fault by itself takes
 // little longer.
+//
+// In a very rare coincidence each part has a fault that matters, and only single ones can go. A search with a limit
+// would end before it comes to those. So once many attempts have failed, each is followed by one without a single
+// fault. The latest faults are tried first, because their effects may not have arrived before the failure.
 func (x *search) dropRandomly() {
+	next := len(x.smallest.Faults)
 	for lost := 0; lost < maxFailures+len(x.smallest.Faults)/2 && len(x.smallest.Faults) > few && !x.ended; lost++ {
 		b := x.bestDrop()
 		if x.try(x.withFaults(x.remaining(b))) {
 			b.won++
 			lost = 0
-		} else {
-			b.lost++
+			continue
+		}
+		b.lost++
+		if next = min(next, len(x.smallest.Faults)); lost >= maxFailures && next > 0 {
+			next--
+			x.try(x.withFaults(slices.Delete(slices.Clone(x.smallest.Faults), next, next+1)))
 		}
 	}
 }

@@ -227,6 +227,16 @@ func TestCoincidenceShrinks(t *testing.T) {
 	require.LessOrEqual(t, left[4], 20, "%v", left)
 }
 
+// No part can go if every third fault matters. The single ones are tried long before all parts have been.
+func TestSingleFaultsGoWhenNoPartDoes(t *testing.T) {
+	var needed []uint64
+	for number := uint64(3); number <= 150; number += 3 {
+		needed = append(needed, number)
+	}
+	smallest := shrunk(t, storm(150), 120, func(s Schedule) bool { return has(s, needed...) == len(needed) })
+	require.Less(t, len(smallest.Faults), 140)
+}
+
 // Whatever the failure depends on, the result fails. If the effort was enough, it fails no more without any one of its
 // faults.
 func TestShrunkScheduleFails(t *testing.T) {

@@ -144,6 +144,9 @@ func (x *explaining) smallestWorld(ctx context.Context, world sim.Config) (small
 	if !shrunk.Minimal {
 		origin += ", until " + describeLimit(&x.Shrinker, shrunk) + " ended the search"
 	}
+	if shrunk.IsCoincidence() {
+		origin += "; most faults probably only set the timing"
+	}
 	return smallest, " (" + origin + ")", nil
 }
 

@@ -91,6 +91,9 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 		return exit(campaign.ExitUnknown)
 	}
 	s.printShrunk(out, shrunk)
+	if shrunk.IsCoincidence() {
+		printCoincidence(out, world, shrunk)
+	}
 	verdict.success = "shrunk"
 	verdict.explain("%s fires with %s", shrunk.Oracle, counted(shrunk.After, "fault"))
 	code := s.write(shrunk, out)
@@ -126,6 +129,15 @@ func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 	if !r.Minimal {
 		fmt.Fprintf(out, "%s ended the search: it may fire with fewer\n", describeLimit(&s.Shrinker, r))
 	}
+}
+
+// printCoincidence says why a search has achieved little, and what else to try.
+func printCoincidence(out io.Writer, world sim.Config, r campaign.Shrunk) {
+	fmt.Fprintf(out, `only %d of %d smaller runs failed again. The failure probably needs two events to meet, and a removed fault
+shifts the events after it: most of the faults that are left only set the timing. The last ones before the failure are
+the likeliest to matter, and chaos explain shows them. A shorter run with the same failure has fewer faults to begin with:
+    %s
+`, r.Failed, r.Tried, campaign.ShorterRunsCommand(world))
 }
 
 // describeLimit names what has ended a search before its result was minimal.

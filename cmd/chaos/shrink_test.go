@@ -49,6 +49,7 @@ func TestShrinkWritesScheduleAndFigures(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "durability fires with 1 fault instead of 7")
 	require.NotContains(t, out, "ended the search")
+	require.NotContains(t, out, "timing")
 	file, err := os.Open(filepath.Join(folder, "schedule.json"))
 	require.NoError(t, err)
 	defer file.Close()
@@ -75,6 +76,26 @@ func TestShrinkNamesTheLimitThatEndedIt(t *testing.T) {
 		require.Contains(t, out, said)
 		require.FileExists(t, filepath.Join(folder, "schedule.json"))
 	}
+}
+
+func TestShrinkSaysWhyACoincidenceStaysLarge(t *testing.T) {
+	var all []schedule.Strike
+	for n := range uint64(40) {
+		all = append(all, schedule.Strike{Fault: schedule.Kill, Number: n + 1, Server: 1})
+	}
+	coincidence := func(c sim.Config) sim.Report {
+		if c.Schedule != nil && (len(c.Schedule.Faults) < len(all) || c.Members < 5 || c.Clients < 8) {
+			return sim.Report{Verdict: sim.Pass}
+		}
+		return sim.Report{Verdict: sim.Unsafe, Oracle: sim.Durability, Strikes: all}
+	}
+	var shown []int
+	progress := func(runs int, _ schedule.Schedule) { shown = append(shown, runs) }
+	out, err := shrinkWorld(t, t.TempDir(), campaign.Shrinker{MaxRuns: 60, RunWorld: coincidence, Progress: progress})
+	require.NoError(t, err)
+	require.Contains(t, out, "only 0 of 60 smaller runs failed again")
+	require.Contains(t, out, "chaos run --seeds 100000 --stop --profile default --nodes 5 --clients 8 --duration 15s\n")
+	require.Len(t, shown, 60, "a search that finds nothing shows its progress too")
 }
 
 func TestShrinkWritesNothingThatDoesNotFail(t *testing.T) {

@@ -3,6 +3,7 @@ package campaign
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"lockd/sim"
 )
@@ -23,6 +24,12 @@ func optionFlags(c sim.Config) string {
 // ReplayCommand is the command that runs the world of a seed again.
 func ReplayCommand(c sim.Config) string {
 	return "go run ./cmd/chaos replay " + seedFlags(c)
+}
+
+// ShorterRunsCommand is the command that looks for a failure in other seeds, whose runs are a quarter as long.
+func ShorterRunsCommand(c sim.Config) string {
+	c.Duration = max(time.Second, (c.Duration / 4).Round(time.Second))
+	return fmt.Sprintf("go run ./cmd/chaos run --seeds 100000 --stop %s", optionFlags(c))
 }
 
 // runTwiceCommand is the command that compares two runs of a world.

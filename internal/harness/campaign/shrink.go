@@ -16,7 +16,7 @@ type Shrinker struct {
 	MaxRuns  int           // of the world
 	CPULimit time.Duration // run the world no more after this much processor time; zero: no limit
 	RunWorld func(sim.Config) sim.Report
-	Progress func(runs int, smaller schedule.Schedule)
+	Progress func(runs int, smallest schedule.Schedule) // if not nil, it is called before each run of the search
 }
 
 // Shrunk is a schedule that was shrunk. Its names are part of the JSON that scripts read.
@@ -29,9 +29,18 @@ type Shrunk struct {
 	Schedule schedule.Schedule `json:"-"`
 	Last     sim.Report        `json:"-"` // of the run of Schedule
 	Minimal  bool              `json:"-"` // no limit ended the search
+	// Tried counts the smaller schedules that were run, and Failed those of them that failed as the first run did.
+	Tried, Failed int `json:"-"`
 	// Interrupted is the run that was cancelled or given up, and so ended the search; nil: none was. If it was the
 	// first run, Schedule has its faults so far.
 	Interrupted *sim.Report `json:"-"`
+}
+
+// IsCoincidence reports whether a serious search has left most of many faults. Such a failure seldom needs them all. It
+// needs some events to meet, and nearly every fault has a part in the timing of what follows it.
+func (r Shrunk) IsCoincidence() bool {
+	const manyFaults, manyRuns = 20, 50
+	return r.After >= manyFaults && r.After > r.Before/2 && r.Tried >= manyRuns
 }
 
 // ErrPasses says that there is nothing to shrink.
@@ -76,8 +85,18 @@ func (s *Shrinker) Shrink(ctx context.Context, world sim.Config) (Shrunk, error)
 	if second := run(r.world(whole)); !r.fails(second) && !Interrupted(second) {
 		return Shrunk{}, &NotReproducedError{First: first, Faults: len(whole.Faults), Again: second}
 	}
-	enough := func() bool { return result.Interrupted != nil || s.CPUSpent() }
-	smallest := schedule.Shrink(whole, r.ending(first), schedule.Effort{Runs: s.MaxRuns, Enough: enough, Tell: s.Progress}, r.rerun)
+	best := whole
+	smallest := schedule.Shrink(whole, r.ending(first), schedule.Effort{
+		Runs: s.MaxRuns,
+		Enough: func() bool {
+			if s.Progress != nil {
+				s.Progress(result.Runs, best)
+			}
+			return result.Interrupted != nil || s.CPUSpent()
+		},
+		Tell: func(_ int, smaller schedule.Schedule) { best, result.Failed = smaller, result.Failed+1 },
+	}, r.rerun)
+	result.Tried = smallest.Runs
 	if last := run(r.world(smallest.Schedule)); !r.fails(last) && !Interrupted(last) {
 		return Shrunk{}, &NotReproducedError{First: first, Faults: len(smallest.Faults), Shrunk: true, Again: last}
 	}
