@@ -25,6 +25,7 @@ type lockJudge struct {
 	renewals      map[lockfsm.SessionID]renewal
 	grants        map[grantID]grant // all grants ever made
 	grantSpans    map[grantID]*trace.Span
+	waitSpans     map[lockfsm.Place]*trace.Span
 
 	openedBy   map[lockfsm.SessionID]string // the identity of each session that has ever had one
 	erraticHas lockfsm.Quota
@@ -52,7 +53,8 @@ type grant struct {
 func newLockJudge(w *world) *lockJudge {
 	l := &lockJudge{
 		world: w, replica: w.firstMachine(), renewals: map[lockfsm.SessionID]renewal{}, grants: map[grantID]grant{},
-		grantSpans: map[grantID]*trace.Span{}, openedBy: map[lockfsm.SessionID]string{},
+		grantSpans: map[grantID]*trace.Span{}, waitSpans: map[lockfsm.Place]*trace.Span{},
+		openedBy: map[lockfsm.SessionID]string{},
 	}
 	l.Model = lockmodel.New(w.epoch, l.replica.Version(), l.replica.Settings(), l)
 	return l
@@ -71,6 +73,7 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if e.Kind != raft.KindCommand {
 		expected := l.Apply(index, e.Time, nil)
 		l.replica.Advance(index, e.Time, &l.applied)
+		l.traceApplied(nil)
 		l.checkEvents()
 		l.compare(expected, nil)
 		return l.state(expected)
@@ -87,6 +90,7 @@ func (l *lockJudge) apply(e *raft.Entry, proposed proposalTime) machineState {
 	if err := l.replica.Apply(index, e.Time, e.Data, &l.applied); err != nil {
 		l.world.judge.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
+	l.traceApplied(command)
 	if l.checkOwnership(logged); l.applied.Result.Status != lockfsm.Denied {
 		l.world.judge.checkTicketEnd(command)
 	}

@@ -10,9 +10,6 @@ import (
 // compare compares what the machine did with what the model says. The worst difference is reported first: a lock
 // granted wrongly comes before a wrong answer.
 func (l *lockJudge) compare(expected lockfsm.Applied, command lockfsm.Command) {
-	if l.world.Log() != nil {
-		l.traceApplied()
-	}
 	result, want := l.applied.Result, expected.Result
 	acquire, acquires := command.(lockfsm.Acquire)
 	if acquires && result.Status == lockfsm.OK && result.Token != want.Token {

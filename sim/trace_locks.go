@@ -2,9 +2,12 @@ package sim
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/internal/harness/trace"
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/internal/rafttrace"
 )
@@ -42,8 +45,113 @@ func (l *lockJudge) traceEntry(e *raft.Entry) {
 		e.Index, e.Term, trace.Round(e.Time), rafttrace.DescribeEntry(e, (*member)(nil))))
 }
 
-func (l *lockJudge) traceApplied() {
-	l.world.Log().Add(l.event("for entry %d the lock machine reports %s", l.Revision, describeApplied(&l.applied)))
+// traceApplied records what the machine under test has done with an entry, before any oracle has seen it. It may be
+// called in a run that is not recorded.
+func (l *lockJudge) traceApplied(command lockfsm.Command) {
+	log := l.world.Log()
+	if log == nil {
+		return
+	}
+	log.Add(l.event("for entry %d the lock machine reports %s", l.replica.Revision(), describeApplied(&l.applied)))
+	var changed []string
+	for i := range l.applied.Events {
+		e := &l.applied.Events[i]
+		if e.Kind == lockfsm.EventQueued {
+			l.traceWait(e)
+		} else if l.waitSpans[e.Place] != nil {
+			l.traceWaitEnd(e, command)
+		}
+		if !slices.Contains(changed, e.Name) {
+			changed = append(changed, e.Name)
+		}
+	}
+	for _, name := range changed {
+		l.traceAs(trace.LockState, "lock %s, after entry %d: %s", trace.LockName(name), l.replica.Revision(), describeLock(l.replica, name))
+	}
+}
+
+func (l *lockJudge) traceAs(kind trace.Kind, clause string, arguments ...any) {
+	e := l.event(clause, arguments...)
+	e.Kind = kind
+	l.world.Log().Add(e)
+}
+
+func (l *lockJudge) traceWait(e *lockfsm.Event) {
+	place, owner := ownerOf(e.Owner)
+	request := describeRequest(e.Place, e.Shape)
+	l.traceAs(trace.Queue, "session %d (%s) joins the queue of lock %s with %s", e.Session, owner, trace.LockName(e.Name), request)
+	l.waitSpans[e.Place] = l.world.Log().BeginSpan(trace.Span{Kind: trace.WaitSpan, Place: place, Lock: e.Name, Label: request})
+}
+
+func (l *lockJudge) traceWaitEnd(e *lockfsm.Event, command lockfsm.Command) {
+	_, owner := ownerOf(e.Owner)
+	l.traceAs(trace.Queue, "session %d (%s) leaves the queue of lock %s after %v: %s %s", e.Session, owner,
+		trace.LockName(e.Name), trace.Round(e.Duration), describeRequest(e.Place, e.Shape), describeWaitEnd(e, command))
+	l.world.Log().EndSpan(l.waitSpans[e.Place])
+	delete(l.waitSpans, e.Place)
+}
+
+// describeRequest names an Acquire by its entry, which is its place in the queue.
+func describeRequest(place lockfsm.Place, shape lockfsm.Shape) string {
+	return fmt.Sprintf("the request of entry %d (%v)", place, shape)
+}
+
+// describeWaitEnd says what has become of a request that waited. The machine has one cause for a Cancel and a Withdraw,
+// so the entry's command tells them apart.
+func describeWaitEnd(e *lockfsm.Event, command lockfsm.Command) string {
+	_, withdraws := command.(lockfsm.Withdraw)
+	switch {
+	case e.Kind == lockfsm.EventGranted:
+		return fmt.Sprintf("is granted token %d", e.Token)
+	case e.Cause == lockfsm.CauseTimedOut:
+		return "has timed out"
+	case e.Cause == lockfsm.CauseSessionEnded:
+		return "is dropped, because its session has ended"
+	case e.Cause == lockfsm.CauseCanceled && withdraws:
+		return "is withdrawn, because its caller is gone"
+	case e.Cause == lockfsm.CauseCanceled:
+		return "is cancelled"
+	}
+	return fmt.Sprintf("ends with the event %v, cause %v", e.Kind, e.Cause)
+}
+
+// describeLock lists the first holders and the first waiters of a lock.
+func describeLock(machine *lockfsm.Machine, name string) string {
+	const maxListed = 3
+	first := machine.Lock(name)
+	grants := machine.Holders(name, 0, maxListed)
+	if first.Token != 0 && first.Shape == lockfsm.Exclusive {
+		grants = []lockfsm.LockView{first}
+	}
+	var holders, waiters []string
+	for _, g := range grants {
+		holders = append(holders, describeHolder(g))
+	}
+	for _, w := range machine.Waiters(name, 0, maxListed) {
+		waiters = append(waiters, fmt.Sprintf("session %d (entry %d, %v)", w.Session, w.Place, w.Shape))
+	}
+	return fmt.Sprintf("holders: %s; waiters: %s", listFirst(holders, first.Holders), listFirst(waiters, first.Waiters))
+}
+
+func describeHolder(g lockfsm.LockView) string {
+	switch {
+	case g.Kept:
+		return fmt.Sprintf("nobody (token %d, %v, kept)", g.Token, g.Shape)
+	case g.Revocation != nil:
+		return fmt.Sprintf("session %d (token %d, %v, revoked)", g.Session, g.Token, g.Shape)
+	}
+	return fmt.Sprintf("session %d (token %d, %v)", g.Session, g.Token, g.Shape)
+}
+
+// listFirst joins the first items of a list, and counts the others.
+func listFirst(items []string, total int) string {
+	switch {
+	case total > len(items):
+		return fmt.Sprintf("%s and %d more", strings.Join(items, ", "), total-len(items))
+	case len(items) == 0:
+		return "none"
+	}
+	return strings.Join(items, ", ")
 }
 
 func (l *lockJudge) traceGrant(h *lockmodel.Holder) {

@@ -39,7 +39,7 @@ func Explain(log *trace.Log, maxLines int) []Line {
 	if v == nil {
 		return nil
 	}
-	head, tail := describeViolation(v), describeStates(log)
+	head, tail := describeViolation(v), append(describeLockStates(log), describeStates(log)...)
 	events := eventLines(log, choose(log, maxLines-len(head)-len(tail)-1))
 	if len(events) > 0 {
 		head = append(head, Line{Text: eventsHeading})
@@ -119,7 +119,7 @@ func describeCauses(log *trace.Log, e *trace.Event) string {
 
 // describeStates describes the servers that the violation concerns, as they were then.
 func describeStates(log *trace.Log) (lines []Line) {
-	if isOfDrill(log) {
+	if isOfDrill(log) || isOfLockMachine(log) {
 		return nil
 	}
 	states := log.StatesBefore(log.Focus())

@@ -24,6 +24,7 @@ var (
 	faults       = offer{84, 6}  // of the run
 	named        = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
 	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name
+	queues       = offer{96, 5}  // who has joined or left the queue of a lock of the violation
 	majorAtPlace = offer{78, 6}  // rare events at a server or client of the violation
 	anyAtPlace   = offer{66, 4}
 	sameMessage  = offer{88, 8}  // earlier messages of the type that was received last before the violation
@@ -44,6 +45,7 @@ type chooser struct {
 	log     *trace.Log
 	places  []trace.Place
 	message string // of the violation, in lower case
+	ofLocks bool   // the violation is one of the lock machine
 	scores  map[trace.ID]int
 }
 
@@ -53,14 +55,15 @@ func choose(log *trace.Log, count int) []trace.ID {
 		return lastSteps(log, count)
 	}
 	c := &chooser{log: log, places: placesOf(log), message: strings.ToLower(log.Violation.Message), scores: map[trace.ID]int{}}
-	violation := log.Event(log.Violation.Event)
+	c.ofLocks = isOfLockMachine(log)
+	violation, topics := log.Event(log.Violation.Event), topicsOf(log)
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
 	}
 	c.followCauses(log.FirstSuppressed, 0)
-	c.lookBack(log.Focus(), topicsOf(log.Violation))
+	c.lookBack(log.Focus(), topics)
 	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {
-		c.lookBackForNames(earlier, topicsOf(log.Violation))
+		c.lookBackForNames(earlier, topics)
 	}
 	for _, answer := range contradictedAnswers(log) {
 		c.offerServing(answer)
@@ -122,10 +125,15 @@ func contradictedAnswers(log *trace.Log) (answers []trace.ID) {
 // wholeStatus matches a printed value that is so large that its fields say nothing of what the violation is about.
 var wholeStatus = regexp.MustCompile(`\{.{400,}\}`)
 
-// topicsOf returns what the violation names beside servers and clients.
-func topicsOf(v *trace.Violation) (topics []trace.Topic) {
+// topicsOf returns what the violation names beside servers and clients. For one of the lock machine it adds the locks
+// of the entry.
+func topicsOf(log *trace.Log) (topics []trace.Topic) {
 	const maxTopics = 8
-	for topic := range trace.Topics(wholeStatus.ReplaceAllString(v.Message, "")) {
+	named := slices.Collect(trace.Topics(wholeStatus.ReplaceAllString(log.Violation.Message, "")))
+	if isOfLockMachine(log) && !slices.ContainsFunc(named, func(t trace.Topic) bool { return t.Kind == trace.LockTopic }) {
+		named = append(named, locksOfFailedEntry(log)...)
+	}
+	for _, topic := range named {
 		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < maxTopics {
 			topics = append(topics, topic)
 		}
@@ -134,9 +142,14 @@ func topicsOf(v *trace.Violation) (topics []trace.Topic) {
 }
 
 func (c *chooser) offer(id trace.ID, score int) {
-	if e := c.log.Event(id); e != nil && score >= lowestScore {
+	if e := c.log.Event(id); e != nil && score >= lowestScore && !c.leavesOut(e) {
 		c.scores[id] = max(c.scores[id], score)
 	}
+}
+
+// leavesOut reports whether an event is never shown. The state of a lock has a line of its own, after the events.
+func (c *chooser) leavesOut(e *trace.Event) bool {
+	return e.Kind == trace.LockState || c.ofLocks && isRoutineReplication(e)
 }
 
 func (c *chooser) followCauses(id trace.ID, distance int) {
@@ -187,7 +200,7 @@ func (c *chooser) lookBack(focus trace.ID, topics []trace.Topic) {
 		if e.Kind == trace.Fault && e.Level != trace.Detail {
 			c.offer(id, next(series{offer: faults})-c.penalty(e))
 		}
-		if slices.Contains(c.places, e.Place) {
+		if slices.Contains(c.places, e.Place) && (!c.ofLocks || e.Kind == trace.Role) {
 			c.offer(id, next(series{offer: anyAtPlace, place: e.Place}))
 			if e.Level != trace.Detail {
 				c.offer(id, next(series{offer: majorAtPlace, place: e.Place}))
@@ -249,7 +262,10 @@ func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series
 		if isBroad(topic) {
 			s.offer = namedBroadly
 		}
-		if slices.Contains(c.places, e.Place) {
+		if c.ofLocks && e.Kind == trace.Queue && topic.Kind == trace.LockTopic {
+			s.offer = queues
+		}
+		if slices.Contains(c.places, e.Place) && !isDecision(e) {
 			s.place = e.Place
 		}
 		score := next(s) - c.penalty(e)
@@ -275,6 +291,10 @@ func (c *chooser) offerHeartbeat(id trace.ID, next func(series) int) {
 	}
 }
 
+// isDecision reports whether an event tells what the committed log decides. Its place is only the server that was first
+// to apply the entry.
+func isDecision(e *trace.Event) bool { return e.Kind == trace.Lock || e.Kind == trace.Queue }
+
 func isBroad(t trace.Topic) bool {
 	return t.Kind == trace.SessionTopic || t.Kind == trace.LockTopic || t.Kind == trace.TermTopic
 }
@@ -291,7 +311,7 @@ func tellsOf(e *trace.Event, topic trace.Topic) bool {
 }
 
 func (c *chooser) penalty(e *trace.Event) int {
-	if e.Kind == trace.Lock || e.Place == "" || slices.Contains(c.places, e.Place) {
+	if isDecision(e) || e.Place == "" || slices.Contains(c.places, e.Place) {
 		return 0
 	}
 	return elsewhere

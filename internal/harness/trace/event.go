@@ -37,9 +37,11 @@ const (
 	Receive             // and arrives
 	Drop                // or is lost
 	Timeout
-	Entry // entries are appended, truncated, committed or applied
-	Disk  // records, snapshots and files
-	Lock  // what the committed log decides
+	Entry     // entries are appended, truncated, committed or applied
+	Disk      // records, snapshots and files
+	Lock      // what the committed log decides
+	Queue     // a request joins or leaves the queue of a lock
+	LockState // the holders and the waiters of a lock, after an entry has changed it
 	Client
 	Drill  // a step of a drill, which runs beside the cluster
 	Failed // an oracle fires
@@ -48,8 +50,8 @@ const (
 
 func (k Kind) String() string {
 	return [Kinds]string{
-		"note", "fault", "role", "vote", "send", "receive", "drop", "timeout", "entry", "disk", "lock", "client", "drill",
-		"violation",
+		"note", "fault", "role", "vote", "send", "receive", "drop", "timeout", "entry", "disk", "lock", "queue",
+		"lock state", "client", "drill", "violation",
 	}[k]
 }
 
@@ -98,7 +100,7 @@ type Span struct {
 	From, To time.Duration // To is Open until the span has ended
 	Label    string
 	Term     uint64 // RoleSpan
-	Lock     string // GrantSpan, BeliefSpan
+	Lock     string // GrantSpan, BeliefSpan, WaitSpan
 }
 
 // Open is the end of a span that has not ended.
@@ -113,6 +115,7 @@ const (
 	FaultSpan                  // a fault is in force
 	GrantSpan                  // the committed log gives a lock to a client
 	BeliefSpan                 // a client acts as the holder of a lock
+	WaitSpan                   // a request of a client is in the queue of a lock
 )
 
 // Violation is what an oracle has found.

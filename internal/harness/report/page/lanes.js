@@ -1,6 +1,6 @@
 // Where each place, span and chart stands in the picture. Lengths are in CSS pixels.
 
-import { SpanKind } from "./run.js";
+import { isOfLock } from "./run.js";
 
 /**
  * @typedef {object} Lane
@@ -54,7 +54,7 @@ export function arrange(run, windowHeight) {
  * @returns {Lane}
  */
 function newLane(name) {
-  return { name, top: 0, height: 0, middle: 0, spans: [], rows: [0, 0, 0, 0] };
+  return { name, top: 0, height: 0, middle: 0, spans: [], rows: [0, 0, 0, 0, 0] };
 }
 
 /**
@@ -64,9 +64,9 @@ function newLane(name) {
  */
 function packRows(lane, isOfRun) {
   /** @type {number[][]} */
-  const ends = [[], [], [], []];
+  const ends = [[], [], [], [], []];
   for (const span of lane.spans) {
-    const stacks = span.kind === SpanKind.grant || span.kind === SpanKind.belief || isOfRun;
+    const stacks = isOfLock(span) || isOfRun;
     const rows = ends[span.kind];
     const free = stacks ? rows.findIndex((end) => end <= span.from) : 0;
     span.row = free >= 0 ? free : Math.min(rows.length, MAX_ROWS - 1);
@@ -81,10 +81,11 @@ function packRows(lane, isOfRun) {
  * @param {boolean} isOfRun
  */
 function measure(lane, isOfRun) {
-  const [roles, faults, grants, beliefs] = lane.rows;
+  const [roles, faults, grants, beliefs, waits] = lane.rows;
+  const above = waits + grants;
   if (lane.chart) lane.height = CHART_HEIGHT;
   else if (isOfRun) lane.height = Math.max(2, faults) * ROW_HEIGHT + 12;
   else if (roles > 0) lane.height = SERVER_HEIGHT;
-  else lane.height = Math.max(30, (grants + beliefs) * ROW_HEIGHT + 18);
-  lane.middle = grants + beliefs > 0 ? grants * ROW_HEIGHT + 9 : lane.height / 2;
+  else lane.height = Math.max(30, (above + beliefs) * ROW_HEIGHT + 18);
+  lane.middle = above + beliefs > 0 ? above * ROW_HEIGHT + 9 : lane.height / 2;
 }

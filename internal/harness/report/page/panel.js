@@ -1,7 +1,7 @@
 // The text beside and below the picture. Everything from a run is inserted as text nodes, and never as HTML.
 
 import { hueOf } from "./draw.js";
-import { SpanKind } from "./run.js";
+import { isOfLock, SpanKind } from "./run.js";
 import { numbered } from "./timeline.js";
 import { seconds } from "./view.js";
 
@@ -174,12 +174,12 @@ function logCells(state, longest) {
  * @param {number} at
  */
 function describeHoldings({ spans, data }, at) {
-  const isHolding = (/** @type {number} */ kind) => kind === SpanKind.grant || kind === SpanKind.belief;
-  const current = spans.filter(({ kind, from, to }) => isHolding(kind) && from <= at && (at < to || to >= data.end));
-  current.sort((a, b) => a.lock - b.lock || a.kind - b.kind);
+  const current = spans.filter((span) => isOfLock(span) && span.from <= at && (at < span.to || span.to >= data.end));
+  current.sort((a, b) => a.lock - b.lock || a.kind - b.kind); // waiters stay in the order of their queue
   const lines = current.slice(0, MAX_HOLDINGS).map(({ kind, place, lock, label }) => {
-    const what = `${lock ? `lock ${data.locks[lock]}` : "the lock"}${label ? `, token ${label}` : ""}`;
     const who = data.places[place];
+    if (kind === SpanKind.wait) return `${who} waits for lock ${data.locks[lock]} with ${label}.`;
+    const what = `${lock ? `lock ${data.locks[lock]}` : "the lock"}${label ? `, token ${label}` : ""}`;
     return kind === SpanKind.grant ? `The log grants ${what} to ${who}.` : `${who} acts as the holder of ${what}.`;
   });
   return current.length > MAX_HOLDINGS ? [...lines, `There are ${current.length - MAX_HOLDINGS} more.`] : lines;

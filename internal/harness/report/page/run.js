@@ -68,7 +68,12 @@
  */
 
 export const Level = { detail: 0, heartbeat: 1, major: 2, outline: 3 };
-export const SpanKind = { role: 0, fault: 1, grant: 2, belief: 3 };
+export const SpanKind = { role: 0, fault: 1, grant: 2, belief: 3, wait: 4 };
+
+/** @param {{ kind: number }} span */
+export function isOfLock({ kind }) {
+  return kind === SpanKind.grant || kind === SpanKind.belief || kind === SpanKind.wait;
+}
 
 /** How many unpacked chunks are kept. */
 const MAX_CACHED = 24;

@@ -96,9 +96,10 @@ export class Timeline {
     pen.fill(pen.line, 1, [0, lane.top + lane.height - 1, pen.width, 1]);
     for (const span of lane.spans) {
       if (!this.view.showsSpan(span)) continue;
+      const lock = this.view.run.data.locks[span.lock] || "the lock";
       if (span.kind === SpanKind.role) drawRole(pen, lane, span);
-      else if (span.kind !== SpanKind.fault)
-        drawHolding(pen, lane, span, this.view.run.data.locks[span.lock] || "the lock");
+      else if (span.kind === SpanKind.wait) drawWait(pen, lane, span, lock);
+      else if (span.kind !== SpanKind.fault) drawHolding(pen, lane, span, lock);
     }
     for (const span of lane.spans) {
       if (span.kind === SpanKind.fault && this.view.showsSpan(span)) drawFault(pen, lane, span, lane === ofRun);
@@ -231,6 +232,21 @@ function drawHolding(pen, lane, span, lock) {
   }
   const name = span.label ? `${lock}, token ${span.label}` : lock;
   pen.write([`${isGrant ? "granted" : "holds"} ${name}`, name, span.label], pen.ink, left + 4, top + 6, width - 6);
+}
+
+/**
+ * Draws a wait as a line above the grants.
+ * @param {Pen} pen
+ * @param {Lane} lane
+ * @param {Span} span
+ * @param {string} lock
+ */
+function drawWait(pen, lane, span, lock) {
+  const [left, width] = pen.extent(span);
+  const top = lane.middle - 6 - (lane.rows[SpanKind.grant] + lane.rows[SpanKind.wait] - span.row) * ROW_HEIGHT;
+  pen.fill(pen.hue(hueOf(span.lock)), 0.8, [left, top + ROW_HEIGHT - 2, width, 1]);
+  const texts = [`waits for ${lock} with ${span.label}`, `waits for ${lock}`, lock];
+  pen.write(texts, pen.faint, left + 4, top + 5, width - 6);
 }
 
 /**

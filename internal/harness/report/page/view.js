@@ -1,6 +1,6 @@
 // What the reader has chosen to see: a range of time, filters, and one event.
 
-import { Level, SpanKind } from "./run.js";
+import { isOfLock, Level } from "./run.js";
 
 /** The narrowest range of time, in microseconds. */
 const NARROWEST = 20;
@@ -96,9 +96,9 @@ export class View {
   }
 
   /** @param {import("./run.js").Span} span */
-  showsSpan({ kind, lock, from, to }) {
-    const isOfLock = kind === SpanKind.grant || kind === SpanKind.belief;
-    return to >= this.from && from <= this.to && !(isOfLock && this.filters.lock && lock !== this.filters.lock);
+  showsSpan(span) {
+    const isHidden = isOfLock(span) && this.filters.lock && span.lock !== this.filters.lock;
+    return span.to >= this.from && span.from <= this.to && !isHidden;
   }
 
   /**
