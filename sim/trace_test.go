@@ -146,6 +146,49 @@ func TestAClientBelievesInWhatIsGrantedInItsLane(t *testing.T) {
 	require.Greater(t, beliefs, 6)
 }
 
+func TestTheRecordTellsWhoWaitsAndWhyAWaitEnds(t *testing.T) {
+	missing := []string{
+		`^session \d+ \(client \d\) joins the queue of lock \S+ with the request of entry \d+ \(shared\)$`,
+		`^session \d+ \(client \d\) leaves the queue of lock \S+ after \S+: the request of entry \d+ \(exclusive\) is granted token \d+$`,
+		`\) has timed out$`, `\) is cancelled$`, `\) is withdrawn, because`, `\) is dropped, because its session has ended$`,
+		`^lock \S+, after entry \d+: holders: session \d+ \(token \d+, \d+ seats\), .*; waiters: session \d+ \(entry .* and \d+ more$`,
+		`^lock \S+, after entry \d+: holders: none; waiters: none$`,
+	}
+	for seed := uint64(0); len(missing) > 0; seed++ {
+		require.Less(t, seed, uint64(100), "no event matches %q", missing)
+		log := recorded(Config{Seed: seed, Profile: []string{Shapes, Crowded}[seed%2], Members: 3, Clients: 5, Duration: 3 * time.Second}).Trace
+		events := slices.DeleteFunc(eventsOf(log), func(e *trace.Event) bool { return e.Kind != trace.Queue && e.Kind != trace.LockState })
+		checkWaitSpans(t, log, events)
+		missing = slices.DeleteFunc(missing, func(pattern string) bool {
+			wanted := regexp.MustCompile(pattern)
+			return slices.ContainsFunc(events, func(e *trace.Event) bool { return wanted.MatchString(e.Text) })
+		})
+	}
+}
+
+// checkWaitSpans checks that a span begins whenever a request joins a queue, and ends whenever one leaves it.
+func checkWaitSpans(t *testing.T, log *trace.Log, events []*trace.Event) {
+	var joined, left, began, ended []time.Duration
+	for _, e := range events {
+		if strings.Contains(e.Text, " joins the queue ") {
+			joined = append(joined, e.At)
+		} else if e.Kind == trace.Queue {
+			left = append(left, e.At)
+		}
+	}
+	for _, s := range log.Spans() {
+		if s.Kind != trace.WaitSpan {
+			continue
+		}
+		if began = append(began, s.From); s.To != trace.Open {
+			ended = append(ended, s.To)
+		}
+	}
+	slices.Sort(ended)
+	require.Equal(t, joined, began)
+	require.Equal(t, left, ended)
+}
+
 func TestUntilTakesTheNumbersOfTheRecord(t *testing.T) {
 	for _, profile := range []string{Calm, Raft} {
 		config := Config{Seed: 1, Profile: profile, Members: 3, Clients: 1, Duration: time.Second, Schedule: &schedule.Schedule{}}

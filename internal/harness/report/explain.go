@@ -119,7 +119,7 @@ func describeCauses(log *trace.Log, e *trace.Event) string {
 
 // describeStates describes the servers that the violation concerns, as they were then.
 func describeStates(log *trace.Log) (lines []Line) {
-	if isOfDrill(log) || isOfLockMachine(log) {
+	if isOfDrill(log) || isFoundInEntry(log) {
 		return nil
 	}
 	states := log.StatesBefore(log.Focus())

@@ -19,17 +19,20 @@ type offer struct{ first, step int }
 func (o offer) at(position int) int { return o.first - position*o.step }
 
 var (
-	causes       = offer{100, 6} // of the violation, by their distance from it
-	sameEvent    = offer{90, 9}  // of one kind: whatever else happened in the simulator's event that failed
-	faults       = offer{84, 6}  // of the run
-	named        = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
-	namedBroadly = offer{76, 10} // the same for a session, a lock or a term, which many events name
-	queues       = offer{96, 5}  // who has joined or left the queue of a lock of the violation
-	majorAtPlace = offer{78, 6}  // rare events at a server or client of the violation
-	anyAtPlace   = offer{66, 4}
-	sameMessage  = offer{88, 8}  // earlier messages of the type that was received last before the violation
-	whileServing = offer{98, 5}  // what a server did between a call and its answer, if the history contradicts that
-	namedRoutine = offer{86, 20} // at such a place, the heartbeats of a type that the violation speaks of
+	causes         = offer{100, 6} // of the violation, by their distance from it
+	sameEvent      = offer{90, 9}  // of one kind: whatever else happened in the simulator's event that failed
+	faults         = offer{84, 6}  // of the run
+	named          = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
+	namedBroadly   = offer{76, 10} // the same for a session, a lock or a term, which many events name
+	pending        = offer{100, 3} // the entries at which an assertion of the lock machine may have failed
+	lastDecided    = offer{90, 6}  // what the entries before those have decided
+	queues         = offer{96, 5}  // who has joined or left the queue of a lock of the violation
+	majorAtPlace   = offer{78, 6}  // rare events at a server or client of the violation
+	majorAtMachine = offer{66, 30} // the same for a violation of the lock machine
+	anyAtPlace     = offer{66, 4}
+	sameMessage    = offer{88, 8}  // earlier messages of the type that was received last before the violation
+	whileServing   = offer{98, 5}  // what a server did between a call and its answer, if the history contradicts that
+	namedRoutine   = offer{86, 20} // at such a place, the heartbeats of a type that the violation speaks of
 )
 
 const (
@@ -64,6 +67,9 @@ func choose(log *trace.Log, count int) []trace.ID {
 	c.lookBack(log.Focus(), topics)
 	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {
 		c.lookBackForNames(earlier, topics)
+	}
+	if isMachineAssertion(log) {
+		c.offerPendingEntries()
 	}
 	for _, answer := range contradictedAnswers(log) {
 		c.offerServing(answer)
@@ -126,12 +132,12 @@ func contradictedAnswers(log *trace.Log) (answers []trace.ID) {
 var wholeStatus = regexp.MustCompile(`\{.{400,}\}`)
 
 // topicsOf returns what the violation names beside servers and clients. For one of the lock machine it adds the locks
-// of the entry.
+// of the entries.
 func topicsOf(log *trace.Log) (topics []trace.Topic) {
 	const maxTopics = 8
 	named := slices.Collect(trace.Topics(wholeStatus.ReplaceAllString(log.Violation.Message, "")))
 	if isOfLockMachine(log) && !slices.ContainsFunc(named, func(t trace.Topic) bool { return t.Kind == trace.LockTopic }) {
-		named = append(named, locksOfFailedEntry(log)...)
+		named = append(named, locksOfFailedEntries(log)...)
 	}
 	for _, topic := range named {
 		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < maxTopics {
@@ -142,12 +148,19 @@ func topicsOf(log *trace.Log) (topics []trace.Topic) {
 }
 
 func (c *chooser) offer(id trace.ID, score int) {
-	if e := c.log.Event(id); e != nil && score >= lowestScore && !c.leavesOut(e) {
+	if e := c.log.Event(id); e != nil && !c.leavesOut(e) {
+		c.keep(id, score)
+	}
+}
+
+// keep is like offer, also for an event that is usually left out.
+func (c *chooser) keep(id trace.ID, score int) {
+	if c.log.Event(id) != nil && score >= lowestScore {
 		c.scores[id] = max(c.scores[id], score)
 	}
 }
 
-// leavesOut reports whether an event is never shown. The state of a lock has a line of its own, after the events.
+// leavesOut reports whether an event is not worth a line. The state of a lock has a line of its own, after the events.
 func (c *chooser) leavesOut(e *trace.Event) bool {
 	return e.Kind == trace.LockState || c.ofLocks && isRoutineReplication(e)
 }
@@ -200,13 +213,24 @@ func (c *chooser) lookBack(focus trace.ID, topics []trace.Topic) {
 		if e.Kind == trace.Fault && e.Level != trace.Detail {
 			c.offer(id, next(series{offer: faults})-c.penalty(e))
 		}
-		if slices.Contains(c.places, e.Place) && (!c.ofLocks || e.Kind == trace.Role) {
-			c.offer(id, next(series{offer: anyAtPlace, place: e.Place}))
-			if e.Level != trace.Detail {
-				c.offer(id, next(series{offer: majorAtPlace, place: e.Place}))
-			}
+		if slices.Contains(c.places, e.Place) {
+			c.offerAtPlace(id, next)
 		}
 		c.offerNamed(id, topics, next)
+	}
+}
+
+// offerAtPlace offers an event at a place of the violation. For the lock machine the place says little, and only its
+// last rare events are of interest: the server may have just been elected, or have installed a snapshot.
+func (c *chooser) offerAtPlace(id trace.ID, next func(series) int) {
+	e, major := c.log.Event(id), majorAtPlace
+	if c.ofLocks {
+		major = majorAtMachine
+	} else {
+		c.offer(id, next(series{offer: anyAtPlace, place: e.Place}))
+	}
+	if e.Level != trace.Detail {
+		c.offer(id, next(series{offer: major, place: e.Place}))
 	}
 }
 

@@ -33,6 +33,10 @@ func (s story) busy() {
 
 func (s story) explain(t *testing.T, message string, causes ...trace.ID) string {
 	s.Fail(trace.Violation{Oracle: "some-oracle", Guarantee: "all is well", Message: message}, [2]trace.ID(append(causes, 0, 0)))
+	return s.lines(t)
+}
+
+func (s story) lines(t *testing.T) string {
 	lines := Explain(s.Log, testLines)
 	require.LessOrEqual(t, len(lines), testLines)
 	var text strings.Builder
@@ -146,4 +150,53 @@ func TestAContradictedAnswerShowsWhatItsServerDidForIt(t *testing.T) {
 	text := s.explain(t, "two answers contradict each other", first, s.add(trace.Receive, trace.Detail, 1, answer, "is told yes"))
 	require.Contains(t, text, "begins a round")
 	require.Contains(t, text, "server 3: leader in term 2")
+}
+
+// commit adds a committed entry at server 1, with its replication and the events that tell what it has done.
+func (s story) commit(index int, command string, effects ...trace.Event) {
+	s.add(trace.Entry, trace.Detail, 1, 0, fmt.Sprintf("appends entry %d of term 1, at cluster time 0s: %s", index, command))
+	s.add(trace.Disk, trace.Detail, 1, s.Last(), fmt.Sprintf("hands a record to its disk: entry %d", index))
+	s.Enter(trace.Event{Kind: trace.Receive, Place: "server 1", Peer: "server 2", Text: fmt.Sprintf("Appended{Match:%d}", index)})
+	s.Enter(trace.Event{Kind: trace.Lock, Place: "server 1", Text: fmt.Sprintf("entry %d is committed: %s", index, command)})
+	for _, e := range effects {
+		s.Add(e)
+	}
+}
+
+func queueStory() story {
+	s := newStory()
+	queue := func(text string) trace.Event { return trace.Event{Kind: trace.Queue, Text: text} }
+	state := func(text string) trace.Event { return trace.Event{Kind: trace.LockState, Text: text} }
+	s.commit(1, "Acquire{Name:a}", queue("session 1 joins the queue of lock a"), state("lock a, after entry 1: one waiter"))
+	s.commit(2, "Acquire{Name:b}", queue("session 2 joins the queue of lock b"), state("lock b, after entry 2: one waiter"))
+	s.busy()
+	s.commit(3, "Clock", queue("session 1 leaves the queue of lock a"), state("lock a, after entry 3: no waiter"))
+	return s
+}
+
+func TestAViolationOfTheLockMachineIsExplainedByTheQueueOfItsEntry(t *testing.T) {
+	text := queueStory().explain(t, "entry 3 is wrong")
+	require.Regexp(t, `session 1 joins the queue of lock a\n.*entry 3 is committed.*\n.*session 1 leaves the queue of lock a\n`, text)
+	require.True(t, strings.HasSuffix(text, "\nlock a, after entry 3: no waiter\n"), text)
+	for _, noise := range []string{"lock b", "one waiter", "appends", "applies", "Appended", "disk"} {
+		require.NotContains(t, text, noise)
+	}
+}
+
+func TestAViolationAboutAServerKeepsTheReplicationOfItsEntry(t *testing.T) {
+	require.Contains(t, queueStory().explain(t, "server 1 has another entry 3"), "Appended{Match:3}")
+}
+
+func TestAnAssertionOfTheLockMachineIsExplainedByTheEntriesThatWereToBeApplied(t *testing.T) {
+	s := queueStory()
+	for index, command := range []string{"Release{Name:b}", "Clock", "Open{}"} {
+		s.add(trace.Entry, trace.Detail, 2, 0, fmt.Sprintf("appends entry %d of term 1, at cluster time 0s: %s", 4+index, command))
+	}
+	s.Enter(trace.Event{Kind: trace.Entry, Place: "server 1", Text: "server 1 commits entries 4 to 5", State: &trace.State{Applied: 3, Commit: 5}})
+	s.Fail(trace.Violation{Message: "broken invariant", Stack: []string{"Machine.grant (lockfsm/lock.go:47)"}}, [2]trace.ID{})
+	text := s.lines(t)
+	require.Regexp(t, `appends entry 4 .*\n.*appends entry 5 .*\n.*commits entries 4 to 5\nlock b, after entry 2: one waiter\n`, text)
+	require.Contains(t, text, "session 1 leaves the queue of lock a")
+	require.NotContains(t, text, "appends entry 3")
+	require.NotContains(t, text, "appends entry 6")
 }

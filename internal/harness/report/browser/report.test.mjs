@@ -164,6 +164,15 @@ test("a click on an event shows its moment, and keys go to its neighbours and it
   assert.match(await selected(page), /server \d (sends|grants|refuses) server/);
 });
 
+test("the moment at which a client joins a queue names it as a waiter", async (t) => {
+  const page = await open(t, calm());
+  await change(page, "#hint", () => page.fill("#text", "joins the queue"));
+  const joining = page.locator("#events .line", { hasText: /\(client \d\) joins/ }).first();
+  const [, who, what] = (await joining.textContent()).match(/\((client \d)\) joins the queue of (.*)/);
+  await change(page, "#moment", () => joining.click());
+  assert.ok((await page.locator("#moment").textContent()).includes(`${who} waits for ${what}.`));
+});
+
 test("a click into the picture selects the event there", async (t) => {
   const page = await open(t, calm());
   const firstServer = { x: 500, y: 24 + 38 + 21 }; // below the axis and the lane of faults
