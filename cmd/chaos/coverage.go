@@ -10,37 +10,36 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/coverage"
 	"lockd/internal/harness/mutation"
-	"lockd/internal/harness/scope"
-	"lockd/internal/harness/seedblock"
+	"lockd/internal/harness/source"
 )
 
 // coverageRun is one `chaos coverage`.
 type coverageRun struct {
-	coverage.Run
+	mutation.Coverage
 	leftOut bool
 	minimum float64
 }
 
 func coverageCommand() *cobra.Command {
-	x := coverageRun{Run: coverage.Run{Progress: phaseWriter()}}
+	x := coverageRun{Coverage: mutation.Coverage{Progress: phaseWriter()}}
 	command := &cobra.Command{
 		Use:   "coverage",
-		Short: "Print the statements of the service that simulated runs never reach",
-		Long: `Print the statements of the service that simulated runs never reach.
+		Short: "Print the statements of the service that simulated runs and drills never reach",
+		Long: `Print the statements of the service that simulated runs and drills never reach.
 
-The command builds the checkout in the working directory with coverage counters, and runs seeds of each profile that
-simulates a cluster. It measures raft, wal, lockfsm, server, client/session, lockset and the member encoding in wire.
-Assertion failures, text, and functions that no running server or client can call are counted separately.
+The command builds the checkout in the working directory with coverage counters. It runs seeds of each profile that
+simulates a cluster, and the tests whose names begin with TestDrill. It measures raft, wal, lockfsm, server,
+client/session, lockset and the member encoding in wire. Assertion failures, text, and functions that no running server
+or client can call are counted separately.
 
-The exit code is 4 if a seed fails, or if less than --min is reached.`,
+The exit code is 4 if a seed or a drill fails, or if less than --min is reached.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			if x.Seeds < 1 || x.Jobs < 1 {
 				return errors.New("--seeds and --jobs must be at least 1")
 			}
-			if err := cmp.Or(checkMinimum(x.minimum), seedblock.CheckNames(x.Profiles), makeTempDirAbsolute()); err != nil {
+			if err := cmp.Or(checkMinimum(x.minimum), mutation.CheckProfiles(x.Profiles), makeTempDirAbsolute()); err != nil {
 				return err
 			}
 			return cancellable(command.OutOrStdout(), x.run)
@@ -71,7 +70,7 @@ func (x *coverageRun) run(ctx context.Context, out io.Writer) error {
 	}
 	verdict.explain("%.2f %% of the statements reached", result.Percent())
 	if len(result.Failed) > 0 {
-		verdict.explain("a seed failed in %s; %s", counted(len(result.Failed), "profile"), verdict.detail)
+		verdict.explain("%s in seeds or drills; %s", counted(len(result.Failed), "failure"), verdict.detail)
 		return exit(campaign.ExitUnknown)
 	}
 	return concludeMinimum(out, result.Percent(), x.minimum)
@@ -99,7 +98,7 @@ func measurementError(ctx context.Context, err error) error {
 		warn("cancelled")
 		return exit(campaign.ExitUnknown)
 	}
-	if errors.Is(err, seedblock.ErrNoProfile) || errors.Is(err, mutation.ErrNoMutant) || errors.Is(err, scope.ErrNoCheckout) {
+	if errors.Is(err, mutation.ErrNoProfile) || errors.Is(err, mutation.ErrNoMutant) || errors.Is(err, source.ErrNoCheckout) {
 		return err
 	}
 	return harnessError{err}

@@ -10,7 +10,6 @@ import (
 
 	"lockd/explore"
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/mutation"
 )
 
 func TestExplore(t *testing.T) {
@@ -36,13 +35,8 @@ func TestExplorationThatFails(t *testing.T) {
 	x := exploration{bounds: explore.Bounds{Nodes: 3, Depth: 9, Terms: 2}}
 	content, err := json.Marshal(explored{Failed: x.failures(found), CPU: 1.5})
 	require.NoError(t, err)
-	patch := "# A bug.\n# oracle: durability\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n"
-	file := filepath.Join(t.TempDir(), "sketch.patch")
-	require.NoError(t, os.WriteFile(file, []byte(patch), 0o600))
-	mutants, err := mutation.ReadAll(filepath.Dir(file), "")
-	require.NoError(t, err)
-	d, err := mutants[0].Judge(content)
-	require.NoError(t, err)
-	require.True(t, d.Caught)
+	var read campaign.Summary
+	require.NoError(t, json.Unmarshal(content, &read))
+	require.Equal(t, "durability", read.Failed[0].Oracle)
 	require.Contains(t, x.failures(found)[0].Command, "--depth 9 --terms 2")
 }

@@ -9,7 +9,7 @@
 //	chaos explore                checks every state that a few Raft nodes can reach within bounds
 //	chaos profiles               lists the profiles of runs
 //	chaos mutants                builds the service with known bugs, and checks that each is found
-//	chaos coverage               prints the statements that simulated runs never reach
+//	chaos coverage               prints the statements that simulated runs and drills never reach
 //	chaos cluster                injects faults into real processes
 //	chaos version                prints the version and the commit
 //

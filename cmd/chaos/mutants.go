@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,7 @@ type mutantSearch struct {
 }
 
 func mutantsCommand() *cobra.Command {
-	x := mutantSearch{Run: mutation.Run{Report: func(r mutation.Result) { fmt.Fprintln(stderr(), r) }, Progress: stderr()}}
+	x := mutantSearch{Run: mutation.Run{Progress: stderr()}}
 	var g generatedSearch
 	command := &cobra.Command{
 		Use:   "mutants",
@@ -46,29 +47,20 @@ With --correct the patches are changes that are no bugs, and each must pass --se
 code is 4 if one fails.
 
 With --generate the bugs are small mechanical changes to raft, wal, lockfsm, server, client/session, lockset and the
-member encoding in wire. Each faces the same seeds of all profiles, and then the package tests. The command prints the
-survivors and the share that was killed. Survivors change the exit code only with --min.`,
+member encoding in wire. Each faces the same seeds of all profiles, and the package tests. The command prints the share
+that was killed, what killed each mutant, and the survivors. Survivors change the exit code only with --min.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
-			if err := x.check(); err != nil {
+			mode, err := mutantsMode(command.Flags())
+			if err := cmp.Or(err, x.check(), makeTempDirAbsolute()); err != nil {
 				return err
 			}
-			if err := makeTempDirAbsolute(); err != nil {
-				return err
+			if mode == "" || mode == "correct" {
+				x.Profiles = cmp.Or(g.Profiles, allProfiles)
+				return cancellable(command.OutOrStdout(), x.run)
 			}
-			if err := checkCorrectFlags(command.Flags(), x.correct); err != nil {
-				return err
-			}
-			generated, err := wantsGenerated(command.Flags())
-			if err != nil {
-				return err
-			}
-			if generated {
-				g.adopt(&x, command.Flags())
-				return cancellable(command.OutOrStdout(), g.run)
-			}
-			x.Profiles = cmp.Or(g.Profiles, allProfiles)
-			return x.run(command.OutOrStdout())
+			g.adopt(&x, command.Flags())
+			return cancellable(command.OutOrStdout(), g.run)
 		},
 	}
 	flags := command.Flags()
@@ -105,23 +97,56 @@ func (x *mutantSearch) check() error {
 	return nil
 }
 
-// checkCorrectFlags refuses the flags that need --correct, and those that make no sense with it.
-func checkCorrectFlags(flags *pflag.FlagSet, correct bool) error {
-	if !correct && flags.Changed("seeds") {
-		return errors.New("--seeds needs --correct")
-	}
-	for _, name := range slices.Concat(generatingFlags, []string{"bases", "cpu", "shrink", "markdown", "pace"}) {
-		if correct && flags.Changed(name) {
-			return fmt.Errorf("--correct can't be combined with --%s", name)
+// mutantsModes are the flags that say what `chaos mutants` does, each with the flags that it allows. Without any of
+// them it searches for the bugs in the patches.
+var mutantsModes = []struct{ flag, allows string }{
+	{"generate", "only sample profile from cpu skip-tests json equivalent min jobs"},
+	{"survivors", "profile from cpu skip-tests json equivalent min jobs"},
+	{"report", "equivalent min jobs"},
+	{"correct", "dir only part changed profile from seeds time-limit turn jobs"},
+	{"", "dir only part changed from bases cpu time-limit turn shrink markdown pace jobs"},
+}
+
+// mutantsMode returns the flag that says what to do, and refuses the flags of other modes.
+func mutantsMode(flags *pflag.FlagSet) (string, error) {
+	var given []string
+	flags.Visit(func(f *pflag.Flag) {
+		if f.Value.Type() != "bool" || f.Value.String() == "true" {
+			given = append(given, f.Name)
+		}
+	})
+	mode := mutantsModes[len(mutantsModes)-1]
+	for _, m := range slices.Backward(mutantsModes) {
+		if slices.Contains(given, m.flag) {
+			mode = m
 		}
 	}
-	return nil
+	for _, name := range given {
+		switch {
+		case name == mode.flag || slices.Contains(strings.Fields(mode.allows), name):
+		case mode.flag == "":
+			return "", fmt.Errorf("--%s needs %s", name, modesThatAllow(name))
+		default:
+			return "", fmt.Errorf("--%s can't be combined with --%s", mode.flag, name)
+		}
+	}
+	return mode.flag, nil
+}
+
+func modesThatAllow(name string) string {
+	var flags []string
+	for _, mode := range mutantsModes {
+		if slices.Contains(strings.Fields(mode.allows), name) {
+			flags = append(flags, "--"+mode.flag)
+		}
+	}
+	return strings.Join(flags, " or ")
 }
 
 const allProfiles = "default,swarm,leases,beyond-clocks,beyond-disks,recovered,catch-up,slow,disks,far,versions,members,hold," +
 	"reinstalled,limits,rollbacks,delayed,bulk,retuned,orchestrated,quiet,crowded,long,repair,revocations,access,shapes,raft,calm"
 
-func (x *mutantSearch) patches() ([]mutation.Mutant, error) {
+func (x *mutantSearch) patches(ctx context.Context) ([]mutation.Mutant, error) {
 	read := mutation.ReadAll
 	if x.correct {
 		read = mutation.ReadCorrect
@@ -130,11 +155,11 @@ func (x *mutantSearch) patches() ([]mutation.Mutant, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.selection.Pick(context.Background(), mutants)
+	return x.selection.Pick(ctx, mutants)
 }
 
-func (x *mutantSearch) run(out io.Writer) error {
-	mutants, err := x.patches()
+func (x *mutantSearch) run(ctx context.Context, out io.Writer) error {
+	mutants, err := x.patches(ctx)
 	if err != nil {
 		return err
 	}
@@ -147,26 +172,41 @@ func (x *mutantSearch) run(out io.Writer) error {
 			return err
 		}
 	}
-	mutants = inTurn(mutants, x.turn)
-	x.Report = countingSearches(x.Report, len(mutants))
-	results, err := x.Search(mutants)
+	x.Report = countingSearches(len(mutants))
+	results, left, err := x.Search(ctx, ".", inTurn(mutants, x.turn))
 	if err != nil {
-		return harnessError{err}
+		return measurementError(ctx, err)
 	}
-	for _, left := range mutants[len(results):] {
-		fmt.Fprintf(out, "NOT SEARCHED within %v: %s\n", x.TimeLimit, left.Name)
+	for _, m := range left {
+		fmt.Fprintf(out, "NOT SEARCHED within %v: %s\n", x.TimeLimit, m.Name)
 	}
 	if x.correct {
-		return concludeCorrect(out, results)
+		for _, r := range results {
+			fmt.Fprintln(out, r)
+		}
+		return concludeMutants(out, results, "correct change", "accepted")
 	}
-	printMutants(out, results)
-	printStatistics(out, mutation.Summarize(results), x.BaseSeeds)
+	return x.reportBugs(out, results)
+}
+
+// countingSearches returns a function that prints a result, and shows how many of the total searches are over.
+func countingSearches(total int) func(mutation.Result) {
+	var over atomic.Int64
+	meter.Set("building %s, and searching for the first", counted(total, "mutant"))
+	return func(r mutation.Result) {
+		fmt.Fprintln(stderr(), r)
+		meter.Set("%d of %s searched", over.Add(1), counted(total, "mutant"))
+	}
+}
+
+func (x *mutantSearch) reportBugs(out io.Writer, results []mutation.Result) error {
+	mutation.PrintResults(out, results, x.BaseSeeds)
 	if x.markdown != "" {
 		if err := mutation.Publish(x.markdown, results, x.only != "" || x.selection != mutation.Selection{}); err != nil {
 			return harnessError{err}
 		}
 	}
-	if err := concludeMutants(out, results); err != nil || x.pace == "" {
+	if err := concludeMutants(out, results, "mutant", "caught"); err != nil || x.pace == "" {
 		return err
 	}
 	return concludeRegression(out, mutation.Compare(x.Published, results))
@@ -181,72 +221,27 @@ func inTurn(mutants []mutation.Mutant, turn uint64) []mutation.Mutant {
 	return slices.Concat(mutants[first:], mutants[:first])
 }
 
-func printMutants(out io.Writer, results []mutation.Result) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "mutant\tpackage\tcaught by\tseeds\tCPU s\tfaults")
-	for _, r := range results {
-		if r.Err != nil {
-			fmt.Fprintf(table, "%s\t%s\tFAILED\t\t\t\n", r.Mutant.Name, r.Mutant.Package())
-			continue
-		}
-		median := r.Median()
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%.2f\t%s\n", r.Mutant.Name, r.Mutant.Package(), r.CaughtBy(), median.Seeds, median.CPU, r.FaultsLeft())
-	}
-	table.Flush()
-}
-
-// printStatistics leaves out medians if there was one base seed, and schedules if none was shrunk.
-func printStatistics(out io.Writer, s mutation.Statistics, baseSeeds int) {
-	if baseSeeds > 1 && s.Searches > 0 {
-		fmt.Fprintf(out, "%d of %d searches took more than three times the median of their mutant, or were in vain\n", s.Late, s.Searches)
-	}
-	if len(s.FaultsLeft) > 0 {
-		fmt.Fprintf(out, "%d of %d schedules were shrunk to a tenth of their faults, or to three; the median has %.1f %% left\n",
-			s.WellShrunk, len(s.FaultsLeft), 100*s.FaultsLeft[len(s.FaultsLeft)/2])
-	}
-}
-
-// concludeMutants fails if a mutant escaped. One that could not be run is worse: nothing is known of it.
-func concludeMutants(out io.Writer, results []mutation.Result) error {
-	escaped, failed := 0, 0
+// concludeMutants fails if a bug has escaped, or if a correct change was convicted. A patch that could not be run is
+// worse: nothing is known of it. Noun says what the patches are, and expected what should have happened to them.
+func concludeMutants(out io.Writer, results []mutation.Result, noun, expected string) error {
+	wrong, failed := 0, 0
 	for _, r := range results {
 		switch {
 		case r.Err != nil:
 			failed++
-		case !r.Caught():
-			escaped++
+		case !r.Passed():
+			wrong++
 		}
 	}
-	verdict.explain("%d of %s caught", len(results)-escaped-failed, counted(len(results), "searched mutant"))
-	if escaped > 0 {
-		fmt.Fprintf(out, "%d of %d mutants were not caught\n", escaped, len(results))
+	all := counted(len(results), noun)
+	verdict.explain("%d of %s %s", len(results)-wrong-failed, all, expected)
+	if wrong > 0 {
+		fmt.Fprintf(out, "%d of %s were not %s\n", wrong, all, expected)
 	}
 	if failed > 0 {
-		return harnessError{fmt.Errorf("%d of %d mutants could not be run", failed, len(results))}
+		return harnessError{fmt.Errorf("%d of %s could not be run", failed, all)}
 	}
-	if escaped > 0 {
-		return exit(campaign.ExitUnknown)
-	}
-	return nil
-}
-
-// concludeCorrect fails if an oracle has convicted a correct change.
-func concludeCorrect(out io.Writer, results []mutation.Result) error {
-	convicted, failed := 0, 0
-	for _, r := range results {
-		fmt.Fprintln(out, r)
-		switch {
-		case r.Err != nil:
-			failed++
-		case r.Caught():
-			convicted++
-		}
-	}
-	verdict.explain("%d of %s passed", len(results)-convicted-failed, counted(len(results), "correct change"))
-	if failed > 0 {
-		return harnessError{fmt.Errorf("%d of %d changes could not be run", failed, len(results))}
-	}
-	if convicted > 0 {
+	if wrong > 0 {
 		return exit(campaign.ExitUnknown)
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,19 +13,11 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
-	"lockd/internal/harness/seedblock"
 	"lockd/internal/product/safefile"
 )
 
 // generatedCPU is the default of --cpu for generated mutants.
 const generatedCPU = 45 * time.Second
-
-// The flags of `chaos mutants` that select generated mutants, that need them, and that need patches.
-var (
-	generatingFlags = []string{"generate", "survivors", "report"}
-	generatedFlags  = []string{"sample", "skip-tests", "json", "equivalent", "min"}
-	patchFlags      = []string{"dir", "part", "changed", "bases", "time-limit", "turn", "shrink", "markdown", "pace"}
-)
 
 // generatedSearch is one `chaos mutants --generate`.
 type generatedSearch struct {
@@ -39,39 +30,12 @@ func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 45s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
 	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants or correct changes only in this comma-separated `list` of profiles")
-	flags.BoolVar(&g.SkipTests, "skip-tests", false, "don't run the package tests on generated mutants that survive the simulator")
+	flags.BoolVar(&g.SkipTests, "skip-tests", false, "let generated mutants face only the simulator, and not the package tests")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")
-	flags.StringVar(&g.EarlierFile, "survivors", "", "search again for the mutants in this `file` of --json that the simulator has not killed")
+	flags.StringVar(&g.EarlierFile, "survivors", "", "search again for the mutants in this `file` of --json that nothing has killed")
 	flags.StringVar(&g.report, "report", "", "only print the report for this `file` of --json")
 	flags.StringVar(&g.equivalent, "equivalent", "", "also print the rates without the mutants in this `file`, which has an ID and a reason on each line")
-	flags.Float64Var(&g.minimum, "min", 0, "fail if the simulator kills less than this `percentage` of the generated mutants that are not equivalent")
-}
-
-// wantsGenerated reports whether the flags ask for generated mutants, and refuses those of the other kind of search.
-func wantsGenerated(flags *pflag.FlagSet) (bool, error) {
-	given := func(names []string) []string {
-		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !flags.Changed(name) })
-	}
-	modes := given(generatingFlags)
-	switch {
-	case len(modes) == 0 && len(given(generatedFlags)) > 0:
-		return false, fmt.Errorf("--%s needs --generate", given(generatedFlags)[0])
-	case len(modes) == 0 && flags.Changed("profile") && !flags.Changed("correct"):
-		return false, errors.New("--profile needs --generate or --correct")
-	case len(modes) == 0:
-		return false, nil
-	}
-	excluded := slices.Concat(generatingFlags, patchFlags)
-	if modes[0] != "generate" {
-		excluded = append(excluded, "only", "sample")
-	}
-	if modes[0] == "report" {
-		excluded = append(excluded, "json", "profile", "skip-tests", "cpu", "from")
-	}
-	if conflicts := given(excluded); len(conflicts) > 1 {
-		return false, fmt.Errorf("--%s can't be combined with --%s", conflicts[0], conflicts[1])
-	}
-	return true, nil
+	flags.Float64Var(&g.minimum, "min", 0, "fail if the simulator and the tests together kill less than this `percentage` of the generated mutants that are not equivalent")
 }
 
 // adopt takes the flags that both kinds of search have.
@@ -89,7 +53,7 @@ func (g *generatedSearch) run(ctx context.Context, out io.Writer) (err error) {
 	if err := checkMinimum(g.minimum); err != nil {
 		return err
 	}
-	if err := seedblock.CheckNames(g.Profiles); err != nil {
+	if err := mutation.CheckProfiles(g.Profiles); err != nil {
 		return err
 	}
 	var equivalent mutation.Equivalents
@@ -103,7 +67,7 @@ func (g *generatedSearch) run(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	if findings.NothingLeft() {
-		verdict.explain("the simulator has killed all mutants of %s, so nothing is left to search", findings.SurvivorsOf)
+		verdict.explain("all mutants of %s were killed, so nothing is left to search", findings.SurvivorsOf)
 		return nil
 	}
 	findings.Print(out, equivalent)

@@ -14,7 +14,8 @@ import (
 
 func TestMeasurementsCheckTheirFlagsAndMinimum(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "findings.json")
-	const findings = `{"mutants": [{"id": "a", "result": "killed-by-simulator"}, {"id": "b", "result": "survived"}]}`
+	const findings = `{"mutants": [{"id": "a", "result": "killed-by-simulator"}, {"id": "b", "result": "survived"},
+		{"id": "c", "result": "killed-by-tests"}, {"id": "d", "result": "survived"}]}`
 	require.NoError(t, os.WriteFile(file, []byte(findings), 0o644))
 	run := func(line string) error {
 		root, arguments := rootCommand(), strings.Fields(line)
@@ -34,6 +35,10 @@ func TestMeasurementsCheckTheirFlagsAndMinimum(t *testing.T) {
 		"mutants --survivors FILE --only a":    "--survivors can't be combined with --only",
 		"mutants --survivors FILE --json FILE": "--json would overwrite",
 		"mutants --report FILE --skip-tests":   "--report can't be combined with --skip-tests",
+		"mutants --seeds 5":                    "--seeds needs --correct",
+		"mutants --correct --pace FILE":        "--correct can't be combined with --pace",
+		"mutants --generate 5 --correct":       "--generate can't be combined with --correct",
+		"mutants --dir ../../mutants --part 3": "--part needs I/N",
 		"coverage --seeds 0":                   "at least 1",
 		"coverage --profile calm,none":         `has this name: "none"`,
 		"coverage --min -1":                    "--min is a percentage",
@@ -56,7 +61,7 @@ func TestAMinimumNeedsCompleteFindings(t *testing.T) {
 		{"--report", killed, campaign.ExitPass, "killed 1 of 1, 100.0 %"},
 		{"--report", killed + `, {"id": "b", "result": "not-searched"}`, campaign.ExitUnknown, "1 of 2 mutants were not searched"},
 		{"--report", `{"id": "f:g:o:h:1", "result": "survived"}`, campaign.ExitUnknown, "no mutant is left to count"},
-		{"--survivors", killed, campaign.ExitPass, "nothing is left to search"},
+		{"--survivors", killed + `, {"id": "b", "result": "killed-by-tests"}`, campaign.ExitPass, "nothing is left to search"},
 	} {
 		require.NoError(t, os.WriteFile("findings", []byte(`{"mutants": [`+c.mutants+`]}`), 0o644))
 		code, out := executeAndCapture(t, "mutants", c.flag, "findings", "--equivalent", "labels", "--min", "10")

@@ -32,14 +32,14 @@ func TestMutantsFailTheCommand(t *testing.T) {
 	escaped := mutation.Result{Mutant: sketch, Detections: []mutation.Detection{{}}}
 	failed := mutation.Result{Mutant: sketch, Err: errors.New("it does not build")}
 	var out bytes.Buffer
-	require.NoError(t, concludeMutants(&out, []mutation.Result{caught, caught}))
+	require.NoError(t, concludeMutants(&out, []mutation.Result{caught, caught}, "mutant", "caught"))
 	require.Empty(t, out.String())
-	require.Equal(t, exit(campaign.ExitUnknown), concludeMutants(&out, []mutation.Result{caught, escaped}))
+	require.Equal(t, exit(campaign.ExitUnknown), concludeMutants(&out, []mutation.Result{caught, escaped}, "mutant", "caught"))
 	require.Contains(t, out.String(), "1 of 2 mutants were not caught")
 	var broken harnessError
-	require.ErrorAs(t, concludeMutants(&out, []mutation.Result{escaped, failed}), &broken)
+	require.ErrorAs(t, concludeMutants(&out, []mutation.Result{escaped, failed}, "mutant", "caught"), &broken)
 	out.Reset()
-	printMutants(&out, []mutation.Result{escaped, failed})
+	mutation.PrintResults(&out, []mutation.Result{escaped, failed}, 1)
 	require.Regexp(t, `(?s)sketch +raft +NOT CAUGHT.*sketch +raft +FAILED`, out.String())
 }
 
@@ -49,15 +49,4 @@ func TestRegressionFailsTheCommand(t *testing.T) {
 	require.Equal(t, "33 of 100 searches took more than three times the published median of their mutant; by chance up to 33 do\n", out.String())
 	require.Equal(t, exit(campaign.ExitUnknown), concludeRegression(&out, mutation.Regression{Searches: 100, Late: 34}))
 	require.Contains(t, out.String(), "find less")
-}
-
-func TestStatisticsArePrinted(t *testing.T) {
-	s := mutation.Statistics{Searches: 9, Late: 2, FaultsLeft: []float64{0.1, 0.102, 0.75}, WellShrunk: 2}
-	var out bytes.Buffer
-	printStatistics(&out, s, 3)
-	require.Equal(t, "2 of 9 searches took more than three times the median of their mutant, or were in vain\n"+
-		"2 of 3 schedules were shrunk to a tenth of their faults, or to three; the median has 10.2 % left\n", out.String())
-	out.Reset()
-	printStatistics(&out, mutation.Statistics{Searches: 1}, 1)
-	require.Empty(t, out.String())
 }

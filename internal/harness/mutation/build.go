@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,21 +14,80 @@ import (
 	"lockd/internal/harness/testbed"
 )
 
-// program is a binary with a mutant in it: chaos, or the tests of the mutant's package.
-type program struct {
-	path    string
-	variant int // selects the mutant in a shared binary; 0 in a binary that was built for it alone
+// target is what a binary is built from.
+type target struct {
+	folder string // of a package
+	tests  bool   // its tests instead of its main function
 }
 
-func (p program) command(ctx context.Context, arguments ...string) *exec.Cmd {
-	command := testbed.Command(ctx, p.path, arguments...)
-	command.Env = append(os.Environ(), fmt.Sprintf("%s=%d", selectorVariable, p.variant))
-	return command
+var chaosTarget = target{folder: "cmd/chaos"}
+
+func testsOf(folder string) target { return target{folder, true} }
+
+// builder builds binaries from a checkout.
+type builder struct {
+	root    string   // of the checkout
+	scratch string   // a folder for the builder's files
+	flags   []string // of the go command
 }
 
-// buildShared builds as many of the mutants as it can into shared binaries, and returns their programs by name. It
-// tells progress why each of the others has to be built alone, which reports the error if the patch is at fault.
-func buildShared(root, scratch string, mutants []Mutant, progress io.Writer) map[string]program {
+// newBuilder returns a builder with a new folder below parent, or below the temporary directory if parent is empty.
+// The go command reads sources, by their paths from root, instead of the files of the checkout.
+func newBuilder(root, parent string, sources map[string]string) (b builder, err error) {
+	b.root = root
+	if b.scratch, err = os.MkdirTemp(parent, "chaos-build-"); err != nil || len(sources) == 0 {
+		return b, err
+	}
+	overlay := filepath.Join(b.scratch, "overlay.json")
+	b.flags = []string{"-overlay", overlay}
+	if err := b.writeOverlay(overlay, sources); err != nil {
+		b.remove()
+		return b, err
+	}
+	return b, nil
+}
+
+func (b builder) writeOverlay(overlay string, sources map[string]string) error {
+	replace := map[string]string{}
+	for name, content := range sources {
+		file := filepath.Join(b.scratch, fmt.Sprintf("%d-%s", len(replace), filepath.Base(name)))
+		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
+			return err
+		}
+		replace[filepath.Join(b.root, name)] = file
+	}
+	list, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(overlay, list, 0o644)
+}
+
+// remove deletes the builder's files, including the binaries.
+func (b builder) remove() { _ = os.RemoveAll(b.scratch) }
+
+func (b builder) build(ctx context.Context, t target) (program, error) {
+	p := program{path: filepath.Join(b.scratch, strings.ReplaceAll(t.folder, "/", "-")), folder: b.root}
+	verb := []string{"build"}
+	if t.tests {
+		p.path, p.folder = p.path+".test", filepath.Join(b.root, t.folder)
+		verb = []string{"test", "-c", "-vet=off"}
+	}
+	// Linking takes half the time without the tables for debuggers.
+	arguments := slices.Concat(verb, b.flags, []string{"-ldflags", "-s -w", "-o", p.path, "./" + t.folder})
+	command := testbed.Command(ctx, "go", arguments...)
+	command.Dir, command.WaitDelay = b.root, time.Second
+	command.Env = append(command.Environ(), "GOTMPDIR="+b.scratch) // a go that is killed leaves its files behind
+	if output, err := command.CombinedOutput(); err != nil {
+		return p, fmt.Errorf("it does not build: %w\n%s", err, output)
+	}
+	return p, nil
+}
+
+// buildShared builds as many of the mutants as it can into shared binaries below scratch, and returns their programs by
+// name. It tells progress why each of the others has to be built alone, which reports the error if the patch is at
+// fault.
+func buildShared(ctx context.Context, root, scratch string, mutants []Mutant, progress io.Writer) map[string]program {
 	var variants []variant
 	for i, m := range mutants {
 		v, err := newVariant(root, m, i+1)
@@ -40,10 +98,13 @@ func buildShared(root, scratch string, mutants []Mutant, progress io.Writer) map
 		variants = append(variants, v)
 	}
 	for len(variants) > 0 {
-		programs, err := buildVariants(root, scratch, variants)
+		programs, err := buildVariants(ctx, root, scratch, variants)
 		if err == nil {
 			fmt.Fprintf(progress, "%d of %d mutants were built together\n", len(programs), len(mutants))
 			return programs
+		}
+		if ctx.Err() != nil {
+			break
 		}
 		variants = withoutCulprits(variants, err, progress)
 	}
@@ -67,94 +128,29 @@ func withoutCulprits(variants []variant, err error, progress io.Writer) []varian
 }
 
 // buildVariants builds each binary that the variants need once, with all of them in it.
-func buildVariants(root, scratch string, variants []variant) (map[string]program, error) {
-	overlay, err := writeOverlay(root, scratch, combine(variants))
+func buildVariants(ctx context.Context, root, scratch string, variants []variant) (map[string]program, error) {
+	b, err := newBuilder(root, scratch, combine(variants))
 	if err != nil {
 		return nil, err
 	}
-	programs, binaries := map[string]program{}, map[target]string{}
+	programs, binaries := map[string]program{}, map[target]program{}
 	for _, v := range variants {
 		t := v.mutant.target()
-		if binaries[t] == "" {
-			binaries[t] = filepath.Join(scratch, fmt.Sprintf("binary-%d", len(binaries)))
-			if err := t.build(context.Background(), root, overlay, binaries[t]); err != nil {
+		if _, built := binaries[t]; !built {
+			if binaries[t], err = b.build(ctx, t); err != nil {
 				return nil, err
 			}
 		}
-		programs[v.mutant.Name] = program{binaries[t], v.number}
+		programs[v.mutant.Name] = binaries[t].with(v.number)
 	}
 	return programs, nil
 }
 
-// buildAlone builds a binary with only this mutant in it.
-func buildAlone(root, scratch string, m Mutant) (program, error) {
-	sources, err := m.Apply(root)
+// buildAlone builds one binary below scratch, with sources instead of the files of the checkout.
+func buildAlone(ctx context.Context, root, scratch string, sources map[string]string, t target) (program, error) {
+	b, err := newBuilder(root, scratch, sources)
 	if err != nil {
 		return program{}, err
 	}
-	overlay, err := writeOverlay(root, scratch, sources)
-	if err != nil {
-		return program{}, err
-	}
-	binary := filepath.Join(scratch, "binary")
-	return program{path: binary}, m.target().build(context.Background(), root, overlay, binary)
-}
-
-// target is what has to be built to search for a mutant.
-type target struct {
-	folder string // of a package
-	tests  bool   // its tests instead of its main function
-}
-
-func (m Mutant) target() target {
-	if m.command == "test" {
-		return target{m.Package(), true}
-	}
-	return target{"cmd/chaos", false}
-}
-
-// build writes the binary. An empty overlay builds the tree as it is.
-func (t target) build(ctx context.Context, root, overlay, binary string) error {
-	verb := []string{"build"}
-	if t.tests {
-		verb = []string{"test", "-c", "-vet=off"}
-	}
-	// Linking takes half the time without the tables for debuggers.
-	build := testbed.Command(ctx, "go", append(verb, "-ldflags", "-s -w", "-overlay", overlay, "-o", binary, ".")...)
-	build.Dir, build.WaitDelay = filepath.Join(root, t.folder), time.Second
-	build.Env = append(build.Environ(), "GOTMPDIR="+filepath.Dir(binary)) // a go that is killed leaves its files behind
-	if output, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("it does not build: %w\n%s", err, output)
-	}
-	return nil
-}
-
-// writeOverlay writes sources below scratch, and returns the file that makes the go command read them instead of those
-// below root.
-func writeOverlay(root, scratch string, sources map[string]string) (string, error) {
-	if err := os.MkdirAll(scratch, 0o755); err != nil {
-		return "", err
-	}
-	replace := map[string]string{}
-	for name, content := range sources {
-		file := filepath.Join(scratch, fmt.Sprintf("%d-%s", len(replace), filepath.Base(name)))
-		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-			return "", err
-		}
-		replace[filepath.Join(root, name)] = file
-	}
-	list, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(scratch, "overlay.json")
-	return path, os.WriteFile(path, list, 0o644)
-}
-
-func moduleRoot() (string, error) {
-	file, err := exec.Command("go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w", err)
-	}
-	return filepath.Dir(strings.TrimSpace(string(file))), nil
+	return b.build(ctx, t)
 }

@@ -2,8 +2,12 @@ package mutation
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"testing"
+	"time"
+
+	"lockd/internal/harness/testtune"
 
 	"github.com/stretchr/testify/require"
 )
@@ -43,6 +47,7 @@ func main() {
 `
 
 func TestMutantsShareOneBinary(t *testing.T) {
+	testtune.Sweep(t)
 	root := writeTree(t, map[string]string{"go.mod": "module lockd\n\ngo 1.26\n", "cmd/chaos/main.go": sampleProgram})
 	cases := []struct{ name, hunk, output, alone string }{
 		{name: "variadic", hunk: "-\tn, _ = len(words), 0\n+\tn, _ = len(words)+1, 0\n", output: "3 1 0 3\n"},
@@ -60,12 +65,12 @@ func TestMutantsShareOneBinary(t *testing.T) {
 		mutants = append(mutants, patchOf(t, c.name, "cmd/chaos/main.go", "@@ @@\n"+c.hunk))
 	}
 	var progress bytes.Buffer
-	shared := buildShared(root, t.TempDir(), mutants, &progress)
+	shared := buildShared(t.Context(), root, t.TempDir(), mutants, &progress)
 	require.Contains(t, progress.String(), "5 of 9 mutants were built together")
-	requireOutput(t, "2 1 0 3\n", program{path: shared["method"].path})
+	requireOutput(t, "2 1 0 3\n", shared["method"].with(0))
 
 	for i, c := range cases {
-		mutated, err := search{mutant: mutants[i], root: root, scratch: t.TempDir()}.prepare(shared)
+		mutated, err := search{mutant: mutants[i], root: root, scratch: t.TempDir()}.prepare(t.Context(), shared)
 		if c.alone == "" {
 			require.Equal(t, shared["method"].path, mutated.path, c.name)
 		} else {
@@ -82,23 +87,55 @@ func TestMutantsShareOneBinary(t *testing.T) {
 
 func requireOutput(t *testing.T, want string, p program) {
 	t.Helper()
-	output, err := p.command(t.Context()).CombinedOutput()
-	require.NoError(t, err, "%s", output)
-	require.Equal(t, want, string(output))
+	e, err := p.execute(t.Context(), limit{})
+	require.NoError(t, err)
+	require.False(t, e.failed, e.messages)
+	require.Equal(t, want, e.messages)
 }
 
-func TestATestThatAlwaysFailsCatchesNoMutant(t *testing.T) {
+const sampleTests = `package a
+
+import ("testing"; "time")
+
+func TestOne(t *testing.T) { if one() != 1 { t.Fail() } }
+
+func TestNever(t *testing.T) { t.Fail() }
+
+func TestSlow(t *testing.T) { time.Sleep(time.Hour) }
+`
+
+func TestOnlyATestThatFailsBecauseOfAMutantCatchesIt(t *testing.T) {
+	testtune.Sweep(t)
 	root := writeTree(t, map[string]string{
 		"go.mod":      "module lockd\n\ngo 1.26\n",
-		"a/a.go":      "package a\n\nfunc one() int {\n\treturn 1\n}\n",
-		"a/a_test.go": `package a; import "testing"; func TestOne(t *testing.T) { if one() != 1 { t.Fail() } }; func TestNever(t *testing.T) { t.Fail() }`,
+		"a/a.go":      "package a\n\nconst unit = 1\n\nfunc one() int {\n\treturn unit\n}\n",
+		"a/a_test.go": sampleTests,
 	})
-	m := patchOf(t, "two", "a/a.go", "@@ @@\n-\treturn 1\n+\treturn 2\n")
-	m.command = "test"
-	for _, shared := range []map[string]program{buildShared(root, t.TempDir(), []Mutant{m}, io.Discard), nil} {
-		m.oracles = []string{"TestOne"}
-		require.True(t, search{Run: new(Run), mutant: m, root: root, scratch: t.TempDir()}.run(shared).Caught())
-		m.oracles = []string{"TestNever"}
-		require.ErrorContains(t, search{Run: new(Run), mutant: m, root: root, scratch: t.TempDir()}.run(shared).Err, "fails without the mutant")
+	search := func(cpuLimit time.Duration, hunk string, tests ...string) []Result {
+		var mutants []Mutant
+		for _, test := range tests {
+			m := patchOf(t, test, "a/a.go", "@@ @@\n"+hunk)
+			m.command, m.oracles = "test", []string{test}
+			mutants = append(mutants, m)
+		}
+		r := &Run{Jobs: 1, CPULimit: cpuLimit, Report: func(Result) {}, Progress: io.Discard}
+		results, _, err := r.Search(t.Context(), root, mutants)
+		require.NoError(t, err)
+		return results
 	}
+	const shared, alone = "-\treturn unit\n+\treturn 2\n", "-const unit = 1\n+const unit = 2\n"
+	for _, hunk := range []string{shared, alone} {
+		results := search(time.Minute, hunk, "TestOne", "TestNever", "TestMissing")
+		require.True(t, results[0].Caught())
+		require.ErrorContains(t, results[1].Err, "fails without the mutant")
+		require.ErrorContains(t, results[2].Err, "there is no test")
+	}
+	require.ErrorContains(t, search(time.Millisecond, shared, "TestSlow")[0].Err, "TestSlow took longer")
+}
+
+func TestABuildCanBeCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := buildAlone(ctx, t.TempDir(), t.TempDir(), nil, chaosTarget)
+	require.ErrorIs(t, err, context.Canceled)
 }

@@ -59,7 +59,7 @@ func combine(variants []variant) map[string]string {
 
 // combinedFile is a source file with the variants that change it.
 type combinedFile struct {
-	original   *source
+	original   *parsedFile
 	imports    map[string]int // that only variants need, with the number of the first such variant
 	variantsOf map[int][]int  // the numbers of the variants that change a declaration, by its index
 	copies     strings.Builder
@@ -107,14 +107,14 @@ func copyPrefix(number int) string { return fmt.Sprintf("mutant%d_", number) }
 // copyFile is the file name under which the compiler reports errors in the code of a variant.
 func copyFile(number int) string { return fmt.Sprintf("mutant-%d.go", number) }
 
-func (s *source) endOfImports() token.Pos {
+func (s *parsedFile) endOfImports() token.Pos {
 	if count := len(s.file.Decls) - len(s.declarations); count > 0 {
 		return s.file.Decls[count-1].End()
 	}
 	return s.file.Name.End()
 }
 
-func (s *source) imports() (specs []string) {
+func (s *parsedFile) imports() (specs []string) {
 	for _, spec := range s.file.Imports {
 		specs = append(specs, s.of(spec))
 	}
@@ -123,7 +123,7 @@ func (s *source) imports() (specs []string) {
 
 // dispatcher returns a function with the name and type of function that calls the selected variant's copy. It names
 // the receiver and the parameters itself, since the original may leave them blank.
-func (s *source) dispatcher(function *ast.FuncDecl, numbers []int) string {
+func (s *parsedFile) dispatcher(function *ast.FuncDecl, numbers []int) string {
 	receiver, call := "", ""
 	if function.Recv != nil {
 		receiver, call = "(mutantReceiver "+s.of(function.Recv.List[0].Type)+") ", "mutantReceiver."
@@ -145,7 +145,7 @@ func (s *source) dispatcher(function *ast.FuncDecl, numbers []int) string {
 }
 
 // parameters returns a parameter list with the types of list, and the arguments that pass it on.
-func (s *source) parameters(list *ast.FieldList) (parameters, arguments string) {
+func (s *parsedFile) parameters(list *ast.FieldList) (parameters, arguments string) {
 	count := 0
 	for _, field := range list.List {
 		for range max(1, len(field.Names)) {

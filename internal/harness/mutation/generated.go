@@ -4,16 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"strings"
+	"slices"
 	"sync"
 	"time"
 
-	"lockd/internal/harness/mutagen"
-	"lockd/internal/harness/scope"
+	"lockd/internal/harness/source"
 )
 
-// Experiment draws a sample of generated mutants, and lets first the simulator and then the package tests kill them.
+// Experiment draws a sample of generated mutants, and lets the simulator and the package tests kill them.
 type Experiment struct {
 	Count     int
 	Seed      string
@@ -35,18 +33,22 @@ type Experiment struct {
 // experiment is an Experiment that is under way.
 type experiment struct {
 	*Experiment
-	tree             *scope.Tree
-	mutants          []mutagen.Mutant
-	scratch, overlay string
+	tree    *source.Tree
+	mutants []source.Mutant
+	builder builder
+	chaos   program
+	plan    []step
+	tests   map[string]func() ([]packageTest, error) // by package; they are prepared when a mutant first needs them
 
 	mutex    sync.Mutex // guards what follows, and Progress
 	findings *Findings
+	searched int
 }
 
 // Run experiments with the checkout that contains folder. After an error the findings so far have been saved.
 func (e *Experiment) Run(ctx context.Context, folder string) (_ *Findings, err error) {
 	x := &experiment{Experiment: e}
-	if x.tree, err = scope.Load(ctx, folder); err != nil {
+	if x.tree, err = source.Load(ctx, folder); err != nil {
 		return nil, err
 	}
 	if err := x.draw(); err != nil {
@@ -56,23 +58,17 @@ func (e *Experiment) Run(ctx context.Context, folder string) (_ *Findings, err e
 	if err := x.Save(x.findings); err != nil || len(x.mutants) == 0 {
 		return x.findings, err
 	}
-	if x.scratch, err = os.MkdirTemp("", "chaos-mutants-"); err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(x.scratch)
 	if err := x.combine(); err != nil {
 		return nil, err
 	}
-	if err := x.simulateAll(ctx); err != nil {
+	defer x.builder.remove()
+	if err := x.makePlan(ctx); err != nil {
 		return nil, err
 	}
-	if !x.SkipTests {
-		err = x.testSurvivors(ctx)
-	}
-	return x.findings, err
+	return x.findings, x.searchAll(ctx)
 }
 
-// combine writes an overlay in which mutant i is variant i+1. One more variant is the unchanged code with markers.
+// combine sets up a builder for which mutant i is variant i+1. One more variant is the unchanged code with markers.
 func (x *experiment) combine() (err error) {
 	variants, originals := make([]variant, len(x.mutants)+1), map[string]string{}
 	for i, m := range x.mutants {
@@ -84,55 +80,61 @@ func (x *experiment) combine() (err error) {
 		variants[i], originals[m.File] = variant{number: i + 1, files: map[string]fileVariant{m.File: f}}, original
 	}
 	markers := variant{number: x.markedVariant(), files: map[string]fileVariant{}}
-	for name, marked := range mutagen.Marked(x.tree, x.mutants) {
+	for name, marked := range source.Marked(x.tree, x.mutants) {
 		if markers.files[name], err = compareFiles(name, originals[name], marked); err != nil {
 			return fmt.Errorf("the markers of %s: %w", name, err)
 		}
 	}
 	variants[len(x.mutants)] = markers
 	sources := combine(variants)
-	sources[selectorPackage+"/helpers.go"] = mutagen.HelperSource(len(x.mutants))
+	sources[selectorPackage+"/helpers.go"] = source.HelperSource(len(x.mutants))
 	sources[selectorPackage+"/guard.go"] = guardSource
-	x.overlay, err = writeOverlay(x.tree.Root, x.scratch, sources)
+	x.builder, err = newBuilder(x.tree.Root, "", sources)
 	return err
 }
 
 func (x *experiment) markedVariant() int { return len(x.mutants) + 1 }
 
-// search calls find for the mutants with these indexes, Jobs at a time, and records what it returns.
-func (x *experiment) search(ctx context.Context, phase string, indexes []int, find func(context.Context, int) (Finding, error)) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	next, done := make(chan int, len(indexes)), 0
-	for _, i := range indexes {
-		next <- i
+func (x *experiment) searchAll(ctx context.Context) error {
+	x.tests = map[string]func() ([]packageTest, error){}
+	for _, folder := range source.Folders {
+		x.tests[folder] = sync.OnceValues(func() ([]packageTest, error) { return x.prepareTests(ctx, folder) })
 	}
-	close(next)
-	var workers sync.WaitGroup
-	for range x.Jobs {
-		workers.Go(func() {
-			for i := range next {
-				found, err := find(ctx, i)
-				if err == nil {
-					err = x.record(phase, i, found, &done, len(indexes))
-				}
-				if err != nil {
-					stop(fmt.Errorf("%s: %w", x.mutants[i].ID, err))
-					return
-				}
-			}
-		})
-	}
-	workers.Wait()
-	return context.Cause(ctx)
+	return inParallel(ctx, x.Jobs, len(x.mutants), func(ctx context.Context, index int) error {
+		found := Finding{Mutant: x.mutants[index]}
+		if err := x.search(ctx, index, &found); err != nil {
+			return fmt.Errorf("%s: %w", found.ID, err)
+		}
+		return x.record(index, found)
+	})
 }
 
-func (x *experiment) record(phase string, index int, found Finding, done *int, all int) error {
+// search begins with what is likely to kill a mutant cheaply. The simulator finds most of what it finds in the first
+// blocks, and a test takes far less than the rest of the plan. A survivor has faced everything, so the order decides
+// only who gets the credit.
+func (x *experiment) search(ctx context.Context, index int, found *Finding) error {
+	steps := slices.DeleteFunc(slices.Clone(x.plan), func(s step) bool { return !s.reached[index] })
+	found.Result, found.BlocksReached = survivedSimulator, len(steps)
+	if x.SkipTests {
+		return x.simulate(ctx, index, steps, found)
+	}
+	found.Result = survivedAll
+	first, rest := splitPlan(steps, x.CPULimit/firstStretch)
+	if err := x.simulate(ctx, index, first, found); err != nil || found.killed() {
+		return err
+	}
+	if err := x.test(ctx, index, found); err != nil || found.killed() || found.OutOfTime {
+		return err
+	}
+	return x.simulate(ctx, index, rest, found)
+}
+
+func (x *experiment) record(index int, found Finding) error {
 	x.mutex.Lock()
 	defer x.mutex.Unlock()
-	*done++
+	x.searched++
 	x.findings.Mutants[index] = found
-	fmt.Fprintf(x.Progress, "[%s %d/%d] %s: %s\n", phase, *done, all, found.ID, found.outcome())
+	fmt.Fprintf(x.Progress, "[%d/%d] %s: %s\n", x.searched, len(x.mutants), found.ID, found.outcome())
 	return x.Save(x.findings)
 }
 
@@ -140,9 +142,4 @@ func (x *experiment) say(format string, arguments ...any) {
 	x.mutex.Lock()
 	defer x.mutex.Unlock()
 	fmt.Fprintf(x.Progress, format+"\n", arguments...)
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return line
 }

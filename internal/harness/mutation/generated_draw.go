@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockd/internal/harness/mutagen"
+	"lockd/internal/harness/source"
 	"lockd/internal/harness/testbed"
 )
 
@@ -21,7 +21,7 @@ func (x *experiment) draw() error {
 	if x.Earlier != nil {
 		return x.drawSurvivors()
 	}
-	if err := x.sample(x.selected(mutagen.All(x.tree)), x.Count); err != nil {
+	if err := x.sample(x.selected(source.All(x.tree)), x.Count); err != nil {
 		return err
 	}
 	if len(x.mutants) == 0 {
@@ -32,16 +32,16 @@ func (x *experiment) draw() error {
 
 func (x *experiment) drawSurvivors() error {
 	ids := x.Earlier.Survivors()
-	candidates := slices.DeleteFunc(mutagen.All(x.tree), func(m mutagen.Mutant) bool { return !slices.Contains(ids, m.ID) })
+	candidates := slices.DeleteFunc(source.All(x.tree), func(m source.Mutant) bool { return !slices.Contains(ids, m.ID) })
 	if err := x.sample(candidates, len(ids)); err != nil {
 		return err
 	}
-	x.findings.inherit(x.Earlier)
+	x.findings.Missing = slices.DeleteFunc(ids, func(id string) bool { return x.findings.index(id) >= 0 })
 	return nil
 }
 
-func (x *experiment) sample(candidates []mutagen.Mutant, count int) (err error) {
-	if x.mutants, err = mutagen.Sample(x.tree, candidates, x.Seed, count); err != nil {
+func (x *experiment) sample(candidates []source.Mutant, count int) (err error) {
+	if x.mutants, err = source.Sample(x.tree, candidates, x.Seed, count); err != nil {
 		return err
 	}
 	x.say("drew %d of %d mutants with the seed %q", len(x.mutants), len(candidates), x.Seed)
@@ -53,12 +53,12 @@ func (x *experiment) sample(candidates []mutagen.Mutant, count int) (err error) 
 }
 
 // selected returns the mutants that Only names. An ID may have disappeared with an edit, which is no error.
-func (x *experiment) selected(all []mutagen.Mutant) []mutagen.Mutant {
+func (x *experiment) selected(all []source.Mutant) []source.Mutant {
 	if x.Only == nil {
 		return all
 	}
 	used := map[string]bool{}
-	chosen := slices.DeleteFunc(all, func(m mutagen.Mutant) bool {
+	chosen := slices.DeleteFunc(all, func(m source.Mutant) bool {
 		wanted := false
 		for _, pattern := range x.Only {
 			if matches, _ := path.Match(pattern, m.ID); matches { // a malformed pattern is reported as unused

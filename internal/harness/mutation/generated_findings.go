@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockd/internal/harness/mutagen"
+	"lockd/internal/harness/source"
 	"lockd/internal/product/safefile"
 )
 
@@ -42,18 +42,21 @@ type Findings struct {
 
 // Finding is what is known about a generated mutant.
 type Finding struct {
-	mutagen.Mutant
+	source.Mutant
 	Result        string  `json:"result"`
 	Oracle        string  `json:"oracle,omitempty"` // or the test
 	Message       string  `json:"message,omitempty"`
-	Block         string  `json:"block,omitempty"`           // that has killed it
-	CPU           float64 `json:"cpu_seconds,omitempty"`     // of the plan, up to the end of that block
-	OwnCPU        float64 `json:"own_cpu_seconds,omitempty"` // of the blocks that ran with the mutant
-	OutOfTime     bool    `json:"out_of_time,omitempty"`     // OwnCPU has exceeded the limit, which ended the search
-	EarlierTest   string  `json:"earlier_test,omitempty"`    // that has killed it in an earlier experiment
+	Block         string  `json:"block,omitempty"`            // that has killed it
+	CPU           float64 `json:"cpu_seconds,omitempty"`      // of the plan, up to the end of that block
+	OwnCPU        float64 `json:"own_cpu_seconds,omitempty"`  // of the blocks that ran with the mutant
+	OutOfTime     bool    `json:"out_of_time,omitempty"`      // OwnCPU has exceeded the limit, which ended the search
+	TestCPU       float64 `json:"test_cpu_seconds,omitempty"` // of the tests that ran with the mutant
+	EarlierTest   string  `json:"earlier_test,omitempty"`     // in files of 0.3.0: a test has killed it in an earlier run
 	BlocksReached int     `json:"blocks_reached"`
 	BlocksChanged int     `json:"blocks_changed"` // they passed, with another hash than without the mutant
 }
+
+func (f Finding) killed() bool { return f.Result == killedBySimulator || f.Result == killedByTests }
 
 func (f Finding) outcome() string {
 	switch f.Result {
@@ -84,14 +87,19 @@ func ReadFindings(file string) (*Findings, error) {
 	if len(findings.Mutants) == 0 && findings.SurvivorsOf == "" || slices.ContainsFunc(findings.Mutants, unknown) {
 		return nil, fmt.Errorf("%s has no results of chaos mutants --generate --json", file)
 	}
+	for i := range findings.Mutants {
+		if m := &findings.Mutants[i]; m.EarlierTest != "" && !m.killed() {
+			m.Result, m.Oracle = killedByTests, m.EarlierTest
+		}
+	}
 	return findings, nil
 }
 
-// Survivors returns the IDs of the mutants that the simulator has not killed, including those that were not searched or
-// are missing.
+// Survivors returns the IDs of the mutants that nothing has killed, including those that were not searched or are
+// missing.
 func (f *Findings) Survivors() (ids []string) {
 	for _, m := range f.Mutants {
-		if m.Result != killedBySimulator {
+		if !m.killed() {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -105,24 +113,6 @@ func (f *Findings) NothingLeft() bool {
 
 func (f *Findings) index(id string) int {
 	return slices.IndexFunc(f.Mutants, func(m Finding) bool { return m.ID == id })
-}
-
-// inherit notes which earlier survivors are missing, and which of them a test has killed.
-func (f *Findings) inherit(earlier *Findings) {
-	f.Missing = slices.DeleteFunc(earlier.Survivors(), func(id string) bool { return f.index(id) >= 0 })
-	for _, m := range earlier.Mutants {
-		if i := f.index(m.ID); i >= 0 {
-			f.Mutants[i].EarlierTest = m.killingTest()
-		}
-	}
-}
-
-// killingTest is the test that has killed the mutant now or earlier, or is empty.
-func (f Finding) killingTest() string {
-	if f.Result == killedByTests {
-		return f.Oracle
-	}
-	return f.EarlierTest
 }
 
 // Equivalents are the reasons why mutants were judged not to change any behaviour, by ID.
@@ -149,7 +139,7 @@ func ReadEquivalents(file string) (Equivalents, error) {
 	return reasons, nil
 }
 
-// excuse reports whether a mutant is left out of the rates. One that was ever killed can't be equivalent.
+// excuse reports whether a mutant is left out of the rates. One that was killed can't be equivalent.
 func (e Equivalents) excuse(f Finding) bool {
-	return e[f.ID] != "" && (f.Result == survivedSimulator || f.Result == survivedAll) && f.EarlierTest == ""
+	return e[f.ID] != "" && (f.Result == survivedSimulator || f.Result == survivedAll)
 }

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/mutagen"
-	"lockd/internal/harness/seedblock"
+	"lockd/internal/harness/source"
 	"lockd/sim"
 )
 
@@ -21,159 +19,132 @@ const (
 	partBlockSeeds = 40
 	// stallLimit is the CPU time without progress after which a run counts as hanging.
 	stallLimit = "5s"
+	// firstStretch says what part of the CPU limit the simulator gets before the tests: one in this many.
+	firstStretch = 20
 )
 
 // step is a block of the plan, with what it did without any mutant.
 type step struct {
-	block     seedblock.Block
-	unmutated execution
-	hash      string
+	block     seedBlock
+	unmutated simulation
 	reached   map[int]bool  // by the index of a mutant
 	elapsed   time.Duration // CPU time of the plan up to the end of this block
 }
 
-// share is what a profile has had of the plan.
-type share struct {
-	profile seedblock.Profile
+// allotment is what a profile has had of the plan.
+type allotment struct {
+	profile profile
 	seeds   uint64
 	cpu     time.Duration
 }
 
-// nextShare returns the profile that has had the least CPU time for its weight, so that an expensive one comes seldom.
+// nextTurn returns the profile that has had the least CPU time for its weight, so that an expensive one comes seldom.
 // Each is charged a little in advance, which lets a heavy one be served often from the start.
-func nextShare(shares []*share) *share {
+func nextTurn(allotments []*allotment) *allotment {
 	const advance = 200 * time.Millisecond
-	load := func(s *share) time.Duration { return (s.cpu + advance) / time.Duration(s.profile.Weight) }
-	return slices.MinFunc(shares, func(a, b *share) int { return cmp.Compare(load(a), load(b)) })
+	load := func(a *allotment) time.Duration { return (a.cpu + advance) / time.Duration(a.profile.weight) }
+	return slices.MinFunc(allotments, func(a, b *allotment) int { return cmp.Compare(load(a), load(b)) })
 }
 
-func (s *share) nextBlock(from uint64) seedblock.Block {
+func (a *allotment) nextBlock(from uint64) seedBlock {
 	switch {
-	case s.profile.Crowd:
-		return s.profile.Block(from+s.seeds, 1)
-	case s.profile.Part:
-		return s.profile.Block(from+s.seeds, partBlockSeeds)
+	case a.profile.crowd:
+		return a.profile.block(from+a.seeds, 1)
+	case a.profile.part:
+		return a.profile.block(from+a.seeds, partBlockSeeds)
 	}
-	return s.profile.Block(from+s.seeds, blockSeeds)
+	return a.profile.block(from+a.seeds, blockSeeds)
 }
 
-func (x *experiment) simulateAll(ctx context.Context) error {
+// makePlan builds chaos, and runs blocks without a mutant until the budget is spent.
+func (x *experiment) makePlan(ctx context.Context) (err error) {
 	x.say("building chaos with all mutants in it")
-	binary := filepath.Join(x.scratch, "chaos.exe") // Windows needs the suffix, and the other systems ignore it
-	if err := (target{folder: "cmd/chaos"}).build(ctx, x.tree.Root, x.overlay, binary); err != nil {
+	if x.chaos, err = x.builder.build(ctx, chaosTarget); err != nil {
 		return err
 	}
-	plan, err := x.plan(ctx, program{binary, x.markedVariant()})
+	profiles, err := x.chaos.profiles(ctx, x.Profiles)
 	if err != nil {
 		return err
 	}
-	all := make([]int, len(x.mutants))
-	for i := range all {
-		all[i] = i
-	}
-	return x.search(ctx, "simulator", all, func(ctx context.Context, i int) (Finding, error) { return x.simulate(ctx, binary, plan, i) })
-}
-
-// plan runs blocks without a mutant until the budget is spent. The block that exceeds it is left out, unless it is the
-// first.
-func (x *experiment) plan(ctx context.Context, marked program) (plan []step, err error) {
-	profiles, err := seedblock.Profiles(ctx, marked.path, x.Profiles)
-	if err != nil {
-		return nil, err
-	}
-	var shares []*share
+	var allotments []*allotment
 	for _, p := range profiles {
-		shares = append(shares, &share{profile: p})
+		allotments = append(allotments, &allotment{profile: p})
 	}
+	if err := x.addSteps(ctx, allotments); err != nil {
+		return err
+	}
+	for _, a := range allotments {
+		if a.seeds == 0 {
+			x.findings.ProfilesLeftOut = append(x.findings.ProfilesLeftOut, a.profile.name)
+		}
+	}
+	return x.Save(x.findings)
+}
+
+// addSteps leaves out the block that exceeds the budget, unless it is the first.
+func (x *experiment) addSteps(ctx context.Context, allotments []*allotment) error {
 	for elapsed := time.Duration(0); ; {
-		turn := nextShare(shares)
-		s, err := x.runUnmutated(ctx, marked, turn.nextBlock(x.From))
+		turn := nextTurn(allotments)
+		block := turn.nextBlock(x.From)
+		run, err := x.runBlock(ctx, x.markedVariant(), block, unmutatedLimit.wall)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if elapsed += s.unmutated.cpu; elapsed > x.CPULimit && len(plan) > 0 {
-			break
+		if f := run.failedSeed(); f != nil {
+			return fmt.Errorf("chaos %v fails without any mutant: %s: %s", block, f.Oracle, f.Message)
 		}
-		s.elapsed, turn.seeds, turn.cpu = elapsed, turn.seeds+s.block.Seeds, turn.cpu+s.unmutated.cpu
-		plan, x.findings.Plan = append(plan, s), append(x.findings.Plan, s.block.String())
-		x.say("without a mutant, %.1f of %.1f CPU seconds: chaos %v", elapsed.Seconds(), x.CPULimit.Seconds(), s.block)
+		if elapsed += run.cpu; elapsed > x.CPULimit && len(x.plan) > 0 {
+			return nil
+		}
+		turn.seeds, turn.cpu = turn.seeds+block.seeds, turn.cpu+run.cpu
+		x.plan = append(x.plan, step{block, run, source.Reached(run.messages), elapsed})
+		x.findings.Plan = append(x.findings.Plan, block.String())
+		x.say("without a mutant, %.1f of %.1f CPU seconds: chaos %v", elapsed.Seconds(), x.CPULimit.Seconds(), block)
 	}
-	for _, s := range shares {
-		if s.seeds == 0 {
-			x.findings.ProfilesLeftOut = append(x.findings.ProfilesLeftOut, s.profile.Name)
+}
+
+// runBlock sets no limit on CPU time: the watchdog tells a run that hangs from one that is only slow.
+func (x *experiment) runBlock(ctx context.Context, variant int, block seedBlock, timeout time.Duration) (simulation, error) {
+	arguments := append(block.arguments(1), "--stop", "--stall-limit", stallLimit)
+	return x.chaos.with(variant).simulate(ctx, limit{wall: timeout}, arguments...)
+}
+
+// splitPlan returns the steps that fit into budget, or at least one, and the others.
+func splitPlan(steps []step, budget time.Duration) (first, rest []step) {
+	for i, s := range steps {
+		if budget -= s.unmutated.cpu; budget < 0 && i > 0 {
+			return steps[:i], steps[i:]
 		}
 	}
-	return plan, x.Save(x.findings)
+	return steps, nil
 }
 
-func (x *experiment) runUnmutated(ctx context.Context, marked program, block seedblock.Block) (step, error) {
-	run, err := x.runBlock(ctx, marked, block, unmutatedTimeout)
-	if err != nil {
-		return step{}, err
-	}
-	if run.oracle != "" {
-		return step{}, fmt.Errorf("chaos %v fails without any mutant: %s: %s", block, run.oracle, run.message)
-	}
-	return step{block: block, unmutated: run.execution, hash: run.hash, reached: mutagen.Reached(run.messages)}, nil
-}
-
-// blockRun is a block that has ended. The oracle is empty if it has passed.
-type blockRun struct {
-	execution
-	hash, oracle, message string
-}
-
-func (x *experiment) runBlock(ctx context.Context, p program, block seedblock.Block, timeout time.Duration) (blockRun, error) {
-	e, err := p.execute(ctx, x.tree.Root, timeout, append(block.Arguments(1), "--stop", "--stall-limit", stallLimit)...)
-	if err != nil {
-		return blockRun{}, err
-	}
-	outcome, err := seedblock.Read([]byte(e.output))
-	run := blockRun{execution: e, hash: outcome.Hash}
-	switch {
-	case err != nil && !e.failed:
-		return run, err
-	case err != nil:
-		run.oracle, run.message = e.death()
-	case outcome.Cancelled:
-		return run, context.Canceled
-	case outcome.Failure != nil:
-		run.oracle, run.message = outcome.Failure.Oracle, outcome.Failure.Message
-	}
-	return run, nil
-}
-
-// simulate runs the blocks that reach a mutant until one fails. The others would pass, because runs are deterministic.
-func (x *experiment) simulate(ctx context.Context, binary string, plan []step, index int) (Finding, error) {
-	steps := slices.DeleteFunc(slices.Clone(plan), func(s step) bool { return !s.reached[index] })
-	found := x.findings.Mutants[index]
-	found.Result, found.BlocksReached = survivedSimulator, len(steps)
+// simulate runs blocks that reach a mutant until one fails. The others would pass, because runs are deterministic.
+func (x *experiment) simulate(ctx context.Context, index int, steps []step, found *Finding) error {
 	for _, s := range steps {
-		run, err := x.runBlock(ctx, program{binary, index + 1}, s.block, s.unmutated.patience())
-		if err != nil {
-			return found, err
-		}
-		if found.addBlock(s, run, x.CPULimit) {
-			break
+		run, err := x.runBlock(ctx, index+1, s.block, s.unmutated.patience().wall)
+		if err != nil || found.addBlock(s, run, x.CPULimit) {
+			return err
 		}
 	}
-	return found, nil
+	return nil
 }
 
-// addBlock records what a block did with the mutant, and reports whether the search is over. The limit does not apply
+// addBlock records what a block did with the mutant, and reports whether the search is over. The budget does not apply
 // to a first block that exceeds it even without a mutant, nor to a hang, whose time is only that of our patience.
-func (f *Finding) addBlock(s step, run blockRun, limit time.Duration) (over bool) {
+func (f *Finding) addBlock(s step, run simulation, budget time.Duration) (over bool) {
 	f.OwnCPU += run.cpu.Seconds()
-	hangs := run.timedOut || run.oracle == string(campaign.Stalled)
+	failure := cmp.Or(run.failedSeed(), &campaign.Failure{})
+	hangs := run.timedOut || failure.Oracle == string(campaign.Stalled)
 	switch {
-	case f.OwnCPU > limit.Seconds() && s.elapsed <= limit && !hangs:
+	case f.OwnCPU > budget.Seconds() && s.elapsed <= budget && !hangs:
 		f.OutOfTime = true
 		return true
-	case run.oracle != "" && run.oracle != string(sim.Undecided):
-		f.Result, f.Oracle, f.Message = killedBySimulator, run.oracle, run.message
+	case failure.Oracle != "" && failure.Oracle != string(sim.Undecided):
+		f.Result, f.Oracle, f.Message = killedBySimulator, failure.Oracle, failure.Message
 		f.Block, f.CPU = s.block.String(), s.elapsed.Seconds()
 		return true
-	case run.hash != s.hash:
+	case run.summary.Hash != s.unmutated.summary.Hash:
 		f.BlocksChanged++
 	}
 	return false

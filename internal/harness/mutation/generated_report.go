@@ -7,10 +7,8 @@ import (
 	"io"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
-	"text/tabwriter"
 )
 
 // kills counts mutants by their results.
@@ -30,22 +28,20 @@ func (k *kills) add(f Finding) {
 	}
 }
 
-func (k kills) percent(killed int) float64 {
-	return 100 * float64(killed) / float64(max(1, k.all))
-}
+func (k kills) killed() share { return share{k.simulator + k.tests, k.all} }
 
 func (k kills) String() string {
 	if k.all == 0 {
 		return "no mutant is left to count"
 	}
-	text := fmt.Sprintf("the simulator killed %d of %d, %.1f %%", k.simulator, k.all, k.percent(k.simulator))
+	text := fmt.Sprintf("the simulator and the tests killed %v (%d and %d)", k.killed(), k.simulator, k.tests)
+	if k.untested > 0 {
+		text = fmt.Sprintf("the simulator killed %v; %d have not faced the tests", k.killed(), k.untested)
+	}
 	if k.unsearched > 0 {
 		text += fmt.Sprintf("; %d were not searched", k.unsearched)
 	}
-	if k.untested > 0 {
-		return fmt.Sprintf("%s; %d have not faced the tests", text, k.untested)
-	}
-	return fmt.Sprintf("%s; with the tests %d, %.1f %%", text, k.simulator+k.tests, k.percent(k.simulator+k.tests))
+	return text
 }
 
 func (f *Findings) count(equivalent Equivalents) (k kills) {
@@ -57,10 +53,9 @@ func (f *Findings) count(equivalent Equivalents) (k kills) {
 	return k
 }
 
-// Percent is the share of the mutants that are not equivalent which the simulator has killed.
+// Percent is the share of the mutants that are not equivalent which the simulator or a test has killed.
 func (f *Findings) Percent(equivalent Equivalents) float64 {
-	k := f.count(equivalent)
-	return k.percent(k.simulator)
+	return f.count(equivalent).killed().percent()
 }
 
 // Summary says in one line how many of the mutants that are not equivalent were killed.
@@ -79,40 +74,50 @@ func (f *Findings) CheckComplete(equivalent Equivalents) error {
 	return nil
 }
 
-// Print lists the mutants that the simulator has not killed, then tables, and last the rates. Equivalent may be nil.
+// Print prints the rates and how they were measured, then tables, and last the mutants. Equivalent may be nil.
 func (f *Findings) Print(out io.Writer, equivalent Equivalents) {
-	for _, m := range slices.SortedFunc(slices.Values(f.Mutants), inSourceOrder) {
-		if m.Result != killedBySimulator {
-			f.printSurvivor(out, m)
-		}
-		if equivalent[m.ID] != "" {
-			printLabel(out, m, equivalent)
-		}
-	}
-	f.printUnmatched(out, equivalent)
-	f.printTable(out, "operator", func(m Finding) string { return m.Operator })
-	f.printTable(out, "package", func(m Finding) string { return path.Dir(m.File) })
-	f.printOracles(out)
-	f.printSelection(out)
-	f.printConditions(out)
 	fmt.Fprintf(out, "all mutants: %v\n", f.count(nil))
 	if equivalent != nil {
 		rest := f.count(equivalent)
 		fmt.Fprintf(out, "without %d equivalent ones: %v\n", len(f.Mutants)-rest.all, rest)
 	}
+	f.printSelection(out)
+	f.printConditions(out)
+	f.printKillsBy(out, "operator", func(m Finding) string { return m.Operator })
+	f.printKillsBy(out, "package", func(m Finding) string { return path.Dir(m.File) })
+	f.printKillers(out)
+	fmt.Fprintln(out)
+	f.printMutants(out, equivalent)
+	f.printUnmatched(out, equivalent)
+}
+
+// printMutants says what has killed each mutant, and then describes the survivors.
+func (f *Findings) printMutants(out io.Writer, equivalent Equivalents) {
+	mutants := slices.SortedStableFunc(slices.Values(f.Mutants), inSourceOrder)
+	for _, m := range mutants {
+		if m.killed() {
+			fmt.Fprintf(out, "%s: %s\n", m.ID, m.outcome())
+		}
+	}
+	for _, m := range mutants {
+		if !m.killed() {
+			f.printSurvivor(out, m)
+		}
+		if equivalent[m.ID] != "" {
+			printLabel(out, m, equivalent[m.ID])
+		}
+	}
 }
 
 // printLabel says what has become of the claim that a mutant is equivalent.
-func printLabel(out io.Writer, m Finding, equivalent Equivalents) {
+func printLabel(out io.Writer, m Finding, reason string) {
 	switch {
-	case m.Result == killedBySimulator || m.Result == killedByTests:
+	case m.killed():
 		fmt.Fprintf(out, "NOT EQUIVALENT: %s was %s\n", m.ID, m.outcome())
-	case m.EarlierTest != "":
-		fmt.Fprintf(out, "NOT EQUIVALENT: %s was killed earlier by the test %s\n", m.ID, m.EarlierTest)
 	case m.Result == survivedSimulator:
-		fmt.Fprintf(out, "    equivalent (unchecked, because the tests have not run): %s\n", equivalent[m.ID])
+		fmt.Fprintf(out, "    equivalent (unchecked, because the tests have not run): %s\n", reason)
 	case m.Result == survivedAll:
-		fmt.Fprintf(out, "    equivalent: %s\n", equivalent[m.ID])
+		fmt.Fprintf(out, "    equivalent: %s\n", reason)
 	}
 }
 
@@ -129,10 +134,7 @@ func (f *Findings) printUnmatched(out io.Writer, equivalent Equivalents) {
 }
 
 func inSourceOrder(a, b Finding) int {
-	if a.File != b.File {
-		return strings.Compare(a.File, b.File)
-	}
-	return a.Line - b.Line
+	return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line))
 }
 
 func (f *Findings) printSurvivor(out io.Writer, m Finding) {
@@ -147,44 +149,49 @@ func (f *Findings) printSurvivor(out io.Writer, m Finding) {
 	fmt.Fprintf(out, "    %d of %d blocks reached it, and it changed %d; %s\n", m.BlocksReached, len(f.Plan), m.BlocksChanged, m.ID)
 }
 
-func (f *Findings) printTable(out io.Writer, heading string, rowOf func(Finding) string) {
-	rows := map[string]kills{}
+func (f *Findings) printKillsBy(out io.Writer, heading string, groupOf func(Finding) string) {
+	groups := map[string]kills{}
 	for _, m := range f.Mutants {
-		k := rows[rowOf(m)]
+		k := groups[groupOf(m)]
 		k.add(m)
-		rows[rowOf(m)] = k
+		groups[groupOf(m)] = k
 	}
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(table, "\n%s\tmutants\tsimulator\ttests\tnot killed\tnot searched\tsimulator %%\t\n", heading)
-	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		k := rows[name]
-		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%.1f\t\n", name, k.all, k.simulator, k.tests,
-			k.all-k.simulator-k.tests-k.unsearched, k.unsearched, k.percent(k.simulator))
+	rows := [][]any{{heading, "killed", "simulator", "tests", "not searched"}}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		k := groups[name]
+		rows = append(rows, []any{name, k.killed(), k.simulator, k.tests, k.unsearched})
 	}
-	table.Flush()
+	printTable(out, rows)
 }
 
-// drillPrefix begins the message of a failure in a drill. A drill tests one package alone and not in a cluster, so its
-// kills have their own row.
-var drillPrefix = regexp.MustCompile("^in a drill of (the log|the lock machine|the encodings|a session|watches|histories)")
-
-func (f *Findings) printOracles(out io.Writer) {
-	rows := map[string]int{}
+func (f *Findings) printKillers(out io.Writer) {
+	counts := map[string]int{}
 	for _, m := range f.Mutants {
-		switch {
-		case m.Result != killedBySimulator:
-		case drillPrefix.MatchString(m.Message):
-			rows[m.Oracle+", "+drillPrefix.FindString(m.Message)]++
-		default:
-			rows[m.Oracle]++
+		if m.killed() {
+			counts[m.killer()]++
 		}
 	}
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(table, "\noracle\tkills\t\n")
-	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		fmt.Fprintf(table, "%s\t%d\t\n", name, rows[name])
+	rows := [][]any{{"killed by", "mutants"}}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		rows = append(rows, []any{name, counts[name]})
 	}
-	table.Flush()
+	printTable(out, rows)
+}
+
+// killer is the oracle that has killed a mutant, or the group of tests. Drills have their own rows, because they test
+// one package alone and not in a cluster.
+func (f Finding) killer() string {
+	const logDrill = "in a drill of the log"
+	folder, test, _ := strings.Cut(f.Oracle, ".")
+	switch {
+	case f.Result == killedByTests && strings.HasPrefix(test, drillTests):
+		return "the drills of " + folder
+	case f.Result == killedByTests:
+		return "the tests of " + folder
+	case strings.HasPrefix(f.Message, logDrill):
+		return f.Oracle + ", " + logDrill
+	}
+	return f.Oracle
 }
 
 func (f *Findings) printSelection(out io.Writer) {

@@ -1,7 +1,6 @@
 package mutation
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,11 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/mutagen"
+	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/source"
 )
 
 func finding(id, result, oracle, message string) Finding {
-	return Finding{Mutant: mutagen.Mutant{ID: id}, Result: result, Oracle: oracle, Message: message}
+	return Finding{Mutant: source.Mutant{ID: id}, Result: result, Oracle: oracle, Message: message}
 }
 
 func reportOf(f *Findings, equivalent Equivalents) string {
@@ -28,29 +28,32 @@ func TestTheReportSaysWhatWasMeasuredAndWhatKilled(t *testing.T) {
 		finding("a", killedBySimulator, "recovery", "in a drill of the log of server 1: gone"),
 		finding("b", killedBySimulator, "recovery", "gone"),
 		finding("c", notSearched, "", ""),
+		finding("d", killedByTests, "client/session.TestDrillRenewals", ""),
 	}}, nil)
-	require.Contains(t, report, "oracle kills recovery 1 recovery, in a drill of the log 1 measured: commit abc")
-	require.Contains(t, report, "--only wal/*")
-	require.Contains(t, report, "1 were not searched")
+	require.Regexp(t, `^all mutants: the simulator and the tests killed 3 of 4, 75.0 % \(2 and 1\); 1 were not searched`, report)
+	require.Contains(t, report, "mutants recovery 1 recovery, in a drill of the log 1 the drills of client/session 1")
+	require.Contains(t, report, "d: killed by the test client/session.TestDrillRenewals")
+	require.Contains(t, report, "measured: commit abc not a sample of all mutants: --only wal/*")
 }
 
-func TestARerunKeepsMissingSurvivorsAndRefutedLabels(t *testing.T) {
-	rerun := &Findings{SurvivorsOf: "first.json", Mutants: []Finding{
-		finding("tested", survivedSimulator, "", ""), finding("same", survivedSimulator, "", ""),
-	}}
-	rerun.inherit(&Findings{Mutants: []Finding{
-		finding("tested", killedByTests, "raft.TestOne", ""), finding("same", survivedAll, "", ""),
-		finding("gone", survivedAll, "", ""), finding("dead", killedBySimulator, "", ""),
-	}})
-	labels := Equivalents{"tested": "wrongly", "same": "rightly", "typo": "unused"}
+func TestARerunKeepsMissingSurvivors(t *testing.T) {
+	rerun := &Findings{SurvivorsOf: "first.json", Missing: []string{"gone"}, Mutants: []Finding{finding("same", survivedSimulator, "", "")}}
+	labels := Equivalents{"same": "rightly", "typo": "unused"}
 	for _, text := range []string{
 		"only the survivors of first.json", "no longer has the survivor gone", "typo is none of these mutants",
-		"tested was killed earlier by the test raft.TestOne", "tests have not run): rightly", "without 1 equivalent ones",
+		"tests have not run): rightly", "without 1 equivalent ones",
 	} {
 		require.Contains(t, reportOf(rerun, labels), text)
 	}
-	require.Equal(t, []string{"tested", "same", "gone"}, rerun.Survivors())
+	require.Equal(t, []string{"same", "gone"}, rerun.Survivors())
 	require.ErrorContains(t, rerun.CheckComplete(labels), "no longer has 1 of the survivors")
+}
+
+func TestAKillInAnEarlierRunCounts(t *testing.T) {
+	const old = `{"mutants": [{"id": "a", "result": "survived-simulator", "earlier_test": "raft.TestOne"}]}`
+	findings, err := ReadFindings(filepath.Join(writeTree(t, map[string]string{"old.json": old}), "old.json"))
+	require.NoError(t, err)
+	require.Empty(t, findings.Survivors())
 }
 
 func TestWhichFailuresKill(t *testing.T) {
@@ -63,7 +66,7 @@ func TestWhichFailuresKill(t *testing.T) {
 		{"belief", 9 * time.Second, true, false}, {"watchdog", 9 * time.Second, true, true},
 	} {
 		f := Finding{OwnCPU: 2}
-		run := blockRun{execution: execution{cpu: c.cpu}, oracle: c.oracle}
+		run := simulation{execution{cpu: c.cpu}, campaign.Summary{Failed: []campaign.Failure{{Oracle: c.oracle}}}}
 		require.Equal(t, c.over, f.addBlock(step{elapsed: 3 * time.Second}, run, 10*time.Second), c)
 		require.Equal(t, c.killed, f.Result == killedBySimulator, c)
 		require.Equal(t, 2+c.cpu.Seconds(), f.OwnCPU)
@@ -81,10 +84,4 @@ func TestLabelsMayComeFromWindows(t *testing.T) {
 func TestAFileNameGetsAHint(t *testing.T) {
 	require.Contains(t, patternHint("wal/*", "raft/lease.go"), "'raft/lease.go:*'")
 	require.Empty(t, patternHint("wal/*"))
-}
-
-func TestABuildCanBeCancelled(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.ErrorIs(t, target{}.build(ctx, t.TempDir(), "", "binary"), context.Canceled)
 }

@@ -10,8 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"lockd/internal/harness/mutagen"
-	"lockd/internal/harness/seedblock"
+	"lockd/internal/harness/source"
 	"lockd/internal/harness/testtune"
 )
 
@@ -28,6 +27,11 @@ func Tested(a int) bool { log{}.recover(); return a == 1 }
 func Unchecked(a int) bool { return a == 1 }
 
 func Unreached(a int) bool { return a == 1 }
+
+func Looping(a int) {
+	for a == 0 {
+	}
+}
 
 var hoard []byte
 
@@ -73,7 +77,7 @@ func main() {
 
 const generatedTests = `package raft
 
-import ("os"; "testing")
+import ("flag"; "os"; "testing")
 
 func TestAlwaysFails(t *testing.T) { t.Fail() }
 
@@ -82,6 +86,14 @@ func TestPropertiesAreRepeatable(t *testing.T) {
 		t.Fail()
 	}
 }
+
+func TestSweep(t *testing.T) {
+	if flag.Lookup("test.run").Value.String() != "" && !Unreached(1) {
+		t.Fail()
+	}
+}
+
+func TestLoop(t *testing.T) { Looping(1) }
 
 func TestOne(t *testing.T) {
 	if Unchecked(1); !Tested(1) {
@@ -94,7 +106,7 @@ func generatedTree(t *testing.T, raft string) string {
 	return writeTree(t, map[string]string{
 		"go.mod": "module lockd\n\ngo 1.26\n", "cmd/chaos/main.go": generatedChaos, "client/client.go": "package client\n",
 		"raft/raft.go": raft, "raft/raft_test.go": generatedTests,
-		"daemon/daemon.go": "package daemon\nimport . \"lockd/raft\"\nvar _ = []any{Simulated, Tested, Unchecked, Unreached, Crashing, Greedy}\n",
+		"daemon/daemon.go": "package daemon\nimport . \"lockd/raft\"\nvar _ = []any{Simulated, Tested, Unchecked, Unreached, Crashing, Greedy, Looping}\n",
 	})
 }
 
@@ -102,7 +114,7 @@ func negations(save func(*Findings) error) *Experiment {
 	return &Experiment{Count: 100, Only: []string{"raft/*:negate:*"}, CPULimit: time.Nanosecond, Jobs: 2, Progress: io.Discard, Save: save}
 }
 
-func TestGeneratedMutantsFaceTheSimulatorAndThenTheTests(t *testing.T) {
+func TestGeneratedMutantsFaceTheSimulatorAndTheTests(t *testing.T) {
 	testtune.Sweep(t)
 	saves := 0
 	findings, err := negations(func(*Findings) error { saves++; return nil }).Run(t.Context(), generatedTree(t, generatedRaft))
@@ -116,11 +128,63 @@ func TestGeneratedMutantsFaceTheSimulatorAndThenTheTests(t *testing.T) {
 		"Crashing":  {killedBySimulator, "crash", 1, 0},
 		"Greedy":    {killedBySimulator, "memory", 1, 0},
 		"Tested":    {killedByTests, "raft.TestOne", 0, 0},
+		"Looping":   {killedByTests, "raft.TestLoop", 0, 0},
 		"Unchecked": {survivedAll, "", 1, 1},
 		"Unreached": {survivedAll, "", 0, 0},
 	}, results)
 	require.Equal(t, []string{"raft.TestAlwaysFails"}, findings.TestsSkipped)
-	require.Equal(t, 2+6+3, saves, "after the draw, after the plan, and after each result")
+	require.Equal(t, 2+7, saves, "after the draw, after the plan, and after each result")
+}
+
+func TestSurvivorsAreSearchedAgain(t *testing.T) {
+	testtune.Sweep(t)
+	root := generatedTree(t, generatedRaft)
+	e := negations(func(*Findings) error { return nil })
+	e.Only, e.SkipTests = []string{"*/*:Tested:negate:*", "*/*:Simulated:negate:*"}, true
+	first, err := e.Run(t.Context(), root)
+	require.NoError(t, err)
+	require.InDelta(t, 50, first.Percent(nil), 0)
+
+	first.Mutants = append(first.Mutants, finding("of-another-tree", survivedAll, "", ""))
+	e.Earlier, e.SkipTests = first, false
+	second, err := e.Run(t.Context(), root)
+	require.NoError(t, err)
+	require.Equal(t, []string{"of-another-tree"}, second.Missing)
+	require.Len(t, second.Mutants, 1)
+	require.Equal(t, "raft.TestOne", second.Mutants[0].Oracle)
+}
+
+// The script stands for chaos and for the tests. It logs the name of the profile or test, and fails for one of them.
+func TestTheTestsComeBetweenTwoStretchesOfThePlan(t *testing.T) {
+	folder := writeTree(t, map[string]string{"script": "#!/bin/sh\necho $3 >>$KILLER\n[ $3 != $KILLER ] && echo {}\n"})
+	require.NoError(t, os.Chmod(filepath.Join(folder, "script"), 0o755))
+	for killer, want := range map[string]struct{ calls, result string }{
+		"early":   {"early", killedBySimulator},
+		"own":     {"early own", killedByTests},
+		"late":    {"early own late", killedBySimulator},
+		"nothing": {"early own late last", survivedAll},
+	} {
+		p := program{path: filepath.Join(folder, "script"), folder: folder, environment: []string{"KILLER=" + killer}}
+		x := &experiment{Experiment: &Experiment{CPULimit: firstStretch * time.Second}, tree: new(source.Tree), chaos: p}
+		for _, name := range []string{"early", "elsewhere", "late", "last"} {
+			x.plan = append(x.plan, step{
+				block: profile{name: name}.block(1, 1), unmutated: simulation{execution: execution{cpu: time.Second}},
+				reached: map[int]bool{0: name != "elsewhere"},
+			})
+		}
+		x.tests = map[string]func() ([]packageTest, error){"raft": func() ([]packageTest, error) {
+			return []packageTest{
+				{binary: p, flags: []string{"-", "unrelated"}},
+				{binary: p, flags: []string{"-", "own"}, reached: map[int]bool{0: true}},
+			}, nil
+		}}
+		found := Finding{Mutant: source.Mutant{File: "raft/raft.go"}}
+		require.NoError(t, x.search(t.Context(), 0, &found))
+		calls, err := os.ReadFile(filepath.Join(folder, killer))
+		require.NoError(t, err)
+		require.Equal(t, strings.Fields(want.calls), strings.Fields(string(calls)))
+		require.Equal(t, want.result, found.Result)
+	}
 }
 
 func TestAPlanThatFailsWithoutAMutantKillsNothing(t *testing.T) {
@@ -130,10 +194,11 @@ func TestAPlanThatFailsWithoutAMutantKillsNothing(t *testing.T) {
 }
 
 func TestThePlanSharesTimeByWeight(t *testing.T) {
-	swarm, cheap, costly := &share{profile: seedblock.Profile{Weight: 4}}, &share{profile: seedblock.Profile{Weight: 1}}, &share{profile: seedblock.Profile{Weight: 1}}
-	cost := map[*share]time.Duration{swarm: time.Second, cheap: time.Second, costly: 10 * time.Second}
+	weighing := func(weight int) *allotment { return &allotment{profile: profile{weight: weight}} }
+	swarm, cheap, costly := weighing(4), weighing(1), weighing(1)
+	cost := map[*allotment]time.Duration{swarm: time.Second, cheap: time.Second, costly: 10 * time.Second}
 	for spent := time.Duration(0); spent < time.Minute; {
-		s := nextShare([]*share{cheap, costly, swarm})
+		s := nextTurn([]*allotment{cheap, costly, swarm})
 		s.cpu += cost[s]
 		spent += cost[s]
 	}
@@ -149,15 +214,15 @@ func TestOnlySurvivorsCanBeEquivalent(t *testing.T) {
 	require.NoError(t, err)
 	var findings Findings
 	for i, result := range []string{killedBySimulator, killedByTests, survivedAll, survivedAll, killedBySimulator} {
-		findings.Mutants = append(findings.Mutants, Finding{Mutant: mutagen.Mutant{ID: "f:g:o:h:" + "12345"[i:i+1]}, Result: result})
+		findings.Mutants = append(findings.Mutants, Finding{Mutant: source.Mutant{ID: "f:g:o:h:" + "12345"[i:i+1]}, Result: result})
 	}
 	var report strings.Builder
 	findings.Print(&report, equivalent)
 	require.Contains(t, report.String(), "NOT EQUIVALENT: f:g:o:h:1")
-	require.Contains(t, report.String(), `all mutants: the simulator killed 2 of 5, 40.0 %; with the tests 3, 60.0 %
-without 1 equivalent ones: the simulator killed 2 of 4, 50.0 %; with the tests 3, 75.0 %
+	require.Contains(t, report.String(), `all mutants: the simulator and the tests killed 3 of 5, 60.0 % (2 and 1)
+without 1 equivalent ones: the simulator and the tests killed 3 of 4, 75.0 % (2 and 1)
 `)
-	require.Equal(t, []string{"f:g:o:h:2", "f:g:o:h:3", "f:g:o:h:4"}, findings.Survivors())
+	require.Equal(t, []string{"f:g:o:h:3", "f:g:o:h:4"}, findings.Survivors())
 
 	require.NoError(t, os.WriteFile(file, []byte("\nf:g:o:h:1\n"), 0o644))
 	_, err = ReadEquivalents(file)

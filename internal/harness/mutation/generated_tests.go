@@ -1,110 +1,95 @@
 package mutation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
-	"lockd/internal/harness/mutagen"
+	"lockd/internal/harness/source"
 )
 
-// suite is the tests of a package, with what they did without any mutant.
-type suite struct {
-	folder, binary string
-	unmutated      execution
-	reached        map[int]bool // by the index of a mutant
-	skipped        []string     // tests that fail without a mutant
+// packageTest is one test, with what it did without any mutant.
+type packageTest struct {
+	name      string // with its package, as in raft.TestElection
+	binary    program
+	flags     []string // that select it
+	unmutated execution
+	reached   map[int]bool // by the index of a mutant
 }
 
-func (x *experiment) testSurvivors(ctx context.Context) error {
-	var survivors []int
-	suites := map[string]*suite{}
-	for i, found := range x.findings.Mutants {
-		if found.Result != survivedSimulator {
-			continue
+// test runs the tests that reach a mutant until one fails: those of its own package, and then those of the packages
+// that import it.
+func (x *experiment) test(ctx context.Context, index int, found *Finding) error {
+	own := path.Dir(found.File)
+	for _, folder := range append([]string{own}, x.tree.Importers(own)...) {
+		tests, err := x.tests[folder]()
+		if err != nil {
+			return fmt.Errorf("the tests of %s: %w", folder, err)
 		}
-		survivors = append(survivors, i)
-		for _, folder := range x.testedIn(i) {
-			if suites[folder] != nil {
+		for _, t := range tests {
+			if !t.reached[index] {
 				continue
 			}
-			prepared, err := x.prepareSuite(ctx, folder)
+			e, complaint, err := t.binary.with(index+1).test(ctx, t.unmutated.patience(), t.flags...)
 			if err != nil {
-				return fmt.Errorf("the tests of %s: %w", folder, err)
+				return err
 			}
-			suites[folder] = prepared
+			if found.TestCPU += e.cpu.Seconds(); e.failed {
+				found.Result, found.Oracle, found.Message = killedByTests, t.name, complaint
+				return nil
+			}
 		}
 	}
-	return x.search(ctx, "tests", survivors, func(ctx context.Context, i int) (Finding, error) { return x.test(ctx, suites, i) })
+	return nil
 }
 
-// testedIn returns the packages whose tests a mutant faces, its own first.
-func (x *experiment) testedIn(index int) []string {
-	own := path.Dir(x.mutants[index].File)
-	return append([]string{own}, x.tree.Importers(own)...)
-}
-
-// prepareSuite builds the tests of a package, and runs them without a mutant. A test that counts allocations may fail
-// even so, because the switch between mutants prevents inlining. Such a test can't kill anything, and is skipped.
-func (x *experiment) prepareSuite(ctx context.Context, folder string) (*suite, error) {
+// prepareTests builds the tests of a package, runs each in a process of its own without a mutant, and returns those
+// that pass, the cheapest first. A test that counts allocations may fail even so, because the switch between mutants
+// prevents inlining.
+func (x *experiment) prepareTests(ctx context.Context, folder string) ([]packageTest, error) {
 	x.say("building the tests of %s, and running them without a mutant", folder)
-	s := &suite{folder: folder, binary: filepath.Join(x.scratch, path.Base(folder)+".test.exe")}
-	err := target{folder: folder, tests: true}.build(ctx, x.tree.Root, x.overlay, s.binary)
+	tests, err := x.listTests(ctx, folder)
 	if err != nil {
 		return nil, err
 	}
-	s.unmutated, err = program{s.binary, x.markedVariant()}.execute(ctx, filepath.Join(x.tree.Root, folder), unmutatedTimeout)
+	err = inParallel(ctx, x.Jobs, len(tests), func(ctx context.Context, i int) (err error) {
+		t := &tests[i]
+		var complaint string
+		t.unmutated, complaint, err = t.binary.with(x.markedVariant()).test(ctx, unmutatedLimit, t.flags...)
+		if t.reached = source.Reached(t.unmutated.messages); t.unmutated.failed {
+			x.skipTest(t.name, complaint)
+		}
+		return err
+	})
+	tests = slices.DeleteFunc(tests, func(t packageTest) bool { return t.unmutated.failed })
+	slices.SortFunc(tests, func(a, b packageTest) int { return cmp.Compare(a.unmutated.cpu, b.unmutated.cpu) })
+	return tests, err
+}
+
+func (x *experiment) listTests(ctx context.Context, folder string) (tests []packageTest, err error) {
+	binary, err := x.builder.build(ctx, testsOf(folder))
 	if err != nil {
 		return nil, err
 	}
-	s.reached, s.skipped = mutagen.Reached(s.unmutated.messages), failedTests(s.unmutated.output)
-	if ranToTheEnd := strings.HasSuffix(s.unmutated.output, "\nFAIL\n"); s.unmutated.failed && (!ranToTheEnd || s.skipped == nil) {
-		oracle, message := s.unmutated.death()
-		return nil, fmt.Errorf("they fail without any mutant: %s: %s", oracle, message)
+	list, complaint, err := binary.test(ctx, unmutatedLimit, "-test.list", "^(Test|Fuzz|Example)")
+	if list.failed {
+		return nil, fmt.Errorf("they fail without any mutant: %s", complaint)
 	}
-	for _, name := range s.skipped {
-		x.findings.TestsSkipped = append(x.findings.TestsSkipped, folder+"."+name)
-		x.say("%s.%s fails without any mutant, and is skipped", folder, name)
+	names := strings.Fields(list.output)
+	for i, name := range names {
+		// Selecting the test with -test.run would turn on the long sweeps, which go test leaves out.
+		others := strings.Join(slices.Concat(names[:i], names[i+1:]), "|")
+		tests = append(tests, packageTest{name: folder + "." + name, binary: binary, flags: []string{"-test.skip", "^(" + others + ")$"}})
 	}
-	return s, nil
+	return tests, err
 }
 
-var failedTest = regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)
-
-func failedTests(output string) (names []string) {
-	for _, match := range failedTest.FindAllStringSubmatch(output, -1) {
-		names = append(names, match[1])
-	}
-	return slices.Compact(names)
-}
-
-// test runs the suites that reach a mutant until one fails.
-func (x *experiment) test(ctx context.Context, suites map[string]*suite, index int) (Finding, error) {
-	found := x.findings.Mutants[index]
-	found.Result = survivedAll
-	for _, folder := range x.testedIn(index) {
-		s := suites[folder]
-		if !s.reached[index] {
-			continue
-		}
-		e, err := program{s.binary, index + 1}.execute(ctx, filepath.Join(x.tree.Root, folder), s.unmutated.patience(),
-			"-test.failfast", "-test.skip", "^("+strings.Join(s.skipped, "|")+")$")
-		if err != nil {
-			return found, err
-		}
-		if e.failed {
-			found.Result = killedByTests
-			found.Oracle, found.Message = e.death()
-			if names := failedTests(e.output); names != nil {
-				found.Oracle, found.Message = names[0], failure(e.output+e.messages)
-			}
-			found.Oracle = folder + "." + found.Oracle
-			break
-		}
-	}
-	return found, nil
+func (x *experiment) skipTest(name, complaint string) {
+	x.say("%s fails without any mutant, and is skipped: %s", name, complaint)
+	x.mutex.Lock()
+	defer x.mutex.Unlock()
+	x.findings.TestsSkipped = append(x.findings.TestsSkipped, name)
 }

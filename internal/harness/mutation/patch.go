@@ -63,9 +63,6 @@ const (
 	added     = '+'
 )
 
-// judges is how the line begins that names them.
-const judges = "oracle: "
-
 // Package is the one that the mutant is in.
 func (m Mutant) Package() string { return path.Dir(m.Files[0].Path) }
 
@@ -168,7 +165,7 @@ func splitLines(text string) (lines []string) {
 
 // explain takes a line of what a patch says of itself.
 func (m *Mutant) explain(line string) {
-	if names, is := strings.CutPrefix(line, judges); is {
+	if names, is := strings.CutPrefix(line, "oracle: "); is {
 		m.oracles = strings.Split(names, ", ")
 		return
 	}

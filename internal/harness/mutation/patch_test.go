@@ -103,13 +103,13 @@ func TestAPatchMayNameATest(t *testing.T) {
 	require.Equal(t, []string{"A bug."}, m.Why)
 }
 
-func TestASlowMachineCatchesNoMutant(t *testing.T) {
-	_, err := Mutant{oracles: []string{"TestIt"}}.judgeTest("panic: test timed out after 30s\n", true)
-	require.ErrorContains(t, err, "TestIt took longer")
-}
-
 func TestTheFirstFailureOfATestIsQuoted(t *testing.T) {
-	require.Equal(t, "a call is not answered", failure("--- FAIL: TestIt\n    it_test.go:7: \n        \tError:      \ta call is not answered\n"))
-	require.Equal(t, "deadlock", failure("panic: deadlock\n"))
-	require.Equal(t, "it failed", failure("exit status 3"))
+	for complaint, e := range map[string]execution{
+		"a call is not answered":   {output: "--- FAIL: TestIt\n    it_test.go:7: \n        \tError:      \ta call is not answered\n"},
+		"deadlock":                 {output: "--- FAIL: TestIt\n", messages: "panic: deadlock\n"},
+		"it failed":                {output: "--- FAIL: TestIt\n"},
+		"memory: " + memoryMessage: {messages: memoryMessage},
+	} {
+		require.Equal(t, complaint, e.complaint())
+	}
 }

@@ -12,14 +12,11 @@ import (
 
 // Detection is what came of the search for a mutant from one base seed.
 type Detection struct {
-	Caught bool // by a judge that the patch names
+	Caught bool // by an oracle or a test that the patch names; a correct change, by any oracle
 	Seeds  uint64
 	CPU    float64 // seconds
 
-	oracle  string // the judge that fired first, whether it was expected or not
-	message string
-	world   string // the flags of the world; empty when no single world is at fault
-	replay  string // the command that repeats the failure
+	failure campaign.Failure // the first one, whether it was expected or not; zero if there was none
 }
 
 // Result is what came of the search for a mutant.
@@ -37,6 +34,9 @@ func (r Result) Median() Detection { return r.Detections[len(r.Detections)/2] }
 // Caught tells whether the mutant was found from most base seeds.
 func (r Result) Caught() bool { return r.Err == nil && r.Median().Caught }
 
+// Passed reports whether a bug was caught, or a correct change was not.
+func (r Result) Passed() bool { return r.Err == nil && r.Caught() != r.Mutant.correct }
+
 // sort puts the cheapest detection first, and those in vain last.
 func (r Result) sort() {
 	cost := func(d Detection) float64 {
@@ -48,7 +48,7 @@ func (r Result) sort() {
 	slices.SortStableFunc(r.Detections, func(a, b Detection) int { return cmp.Compare(cost(a), cost(b)) })
 }
 
-// String is the result in one line.
+// String is the result for people.
 func (r Result) String() string {
 	if r.Err != nil {
 		return fmt.Sprintf("%s: %v", r.Mutant.Name, r.Err)
@@ -57,27 +57,37 @@ func (r Result) String() string {
 		return r.verdict()
 	}
 	d := r.Median()
-	line := fmt.Sprintf("%s: %s after %d seeds and %.2f CPU s", r.Mutant.Name, r.CaughtBy(), d.Seeds, d.CPU)
-	if d.message == "" {
+	line := fmt.Sprintf("%s: %s after %d seeds and %.2f CPU s", r.Mutant.Name, r.caughtBy(), d.Seeds, d.CPU)
+	if d.failure.Message == "" {
 		return line
 	}
-	return line + ": " + d.message
+	return line + ": " + d.failure.Message
 }
 
-// CaughtBy names the judge that caught the mutant, or says that none did. If a judge fired first that the patch does
+// verdict says whether a correct change has passed, and how to repeat its failure.
+func (r Result) verdict() string {
+	d := r.Median()
+	if !d.Caught {
+		return fmt.Sprintf("%s: passed %d seeds in %.1f CPU s", r.Mutant.Name, d.Seeds, d.CPU)
+	}
+	return fmt.Sprintf("%s: CONVICTED by %s after %d seeds: %s\n    git apply %s\n    %s",
+		r.Mutant.Name, d.failure.Oracle, d.Seeds, d.failure.Message, r.Mutant.file, d.failure.Command)
+}
+
+// caughtBy names the oracle that caught the mutant, or says that none did. If one fired first that the patch does
 // not name, it has found something else, or the patch does not do what it says.
-func (r Result) CaughtBy() string {
+func (r Result) caughtBy() string {
 	switch d := r.Median(); {
 	case r.Caught():
-		return d.oracle
-	case d.oracle != "":
-		return fmt.Sprintf("NOT CAUGHT (%s, expected %s)", d.oracle, strings.Join(r.Mutant.oracles, " or "))
+		return d.failure.Oracle
+	case d.failure.Oracle != "":
+		return fmt.Sprintf("NOT CAUGHT (%s, expected %s)", d.failure.Oracle, strings.Join(r.Mutant.oracles, " or "))
 	}
 	return "NOT CAUGHT"
 }
 
-// FaultsLeft says how many faults the shrunken schedule has, and how many there were before.
-func (r Result) FaultsLeft() string {
+// faultsLeft says how many faults the shrunken schedule has, and how many there were before.
+func (r Result) faultsLeft() string {
 	if r.shrunk == nil {
 		return "-"
 	}

@@ -3,6 +3,7 @@ package mutation
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,23 +14,33 @@ import (
 
 var suspect = Mutant{Name: "sketch", Why: []string{"A | bug."}, oracles: []string{"assertion", "durability"}, Files: []FileChange{{Path: "raft/disk.go"}}}
 
-// A mutant is caught by the judges that its patch names. Another one has found something else.
-func TestOnlyTheNamedJudgesCatch(t *testing.T) {
+// A mutant is caught by the oracles that its patch names. Another one has found something else.
+func TestOnlyTheNamedOraclesCatch(t *testing.T) {
 	found := func(failed string) Result {
-		d, err := suspect.Judge([]byte(`{"seeds": 7, "cpu_seconds": 1.5, "failed": [` + failed + `]}`))
-		require.NoError(t, err)
+		d := suspect.judge(simulationOf(t, execution{output: `{"seeds": 7, "cpu_seconds": 1.5, "failed": [` + failed + `]}`}).summary)
 		require.EqualValues(t, 7, d.Seeds)
 		return Result{Mutant: suspect, Detections: []Detection{d}}
 	}
-	require.Equal(t, "NOT CAUGHT", found("").CaughtBy())
+	require.Equal(t, "NOT CAUGHT", found("").caughtBy())
 	durable := found(`{"oracle": "durability", "message": "gone\nstack", "world": "--seed 3 --profile swarm"}`)
 	require.True(t, durable.Caught())
-	require.Equal(t, "durability", durable.CaughtBy())
-	require.Equal(t, "gone", durable.Median().message)
-	require.Equal(t, "--seed 3 --profile swarm", durable.Median().world)
+	require.Equal(t, "durability", durable.caughtBy())
+	require.Equal(t, "gone", durable.Median().failure.Message)
+	require.Equal(t, "--seed 3 --profile swarm", durable.Median().failure.World)
 	stranger := found(`{"oracle": "harness"}`)
 	require.False(t, stranger.Caught())
-	require.Equal(t, "NOT CAUGHT (harness, expected assertion or durability)", stranger.CaughtBy())
+	require.Equal(t, "NOT CAUGHT (harness, expected assertion or durability)", stranger.caughtBy())
+}
+
+func TestAnyOracleConvictsACorrectChange(t *testing.T) {
+	change := Mutant{Name: "sooner", file: "sooner.patch", correct: true}
+	result := func(failed ...campaign.Failure) Result {
+		return Result{Mutant: change, Detections: []Detection{change.judge(campaign.Summary{Seeds: 7, Failed: failed})}}
+	}
+	require.True(t, result().Passed())
+	convicted := result(campaign.Failure{Oracle: "reason", Message: "too soon", Command: "chaos replay"})
+	require.False(t, convicted.Passed())
+	require.Equal(t, "sooner: CONVICTED by reason after 7 seeds: too soon\n    git apply sooner.patch\n    chaos replay", convicted.String())
 }
 
 // The base seed in the middle decides: one that most of them miss is missed, however soon one of them found it.
@@ -58,19 +69,30 @@ func TestStatistics(t *testing.T) {
 	few := Result{Mutant: suspect, Detections: []Detection{search(1), search(1), search(3.5)}, shrunk: &campaign.Shrunk{Before: 4, After: 3}}
 	escaped := Result{Mutant: suspect, Detections: []Detection{search(0)}, shrunk: &campaign.Shrunk{Before: 9, After: 9}}
 	failed := Result{Mutant: suspect, Err: errors.New("it does not build")}
-	require.Equal(t, Statistics{Searches: 9, Late: 2, FaultsLeft: []float64{0.1, 0.102, 0.75}, WellShrunk: 2}, Summarize([]Result{steady, lucky, few, escaped, failed}))
-	require.Zero(t, Summarize([]Result{escaped}))
+	require.Equal(t, statistics{searches: 9, late: 2, faultsLeft: []float64{0.1, 0.102, 0.75}, wellShrunk: 2}, summarize([]Result{steady, lucky, few, escaped, failed}))
+	require.Zero(t, summarize([]Result{escaped}))
+}
+
+func TestStatisticsArePrinted(t *testing.T) {
+	var out strings.Builder
+	statistics{searches: 9, late: 2, faultsLeft: []float64{0.1, 0.102, 0.75}, wellShrunk: 2}.print(&out, 3)
+	require.Equal(t, "2 of 9 searches took more than three times the median of their mutant, or were in vain\n"+
+		"2 of 3 schedules were shrunk to a tenth of their faults, or to three; the median has 10.2 % left\n", out.String())
+	out.Reset()
+	statistics{searches: 1}.print(&out, 1)
+	require.Empty(t, out.String())
 }
 
 func TestNoSearchBeginsAfterTheTimeLimit(t *testing.T) {
 	nowhere := Mutant{Name: "nowhere", Files: []FileChange{{Path: "no/such/file.go"}}} // whose search fails at once
 	searched := func(limit time.Duration) int {
 		r := &Run{Jobs: 1, BaseSeeds: 1, TimeLimit: limit, Report: func(Result) {}, Progress: io.Discard}
-		results, err := r.Search([]Mutant{nowhere, nowhere, nowhere})
+		results, left, err := r.Search(t.Context(), ".", []Mutant{nowhere, nowhere, nowhere})
 		require.NoError(t, err)
 		for _, result := range results {
 			require.Error(t, result.Err)
 		}
+		require.Len(t, left, 3-len(results))
 		return len(results)
 	}
 	require.Equal(t, 3, searched(0))

@@ -3,19 +3,18 @@ package mutation
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/source"
 	"lockd/sim"
 	"lockd/sim/objectstore"
 )
@@ -23,7 +22,7 @@ import (
 // baseSeedDistance lies between two base seeds: no search gets from one to the next.
 const baseSeedDistance = 1_000_000_000
 
-// Run is a search for each of several mutants.
+// Run is a search for a failure with each of several patches.
 type Run struct {
 	From      uint64        // the first base seed
 	BaseSeeds int           // for each mutant
@@ -42,114 +41,124 @@ type Run struct {
 	controls sync.Map // by package and test: a func() error that runs the test without a mutant, once
 }
 
-// Search looks for the mutants, a few at a time. It returns their results in the order of the mutants, of which the
-// last may be left out for want of time.
-func (r *Run) Search(mutants []Mutant) ([]Result, error) {
-	root, err := moduleRoot()
+// Search runs the mutants in the checkout that contains folder, a few at a time. It returns their results in order, and
+// the mutants for which no time was left.
+func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (results []Result, left []Mutant, err error) {
+	root, err := source.Root(ctx, folder)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	scratch, err := os.MkdirTemp("", "chaos-mutants-")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer os.RemoveAll(scratch)
 	began := time.Now()
-	shared := buildShared(root, filepath.Join(scratch, "shared"), mutants, r.Progress)
-	results, next := make([]Result, len(mutants)), make(chan int)
-	var workers sync.WaitGroup
-	for range r.Jobs {
-		workers.Go(func() {
-			for i := range next {
-				m := mutants[i]
-				s := search{Run: r, mutant: m, root: root, scratch: filepath.Join(scratch, strconv.Itoa(i)), maxSeeds: r.Published.maxSeeds(m.Name)}
-				results[i] = s.run(shared)
-				r.Report(results[i])
-			}
-		})
+	shared := buildShared(ctx, root, scratch, mutants, r.Progress)
+	searched := make([]*Result, len(mutants))
+	err = inParallel(ctx, r.Jobs, len(mutants), func(ctx context.Context, i int) error {
+		if i > 0 && r.TimeLimit > 0 && time.Since(began) >= r.TimeLimit {
+			return nil
+		}
+		s := search{Run: r, mutant: mutants[i], root: root, scratch: filepath.Join(scratch, fmt.Sprint(i))}
+		result := Result{Mutant: s.mutant}
+		if result.Err = s.run(ctx, shared, &result); ctx.Err() == nil {
+			searched[i] = &result
+			r.Report(result)
+		}
+		return nil
+	})
+	for i, result := range searched {
+		if result == nil {
+			left = append(left, mutants[i])
+		} else {
+			results = append(results, *result)
+		}
 	}
-	started := 0
-	for ; started < len(mutants) && (started == 0 || r.TimeLimit == 0 || time.Since(began) < r.TimeLimit); started++ {
-		next <- started
-	}
-	close(next)
-	workers.Wait()
-	return results[:started], nil
+	return results, left, err
 }
 
-// search looks for one mutant, from all base seeds.
+// search runs one mutant.
 type search struct {
 	*Run
-	mutant   Mutant
-	root     string // of the module
-	scratch  string // a folder for the mutated binary and its results
-	maxSeeds uint64 // for each base seed
+	mutant  Mutant
+	root    string // of the checkout
+	scratch string // a folder for what only this search needs
 }
 
-// run lets the mutated binary look for its own bug.
-func (s search) run(shared map[string]program) Result {
-	result := Result{Mutant: s.mutant}
+func (s search) run(ctx context.Context, shared map[string]program, result *Result) error {
 	defer os.RemoveAll(s.scratch)
-	mutated, err := s.prepare(shared)
+	mutated, err := s.prepare(ctx, shared)
 	if err != nil {
-		result.Err = err
-		return result
+		return err
 	}
-	if s.mutant.command == "test" {
-		found, err := s.test(mutated)
-		result.Err, result.Detections = err, []Detection{found}
-		return result
+	find, bases := s.hunt, s.BaseSeeds
+	switch {
+	case s.mutant.correct:
+		find, bases = s.try, 1
+	case s.mutant.command == "test":
+		find, bases = s.test, 1
 	}
-	if s.mutant.correct {
-		found, err := s.try(mutated)
-		result.Err, result.Detections = err, []Detection{found}
-		return result
-	}
-	for base := range s.BaseSeeds {
-		d, err := s.from(mutated, s.From+uint64(base)*baseSeedDistance)
+	for base := range uint64(bases) {
+		d, err := find(ctx, mutated, s.From+base*baseSeedDistance)
 		if err != nil {
-			result.Err = err
-			return result
+			return err
 		}
 		result.Detections = append(result.Detections, d)
 	}
 	result.sort()
-	if found := result.Median(); s.Shrink && found.Caught && found.world != "" {
-		result.shrunk, result.Err = s.shrink(mutated, found)
+	if found := result.Median(); s.Shrink && found.Caught && found.failure.World != "" {
+		result.shrunk, err = s.shrink(ctx, mutated, found.failure.World)
 	}
-	return result
+	return err
 }
 
 // prepare creates the scratch folder, and returns the mutant's program: the shared one, or else one built for it alone.
-func (s search) prepare(shared map[string]program) (program, error) {
+func (s search) prepare(ctx context.Context, shared map[string]program) (program, error) {
 	if err := os.MkdirAll(s.scratch, 0o755); err != nil {
 		return program{}, err
 	}
 	if mutated, is := shared[s.mutant.Name]; is {
 		return mutated, nil
 	}
-	return buildAlone(s.root, s.scratch, s.mutant)
+	sources, err := s.mutant.Apply(s.root)
+	if err != nil {
+		return program{}, err
+	}
+	return buildAlone(ctx, s.root, s.scratch, sources, s.mutant.target())
 }
 
-// from runs worlds, or the explorer, until one fails or the budget is spent. The flags that the patch names stand last,
-// so they count.
-func (s search) from(mutated program, seed uint64) (Detection, error) {
-	result := filepath.Join(s.scratch, "result.json")
-	arguments := []string{"run", "--stop", "--jobs", "1", "--seeds", fmt.Sprint(s.maxSeeds), "--profile", "swarm", "--from", fmt.Sprint(seed), "--cpu", s.CPULimit.String(), "--json", result}
+// target is what has to be built to run the mutant.
+func (m Mutant) target() target {
+	if m.command == "test" {
+		return testsOf(m.Package())
+	}
+	return chaosTarget
+}
+
+// hunt runs seeds, or the explorer, until the bug shows or the budget is spent. The flags that the patch names stand
+// last, so they count.
+func (s search) hunt(ctx context.Context, mutated program, from uint64) (Detection, error) {
+	arguments := append(runSeeds("swarm", from, s.Published.maxSeeds(s.mutant.Name)), "--cpu", s.CPULimit.String())
 	if s.mutant.breaksGuarantee() {
 		arguments = append(arguments, "--oracle", string(sim.Guarantees))
 	}
 	if s.mutant.command == "explore" {
-		arguments = []string{"explore", "--time-limit", s.CPULimit.String(), "--json", result} // from every seed the same
+		arguments = []string{"explore", "--time-limit", s.CPULimit.String()} // from every seed the same
 	}
-	if err := s.runMutated(mutated, result, append(arguments, s.mutant.flags...)); err != nil {
-		return Detection{}, err
-	}
-	content, err := os.ReadFile(result)
-	if err != nil {
-		return Detection{}, err
-	}
-	return s.mutant.Judge(content)
+	run, err := mutated.simulate(ctx, s.hangLimit(), append(arguments, s.mutant.flags...)...)
+	return s.mutant.judge(run.summary), err
+}
+
+// try runs all seeds of a correct change under all oracles. It needs no limit: the watchdog ends a run that hangs.
+func (s search) try(ctx context.Context, changed program, from uint64) (Detection, error) {
+	run, err := changed.simulate(ctx, limit{}, append(runSeeds(s.Profiles, from, s.Seeds), s.mutant.flags...)...)
+	return s.mutant.judge(run.summary), err
+}
+
+// runSeeds are the arguments with which chaos runs seeds on one processor until one fails.
+func runSeeds(profiles string, from, seeds uint64) []string {
+	return []string{"run", "--stop", "--jobs", "1", "--profile", profiles, "--from", fmt.Sprint(from), "--seeds", fmt.Sprint(seeds)}
 }
 
 // breaksGuarantee reports whether a simulated cluster must show the bug by a broken guarantee. The oracles that notice
@@ -160,69 +169,77 @@ func (m Mutant) breaksGuarantee() bool {
 		!slices.ContainsFunc(m.oracles, func(name string) bool { return slices.Contains(early, sim.Oracle(name)) })
 }
 
-// hangFactor is how much longer than its processor time a mutated binary may take: a bug may also make a world stand
-// still for ever.
-const hangFactor = 10
+// hangLimit is much longer than the CPU time of a search. A bug may also make a run stand still for ever.
+func (s search) hangLimit() limit { return limit{wall: 10 * max(s.CPULimit, shrinkTime)} }
 
-// runMutated runs the mutated binary, which writes a result. A failure is what it is for, but the binary has to report
-// it: the result of an earlier run is removed first.
-func (s search) runMutated(mutated program, result string, arguments []string) error {
-	if err := os.Remove(result); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), hangFactor*max(s.CPULimit, shrinkTime))
-	defer cancel()
-	output, err := mutated.command(ctx, arguments...).CombinedOutput()
-	var ended *exec.ExitError
-	if errors.As(err, &ended) && ended.ExitCode() != campaign.ExitUsage && ended.ExitCode() > 0 {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("chaos %s: %w\n%s", strings.Join(arguments, " "), err, output)
-	}
-	return nil
-}
-
-// Judge reads the JSON of chaos run or chaos explore with the mutant in it. The mutant is caught if the first failure
-// is of a judge that its patch names.
-func (m Mutant) Judge(content []byte) (Detection, error) {
-	var found campaign.Summary
-	if err := json.Unmarshal(content, &found); err != nil {
-		return Detection{}, err
-	}
+// judge reads what chaos has found with the patch. A bug is caught if its patch names the first oracle that fires, and
+// a correct change by any oracle.
+func (m Mutant) judge(found campaign.Summary) Detection {
 	d := Detection{Seeds: found.Seeds, CPU: found.CPU}
 	if len(found.Failed) > 0 {
-		first := found.Failed[0]
-		d.Caught = slices.Contains(m.oracles, first.Oracle)
-		d.oracle, d.message, d.world = first.Oracle, strings.SplitN(first.Message, "\n", 2)[0], first.World
+		d.failure = found.Failed[0]
+		d.Caught = m.correct || slices.Contains(m.oracles, d.failure.Oracle)
 	}
-	return d, nil
+	return d
 }
 
-// shrinkCalls and shrinkTime bound the shrinking of a mutant's schedule, which gives a figure in a table and nothing
+// test runs the Go test that the patch names, which has its own seeds. The mutant is caught if the test fails, provided
+// that it passes without the mutant. Many mutants name the same test, which has to pass only once.
+func (s search) test(ctx context.Context, tests program, _ uint64) (Detection, error) {
+	key := s.mutant.Package() + "." + s.mutant.oracles[0]
+	control, _ := s.controls.LoadOrStore(key, sync.OnceValue(func() error { return s.testUnmutated(ctx, tests) }))
+	if err := control.(func() error)(); err != nil {
+		return Detection{}, err
+	}
+	return s.runTest(ctx, tests)
+}
+
+func (s search) testUnmutated(ctx context.Context, tests program) (err error) {
+	if tests.variant == 0 { // it was built alone
+		if tests, err = buildAlone(ctx, s.root, s.scratch, nil, s.mutant.target()); err != nil {
+			return err
+		}
+	}
+	d, err := s.runTest(ctx, tests.with(0))
+	if d.Caught {
+		return fmt.Errorf("%s fails without the mutant, too: %s", d.failure.Oracle, d.failure.Message)
+	}
+	return err
+}
+
+// runTest does not count a test that never ends as a catch: a test bounds its own waits, and the machine may be slow.
+func (s search) runTest(ctx context.Context, tests program) (Detection, error) {
+	name := s.mutant.oracles[0]
+	e, complaint, err := tests.test(ctx, limit{wall: s.CPULimit}, "-test.run", "^"+regexp.QuoteMeta(name)+"$")
+	d := Detection{CPU: e.cpu.Seconds()}
+	switch {
+	case strings.Contains(e.messages, "no tests to run"):
+		return d, fmt.Errorf("there is no test %s", name)
+	case e.timedOut:
+		return d, fmt.Errorf("%s took longer than --cpu %v, which says nothing about the bug", name, s.CPULimit)
+	case e.failed:
+		d.Caught, d.failure = true, campaign.Failure{Oracle: name, Message: complaint}
+	}
+	return d, err
+}
+
+// shrinkRuns and shrinkTime bound the shrinking of a mutant's schedule, which gives a figure in a table and nothing
 // else.
 const (
-	shrinkCalls = 2000
-	shrinkTime  = 8 * time.Second
+	shrinkRuns = 2000
+	shrinkTime = 8 * time.Second
 )
 
-// shrink lets the mutated binary shrink the schedule with which it was found. No result is no error: two runs may
-// differ.
-func (s search) shrink(mutated program, found Detection) (*campaign.Shrunk, error) {
-	result := filepath.Join(s.scratch, "shrunk.json")
-	arguments := append([]string{"shrink"}, strings.Fields(found.world)...)
-	arguments = append(arguments, "--max-runs", fmt.Sprint(shrinkCalls), "--cpu", shrinkTime.String(), "--json", result,
-		"--save-schedule", filepath.Join(s.scratch, "schedule.json"))
-	if err := s.runMutated(mutated, result, arguments); err != nil {
-		return nil, err
-	}
-	content, err := os.ReadFile(result)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+// shrink lets the mutated binary shrink the schedule of a failed run, which the flags in world describe. No result is
+// no error: two runs may differ.
+func (s search) shrink(ctx context.Context, mutated program, world string) (*campaign.Shrunk, error) {
+	e, err := mutated.execute(ctx, s.hangLimit(), slices.Concat([]string{"shrink"}, strings.Fields(world), []string{
+		"--max-runs", fmt.Sprint(shrinkRuns), "--cpu", shrinkTime.String(), "--json", "-",
+		"--save-schedule", filepath.Join(s.scratch, "schedule.json"),
+	})...)
+	if err != nil || e.output == "" {
 		return nil, err
 	}
 	shrunk := new(campaign.Shrunk)
-	return shrunk, json.Unmarshal(content, shrunk)
+	return shrunk, json.Unmarshal([]byte(e.output), shrunk)
 }

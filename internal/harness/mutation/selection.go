@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockd/internal/harness/source"
 	"lockd/internal/harness/testbed"
 )
 
@@ -54,7 +55,7 @@ func (s Selection) affected(ctx context.Context) (func(Mutant) bool, error) {
 	if s.Changed == "" {
 		return none, nil
 	}
-	root, err := moduleRoot()
+	root, err := source.Root(ctx, ".")
 	if err != nil {
 		return nil, err
 	}

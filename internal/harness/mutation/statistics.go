@@ -1,37 +1,52 @@
 package mutation
 
-import "slices"
+import (
+	"fmt"
+	"io"
+	"slices"
+)
 
-// Statistics say of all searches together how far detection is a matter of luck, and how well schedules shrink.
-type Statistics struct {
-	Searches   int
-	Late       int       // took longer than three times the median of their mutant, or were in vain
-	FaultsLeft []float64 // of each schedule that was shrunk, the share of its faults that is left; sorted
-	WellShrunk int       // schedules of which a tenth of the faults is left at most, or fewFaults where that is more
+// statistics say of all searches together how far detection is a matter of luck, and how well schedules shrink.
+type statistics struct {
+	searches   int
+	late       int       // took longer than three times the median of their mutant, or were in vain
+	faultsLeft []float64 // of each schedule that was shrunk, the share of its faults that is left; sorted
+	wellShrunk int       // schedules of which a tenth of the faults is left at most, or fewFaults where that is more
 }
 
 // fewFaults are as good as none, however many there were before.
 const fewFaults = 3
 
-// Summarize counts over all mutants that were caught.
-func Summarize(results []Result) (s Statistics) {
+// summarize counts over all mutants that were caught.
+func summarize(results []Result) (s statistics) {
 	for _, r := range results {
 		if !r.Caught() {
 			continue
 		}
 		for _, d := range r.Detections {
-			s.Searches++
+			s.searches++
 			if !d.Caught || d.CPU > 3*r.Median().CPU {
-				s.Late++
+				s.late++
 			}
 		}
 		if r.shrunk != nil && r.shrunk.Before > 0 {
-			s.FaultsLeft = append(s.FaultsLeft, float64(r.shrunk.After)/float64(r.shrunk.Before))
+			s.faultsLeft = append(s.faultsLeft, float64(r.shrunk.After)/float64(r.shrunk.Before))
 			if r.shrunk.After <= max(fewFaults, r.shrunk.Before/10) {
-				s.WellShrunk++
+				s.wellShrunk++
 			}
 		}
 	}
-	slices.Sort(s.FaultsLeft)
+	slices.Sort(s.faultsLeft)
 	return s
+}
+
+// print leaves out medians if there was one base seed, and schedules if none was shrunk.
+func (s statistics) print(out io.Writer, baseSeeds int) {
+	if baseSeeds > 1 && s.searches > 0 {
+		fmt.Fprintf(out, "%d of %d searches took more than three times the median of their mutant, or were in vain\n", s.late, s.searches)
+	}
+	if len(s.faultsLeft) > 0 {
+		fmt.Fprintf(out, "%d of %d schedules were shrunk to a tenth of their faults, or to three; the median has %.1f %% left\n",
+			s.wellShrunk, len(s.faultsLeft), 100*s.faultsLeft[len(s.faultsLeft)/2])
+	}
 }

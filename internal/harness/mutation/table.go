@@ -20,17 +20,17 @@ type Table map[string]row
 
 // row is a line of it.
 type row struct {
-	name, pkg, bug, judge string
-	seeds                 uint64
-	cpu                   float64 // seconds; zero when it was not caught
-	faults                string
+	name, pkg, bug, oracle string
+	seeds                  uint64
+	cpu                    float64 // seconds; zero when it was not caught
+	faults                 string
 }
 
 const tableHead = `# Mutants
 
 Bugs that are put into the code on purpose, one at a time, and how soon ` + "`chaos`" + ` finds each. A bug is a patch in
 [mutants/](../mutants), which also tells where such a bug was seen in the field. [Generated mutants](chaos-commands.md#generated-mutants)
-measure the simulator with bugs that nobody chose.
+measure the simulator and the tests with bugs that nobody chose.
 
 - **caught by**: the oracle that fired first, or the Go test that failed.
 - **seeds**, **CPU s**: how many seeds and how much processor time it took, on one processor; the median over several
@@ -62,7 +62,7 @@ func ReadTable(name string) (Table, error) {
 		for i := range cells {
 			cells[i] = strings.TrimSpace(cells[i])
 		}
-		r := row{name: cells[1], pkg: cells[2], bug: cells[3], judge: cells[4], faults: cells[7]}
+		r := row{name: cells[1], pkg: cells[2], bug: cells[3], oracle: cells[4], faults: cells[7]}
 		var err, err2 error
 		r.seeds, err = strconv.ParseUint(cells[5], 10, 64)
 		r.cpu, err2 = strconv.ParseFloat(cells[6], 64)
@@ -85,7 +85,7 @@ func (t Table) write(name string) error {
 	text.WriteString(tableHead)
 	for _, r := range rows {
 		bug := strings.NewReplacer("||", "or", "|", "or").Replace(r.bug) // a bar would end the cell
-		fmt.Fprintf(&text, "| %s | %s | %s | %s | %d | %.2f | %s |\n", r.name, r.pkg, bug, r.judge, r.seeds, r.cpu, r.faults)
+		fmt.Fprintf(&text, "| %s | %s | %s | %s | %d | %.2f | %s |\n", r.name, r.pkg, bug, r.oracle, r.seeds, r.cpu, r.faults)
 	}
 	return safefile.Write(name, 0o644, func(file io.Writer) error {
 		_, err := text.WriteTo(file)
@@ -110,7 +110,7 @@ func Publish(name string, results []Result, keep bool) error {
 			continue
 		}
 		d := r.Median()
-		published := row{name: r.Mutant.Name, pkg: r.Mutant.Package(), bug: r.Mutant.Why[0], judge: r.CaughtBy(), seeds: d.Seeds, faults: r.FaultsLeft()}
+		published := row{name: r.Mutant.Name, pkg: r.Mutant.Package(), bug: r.Mutant.Why[0], oracle: r.caughtBy(), seeds: d.Seeds, faults: r.faultsLeft()}
 		if r.Caught() {
 			published.cpu = d.CPU
 		}

@@ -16,20 +16,20 @@ func TestTableIsPublished(t *testing.T) {
 	other := suspect
 	other.Name, other.Files = "other", []FileChange{{Path: "client/session/lease.go"}}
 	require.NoError(t, Publish(name, []Result{
-		{Mutant: suspect, Detections: []Detection{{Caught: true, oracle: "durability", Seeds: 12, CPU: 4.25}}, shrunk: &campaign.Shrunk{Before: 120, After: 3}},
+		{Mutant: suspect, Detections: []Detection{{Caught: true, failure: campaign.Failure{Oracle: "durability"}, Seeds: 12, CPU: 4.25}}, shrunk: &campaign.Shrunk{Before: 120, After: 3}},
 		{Mutant: other, Detections: []Detection{{Seeds: 99, CPU: 60}}},
 	}, false))
 	published, err := ReadTable(name)
 	require.NoError(t, err)
 	require.Equal(t, Table{
-		"sketch": {name: "sketch", pkg: "raft", bug: "A or bug.", judge: "durability", seeds: 12, cpu: 4.25, faults: "3 of 120"},
-		"other":  {name: "other", pkg: "client/session", bug: "A or bug.", judge: "NOT CAUGHT", seeds: 99, cpu: 0, faults: "-"},
+		"sketch": {name: "sketch", pkg: "raft", bug: "A or bug.", oracle: "durability", seeds: 12, cpu: 4.25, faults: "3 of 120"},
+		"other":  {name: "other", pkg: "client/session", bug: "A or bug.", oracle: "NOT CAUGHT", seeds: 99, cpu: 0, faults: "-"},
 	}, published)
 	content, err := os.ReadFile(name)
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)\| other \|.*\| sketch \|`, string(content), "package by package")
 
-	require.NoError(t, Publish(name, []Result{{Mutant: other, Detections: []Detection{{Caught: true, oracle: "assertion", CPU: 30}}}}, true))
+	require.NoError(t, Publish(name, []Result{{Mutant: other, Detections: []Detection{{Caught: true, failure: campaign.Failure{Oracle: "assertion"}, CPU: 30}}}}, true))
 	published, err = ReadTable(name)
 	require.NoError(t, err)
 	require.Len(t, published, 2)

@@ -21,12 +21,12 @@ type variant struct {
 
 // fileVariant is what a variant changes in one file.
 type fileVariant struct {
-	original, mutated *source
+	original, mutated *parsedFile
 	changed           []int // indexes of declarations, which are the same in both
 }
 
-// source is a parsed Go file.
-type source struct {
+// parsedFile is a parsed Go file.
+type parsedFile struct {
 	name, text   string
 	file         *ast.File
 	declarations []ast.Decl // without the imports
@@ -52,10 +52,10 @@ func newVariant(root string, m Mutant, number int) (variant, error) {
 }
 
 func compareFiles(name, original, mutated string) (f fileVariant, err error) {
-	if f.original, err = parseSource(name, original); err != nil {
+	if f.original, err = parseFile(name, original); err != nil {
 		return f, err
 	}
-	if f.mutated, err = parseSource(name, mutated); err != nil {
+	if f.mutated, err = parseFile(name, mutated); err != nil {
 		return f, err
 	}
 	if len(f.original.declarations) != len(f.mutated.declarations) {
@@ -107,7 +107,7 @@ func callsRecover(function *ast.FuncDecl) (found bool) {
 	return found
 }
 
-func parseSource(name, text string) (*source, error) {
+func parseFile(name, text string) (*parsedFile, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
@@ -116,17 +116,17 @@ func parseSource(name, text string) (*source, error) {
 		general, is := d.(*ast.GenDecl)
 		return is && general.Tok == token.IMPORT
 	})
-	return &source{name, text, file, declarations}, nil
+	return &parsedFile{name, text, file, declarations}, nil
 }
 
-func (s *source) offset(position token.Pos) int { return int(position - s.file.FileStart) }
+func (s *parsedFile) offset(position token.Pos) int { return int(position - s.file.FileStart) }
 
-func (s *source) between(from, to token.Pos) string { return s.text[s.offset(from):s.offset(to)] }
+func (s *parsedFile) between(from, to token.Pos) string { return s.text[s.offset(from):s.offset(to)] }
 
-func (s *source) of(node ast.Node) string { return s.between(node.Pos(), node.End()) }
+func (s *parsedFile) of(node ast.Node) string { return s.between(node.Pos(), node.End()) }
 
-func (s *source) signature(function *ast.FuncDecl) string {
+func (s *parsedFile) signature(function *ast.FuncDecl) string {
 	return s.between(function.Pos(), function.Body.Pos())
 }
 
-func (s *source) function(index int) *ast.FuncDecl { return s.declarations[index].(*ast.FuncDecl) }
+func (s *parsedFile) function(index int) *ast.FuncDecl { return s.declarations[index].(*ast.FuncDecl) }

@@ -1,4 +1,4 @@
-package coverage
+package mutation
 
 import (
 	"io"
@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -64,39 +63,43 @@ func main() {
 }
 `
 
+// Only a drill counts, and no other test.
+const sampleDrill = `package raft
+
+import "testing"
+
+func TestDrillSteps(*testing.T) { Step(7) }
+
+func TestStep(*testing.T) { Step(9) }
+`
+
 func TestEachStatementIsCountedInOneClass(t *testing.T) {
 	testtune.Sweep(t)
-	files := fstest.MapFS{}
-	for name, text := range map[string]string{
+	root := writeTree(t, map[string]string{
 		"go.mod":            "module lockd\n\ngo 1.26\n",
 		"daemon/daemon.go":  "package daemon\nimport (\"lockd/raft\"; \"lockd/wal\")\nfunc Start() { raft.Step(wal.Sync()) }\n",
 		"client/client.go":  "package client\n",
 		"raft/raft.go":      sampleRaft,
+		"raft/raft_test.go": sampleDrill,
 		"wal/os_sync.go":    "package wal\nfunc Sync() int { return 0 }\n",
 		"cmd/chaos/main.go": sampleChaos,
-	} {
-		files[name] = &fstest.MapFile{Data: []byte(text)}
-	}
-	root := t.TempDir()
-	require.NoError(t, os.CopyFS(root, files))
+	})
 	withComma := filepath.Join(t.TempDir(), "a,b")
 	require.NoError(t, os.Mkdir(withComma, 0o755))
 	t.Setenv("TMPDIR", withComma)
-	result, err := Run{Seeds: 1, Jobs: 1, Progress: io.Discard}.Measure(t.Context(), root)
+	result, err := Coverage{Seeds: 1, Jobs: 1, Progress: io.Discard}.Measure(t.Context(), root)
 	require.NoError(t, err)
 
 	var report strings.Builder
 	result.Print(&report)
 	listed, _, _ := strings.Cut(report.String(), "\n\n")
-	require.Equal(t, `raft/raft.go:26: Step: if term < 9 {
-raft/raft.go:27: Step: return 2
-raft/raft.go:29: Step: return 3
+	require.Equal(t, `raft/raft.go:29: Step: return 3
 wal/os_sync.go:2: Sync: return 0`, listed)
 	require.Contains(t, report.String(), `
 left out: 2 statements of assertion failures, 1 that report a broken invariant, 1 of text, and 1 that no server or client can reach
-with nothing left out: 6 of 15 statements, 40.00 %
-reached, with wal/os*.go: 6 of 10 statements, 60.00 %
-reached, without wal/os*.go: 6 of 9 statements, 66.67 %
+with nothing left out: 8 of 15, 53.3 %
+reached, with wal/os*.go: 8 of 10, 80.0 %
+reached, without wal/os*.go: 8 of 9, 88.9 %
 `)
-	require.InDelta(t, 66.67, result.Percent(), 0.01)
+	require.InDelta(t, 88.89, result.Percent(), 0.01)
 }

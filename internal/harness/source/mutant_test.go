@@ -1,4 +1,4 @@
-package mutagen
+package source
 
 import (
 	"os"
@@ -8,8 +8,6 @@ import (
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
-
-	"lockd/internal/harness/scope"
 )
 
 const sample = `package raft
@@ -53,7 +51,7 @@ func Step(a, b int) error {
 }
 `
 
-func load(t *testing.T, raft string) *scope.Tree {
+func load(t *testing.T, raft string) *Tree {
 	root := t.TempDir()
 	require.NoError(t, os.CopyFS(root, fstest.MapFS{
 		"go.mod":           {Data: []byte("module lockd\n\ngo 1.26\n")},
@@ -61,12 +59,12 @@ func load(t *testing.T, raft string) *scope.Tree {
 		"client/client.go": {Data: []byte("package client\n")},
 		"raft/raft.go":     {Data: []byte(raft)},
 	}))
-	tree, err := scope.Load(t.Context(), root)
+	tree, err := Load(t.Context(), root)
 	require.NoError(t, err)
 	return tree
 }
 
-func draw(t *testing.T, tree *scope.Tree, seed string, count int) (ids []string) {
+func draw(t *testing.T, tree *Tree, seed string, count int) (ids []string) {
 	mutants, err := Sample(tree, All(tree), seed, count)
 	require.NoError(t, err)
 	for _, m := range mutants {

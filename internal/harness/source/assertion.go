@@ -1,12 +1,12 @@
-package scope
+package source
 
 import (
 	"go/ast"
 	"slices"
 )
 
-// Statements returns the list of statements that a node has directly, if it is a block or a case.
-func Statements(node ast.Node) []ast.Stmt {
+// statementsOf returns the list of statements that a node has directly, if it is a block or a case.
+func statementsOf(node ast.Node) []ast.Stmt {
 	switch n := node.(type) {
 	case *ast.BlockStmt:
 		return n.List
@@ -18,8 +18,8 @@ func Statements(node ast.Node) []ast.Stmt {
 	return nil
 }
 
-// Fails reports whether a list of statements leads to a panic without any branch.
-func (t *Tree) Fails(statements []ast.Stmt) bool {
+// fails reports whether a list of statements leads to a panic without any branch.
+func (t *Tree) fails(statements []ast.Stmt) bool {
 	for _, statement := range statements {
 		switch s := statement.(type) {
 		case *ast.ExprStmt:
@@ -35,8 +35,8 @@ func (t *Tree) Fails(statements []ast.Stmt) bool {
 }
 
 func (t *Tree) panics(call *ast.CallExpr) bool {
-	called := t.Called(call)
-	return t.Builtin(call) == "panic" || called != nil && t.neverReturns(called)
+	called := t.called(call)
+	return t.builtin(call) == "panic" || called != nil && t.neverReturns(called)
 }
 
 // neverReturns reports whether a function consists of a panic.
@@ -49,25 +49,25 @@ func (t *Tree) neverReturns(f *Function) bool {
 		return false
 	}
 	call, is := only.X.(*ast.CallExpr)
-	return is && t.Builtin(call) == "panic"
+	return is && t.builtin(call) == "panic"
 }
 
-// ReportsBrokenInvariant reports whether a statement of f returns the finding of a checker such as Machine.Check, which
+// reportsBrokenInvariant reports whether a statement of f returns the finding of a checker such as Machine.Check, which
 // is an assertion failure that is returned as an error.
-func (t *Tree) ReportsBrokenInvariant(f *Function, statement ast.Stmt) bool {
+func (t *Tree) reportsBrokenInvariant(f *Function, statement ast.Stmt) bool {
 	returned, is := statement.(*ast.ReturnStmt)
 	if !is || len(returned.Results) != 1 || f.Class != Checker || !f.nameBeginsWith("check") {
 		return false
 	}
-	if call, is := returned.Results[0].(*ast.CallExpr); is && t.Called(call) != nil {
+	if call, is := returned.Results[0].(*ast.CallExpr); is && t.called(call) != nil {
 		return false // it leaves the verdict to another checker
 	}
-	return !slices.Contains([]string{"nil", `""`}, f.File.Source(returned.Results[0]))
+	return !slices.Contains([]string{"nil", `""`}, f.File.source(returned.Results[0]))
 }
 
-// Asserts reports whether a list of statements does nothing but check invariants.
-func (t *Tree) Asserts(statements []ast.Stmt) bool {
-	return t.Fails(statements) ||
+// asserts reports whether a list of statements does nothing but check invariants.
+func (t *Tree) asserts(statements []ast.Stmt) bool {
+	return t.fails(statements) ||
 		len(statements) > 0 && !slices.ContainsFunc(statements, func(s ast.Stmt) bool { return !t.isAssertion(s) })
 }
 
@@ -75,11 +75,11 @@ func (t *Tree) isAssertion(statement ast.Stmt) bool {
 	switch s := statement.(type) {
 	case *ast.ExprStmt:
 		call, is := s.X.(*ast.CallExpr)
-		return is && (t.panics(call) || t.Called(call) != nil && t.Called(call).Class == Checker)
+		return is && (t.panics(call) || t.called(call) != nil && t.called(call).Class == Checker)
 	case *ast.IfStmt:
-		return s.Init == nil && s.Else == nil && t.Asserts(s.Body.List)
+		return s.Init == nil && s.Else == nil && t.asserts(s.Body.List)
 	case *ast.RangeStmt:
-		return t.Asserts(s.Body.List)
+		return t.asserts(s.Body.List)
 	}
 	return false
 }

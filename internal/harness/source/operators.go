@@ -1,12 +1,10 @@
-package mutagen
+package source
 
 import (
 	"go/ast"
 	"go/token"
 	"go/types"
 	"slices"
-
-	"lockd/internal/harness/scope"
 )
 
 // The operators.
@@ -23,15 +21,15 @@ const (
 
 // mutator collects the mutants of one function.
 type mutator struct {
-	tree     *scope.Tree
-	function *scope.Function
+	tree     *Tree
+	function *Function
 	mutants  []Mutant
 
 	parents []ast.Node        // of the node that is visited, outermost first
 	spared  map[ast.Node]bool // conditions of assertions
 }
 
-func mutate(tree *scope.Tree, f *scope.Function) []Mutant {
+func mutate(tree *Tree, f *Function) []Mutant {
 	m := &mutator{tree: tree, function: f, spared: map[ast.Node]bool{}}
 	ast.Inspect(f.Syntax.Body, func(node ast.Node) bool {
 		if node == nil {
@@ -52,16 +50,16 @@ func mutate(tree *scope.Tree, f *scope.Function) []Mutant {
 func (m *mutator) spares(node ast.Node) bool {
 	switch n := node.(type) {
 	case *ast.IfStmt:
-		m.spared[n.Cond] = m.tree.Asserts(n.Body.List)
+		m.spared[n.Cond] = m.tree.asserts(n.Body.List)
 	case *ast.BlockStmt:
-		return m.tree.Asserts(n.List)
+		return m.tree.asserts(n.List)
 	case *ast.CaseClause:
-		return m.tree.Asserts(n.Body)
+		return m.tree.asserts(n.Body)
 	case ast.Expr:
-		return m.spared[n] || m.tree.IsText(n) || m.isConstant(n)
+		return m.spared[n] || m.tree.isText(n) || m.isConstant(n)
 	}
 	statement, is := node.(ast.Stmt)
-	return is && m.tree.Asserts([]ast.Stmt{statement})
+	return is && m.tree.asserts([]ast.Stmt{statement})
 }
 
 func (m *mutator) visit(node ast.Node) {
@@ -92,7 +90,7 @@ func (m *mutator) visit(node ast.Node) {
 func (m *mutator) add(operator string, node ast.Node, replacement string) *Mutant {
 	file := m.function.File
 	m.mutants = append(m.mutants, Mutant{
-		File: file.Path, Line: file.Line(node.Pos()), Function: m.function.Name, Operator: operator,
+		File: file.Path, Line: file.line(node.Pos()), Function: m.function.Name, Operator: operator,
 		Before: oneLine(m.source(node)), After: oneLine(replacement),
 		function: m.function, node: node, replacement: replacement, statement: m.innermostStatement(),
 	})
@@ -110,30 +108,30 @@ func (m *mutator) innermostStatement() ast.Stmt {
 		switch statement := m.parents[i].(type) {
 		case *ast.CaseClause, *ast.CommClause: // nothing can stand before them
 		case ast.Stmt:
-			if slices.Contains(scope.Statements(m.parents[i-1]), statement) {
+			if slices.Contains(statementsOf(m.parents[i-1]), statement) {
 				return statement
 			}
 		}
 	}
 }
 
-func (m *mutator) source(node ast.Node) string { return m.function.File.Source(node) }
+func (m *mutator) source(node ast.Node) string { return m.function.File.source(node) }
 
 // between returns the source from one position to another.
 func (m *mutator) between(from, to token.Pos) string {
 	file := m.function.File
-	return file.Text[file.Offset(from):file.Offset(to)]
+	return file.Text[file.offset(from):file.offset(to)]
 }
 
-func (m *mutator) isConstant(e ast.Expr) bool { return m.tree.Info.Types[e].Value != nil }
+func (m *mutator) isConstant(e ast.Expr) bool { return m.tree.info.Types[e].Value != nil }
 
 func (m *mutator) isCondition(e ast.Expr) bool {
-	basic, is := m.tree.Info.TypeOf(e).(*types.Basic)
+	basic, is := m.tree.info.TypeOf(e).(*types.Basic)
 	return is && basic.Info()&types.IsBoolean != 0
 }
 
 func (m *mutator) isError(e ast.Expr) bool {
-	t := m.tree.Info.TypeOf(e)
+	t := m.tree.info.TypeOf(e)
 	return t != nil && types.Implements(t, types.Universe.Lookup("error").Type().Underlying().(*types.Interface))
 }
 
@@ -157,7 +155,7 @@ func (m *mutator) testsError(node ast.Node) bool {
 		return false
 	}
 	test, is := s.Cond.(*ast.BinaryExpr)
-	return is && test.Op == token.NEQ && m.isError(test.X) && m.tree.Info.Types[test.Y].IsNil()
+	return is && test.Op == token.NEQ && m.isError(test.X) && m.tree.info.Types[test.Y].IsNil()
 }
 
 func (m *mutator) visitReturn(s *ast.ReturnStmt) {
@@ -173,7 +171,7 @@ func (m *mutator) visitReturn(s *ast.ReturnStmt) {
 // canDrop reports whether the visited statement is a call, an assignment, or a jump out of the normal order.
 func (m *mutator) canDrop(statement ast.Stmt) bool {
 	depth := len(m.parents) - 1
-	if depth == 0 || !slices.Contains(scope.Statements(m.parents[depth-1]), statement) {
+	if depth == 0 || !slices.Contains(statementsOf(m.parents[depth-1]), statement) {
 		return false
 	}
 	switch s := statement.(type) {
@@ -182,7 +180,7 @@ func (m *mutator) canDrop(statement ast.Stmt) bool {
 	case *ast.AssignStmt:
 		return s.Tok != token.DEFINE
 	case *ast.ReturnStmt:
-		alone := len(scope.Statements(m.parents[depth-1])) == 1
+		alone := len(statementsOf(m.parents[depth-1])) == 1
 		return depth > 1 && !(alone && m.testsError(m.parents[depth-2])) // that would repeat dropError
 	}
 	return false
@@ -228,7 +226,7 @@ func (m *mutator) operand(e ast.Expr) string {
 }
 
 func (m *mutator) visitCall(call *ast.CallExpr) {
-	switch m.tree.Builtin(call) {
+	switch m.tree.builtin(call) {
 	case "min":
 		m.add(swapMinMax, call, "max"+m.between(call.Lparen, call.End())).isValue = true
 	case "max":
@@ -242,9 +240,9 @@ func (m *mutator) visitCall(call *ast.CallExpr) {
 func (m *mutator) swapArguments(call *ast.CallExpr) {
 	for i, a := range call.Args {
 		next := slices.IndexFunc(call.Args[i+1:], func(b ast.Expr) bool {
-			return types.Identical(m.tree.Info.TypeOf(a), m.tree.Info.TypeOf(b)) && m.source(a) != m.source(b)
+			return types.Identical(m.tree.info.TypeOf(a), m.tree.info.TypeOf(b)) && m.source(a) != m.source(b)
 		})
-		if next >= 0 && !m.tree.IsText(a) {
+		if next >= 0 && !m.tree.isText(a) {
 			b := call.Args[i+1+next]
 			m.add(swapOperands, call, m.between(call.Pos(), a.Pos())+m.source(b)+m.between(a.End(), b.Pos())+m.source(a)+
 				m.between(b.End(), call.End()))
@@ -253,12 +251,12 @@ func (m *mutator) swapArguments(call *ast.CallExpr) {
 }
 
 func (m *mutator) skipFields(literal *ast.CompositeLit) {
-	if _, is := m.tree.Info.TypeOf(literal).Underlying().(*types.Struct); !is {
+	if _, is := m.tree.info.TypeOf(literal).Underlying().(*types.Struct); !is {
 		return
 	}
 	for _, element := range literal.Elts {
 		field, is := element.(*ast.KeyValueExpr)
-		if !is || m.tree.IsText(field.Value) || slices.Contains([]string{"0", "false", "nil"}, m.source(field.Value)) {
+		if !is || m.tree.isText(field.Value) || slices.Contains([]string{"0", "false", "nil"}, m.source(field.Value)) {
 			continue
 		}
 		m.add(skipField, field, m.source(field.Key)+": "+m.zeroFor(field.Value)).After = "(nothing)"
@@ -269,7 +267,7 @@ func (m *mutator) skipFields(literal *ast.CompositeLit) {
 func (m *mutator) zeroFor(e ast.Expr) string {
 	switch {
 	case !m.isConstant(e):
-		return Helpers + ".Zero(" + m.source(e) + ")"
+		return helpers + ".Zero(" + m.source(e) + ")"
 	case m.isCondition(e):
 		return "false"
 	}

@@ -1,17 +1,10 @@
-// Package mutagen generates mutants mechanically: small changes to the code that package scope selects.
-//
-// Standard operators are applied wherever they fit, except in assertions and text (operators.go). A sample is drawn
-// from those that compile (sample.go). Markers in the unchanged code show which runs a mutant can affect (marker.go).
-// Package mutation builds the mutants, and searches for them.
-package mutagen
+package source
 
 import (
 	"crypto/sha256"
 	"fmt"
 	"go/ast"
 	"strings"
-
-	"lockd/internal/harness/scope"
 )
 
 // Mutant replaces one piece of a function.
@@ -26,7 +19,7 @@ type Mutant struct {
 	Before   string `json:"before"`
 	After    string `json:"after"`
 
-	function    *scope.Function
+	function    *Function
 	node        ast.Node // what is replaced
 	replacement string
 	statement   ast.Stmt // the innermost one around node that stands in a list
@@ -34,11 +27,11 @@ type Mutant struct {
 }
 
 // All returns all mutants of a tree in the order of the source, whether or not they compile.
-func All(tree *scope.Tree) []Mutant {
+func All(tree *Tree) []Mutant {
 	var mutants []Mutant
 	for _, file := range tree.Files {
 		for _, f := range file.Functions {
-			if f.Class == scope.Ordinary && !file.OfOperatingSystem() && canBeCopied(tree, f) {
+			if f.Class == Ordinary && !file.OfOperatingSystem() && canBeCopied(tree, f) {
 				mutants = append(mutants, identified(mutate(tree, f))...)
 			}
 		}
@@ -48,11 +41,11 @@ func All(tree *scope.Tree) []Mutant {
 
 // canBeCopied reports whether a function still works as a copy that another one calls, which is how package mutation
 // selects a mutant.
-func canBeCopied(tree *scope.Tree, f *scope.Function) bool {
+func canBeCopied(tree *Tree, f *Function) bool {
 	recovers := false
 	ast.Inspect(f.Syntax.Body, func(node ast.Node) bool {
 		call, is := node.(*ast.CallExpr)
-		recovers = recovers || is && tree.Builtin(call) == "recover"
+		recovers = recovers || is && tree.builtin(call) == "recover"
 		_, literal := node.(*ast.FuncLit)
 		return !literal
 	})
@@ -79,7 +72,7 @@ func (m Mutant) Sources() (original, mutated string) {
 // within returns the mutated text between two offsets of the file.
 func (m Mutant) within(from, to int) string {
 	file := m.function.File
-	return file.Text[from:file.Offset(m.node.Pos())] + m.replacement + file.Text[file.Offset(m.node.End()):to]
+	return file.Text[from:file.offset(m.node.Pos())] + m.replacement + file.Text[file.offset(m.node.End()):to]
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

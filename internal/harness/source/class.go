@@ -1,4 +1,4 @@
-package scope
+package source
 
 import (
 	"go/ast"
@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Class says what a function is for.
+// Class says what a function or a block of statements is for.
 type Class int
 
 const (
@@ -15,6 +15,9 @@ const (
 	Checker           // checks invariants, or is called only by functions that do
 	Text              // writes text for people, or is called only by functions that do
 	Unreachable       // neither a running server nor a client can call it
+
+	AssertionFailure // a block that leads to a panic
+	BrokenInvariant  // a block with which a checker returns its finding
 )
 
 func (t *Tree) classify() {
@@ -54,7 +57,7 @@ func (t *Tree) checksInvariants(f *Function) bool {
 	}
 	for node := range ast.Preorder(f.Syntax.Body) {
 		if call, is := node.(*ast.CallExpr); is {
-			if called := t.Called(call); t.panics(call) || called != nil && called.nameBeginsWith("assert") {
+			if called := t.called(call); t.panics(call) || called != nil && called.nameBeginsWith("assert") {
 				return true
 			}
 		}
@@ -67,23 +70,23 @@ func (f *Function) nameBeginsWith(prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// IsText reports whether an expression makes a message: it is a literal string, a concatenation, or a call of a
+// isText reports whether an expression makes a message: it is a literal string, a concatenation, or a call of a
 // function that writes text or that takes a format and its arguments.
-func (t *Tree) IsText(e ast.Expr) bool {
+func (t *Tree) isText(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.BasicLit, *ast.BinaryExpr:
-		basic, is := t.Info.TypeOf(e).(*types.Basic)
+		basic, is := t.info.TypeOf(e).(*types.Basic)
 		return is && basic.Info()&types.IsString != 0
 	case *ast.CallExpr:
-		called := t.Called(e)
-		return called != nil && called.Class == Text || t.TakesFormat(e)
+		called := t.called(e)
+		return called != nil && called.Class == Text || t.takesFormat(e)
 	}
 	return false
 }
 
-// TakesFormat reports whether the last parameters of a call are those of fmt.Printf.
-func (t *Tree) TakesFormat(call *ast.CallExpr) bool {
-	signature, is := t.Info.TypeOf(call.Fun).(*types.Signature)
+// takesFormat reports whether the last parameters of a call are those of fmt.Printf.
+func (t *Tree) takesFormat(call *ast.CallExpr) bool {
+	signature, is := t.info.TypeOf(call.Fun).(*types.Signature)
 	if !is || !signature.Variadic() || signature.Params().Len() < 2 {
 		return false
 	}

@@ -1,4 +1,4 @@
-package scope
+package source
 
 import (
 	"go/ast"
@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	serverPackage = Module + "/daemon"
-	clientPackage = Module + "/client"
+	serverPackage = module + "/daemon"
+	clientPackage = module + "/client"
 )
 
 // isRoot reports whether a program that runs a server or a client may call the function. The other exported functions
@@ -104,12 +104,12 @@ func (g *callGraph) reach(f *Function) {
 func (g *callGraph) visit(code ast.Node) {
 	for node := range ast.Preorder(code) {
 		if e, is := node.(ast.Expr); is {
-			if named := namedType(g.tree.Info.TypeOf(e)); named != nil && g.inModule(named) {
+			if named := namedType(g.tree.info.TypeOf(e)); named != nil && g.inModule(named) {
 				g.live[named.Origin()] = true
 			}
 		}
 		name, _ := node.(*ast.Ident)
-		if used, is := g.tree.Info.Uses[name].(*types.Func); is {
+		if used, is := g.tree.info.Uses[name].(*types.Func); is {
 			if receiver := used.Signature().Recv(); receiver != nil && types.IsInterface(receiver.Type()) {
 				g.called[used] = true
 			}

@@ -1,4 +1,4 @@
-package scope
+package source
 
 import (
 	"bytes"
@@ -22,8 +22,8 @@ import (
 	"lockd/internal/harness/testbed"
 )
 
-// Module is the name of the module that is measured.
-const Module = "lockd"
+// module is the name of the module that is measured.
+const module = "lockd"
 
 // Folders are the packages that are measured.
 var Folders = []string{"raft", "wal", "lockfsm", "server", "client/session", "internal/product/lockset", "wire"}
@@ -35,8 +35,8 @@ var memberEncoding = []string{"cursor.go", "envelope.go", "fields.go", "hello.go
 type Tree struct {
 	Root  string
 	Files []*File // those that are measured, ordered by Folders and by name
-	Info  *types.Info
 
+	info      *types.Info
 	positions *token.FileSet
 	packages  map[string]*sourcePackage // by import path
 	external  types.Importer
@@ -70,7 +70,7 @@ type Function struct {
 
 // Load reads the checkout that contains folder, and classifies its functions.
 func Load(ctx context.Context, folder string) (*Tree, error) {
-	root, err := findRoot(ctx, folder)
+	root, err := Root(ctx, folder)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func Load(ctx context.Context, folder string) (*Tree, error) {
 	}
 	t := newTree(root, listed)
 	for _, p := range listed { // each comes after those that it imports
-		if !strings.HasPrefix(p.ImportPath, Module+"/") {
+		if !strings.HasPrefix(p.ImportPath, module+"/") {
 			continue
 		}
 		if err := t.addPackage(p); err != nil {
@@ -92,8 +92,8 @@ func Load(ctx context.Context, folder string) (*Tree, error) {
 	return t, nil
 }
 
-// Go runs the go command in a folder, and returns its standard output.
-func Go(ctx context.Context, folder string, arguments ...string) ([]byte, error) {
+// goCommand runs the go command in a folder, and returns its standard output.
+func goCommand(ctx context.Context, folder string, arguments ...string) ([]byte, error) {
 	var complaints bytes.Buffer
 	command := testbed.Command(ctx, "go", arguments...)
 	command.Dir, command.Stderr = folder, &complaints
@@ -105,10 +105,11 @@ func Go(ctx context.Context, folder string, arguments ...string) ([]byte, error)
 }
 
 // ErrNoCheckout is returned for a folder that does not belong to the module.
-var ErrNoCheckout = errors.New("the working directory must be in a checkout of " + Module)
+var ErrNoCheckout = errors.New("the working directory must be in a checkout of " + module)
 
-func findRoot(ctx context.Context, folder string) (string, error) {
-	output, err := Go(ctx, folder, "list", "-m", "-f", "{{.Dir}}", Module)
+// Root returns the top folder of the checkout that contains folder.
+func Root(ctx context.Context, folder string) (string, error) {
+	output, err := goCommand(ctx, folder, "list", "-m", "-f", "{{.Dir}}", module)
 	if _, refused := errors.AsType[*exec.ExitError](err); refused {
 		return "", fmt.Errorf("%w: %w", ErrNoCheckout, err)
 	}
@@ -124,7 +125,7 @@ type listedPackage struct {
 }
 
 func listPackages(ctx context.Context, root string) ([]listedPackage, error) {
-	output, err := Go(ctx, root, "list", "-export", "-deps", "-json=ImportPath,Export,GoFiles", serverPackage, clientPackage)
+	output, err := goCommand(ctx, root, "list", "-export", "-deps", "-json=ImportPath,Export,GoFiles", serverPackage, clientPackage)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +150,7 @@ func newTree(root string, listed []listedPackage) *Tree {
 	return &Tree{
 		Root: root, positions: positions, external: importer.ForCompiler(positions, "gc", open),
 		packages: map[string]*sourcePackage{}, functions: map[*types.Func]*Function{},
-		Info: &types.Info{
+		info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
 		},
 	}
@@ -167,14 +168,14 @@ func (t *Tree) addPackage(listed listedPackage) (err error) {
 	p := new(sourcePackage)
 	var syntax []*ast.File
 	for _, name := range listed.GoFiles {
-		file, err := t.readFile(path.Join(strings.TrimPrefix(listed.ImportPath, Module+"/"), name))
+		file, err := t.readFile(path.Join(strings.TrimPrefix(listed.ImportPath, module+"/"), name))
 		if err != nil {
 			return err
 		}
 		p.files, syntax = append(p.files, file), append(syntax, file.syntax)
 	}
 	config := types.Config{Importer: t}
-	if p.types, err = config.Check(listed.ImportPath, t.positions, syntax, t.Info); err != nil {
+	if p.types, err = config.Check(listed.ImportPath, t.positions, syntax, t.info); err != nil {
 		return err
 	}
 	t.packages[listed.ImportPath] = p
@@ -202,7 +203,7 @@ func (t *Tree) addFunctions(file *File) {
 		if !is || syntax.Body == nil {
 			continue
 		}
-		f := &Function{Name: syntax.Name.Name, File: file, Syntax: syntax, object: t.Info.Defs[syntax.Name].(*types.Func)}
+		f := &Function{Name: syntax.Name.Name, File: file, Syntax: syntax, object: t.info.Defs[syntax.Name].(*types.Func)}
 		if receiver := f.object.Signature().Recv(); receiver != nil {
 			f.Name = namedType(receiver.Type()).Obj().Name() + "." + f.Name
 		}
@@ -212,7 +213,7 @@ func (t *Tree) addFunctions(file *File) {
 
 func (t *Tree) selectFiles() {
 	for _, folder := range Folders {
-		p := t.packages[Module+"/"+folder]
+		p := t.packages[module+"/"+folder]
 		if p == nil {
 			continue
 		}
@@ -227,15 +228,15 @@ func (t *Tree) selectFiles() {
 // Importers returns the measured packages that import the one in folder.
 func (t *Tree) Importers(folder string) []string {
 	return slices.DeleteFunc(slices.Clone(Folders), func(other string) bool {
-		p := t.packages[Module+"/"+other]
-		return p == nil || !slices.Contains(p.types.Imports(), t.packages[Module+"/"+folder].types)
+		p := t.packages[module+"/"+other]
+		return p == nil || !slices.Contains(p.types.Imports(), t.packages[module+"/"+folder].types)
 	})
 }
 
-// TypeErrors checks the package in folder with other texts for some of its files, and returns where it has errors.
-func (t *Tree) TypeErrors(folder string, texts map[*File]string) ([]token.Position, error) {
+// typeErrors checks the package in folder with other texts for some of its files, and returns where it has errors.
+func (t *Tree) typeErrors(folder string, texts map[*File]string) ([]token.Position, error) {
 	var syntax []*ast.File
-	for _, file := range t.packages[Module+"/"+folder].files {
+	for _, file := range t.packages[module+"/"+folder].files {
 		parsed := file.syntax
 		if text, replaced := texts[file]; replaced {
 			var err error
@@ -251,20 +252,20 @@ func (t *Tree) TypeErrors(folder string, texts map[*File]string) ([]token.Positi
 			wrong = append(wrong, t.positions.Position(located.Pos))
 		}
 	}}
-	_, _ = config.Check(Module+"/"+folder, t.positions, syntax, nil) // it returns the first of the errors above
+	_, _ = config.Check(module+"/"+folder, t.positions, syntax, nil) // it returns the first of the errors above
 	return wrong, nil
 }
 
-// Callee returns the function or method that a call names, or nil for a builtin, a conversion or a function value.
-func (t *Tree) Callee(call *ast.CallExpr) *types.Func {
+// callee returns the function or method that a call names, or nil for a builtin, a conversion or a function value.
+func (t *Tree) callee(call *ast.CallExpr) *types.Func {
 	if callee, is := t.calledObject(call.Fun).(*types.Func); is {
 		return callee.Origin()
 	}
 	return nil
 }
 
-// Builtin returns the name of the builtin function that a call names, or "".
-func (t *Tree) Builtin(call *ast.CallExpr) string {
+// builtin returns the name of the builtin function that a call names, or "".
+func (t *Tree) builtin(call *ast.CallExpr) string {
 	if builtin, is := t.calledObject(call.Fun).(*types.Builtin); is {
 		return builtin.Name()
 	}
@@ -274,17 +275,17 @@ func (t *Tree) Builtin(call *ast.CallExpr) string {
 func (t *Tree) calledObject(called ast.Expr) types.Object {
 	switch e := ast.Unparen(called).(type) {
 	case *ast.Ident:
-		return t.Info.Uses[e]
+		return t.info.Uses[e]
 	case *ast.SelectorExpr:
-		return t.Info.Uses[e.Sel]
+		return t.info.Uses[e.Sel]
 	case *ast.IndexExpr:
 		return t.calledObject(e.X)
 	}
 	return nil
 }
 
-// Called returns the declaration of the function that a call names, or nil if the module has none.
-func (t *Tree) Called(call *ast.CallExpr) *Function { return t.functions[t.Callee(call)] }
+// called returns the declaration of the function that a call names, or nil if the module has none.
+func (t *Tree) called(call *ast.CallExpr) *Function { return t.functions[t.callee(call)] }
 
 // Package is the folder of the file.
 func (f *File) Package() string { return path.Dir(f.Path) }
@@ -294,28 +295,25 @@ func (f *File) OfOperatingSystem() bool {
 	return f.Path == "wal/os.go" || strings.HasPrefix(f.Path, "wal/os_")
 }
 
-// Offset is the index in Text of a position.
-func (f *File) Offset(position token.Pos) int { return f.lines.Offset(position) }
+// offset is the index in Text of a position.
+func (f *File) offset(position token.Pos) int { return f.lines.Offset(position) }
 
-// Line is the number of the line of a position.
-func (f *File) Line(position token.Pos) int { return f.lines.Line(position) }
+// line is the number of the line of a position.
+func (f *File) line(position token.Pos) int { return f.lines.Line(position) }
 
-// Source is the text of a node.
-func (f *File) Source(node ast.Node) string { return f.Text[f.Offset(node.Pos()):f.Offset(node.End())] }
+// source is the text of a node.
+func (f *File) source(node ast.Node) string { return f.Text[f.offset(node.Pos()):f.offset(node.End())] }
 
-// Position returns the position at a line and a column, which count from 1.
-func (f *File) Position(line, column int) (token.Pos, error) {
+// position returns the position at a line and a column, which count from 1.
+func (f *File) position(line, column int) (token.Pos, error) {
 	if line < 1 || line > f.lines.LineCount() {
 		return token.NoPos, fmt.Errorf("%s has no line %d", f.Path, line)
 	}
 	return f.lines.LineStart(line) + token.Pos(column-1), nil
 }
 
-// Syntax is the parsed file.
-func (f *File) Syntax() ast.Node { return f.syntax }
-
-// FunctionAt returns the function that contains a position, or nil.
-func (f *File) FunctionAt(position token.Pos) *Function {
+// functionAt returns the function that contains a position, or nil.
+func (f *File) functionAt(position token.Pos) *Function {
 	for _, function := range f.Functions {
 		if function.Syntax.Pos() <= position && position < function.Syntax.End() {
 			return function

@@ -1,4 +1,4 @@
-package scope
+package source
 
 import (
 	"os"

@@ -1,17 +1,15 @@
-package mutagen
+package source
 
 import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
-
-	"lockd/internal/harness/scope"
 )
 
 // Sample returns the count mutants that compile and have the lowest hashes of seed and ID, in that order. Two trees
 // that differ little therefore give nearly the same sample, and a larger sample contains a smaller one.
-func Sample(tree *scope.Tree, mutants []Mutant, seed string, count int) ([]Mutant, error) {
+func Sample(tree *Tree, mutants []Mutant, seed string, count int) ([]Mutant, error) {
 	ranks := map[string]string{}
 	for _, m := range mutants {
 		ranks[m.ID] = fmt.Sprintf("%x", sha256.Sum256([]byte(seed+"\n"+m.ID)))
@@ -29,14 +27,14 @@ func Sample(tree *scope.Tree, mutants []Mutant, seed string, count int) ([]Mutan
 	return sample, nil
 }
 
-func thoseThatCompile(tree *scope.Tree, mutants []Mutant) ([]Mutant, error) {
+func thoseThatCompile(tree *Tree, mutants []Mutant) ([]Mutant, error) {
 	broken := map[string]bool{}
-	for _, folder := range scope.Folders {
+	for _, folder := range Folders {
 		texts := withCopies(folder, mutants)
 		if len(texts) == 0 {
 			continue
 		}
-		wrong, err := tree.TypeErrors(folder, texts)
+		wrong, err := tree.typeErrors(folder, texts)
 		if err != nil {
 			return nil, fmt.Errorf("a mutant of %s can't be parsed: %w", folder, err)
 		}
@@ -58,8 +56,8 @@ func copyFile(index int) string { return fmt.Sprintf("/mutant-%d.go", index) }
 
 // withCopies returns the files of a package with a copy of a function appended for each of its mutants, so that one
 // pass of the type checker judges them all. The copies have the blank name, of which there may be many.
-func withCopies(folder string, mutants []Mutant) map[*scope.File]string {
-	texts := map[*scope.File]string{}
+func withCopies(folder string, mutants []Mutant) map[*File]string {
+	texts := map[*File]string{}
 	for i, m := range mutants {
 		file, function := m.function.File, m.function.Syntax
 		if file.Package() != folder {
@@ -70,10 +68,10 @@ func withCopies(folder string, mutants []Mutant) map[*scope.File]string {
 		} else if texts[file] == "" {
 			texts[file] = file.Text
 		}
-		rest := m.within(file.Offset(function.Name.End()), file.Offset(function.End()))
+		rest := m.within(file.offset(function.Name.End()), file.offset(function.End()))
 		texts[file] += fmt.Sprintf("\n//line %s:1\n%s_%s\n", copyFile(i),
-			file.Text[file.Offset(function.Pos()):file.Offset(function.Name.Pos())],
-			strings.ReplaceAll(rest, Helpers+".Zero(", "mutantZero("))
+			file.Text[file.offset(function.Pos()):file.offset(function.Name.Pos())],
+			strings.ReplaceAll(rest, helpers+".Zero(", "mutantZero("))
 	}
 	return texts
 }

@@ -1,7 +1,9 @@
-package seedblock
+package mutation
 
 import (
 	"testing"
+
+	"lockd/internal/harness/campaign"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,28 +24,38 @@ objects   1      4        3m0s      no cluster
 func TestProfilesThatSimulateAClusterAreWeighted(t *testing.T) {
 	profiles, err := readProfiles(table, "")
 	require.NoError(t, err)
-	require.Equal(t, []Profile{
+	require.Equal(t, []profile{
 		{"default", 1, false, false}, {"swarm", 2, false, false}, {"calm", 1, false, false}, {"thousand", 1, true, false}, {"far", 1, false, false},
 		{"disks", 1, false, false}, {"slow", 1, false, false}, {"hold", 1, false, false}, {"raft", 2, false, true},
 	}, profiles)
-	require.NotEqual(t, profiles[0].Block(1, 3).From, profiles[1].Block(1, 3).From)
-	require.Contains(t, profiles[3].Block(1, 1).Arguments(1), "--duration")
+	require.NotEqual(t, profiles[0].block(1, 3).from, profiles[1].block(1, 3).from)
+	require.Contains(t, profiles[3].block(1, 1).arguments(1), "--duration")
 
 	profiles, err = readProfiles(table, "far,swarm")
 	require.NoError(t, err)
-	require.Equal(t, []Profile{{"far", 1, false, false}, {"swarm", 1, false, false}}, profiles)
+	require.Equal(t, []profile{{"far", 1, false, false}, {"swarm", 1, false, false}}, profiles)
 
 	_, err = readProfiles(table, "objects")
 	require.ErrorIs(t, err, ErrNoProfile)
 }
 
+func simulationOf(t *testing.T, e execution) simulation {
+	s, err := readSimulation(e, []string{"run"})
+	require.NoError(t, err)
+	return s
+}
+
 func TestASmallBlockIsNoFailure(t *testing.T) {
 	const vacuous = `{"oracle": "not-vacuous", "campaign": true}`
-	outcome, err := Read([]byte(`{"failed": [` + vacuous + `]}`))
-	require.NoError(t, err)
-	require.Nil(t, outcome.Failure)
+	require.Nil(t, simulationOf(t, execution{output: `{"failed": [` + vacuous + `]}`}).failedSeed())
+	stuck := simulationOf(t, execution{output: `{"failed": [` + vacuous + `, {"oracle": "liveness", "message": "stuck\nstacks"}]}`})
+	require.Equal(t, "stuck", stuck.failedSeed().Message)
+}
 
-	outcome, err = Read([]byte(`{"failed": [` + vacuous + `, {"oracle": "liveness", "message": "stuck\nstacks"}]}`))
-	require.NoError(t, err)
-	require.Equal(t, "stuck", outcome.Failure.Message)
+func TestACrashIsTheFailureOfASimulation(t *testing.T) {
+	crashed := simulationOf(t, execution{failed: true, messages: "noise\nfatal error: stack overflow\n"})
+	want := &campaign.Failure{Oracle: "crash", Message: "fatal error: stack overflow", Command: "go run ./cmd/chaos run"}
+	require.Equal(t, want, crashed.failedSeed())
+	_, err := readSimulation(execution{}, []string{"run"})
+	require.ErrorContains(t, err, "no summary")
 }

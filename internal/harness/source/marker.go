@@ -1,4 +1,4 @@
-package mutagen
+package source
 
 import (
 	"cmp"
@@ -9,18 +9,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"lockd/internal/harness/scope"
 )
 
-// Helpers is the package that mutated and marked code calls. The binary must have HelperSource in it, and each changed
+// helpers is the package that mutated and marked code calls. The binary must have HelperSource in it, and each changed
 // file must import it.
-const Helpers = "mutantselector"
+const helpers = "mutantselector"
 
 // markPrefix begins the line that a marker prints to standard error when it is first reached.
 const markPrefix = "mutant reached: "
 
-// HelperSource returns a file of package Helpers, for count mutants.
+// HelperSource returns a file of package helpers, for count mutants.
 func HelperSource(count int) string {
 	return fmt.Sprintf(`package %s
 
@@ -48,7 +46,7 @@ func holdsOrPanics(condition func() bool) (holds bool) {
 	defer func() { _ = recover() }()
 	return condition()
 }
-`, Helpers, count, markPrefix)
+`, helpers, count, markPrefix)
 }
 
 // Reached reads the standard error of marked code, and returns the indexes of the mutants that it has reached.
@@ -73,8 +71,8 @@ type insertion struct {
 
 // Marked returns the files of the mutants, by path, with a marker for each and otherwise unchanged. A deterministic run
 // that does not reach the marker of a mutant is the same with that mutant as without it.
-func Marked(tree *scope.Tree, mutants []Mutant) map[string]string {
-	insertions, effects := map[*scope.File][]insertion{}, purity{tree, map[*scope.Function]bool{}}
+func Marked(tree *Tree, mutants []Mutant) map[string]string {
+	insertions, effects := map[*File][]insertion{}, purity{tree, map[*Function]bool{}}
 	for i, m := range mutants {
 		insertions[m.function.File] = append(insertions[m.function.File], m.marker(i, effects)...)
 	}
@@ -84,8 +82,8 @@ func Marked(tree *scope.Tree, mutants []Mutant) map[string]string {
 		var text strings.Builder
 		written := 0
 		for _, i := range list {
-			text.WriteString(file.Text[written:file.Offset(i.at)] + i.text)
-			written = file.Offset(i.at)
+			text.WriteString(file.Text[written:file.offset(i.at)] + i.text)
+			written = file.offset(i.at)
 		}
 		texts[file.Path] = text.String() + file.Text[written:]
 	}
@@ -96,19 +94,19 @@ func Marked(tree *scope.Tree, mutants []Mutant) map[string]string {
 // statement begins.
 func (m Mutant) marker(index int, effects purity) []insertion {
 	if m.isValue && effects.isPure(m.node) {
-		differs := fmt.Sprintf("func() bool { return (%s) != %s }", m.function.File.Source(m.node), m.replacement)
+		differs := fmt.Sprintf("func() bool { return (%s) != %s }", m.function.File.source(m.node), m.replacement)
 		return []insertion{
-			{m.node.Pos(), m.node.End(), fmt.Sprintf("%s.MarkIf(%d, %s, ", Helpers, index, differs)},
+			{m.node.Pos(), m.node.End(), fmt.Sprintf("%s.MarkIf(%d, %s, ", helpers, index, differs)},
 			{m.node.End(), m.node.End(), ")"},
 		}
 	}
-	return []insertion{{m.statement.Pos(), m.function.Syntax.End(), fmt.Sprintf("%s.Mark(%d); ", Helpers, index)}}
+	return []insertion{{m.statement.Pos(), m.function.Syntax.End(), fmt.Sprintf("%s.Mark(%d); ", helpers, index)}}
 }
 
 // purity finds code that can be evaluated once more without any effect. In doubt it says no.
 type purity struct {
-	tree  *scope.Tree
-	known map[*scope.Function]bool
+	tree  *Tree
+	known map[*Function]bool
 }
 
 func (p purity) isPure(code ast.Node) bool {
@@ -129,7 +127,7 @@ func (p purity) hasEffect(node ast.Node) bool {
 	case *ast.IncDecStmt:
 		return p.isShared(n.X)
 	case *ast.RangeStmt:
-		_, callsFunction := p.tree.Info.TypeOf(n.X).Underlying().(*types.Signature)
+		_, callsFunction := p.tree.info.TypeOf(n.X).Underlying().(*types.Signature)
 		return callsFunction || n.Tok == token.ASSIGN
 	case *ast.UnaryExpr:
 		return n.Op == token.ARROW
@@ -145,21 +143,21 @@ func (p purity) isShared(target ast.Expr) bool {
 	if !is {
 		return true
 	}
-	variable := p.tree.Info.Uses[name]
+	variable := p.tree.info.Uses[name]
 	return variable != nil && variable.Parent() == variable.Pkg().Scope()
 }
 
 func (p purity) isPureCall(call *ast.CallExpr) bool {
-	if p.tree.Info.Types[call.Fun].IsType() || slices.Contains([]string{"len", "cap", "min", "max"}, p.tree.Builtin(call)) {
+	if p.tree.info.Types[call.Fun].IsType() || slices.Contains([]string{"len", "cap", "min", "max"}, p.tree.builtin(call)) {
 		return true
 	}
-	f := p.tree.Called(call)
+	f := p.tree.called(call)
 	if f == nil {
 		return false
 	}
 	if _, known := p.known[f]; !known {
 		p.known[f] = false // in case it calls itself
-		p.known[f] = f.Class == scope.Checker && f.Syntax.Type.Results == nil || p.isPure(f.Syntax.Body)
+		p.known[f] = f.Class == Checker && f.Syntax.Type.Results == nil || p.isPure(f.Syntax.Body)
 	}
 	return p.known[f]
 }

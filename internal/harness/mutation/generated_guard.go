@@ -1,0 +1,52 @@
+package mutation
+
+import "time"
+
+const (
+	cpuLimitVariable = "CHAOS_MUTANT_CPU"
+	cpuMessage       = "the mutant has used up its CPU time"
+	memoryMessage    = "the mutant uses more than 2 GiB of memory"
+)
+
+// guardSource makes a binary exit when a mutant loops for ever, or before its runaway allocation harms the machine.
+// Unlike resource limits it works alike on all systems, and says why the process has exited.
+const guardSource = `package mutantselector
+
+import (
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"syscall"
+	"time"
+)
+
+func init() {
+	debug.SetMemoryLimit(1 << 30) // so that garbage does not alarm the guard
+	cpuLimit, _ := time.ParseDuration(os.Getenv("` + cpuLimitVariable + `"))
+	used := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(used) // the first call allocates, which would disturb tests that count allocations
+	ticks, usage := time.Tick(50*time.Millisecond), new(syscall.Rusage)
+	go func() {
+		for range ticks {
+			if metrics.Read(used); used[0].Value.Uint64()+used[1].Value.Uint64() > 2<<30 {
+				println("` + memoryMessage + `")
+				os.Exit(2)
+			}
+			syscall.Getrusage(syscall.RUSAGE_SELF, usage)
+			if cpuLimit > 0 && time.Duration(usage.Utime.Nano()+usage.Stime.Nano()) > cpuLimit {
+				println("` + cpuMessage + `")
+				os.Exit(2)
+			}
+		}
+	}()
+}
+`
+
+// unmutatedLimit bounds the runs that measure how long the unmutated code takes.
+var unmutatedLimit = limit{wall: 20 * time.Minute}
+
+// patience is how long the same process may take with a mutant in it, before it counts as hanging. The real time has to
+// allow for a machine that has become busy meanwhile. The CPU time can be tight, and ends a loop in seconds.
+func (e execution) patience() limit {
+	return limit{wall: 10*e.wall + 30*time.Second, cpu: 5*e.cpu + 3*time.Second}
+}
