@@ -56,7 +56,7 @@ that was killed, what killed each mutant, and the survivors. Survivors change th
 				return err
 			}
 			if mode == "" || mode == "correct" {
-				x.Profiles = cmp.Or(g.Profiles, allProfiles)
+				x.Profiles = cmp.Or(g.Profiles, campaign.AllProfiles)
 				return cancellable(command.OutOrStdout(), x.run)
 			}
 			g.adopt(&x, command.Flags())
@@ -142,9 +142,6 @@ func modesThatAllow(name string) string {
 	}
 	return strings.Join(flags, " or ")
 }
-
-const allProfiles = "default,swarm,leases,beyond-clocks,beyond-disks,recovered,catch-up,slow,disks,far,versions,members,hold," +
-	"reinstalled,limits,rollbacks,delayed,bulk,retuned,orchestrated,quiet,crowded,long,repair,revocations,access,shapes,raft,calm"
 
 func (x *mutantSearch) patches(ctx context.Context) ([]mutation.Mutant, error) {
 	read := mutation.ReadAll

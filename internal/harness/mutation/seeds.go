@@ -86,7 +86,7 @@ func CheckProfiles(names string) error {
 }
 
 func chooseProfiles(profiles []profile, names string) (chosen []profile, err error) {
-	if names == "" {
+	if names == "" || names == campaign.AllProfiles {
 		return profiles, nil
 	}
 	for name := range strings.SplitSeq(names, ",") {
