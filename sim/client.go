@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"lockd/client/session"
@@ -11,11 +12,14 @@ import (
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wire"
 )
 
 // client is a machine with an application: a session, and workers that use its locks.
 type client struct {
+	oracle.Client      // what the oracles see of it
 	world              *world
 	place              int
 	workloadDraws      draw.Draws       // of what its workers do
@@ -23,7 +27,7 @@ type client struct {
 	straySite          environment.Site // a second release, when the lock is released
 	earlyStraySite     environment.Site // a release by somebody else, when the lock is granted
 	lateDemandSite     environment.Site // a call to the resource is delayed
-	keptGrant          grantID          // its holder does not release it, and must learn of the other release
+	keptGrant          oracle.GrantID   // its holder does not release it, and must learn of the other release
 	leaseDraws         draw.Draws       // of which token checks may be answered by lease
 	mistakeDraws       draw.Draws
 	misconfigured      bool // its present session can't be opened
@@ -32,8 +36,6 @@ type client struct {
 	minimumDraws       draw.Draws // of the locks' minimum times
 	revocationDraws    draw.Draws // of their maximum times, and of what it does when one is revoked
 	shapeDraws         draw.Draws // of the shapes and sets that it asks for
-	isOld              bool       // its library does not understand revocations
-	closes             bool       // it has closed its present session
 
 	balancer *balancer       // nil: the client knows all members
 	tickets  []*ticketClient // empty: the client makes no Holds
@@ -45,18 +47,14 @@ type client struct {
 	wall           time.Duration    // the error of its wall clock
 	session        *session.Session // nil while the client is down
 	output         session.Output
-	watch          sessionWatch
+	ttl            time.Duration // of that session
 	paused         bool
 	resumedAt      time.Duration
 	pauseAtRenewal time.Duration // how long it will pause after its next renewal; zero: no pause is planned
 	backlog        []environment.Event
 	timerAt        time.Duration
 
-	// The clock totals when the session first sent the renewal that its lease counts from, and the renewal under way.
-	leaseTotals, renewalTotals clockTotals
-	earlierTotals              clockTotals // leaseTotals before the last step
-	renewalPending             bool
-	leaseUntil                 time.Duration
+	leaseUntil time.Duration // the end of the lease that was last recorded
 
 	workers        []*worker
 	operations     int // locks that it has asked for while there were faults
@@ -83,7 +81,7 @@ func newClient(w *world, place int) *client {
 	c.mistakeDraws = draw.New(seed, "mistakes", place)
 	c.revocationDraws = draw.New(seed, "revocations", place)
 	c.shapeDraws = draw.New(seed, "shapes of requests", place)
-	c.isOld = c.revocationDraws.Chance(w.knobs.oldClients)
+	c.Old = c.revocationDraws.Chance(w.knobs.oldClients)
 	c.straySite = w.Site(schedule.Stray, w.config.Members+place, environment.Nowhere)
 	c.earlyStraySite = w.Site(schedule.Stray, w.config.Members+place, 0)
 	c.lateDemandSite = w.Site(schedule.LateDemand, w.config.Members+place, environment.Nowhere)
@@ -91,30 +89,62 @@ func newClient(w *world, place int) *client {
 	c.balancer = newBalancer(c)
 	c.sent, c.directCalls = map[session.Correlation]int{}, map[uint64]int{}
 	c.frames = make([][]wire.Call, w.config.Members)
-	if w.knobs.bulk && place == 0 {
-		c.bulk = newBulkHolder(c)
-		return c
-	}
-	for i := range w.knobs.workers {
-		c.workers = append(c.workers, &worker{client: c, number: i})
-	}
-	if !c.isOld && c.shapeDraws.Chance(w.knobs.sets) {
-		c.sets = newSetWorker(c)
-	}
-	if w.knobs.tickets {
-		c.startTickets()
-	}
+	c.addWorkloads()
+	c.showToJudge()
 	return c
 }
 
-func (c *client) now() time.Duration { return c.clock.Read(c.world.Now()) }
+func (c *client) addWorkloads() {
+	k := &c.world.knobs
+	if k.bulk && c.place == 0 {
+		c.bulk = newBulkHolder(c)
+		return
+	}
+	for range k.workers {
+		c.addWorker(nil)
+	}
+	if !c.Old && c.shapeDraws.Chance(k.sets) {
+		c.sets = newSetWorker(c)
+	}
+	if k.tickets {
+		c.startTickets()
+	}
+}
+
+// addWorker adds a worker, which is a part of a set unless that is nil.
+func (c *client) addWorker(set *setWorker) *worker {
+	w := &worker{client: c, number: len(c.workers), set: set}
+	w.Value = []byte("w" + strconv.Itoa(w.number))
+	c.workers, c.Turns = append(c.workers, w), append(c.Turns, &w.Turn)
+	return w
+}
+
+func (c *client) showToJudge() {
+	c.Host = c
+	if c.balancer != nil {
+		c.Balancer = leaderlessTimeout
+	}
+	c.world.judge.AddClient(&c.Client)
+}
+
+// These methods implement oracle.Host.
+
+func (c *client) Now() time.Duration    { return c.clock.Read(c.world.Now()) }
+func (c *client) Behind() time.Duration { return c.clock.Behind(c.world.Now()) }
+
+func (c *client) LastFault() time.Duration {
+	if c.paused {
+		return c.world.Now()
+	}
+	return max(c.resumedAt, c.clock.LastTrouble(c.world.Now()))
+}
 
 // open begins a session.
 func (c *client) open() {
 	w := c.world
 	c.sessionsOpened++
 	ttl := c.processDraws.Between(w.knobs.ttlLow, w.knobs.ttlHigh)
-	ttl, owner := c.drawSettings(ttl, fmt.Sprint(clientOwner, c.place))
+	ttl, owner := c.drawSettings(ttl, fmt.Sprint(oracle.ClientOwner, c.place))
 	config := session.Config{
 		Endpoints: c.endpoints(),
 		TTL:       ttl,
@@ -124,8 +154,8 @@ func (c *client) open() {
 		Resend:    session.DefaultResend, Pause: session.DefaultPause, LongestPause: session.DefaultLongestPause,
 		Random: draw.New(w.config.Seed, "pauses", c.place, int(c.sessionsOpened)),
 	}
-	c.session = session.New(config, c.now())
-	c.watch = sessionWatch{ttl: ttl, lease: safeLease(ttl, w.knobs.drift)}
+	c.session, c.ttl = session.New(config, c.Now()), ttl
+	w.judge.SessionBegins(&c.Client, c.session, config)
 	for _, worker := range c.workers {
 		worker.begin()
 	}
@@ -172,7 +202,7 @@ func (c *client) dispatch(e environment.Event) {
 	case clientTimer:
 		if e.Boot == c.boot && e.Number == uint64(c.timerAt) {
 			c.timerAt = 0
-			if c.session != nil && c.now() >= c.session.Deadline() {
+			if c.session != nil && c.Now() >= c.session.Deadline() {
 				c.world.NoteDeadline(&c.clock)
 			}
 			c.step(session.Timeout{})
@@ -200,9 +230,6 @@ func (c *client) dispatch(e environment.Event) {
 	}
 }
 
-// clientOwner begins the owner of a client's sessions.
-const clientOwner = "client "
-
 func (c *client) step(input session.Input) {
 	if c.session == nil {
 		return
@@ -210,24 +237,19 @@ func (c *client) step(input session.Input) {
 	if c.world.Log() != nil {
 		c.traceInput(input)
 	}
-	c.session.Step(c.now(), input)
+	c.session.Step(c.Now(), input)
 	c.drain(input)
 }
 
 // drain sends the calls that an input has led to, and hands the session's events to the workers.
 func (c *client) drain(input session.Input) {
-	c.earlierTotals = c.leaseTotals
-	if until := c.session.Until(); until > c.leaseUntil {
-		if c.world.Log() != nil {
-			c.traceLease(until)
-		}
-		c.checkLeaseExtended()
-		c.leaseUntil, c.leaseTotals, c.renewalPending = until, c.renewalTotals, false
+	if until := c.session.Until(); c.world.Log() != nil && until > c.leaseUntil {
+		c.traceLease(until)
+		c.leaseUntil = until
 	}
 	c.session.Drain(&c.output)
 	for _, send := range c.output.Sends {
 		c.recordSent(send)
-		c.noteRenewalSent(send)
 		member := c.memberAt(send.Endpoint)
 		c.frames[member] = append(c.frames[member], wire.Call{ID: uint64(send.Correlation), Request: c.onWire(send.Command)})
 	}
@@ -235,9 +257,7 @@ func (c *client) drain(input session.Input) {
 	if c.world.Log() != nil {
 		c.traceOutput()
 	}
-	if c.world.knobs.Scrutiny {
-		c.checkSession(input)
-	}
+	c.world.judge.SessionStepped(&c.Client, input, &c.output)
 	c.pauseBehindRenewal()
 	for _, told := range c.output.Events {
 		if c.session == nil {
@@ -281,30 +301,7 @@ func isRenewal(send session.Send) bool {
 
 // holdsLock reports whether one of the client's workers holds a lock.
 func (c *client) holdsLock() bool {
-	return slices.ContainsFunc(c.workers, func(w *worker) bool { return w.stage == holding })
-}
-
-// checkLeaseExtended checks a lease that was just extended: a lease that had run out must not come back, since others
-// may hold the locks by now.
-func (c *client) checkLeaseExtended() {
-	if c.leaseUntil == 0 || c.now() < c.leaseUntil {
-		return
-	}
-	for _, w := range c.workers {
-		if w.stage == holding {
-			c.world.judge.fail(Belief, "client %d holds lock %s again, token %d, after its lease was over", c.place+1, w.name, w.token)
-		}
-	}
-}
-
-// noteRenewalSent notes the clock totals when a renewal is first sent. A resend is the same renewal.
-func (c *client) noteRenewalSent(send session.Send) {
-	switch send.Command.(type) {
-	case lockfsm.Open, lockfsm.Renew:
-		if !c.renewalPending {
-			c.renewalTotals, c.renewalPending = clockTotals{c.world.judge.clusterAhead, c.clock.Behind(c.world.Now())}, true
-		}
-	}
+	return slices.ContainsFunc(c.workers, func(w *worker) bool { return w.Stage == oracle.Holding })
 }
 
 func (c *client) SetTimer() {
@@ -372,13 +369,13 @@ func (c *client) handleEvent(told session.Event) {
 	if c.bulk != nil && c.bulk.told(told) {
 		return
 	}
-	handle := handleOf(told)
+	handle := oracle.HandleOf(told)
 	if handle&mistakeHandle != 0 {
 		c.checkMistakeRefused(handle, told)
 		return
 	}
 	if _, granted := told.(session.Granted); handle != 0 && !granted {
-		c.world.judge.checkOutcome(c.worker(handle), handle, told)
+		c.world.judge.Ends(&c.worker(handle).Turn, told)
 	}
 	switch t := told.(type) {
 	case session.Changed:
@@ -386,7 +383,7 @@ func (c *client) handleEvent(told session.Event) {
 	case session.NotOpened:
 		c.checkNotOpened(t.Err)
 	case session.Ended:
-		c.world.judge.checkAllEnded(c)
+		c.world.judge.SessionEnded(&c.Client, c.output.Events)
 		c.restart()
 	case session.Granted:
 		c.worker(t.Handle).granted(t.Result)
@@ -408,9 +405,9 @@ func (c *client) handleEvent(told session.Event) {
 func (c *client) stateChanged(state session.State) {
 	switch state {
 	case session.Jeopardy:
-		c.world.hit(sessionInJeopardy)
+		c.world.hit(probe.SessionInJeopardy)
 	case session.Gone:
-		c.world.hit(sessionLost)
+		c.world.hit(probe.SessionLost)
 		c.world.Tell("client %d has lost its session", c.place+1)
 		if c.workloadDraws.Chance(draw.Million / 2) {
 			c.restart() // the new session knows nothing of the old one's locks
@@ -422,13 +419,14 @@ func (c *client) stateChanged(state session.State) {
 func (c *client) restart() {
 	c.boot++
 	c.session, c.timerAt, c.pauseAtRenewal = nil, 0, 0
-	c.leaseUntil, c.renewalPending, c.closes = 0, false, false
+	c.leaseUntil = 0
+	c.world.judge.SessionDropped(&c.Client)
 	clear(c.sent)
 	clear(c.directCalls)
 	c.unnumberedToken = 0
 	for _, w := range c.workers {
 		w.turn++
-		w.stage = idle
+		w.Stage = oracle.Idle
 	}
 	c.closeConnections()
 	away := c.processDraws.Exponential(100 * millisecond)

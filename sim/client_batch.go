@@ -5,9 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/product/lockset"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // In some runs a client has several tickets at once, and calls for them by HoldBatch. Each ticketClient still decides
@@ -19,13 +22,13 @@ const batchedTickets = 3
 
 // drawBatching decides how the next ticket is used. A third of the TTL must be whole milliseconds, too.
 func (t *ticketClient) drawBatching() {
-	t.batched, t.atLeast, t.atMost = t.client.world.knobs.batches && t.draws.Chance(9*draw.Million/10), 0, 0
+	t.batched, t.AtLeast, t.AtMost = t.client.world.knobs.batches && t.draws.Chance(9*draw.Million/10), 0, 0
 	if t.batched {
-		t.request.TTL = (t.request.TTL + 3*millisecond).Truncate(3 * millisecond)
+		t.Request.TTL = (t.Request.TTL + 3*millisecond).Truncate(3 * millisecond)
 		if !t.client.world.Healed() {
-			t.atLeast = draw.Pick(t.draws, 0, 0, 0, 20*millisecond, second)
+			t.AtLeast = draw.Pick(t.draws, 0, 0, 0, 20*millisecond, second)
 		}
-		t.atMost = t.client.drawMaximum(t.atLeast)
+		t.AtMost = t.client.drawMaximum(t.AtLeast)
 	}
 }
 
@@ -33,23 +36,25 @@ func (t *ticketClient) drawBatching() {
 func (t *ticketClient) drawClaims() {
 	c, w := t.client, t.client.world
 	switch t.askExclusively(); {
-	case !w.knobs.hasShapes() || !t.batched || c.isOld || t.request.Name == probeLock:
-	case w.Healed() && w.judge.model.Version < lockfsm.ShapeVersion: // it might be refused for ever
+	case !w.knobs.hasShapes() || !t.batched || c.Old || t.Request.Name == probeLock:
+	case w.Healed() && w.judge.Model().Version < lockfsm.ShapeVersion: // it might be refused for ever
 	case c.shapeDraws.Chance(w.knobs.sets):
-		t.set, t.claims, t.atLeast, t.atMost = c.drawSet(), nil, 0, 0
-		t.request.Name, t.request.NoWait = t.set[0], !w.Healed() && c.shapeDraws.Chance(draw.Million/2)
-		for _, name := range t.set {
-			t.claims = append(t.claims, claim{name: name})
+		t.Set, t.Claims, t.AtLeast, t.AtMost = c.drawSet(), nil, 0, 0
+		t.Request.Name, t.Request.NoWait = t.Set[0], !w.Healed() && c.shapeDraws.Chance(draw.Million/2)
+		for _, name := range t.Set {
+			t.Claims = append(t.Claims, oracle.Claim{Name: name})
 		}
 	default:
-		t.claims[0].shape = c.drawShape(t.request.Name)
+		t.Claims[0].Shape = c.drawShape(t.Request.Name)
 	}
 }
 
-func (t *ticketClient) askExclusively() { t.set, t.claims = nil, []claim{{name: t.request.Name}} }
+func (t *ticketClient) askExclusively() {
+	t.Set, t.Claims = nil, []oracle.Claim{{Name: t.Request.Name}}
+}
 
 // isShaped reports whether the ticket asks for anything but one exclusive lock.
-func (t *ticketClient) isShaped() bool { return t.set != nil || t.claims[0].shape != lockfsm.Exclusive }
+func (t *ticketClient) isShaped() bool { return t.Set != nil || t.Claims[0].Shape != lockfsm.Exclusive }
 
 // batch returns the next call, and the ticketClients that it has an item for.
 func (t *ticketClient) batch() (batch server.HoldBatch, senders []*ticketClient) {
@@ -67,23 +72,23 @@ func (t *ticketClient) batch() (batch server.HoldBatch, senders []*ticketClient)
 
 // mayJoin reports whether a ticket may go into another one's call, earlier than it would have called by itself.
 func (t *ticketClient) mayJoin(other *ticketClient) bool {
-	waits := t.stage == waiting && t.request.Ticket != 0
-	return t.batched && t.member == other.member && t.client.world.Now() < t.leaveAt && (waits || t.believes() && !t.sent.pending)
+	waits := t.Stage == oracle.Waiting && t.Request.Ticket != 0
+	return t.batched && t.Member == other.Member && t.client.world.Now() < t.leaveAt && (waits || t.Believes() && !t.sent.pending)
 }
 
 func (t *ticketClient) item() server.BatchItem {
 	switch {
-	case t.stage != leaving:
-		item := server.BatchItem{Hold: t.request, AtLeast: t.atLeast, AtMost: t.atMost, Shape: t.claims[0].shape, Names: t.set}
-		if t.set != nil {
+	case t.Stage != oracle.Leaving:
+		item := server.BatchItem{Hold: t.Request, AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Claims[0].Shape, Names: t.Set}
+		if t.Set != nil {
 			item.Name = ""
 		}
 		return item
-	case t.atLeast != 0 && t.request.Token == 0:
-		t.client.world.judge.noteCancelAsked(t.request.Ticket)
-		return server.BatchItem{Hold: server.Hold{Ticket: t.request.Ticket}, Action: server.CancelTicket}
+	case t.AtLeast != 0 && t.Request.Token == 0:
+		t.client.world.judge.CancelsTicket(t.Request.Ticket)
+		return server.BatchItem{Hold: server.Hold{Ticket: t.Request.Ticket}, Action: server.CancelTicket}
 	}
-	return server.BatchItem{Hold: server.Hold{Ticket: t.request.Ticket}, Action: server.ReleaseTicket}
+	return server.BatchItem{Hold: server.Hold{Ticket: t.Request.Ticket}, Action: server.ReleaseTicket}
 }
 
 // drawBadItem draws an item that can never succeed.
@@ -114,7 +119,7 @@ func drawBadShape(d draw.Draws) server.BatchItem {
 		server.BatchItem{Names: set, AtMost: second},
 		server.BatchItem{Names: []string{"bad", "worse", "bad"}},
 		server.BatchItem{Names: []string{"bad", draw.Pick(d, "", "worse\n")}},
-		server.BatchItem{Names: numberedNames("bad/", maxSet+1)},
+		server.BatchItem{Names: numberedNames("bad/", lockset.Max+1)},
 	)
 }
 
@@ -131,14 +136,14 @@ func (t *ticketClient) ownAnswer(answer server.Answer) server.Answer {
 	case server.Holding:
 		return server.ItemAnswer{Holding: a}
 	case lockfsm.Result:
-		if a.Status == lockfsm.Unsupported && (t.atLeast == 0 && t.atMost == 0 && !t.isShaped() || t.request.Ticket == 0) {
-			t.batched, t.atLeast, t.atMost = false, 0, 0
+		if a.Status == lockfsm.Unsupported && (t.AtLeast == 0 && t.AtMost == 0 && !t.isShaped() || t.Request.Ticket == 0) {
+			t.batched, t.AtLeast, t.AtMost = false, 0, 0
 			t.dropShape()
 		}
 	case server.BatchAnswered:
 		switch item := a.Items[t.sent.index]; item.State {
 		case server.HoldInvalid:
-			if item.Code == codeUnsupported {
+			if item.Code == "UNSUPPORTED" {
 				return t.itemUnsupported()
 			}
 			return server.Refusal{Reason: server.Invalid, Detail: item.Message}
@@ -154,15 +159,15 @@ func (t *ticketClient) ownAnswer(answer server.Answer) server.Answer {
 // dropShape goes on with one exclusive lock.
 func (t *ticketClient) dropShape() {
 	if t.isShaped() {
-		t.client.world.hit(shapeRefused)
+		t.client.world.hit(probe.ShapeRefused)
 		t.askExclusively()
 	}
 }
 
 // itemUnsupported goes on without a maximum time or a shape, unless the request may have been made with the ticket.
 func (t *ticketClient) itemUnsupported() server.Answer {
-	if t.request.Ticket == 0 {
-		t.atMost = 0
+	if t.Request.Ticket == 0 {
+		t.AtMost = 0
 		t.dropShape()
 	}
 	return lockfsm.Result{Status: lockfsm.Unsupported}
@@ -173,17 +178,17 @@ func (t *ticketClient) keepSpare() bool {
 	if !t.batched || t.client.world.Healed() || !t.draws.Chance(draw.Million/3) {
 		return false
 	}
-	t.stage, t.spare = idle, true
-	t.actAfter(t.draws.Exponential(draw.Pick(t.draws, 10*millisecond, t.request.TTL/2)))
+	t.Stage, t.spare = oracle.Idle, true
+	t.actAfter(t.draws.Exponential(draw.Pick(t.draws, 10*millisecond, t.Request.TTL/2)))
 	return true
 }
 
 // useSpare asks for another lock than the one that was named when the ticket was issued.
 func (t *ticketClient) useSpare() {
-	spare := t.request
+	spare := t.Request
 	t.chooseLock()
 	t.drawClaims()
-	t.request.Ticket, t.request.TTL = spare.Ticket, spare.TTL
-	t.spare, t.servedSince = false, t.client.world.Now()
+	t.Request.Ticket, t.Request.TTL = spare.Ticket, spare.TTL
+	t.spare, t.ServedSince = false, t.client.world.Now()
 	t.recordAcquire()
 }

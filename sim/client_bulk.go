@@ -9,6 +9,8 @@ import (
 	"lockd/lockfsm"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // bulkHolder is the application of a client that holds more locks in one session than the request window has numbers.
@@ -167,30 +169,30 @@ func (b *bulkHolder) told(event session.Event) bool {
 	case session.Released:
 		b.client.world.releases++
 	}
-	handle := handleOf(event)
+	handle := oracle.HandleOf(event)
 	delete(b.unanswered, handle)
 	return handle != 0
 }
 
 // checkOnlyGateLeft checks that the log has all the Releases and Cancels whose outcomes the client was told.
 func (b *bulkHolder) checkOnlyGateLeft() {
-	c, j := b.client, b.client.world.judge
-	for _, h := range j.model.Holders {
-		if h.Session == c.session.ID() && h.Name != bulkName(b.gate) && j.model.Sessions[h.Session] != nil {
-			j.fail(Reply, "client %d has given lock %s back, and its session still holds it as token %d", c.place+1, h.Name, h.Token)
+	c, model := b.client, b.client.world.judge.Model()
+	for _, h := range model.Holders {
+		if h.Session == c.session.ID() && h.Name != bulkName(b.gate) && model.Sessions[h.Session] != nil {
+			c.world.fail(oracle.Reply, "client %d has given lock %s back, and its session still holds it as token %d", c.place+1, h.Name, h.Token)
 		}
 	}
 	waits := 0
-	for _, w := range j.model.Queue {
-		if w.Session == c.session.ID() && j.model.Sessions[w.Session] != nil {
+	for _, w := range model.Queue {
+		if w.Session == c.session.ID() && model.Sessions[w.Session] != nil {
 			waits++
 		}
 	}
 	if waits > 1 {
-		j.fail(Reply, "client %d has canceled all Acquires but one, and %d of them still wait", c.place+1, waits)
+		c.world.fail(oracle.Reply, "client %d has canceled all Acquires but one, and %d of them still wait", c.place+1, waits)
 	}
 	if waits == 1 {
-		c.world.hit(waiterPassed)
+		c.world.hit(probe.WaiterPassed)
 	}
 }
 

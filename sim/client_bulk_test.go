@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/schedule"
+	"lockd/sim/internal/probe"
 )
 
 func TestABulkHolderGivesItsLocksBackWhileItWaits(t *testing.T) {
 	t.Parallel()
 	report := Run(Config{Seed: 1, Profile: Bulk, Members: 3, Clients: 2, Duration: second, Schedule: &schedule.Schedule{}})
 	require.Equal(t, Pass, report.Verdict, "%s: %s", report.Oracle, report.Message)
-	require.NotZero(t, report.Probes[waiterPassed].Hits)
+	require.NotZero(t, report.Probes[probe.WaiterPassed].Hits)
 }

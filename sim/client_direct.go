@@ -8,6 +8,8 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wire"
 )
 
@@ -35,7 +37,7 @@ func (w *worker) checkFreshToken() {
 		member = stale.place
 	}
 	if eager {
-		c.checkToken(w.name, w.token, member)
+		c.checkToken(w.Name, w.Token, member)
 	}
 }
 
@@ -48,7 +50,7 @@ func (w *worker) checkOwnToken() {
 		looks, member = c.world.knobs.checks > 0, stale.place
 	}
 	if looks {
-		c.checkToken(w.name, w.token, member)
+		c.checkToken(w.Name, w.Token, member)
 	}
 }
 
@@ -58,8 +60,8 @@ func (c *client) checkTokens(m *member) {
 		return
 	}
 	for _, w := range c.workers {
-		if w.token != 0 {
-			c.checkToken(w.name, w.token, m.place)
+		if w.Token != 0 {
+			c.checkToken(w.Name, w.Token, m.place)
 		}
 	}
 }
@@ -97,8 +99,8 @@ func (w *world) checkTokensAt(m *member) {
 	}
 	for _, c := range w.clients {
 		for _, worker := range c.workers {
-			if worker.stage == holding && !c.paused && w.checkDraws.Chance(draw.Million/2) {
-				c.checkToken(worker.name, worker.token, m.place)
+			if worker.Stage == oracle.Holding && !c.paused && w.checkDraws.Chance(draw.Million/2) {
+				c.checkToken(worker.Name, worker.Token, m.place)
 			}
 		}
 	}
@@ -134,13 +136,13 @@ func (c *client) directAnswered(reply wire.Reply) {
 	switch a := reply.Answer.(type) {
 	case server.Checked:
 		outcome := linearizability.Refused
-		c.world.hit(checkAnswered)
+		c.world.hit(probe.CheckAnswered)
 		// A revoked token is not valid, but the lock is still held under it, which is all that the history knows of.
 		if held := a.Current == lockfsm.Token(c.world.history.Operations[number].Token); a.Valid || held {
-			c.world.judge.checkValidity(a)
+			c.world.judge.CheckValidity(a)
 			outcome = linearizability.Done
 		} else {
-			c.world.hit(staleTokenChecked)
+			c.world.hit(probe.StaleTokenChecked)
 		}
 		o := c.world.recordReturn(number, outcome)
 		o.Current, o.Tells, o.Revision = uint64(a.Current), true, a.Revision
@@ -150,7 +152,7 @@ func (c *client) directAnswered(reply wire.Reply) {
 	case lockfsm.Result:
 		c.unnumberedAnswered(number, a)
 	case server.Refusal:
-		c.world.hit(checkRefused)
+		c.world.hit(probe.CheckRefused)
 		if a.Reason != server.Unknown {
 			c.world.recordReturn(number, linearizability.Rejected)
 		}
@@ -171,7 +173,7 @@ func (c *client) unnumberedAnswered(number int, result lockfsm.Result) {
 		c.unnumberedToken = 0
 	case outcome == linearizability.Done:
 		c.unnumberedToken, o.Token = result.Token, uint64(result.Token)
-		c.world.hit(grantedWithoutNumber)
+		c.world.hit(probe.GrantedWithoutNumber)
 	default:
 		o.Current, o.Tells, o.Revision = uint64(result.Current), true, result.Revision
 	}

@@ -7,6 +7,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
 )
 
 // erratic is a client with a bug. Its few sessions send valid commands without any plan: they reuse, skip and repeat
@@ -49,7 +50,7 @@ func (e *erratic) act() {
 		if e.last == nil || !storm && !d.Chance(draw.Million/8) {
 			e.last = e.drawRequest()
 		}
-		leader.submit(&call{request: e.last, erratic: true, identity: erraticIdentity})
+		leader.submit(&call{request: e.last, erratic: true, identity: oracle.ErraticIdentity})
 		if id, boot := leader.lastCall, leader.Boot(); d.Chance(draw.Million / 4) {
 			w.after(d.Exponential(draw.Pick(d, w.knobs.SyncTime, 300*millisecond)), func() {
 				if leader.Boot() == boot && !leader.Paused() {
@@ -61,12 +62,12 @@ func (e *erratic) act() {
 }
 
 func (e *erratic) drawRequest() server.Request {
-	d, model := e.draws, e.world.judge.model
+	d, model := e.draws, e.world.judge.Model()
 	which := d.Below(erraticSessions)
 	open := lockfsm.Open{Nonce: uint64(erraticNonces + which), TTL: erraticTTL, Owner: fmt.Sprint("erratic ", which)}
 	session, lives := model.OpenedWith(open.Nonce, "")
 	if !lives {
-		session, lives = model.OpenedWith(open.Nonce, erraticIdentity)
+		session, lives = model.OpenedWith(open.Nonce, oracle.ErraticIdentity)
 	}
 	if !lives {
 		e.sequence[which] = 0
@@ -123,7 +124,7 @@ func (e *erratic) drawAcquire(request lockfsm.Request, name string) lockfsm.Acqu
 
 // drawRelease draws a release of one of its locks, mostly with the right name and token.
 func (e *erratic) drawRelease(request lockfsm.Request, name string) lockfsm.Release {
-	d, model := e.draws, e.world.judge.model
+	d, model := e.draws, e.world.judge.Model()
 	release := lockfsm.Release{Request: draw.Pick(d, request, request, lockfsm.Request{}), Name: name, Token: model.Last + 1<<20}
 	if h := model.Holder(draw.Pick(d, name, name, name, "erratic/a")); h != nil {
 		release.Token = h.Token

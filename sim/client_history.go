@@ -6,6 +6,7 @@ import (
 	"lockd/client/session"
 	"lockd/linearizability"
 	"lockd/lockfsm"
+	"lockd/sim/internal/oracle"
 )
 
 // The history is what the clients' applications called, and the answers that they got. Package linearizability checks
@@ -38,18 +39,18 @@ func (w *world) recordReturn(number int, outcome linearizability.Outcome) *linea
 }
 
 // recordGrant adds the grant that answers an Acquire, and counts it.
-func (w *world) recordGrant(number int, granted claim) *linearizability.Operation {
+func (w *world) recordGrant(number int, granted oracle.Claim) *linearizability.Operation {
 	switch w.grants++; {
 	case !w.knobs.hasShapes():
-	case granted.shape == lockfsm.Exclusive:
+	case granted.Shape == lockfsm.Exclusive:
 		w.byShape.Exclusive++
-	case granted.isReader():
+	case granted.IsReader():
 		w.byShape.Shared++
 	default:
 		w.byShape.Seats++
 	}
 	o := w.recordReturn(number, linearizability.Done)
-	*o = granted.addTo(*o)
+	*o = granted.AddTo(*o)
 	return o
 }
 
@@ -90,8 +91,7 @@ func (c *client) recordAnswered(correlation session.Correlation, result lockfsm.
 	}
 	o := c.world.recordReturn(number, outcome)
 	if o.Kind == linearizability.Renew && outcome == linearizability.Done {
-		c.world.judge.checkRenewed(c, lockfsm.SessionID(o.Session), o.Called)
-		c.world.judge.checkReleaseNoticed(c, result)
+		c.world.judge.Renewed(&c.Client, lockfsm.SessionID(o.Session), o.Called, result)
 	}
 	if o.Kind == linearizability.Open && outcome == linearizability.Done {
 		o.Session, o.TTL = uint64(result.Session), result.TTL

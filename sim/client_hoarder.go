@@ -62,7 +62,7 @@ func (w *world) fillState() {
 }
 
 func (h *hoarder) next(w *world) (requests []lockfsm.Command) {
-	session, open := w.judge.model.OpenedWith(h.nonce, "")
+	session, open := w.judge.Model().OpenedWith(h.nonce, "")
 	switch {
 	case !open && w.Healed():
 		return nil
@@ -105,13 +105,13 @@ func (h *hoarder) keepTogether(w *world, session lockfsm.SessionID) (requests []
 		name := fmt.Sprint("cron/", i)
 		requests = append(requests, lockfsm.Acquire{Request: unnumbered, Name: name, AtLeast: minimum})
 		w.after(minimum/2, func() {
-			if held := w.judge.model.Holder(name); held != nil {
+			if held := w.judge.Model().Holder(name); held != nil {
 				w.askLeader(lockfsm.Release{Request: unnumbered, Name: name, Token: held.Token})
 			}
 		})
 		w.after(minimum+h.draws.Between(0, 2*w.knobs.SyncTime), func() { w.askLeader(lockfsm.Acquire{Request: unnumbered, Name: name, Wait: second}) })
 		w.after(2*minimum, func() {
-			if held := w.judge.model.Holder(name); held != nil {
+			if held := w.judge.Model().Holder(name); held != nil {
 				w.askLeader(lockfsm.Release{Name: name, Token: held.Token})
 			}
 		})

@@ -10,6 +10,8 @@ import (
 	"lockd/raft"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // intruder has an identity, and no session. It uses the sessions, tickets and tokens of all the others, also those that
@@ -43,8 +45,8 @@ func (i *intruder) noteProposed(e *raft.Entry) {
 	case i == nil || i.world.Healed():
 	case e.Kind == raft.KindEmpty:
 		i.world.after(0, func() { i.act(0) })
-	case is[lockfsm.Open](commandIn(e)) && i.world.judge.model.RulesRequired && i.draws.Chance(draw.Million/4):
-		i.world.hit(sessionGuessed)
+	case isOpen(e) && i.world.judge.Model().RulesRequired && i.draws.Chance(draw.Million/4):
+		i.world.hit(probe.SessionGuessed)
 		i.world.after(0, func() { i.act(lockfsm.SessionID(e.Index)) })
 	}
 }
@@ -52,20 +54,20 @@ func (i *intruder) noteProposed(e *raft.Entry) {
 // act makes a few calls with one session, or with drawn ones if that is zero.
 func (i *intruder) act(session lockfsm.SessionID) {
 	for _, m := range i.world.members {
-		for n := 0; n < 2 && i.world.judge.model.RulesRequired && m.Running() && !m.Paused() && m.server.Node().Leader() == m.id; n++ {
+		for n := 0; n < 2 && i.world.judge.Model().RulesRequired && m.Running() && !m.Paused() && m.server.Node().Leader() == m.id; n++ {
 			victim := i.drawVictim()
-			if s := i.world.judge.model.Sessions[session]; session != 0 && (s == nil || s.Identity != "") {
+			if s := i.world.judge.Model().Sessions[session]; session != 0 && (s == nil || s.Identity != "") {
 				victim.Session = session
 			}
 			request := i.drawRequest(victim)
-			m.submit(&call{request: request, identity: intruderIdentity, answered: func(a server.Answer) { i.world.judge.checkIntrusion(request, a) }})
+			m.submit(&call{request: request, identity: oracle.IntruderIdentity, answered: func(a server.Answer) { i.world.judge.CheckIntrusion(request, a) }})
 		}
 	}
 }
 
 // drawVictim draws a session and a grant that belong to some identity, or that don't exist yet.
 func (i *intruder) drawVictim() lockmodel.Holder {
-	d, model := i.draws, i.world.judge.model
+	d, model := i.draws, i.world.judge.Model()
 	victim := lockmodel.Holder{Name: intruderLock, Token: model.Last + 1, Session: lockfsm.SessionID(model.Revision + 1)}
 	owned := slices.DeleteFunc(slices.Sorted(maps.Keys(model.Sessions)), func(id lockfsm.SessionID) bool { return model.Sessions[id].Identity == "" })
 	if len(owned) == len(model.Sessions) {
@@ -95,4 +97,9 @@ func (i *intruder) drawRequest(victim lockmodel.Holder) server.Request {
 		server.Unhold{Ticket: session},
 		server.HoldBatch{Items: []server.BatchItem{{Hold: hold, Action: server.TicketAction(d.Below(3))}}},
 	)
+}
+
+func isOpen(e *raft.Entry) bool {
+	_, opens := oracle.CommandIn(e).(lockfsm.Open)
+	return opens
 }

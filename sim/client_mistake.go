@@ -8,6 +8,8 @@ import (
 	"lockd/client/session"
 	"lockd/lockfsm"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // Applications make mistakes. Each must get the outcome that names it, and must not disturb the session's other
@@ -38,7 +40,7 @@ func (c *client) makeMistake() {
 		asksForUnreadableName: session.Acquire{Handle: handle, Name: "\xff"},
 	}[kind])
 	if kind == releasesUnknownHandle && c.lastMistakeRefused != handle && c.session != nil {
-		c.world.judge.fail(Reply, "client %d gives back a lock that it has never asked for, and is not told so", c.place+1)
+		c.world.fail(oracle.Reply, "client %d gives back a lock that it has never asked for, and is not told so", c.place+1)
 	}
 }
 
@@ -60,7 +62,7 @@ func (c *client) checkNotOpened(err error) {
 	status, _ := errors.AsType[*session.StatusError](err)
 	_, invalid := errors.AsType[*session.InvalidError](err)
 	if !c.misconfigured || !invalid && (status == nil || status.Status != lockfsm.InvalidTTL) || c.session.State() != session.Gone {
-		fail(Reply, "client %d can't open a session: %v", c.place+1, err)
+		oracle.Fail(oracle.Reply, "client %d can't open a session: %v", c.place+1, err)
 	}
 }
 
@@ -78,28 +80,7 @@ func (c *client) checkMistakeRefused(handle session.Handle, outcome session.Even
 		asksForUnreadableName: invalid || unknown, // if the route has changed meanwhile
 	}[handle&3]
 	if granted || !named && !errors.Is(rejected.Err, session.ErrTooManyRequests) && c.session.Until() != 0 {
-		c.world.judge.fail(Reply, "client %d has made mistake %d, and is told %T%+v", c.place+1, handle&3, outcome, outcome)
+		c.world.fail(oracle.Reply, "client %d has made mistake %d, and is told %T%+v", c.place+1, handle&3, outcome, outcome)
 	}
-	c.world.hit(mistakeRefused)
-}
-
-// handleOf returns the handle that an event is about; zero: it is about the session.
-func handleOf(event session.Event) session.Handle {
-	switch e := event.(type) {
-	case session.Granted:
-		return e.Handle
-	case session.Released:
-		return e.Handle
-	case session.Canceled:
-		return e.Handle
-	case session.Refused:
-		return e.Handle
-	case session.Rejected:
-		return e.Handle
-	case session.Lost:
-		return e.Handle
-	case session.Unknown:
-		return e.Handle
-	}
-	return 0
+	c.world.hit(probe.MistakeRefused)
 }

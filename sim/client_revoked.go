@@ -7,22 +7,17 @@ import (
 	"lockd/linearizability"
 	"lockd/lockfsm"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // What clients do about revocations. A current client is told of one, goes on working for a while, and mostly gives
 // the lock back. An old client is one of a release before revocations: it is the same session, without the fields that
 // those releases lack.
 
-// revokedWork is the work of a worker whose lock was revoked. It may count on the lock until the end of the lease that
-// it had when it was told.
-type revokedWork struct {
-	until  time.Duration // on the client's clock
-	totals clockTotals   // of that lease
-}
-
 // onWire returns a command as the client's library sends it.
 func (c *client) onWire(command lockfsm.Command) lockfsm.Command {
-	if renew, is := command.(lockfsm.Renew); is && c.isOld {
+	if renew, is := command.(lockfsm.Renew); is && c.Old {
 		return lockfsm.Renew{Sessions: renew.Sessions}
 	}
 	return command
@@ -30,7 +25,7 @@ func (c *client) onWire(command lockfsm.Command) lockfsm.Command {
 
 // offWire returns a result as the client's library reads it.
 func (c *client) offWire(result lockfsm.Result) lockfsm.Result {
-	if c.isOld {
+	if c.Old {
 		result.Notices = nil
 	}
 	return result
@@ -39,37 +34,36 @@ func (c *client) offWire(result lockfsm.Result) lockfsm.Result {
 // drawMaximum draws the maximum time for a lock with a minimum time; mostly none.
 func (c *client) drawMaximum(atLeast time.Duration) time.Duration {
 	d := c.revocationDraws
-	if !d.Chance(c.world.knobs.maximums) || c.isOld || c.world.Healed() {
+	if !d.Chance(c.world.knobs.maximums) || c.Old || c.world.Healed() {
 		return 0
 	}
 	return atLeast + draw.Pick(d, millisecond, 20*millisecond, 300*millisecond, 2*second)
 }
 
 // hangs reports whether the work under a new grant lasts for longer than a lease, so that only a revocation ends it.
-func (c *client) hangs(id grantID, atMost time.Duration) bool {
+func (c *client) hangs(id oracle.GrantID, atMost time.Duration) bool {
 	return c.world.revoker.stuck[id] || atMost != 0 && c.revocationDraws.Chance(draw.Million/8)
 }
 
 // revoked handles the news that the worker's grant was revoked.
 func (w *worker) revoked(lost session.Lost) {
 	c := w.client
-	c.world.hit(revocationTold)
-	c.world.Tell("client %d is told that lock %s is revoked, token %d", c.place+1, w.name, lost.Revocation.Token)
-	w.stage, w.token, w.place, w.unused = stopping, lost.Revocation.Token, lost.Revocation.Place, false
-	w.revokedWork = revokedWork{lost.Until, c.earlierTotals}
-	w.actAfter(c.revocationDraws.Exponential(draw.Pick(c.revocationDraws, millisecond, 100*millisecond, 100*millisecond, c.watch.ttl/2)))
+	c.world.hit(probe.RevocationTold)
+	c.world.Tell("client %d is told that lock %s is revoked, token %d", c.place+1, w.Name, lost.Revocation.Token)
+	w.Stage, w.Token, w.Place, w.Unused = oracle.Stopping, lost.Revocation.Token, lost.Revocation.Place, false
+	w.actAfter(c.revocationDraws.Exponential(draw.Pick(c.revocationDraws, millisecond, 100*millisecond, 100*millisecond, c.ttl/2)))
 }
 
 // stopped is called when the work under a revoked lock has stopped. Some workers leave the lock to its lease.
 func (w *worker) stopped() {
 	c := w.client
 	if c.revocationDraws.Chance(draw.Million / 5) {
-		w.done(w.handle)
+		w.done(w.Handle)
 		return
 	}
-	w.stage = leaving
+	w.Stage = oracle.Leaving
 	w.operation = c.world.recordCall(w.asOperation(linearizability.Release))
-	c.step(session.Return{Handle: w.handle, Name: w.name, Token: w.token, Place: w.place})
+	c.step(session.Return{Handle: w.Handle, Name: w.Name, Token: w.Token, Place: w.Place})
 }
 
 // worksOn reports whether a ticket's client goes on working although it was told of a revocation, and plans its next
@@ -79,11 +73,11 @@ func (t *ticketClient) worksOn(revocation *lockfsm.Revocation) bool {
 	if revocation == nil {
 		return false
 	}
-	w.hit(ticketRevoked)
-	if t.stage != holding || t.draws.Chance(draw.Million/4) {
+	w.hit(probe.TicketRevoked)
+	if t.Stage != oracle.Holding || t.draws.Chance(draw.Million/4) {
 		return false
 	}
-	t.leaveAt = min(t.leaveAt, w.Now()+t.draws.Exponential(t.request.TTL/2))
-	t.actAfter(min(t.request.TTL/3, t.leaveAt-w.Now()))
+	t.leaveAt = min(t.leaveAt, w.Now()+t.draws.Exponential(t.Request.TTL/2))
+	t.actAfter(min(t.Request.TTL/3, t.leaveAt-w.Now()))
 	return true
 }

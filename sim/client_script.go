@@ -7,6 +7,8 @@ import (
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // script is a client without a library, such as a shell script with curl. Its calls have no sequence numbers, and go to
@@ -64,7 +66,7 @@ func (s *script) acquire(name string) {
 		Request: lockfsm.Request{Session: s.session}, Name: name, Wait: draw.Pick(d, lockfsm.Forever, lockfsm.Forever, second, lockfsm.NoWait),
 		Shape: w.knobs.drawShape(d, name),
 	}
-	o := claim{name: name, shape: acquire.Shape}.addTo(linearizability.Operation{Kind: linearizability.Acquire, Session: uint64(s.session)})
+	o := oracle.Claim{Name: name, Shape: acquire.Shape}.AddTo(linearizability.Operation{Kind: linearizability.Acquire, Session: uint64(s.session)})
 	r := s.call(acquire, o, func(answer server.Answer, operation int) { s.acquired(acquire, answer, operation) })
 	patience := d.Exponential(draw.Pick(d, w.knobs.SyncTime+w.knobs.MeanDelay, 100*millisecond, 10*second, 10*second))
 	w.after(patience, func() {
@@ -78,14 +80,14 @@ func (s *script) acquire(name string) {
 
 func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operation int) {
 	w := s.world
-	w.judge.checkScriptAnswer(acquire, answer)
+	w.judge.CheckScriptAnswer(acquire, answer)
 	switch result, _ := answer.(lockfsm.Result); result.Status {
 	case lockfsm.OK:
-		held := claim{acquire.Name, acquire.Shape, result.Token, result.Seat, result.Place}
-		w.Tell("script %d holds lock %s, %s", s.number+1, acquire.Name, held.describeGrant())
+		held := oracle.Claim{acquire.Name, acquire.Shape, result.Token, result.Seat, result.Place}
+		w.Tell("script %d holds lock %s, %s", s.number+1, acquire.Name, held.Describe())
 		o := w.recordReturn(operation, linearizability.Done)
-		*o = held.addTo(*o)
-		w.hit(grantedWithoutNumber)
+		*o = held.AddTo(*o)
+		w.hit(probe.GrantedWithoutNumber)
 		w.scriptServed = w.scriptServed || !w.Healed()
 		hold := draw.Pick(s.draws, w.knobs.hold, w.knobs.hold, 300*millisecond)
 		w.after(s.draws.Exponential(hold), func() { s.release(held) })
@@ -96,9 +98,9 @@ func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operati
 	}
 }
 
-func (s *script) release(held claim) {
-	o := held.addTo(linearizability.Operation{Kind: linearizability.Release})
-	s.call(lockfsm.Release{Name: held.name, Token: held.token, Place: held.placeInCalls()}, o, func(answer server.Answer, operation int) {
+func (s *script) release(held oracle.Claim) {
+	o := held.AddTo(linearizability.Operation{Kind: linearizability.Release})
+	s.call(lockfsm.Release{Name: held.Name, Token: held.Token, Place: held.PlaceInCalls()}, o, func(answer server.Answer, operation int) {
 		if result, _ := answer.(lockfsm.Result); result.Status == lockfsm.OK {
 			s.world.recordReturn(operation, linearizability.Done)
 		}

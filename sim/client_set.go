@@ -9,17 +9,20 @@ import (
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // setWorker takes sets of locks in its client's session, by the decisions of package lockset, as the Go client does.
 // Each lock of a set has a worker that does only what it is told, so all oracles of workers apply to it.
 type setWorker struct {
 	client     *client
-	parts      []*worker // for each index of a name
-	turn       uint64    // counts its planned steps: only the latest is taken
+	parts      []*worker      // for each index of a name
+	turns      []*oracle.Turn // of these workers
+	turn       uint64         // counts its planned steps: only the latest is taken
 	lateRounds lateRounds
 
-	stage    stage
+	stage    oracle.Stage
 	until    time.Duration // the true time at which its rest or its work is over
 	names    []string
 	wait     time.Duration // for each lock
@@ -30,8 +33,8 @@ type setWorker struct {
 func newSetWorker(c *client) *setWorker {
 	s := &setWorker{client: c, checks: map[uint64]int{}}
 	for range largestSet {
-		part := &worker{client: c, number: len(c.workers), set: s}
-		c.workers, s.parts = append(c.workers, part), append(s.parts, part)
+		part := c.addWorker(s)
+		s.parts, s.turns = append(s.parts, part), append(s.turns, &part.Turn)
 	}
 	return s
 }
@@ -48,23 +51,23 @@ func (s *setWorker) wake() { s.actAt(s.client.world.Now()) }
 func (s *setWorker) rest() {
 	w := s.client.world
 	clear(s.checks)
-	s.stage, s.until = idle, w.Now()+s.client.shapeDraws.Exponential(w.knobs.think)
+	s.stage, s.until = oracle.Idle, w.Now()+s.client.shapeDraws.Exponential(w.knobs.think)
 	s.actAt(s.until)
 }
 
 func (s *setWorker) act(turn uint64) {
 	switch w := s.client.world; {
 	case turn != s.turn || s.client.session == nil:
-	case s.stage == waiting:
+	case s.stage == oracle.Waiting:
 		s.advance()
-	case s.stage == holding && !s.isHeld():
-		w.hit(setLost)
+	case s.stage == oracle.Holding && !s.isHeld():
+		w.hit(probe.SetLost)
 		s.giveBack()
 	case w.Now() < s.until:
 		s.actAt(s.until)
-	case s.stage == holding:
+	case s.stage == oracle.Holding:
 		s.giveBack()
-	case !slices.ContainsFunc(s.parts, func(part *worker) bool { return part.stage != idle }):
+	case !slices.ContainsFunc(s.parts, func(part *worker) bool { return part.Stage != oracle.Idle }):
 		s.begin()
 	}
 }
@@ -82,7 +85,7 @@ func (s *setWorker) begin() {
 		s.retire()
 		return
 	}
-	s.stage, s.names = waiting, c.drawSet()
+	s.stage, s.names = oracle.Waiting, c.drawSet()
 	s.progress = lockset.Begin(s.names)
 	s.askNext()
 }
@@ -103,12 +106,12 @@ func (s *setWorker) advance() {
 		s.confirm()
 		return
 	}
-	switch part := s.parts[next]; part.stage {
-	case holding:
+	switch part := s.parts[next]; part.Stage {
+	case oracle.Holding:
 		s.progress.Granted()
 		s.askNext()
 		return
-	case waiting: // an earlier lock is lost
+	case oracle.Waiting: // an earlier lock is lost
 		part.act()
 	}
 	s.giveBack()
@@ -117,7 +120,7 @@ func (s *setWorker) advance() {
 func (s *setWorker) askNext() {
 	if next, more := s.progress.Next(); more {
 		s.isHeld() // the oracle sees to it that it is not
-		s.parts[next].ask(claim{name: s.names[next]}, s.wait)
+		s.parts[next].ask(oracle.Claim{Name: s.names[next]}, s.wait)
 	} else {
 		s.confirm()
 	}
@@ -131,11 +134,11 @@ func (s *setWorker) confirm() {
 	switch c := s.client; {
 	case s.isHeld():
 		s.beginWork()
-	case slices.ContainsFunc(s.parts[:len(s.names)], func(part *worker) bool { return !part.believes() }):
+	case slices.ContainsFunc(s.parts[:len(s.names)], func(part *worker) bool { return !part.Believes() }):
 		s.giveBack()
 	default:
 		for _, index := range s.progress.Unconfirmed() {
-			c.sendCheck(server.Check{Name: s.names[index], Token: s.parts[index].token}, c.shapeDraws.Below(len(c.world.members)))
+			c.sendCheck(server.Check{Name: s.names[index], Token: s.parts[index].Token}, c.shapeDraws.Below(len(c.world.members)))
 			s.checks[c.lastDirectCall] = index
 		}
 		s.actAt(c.world.Now() + checkPatience)
@@ -145,7 +148,7 @@ func (s *setWorker) confirm() {
 // checked handles the answer to any Check of the client.
 func (s *setWorker) checked(call uint64, valid bool) {
 	index, asked := s.checks[call]
-	if !asked || s.stage != waiting {
+	if !asked || s.stage != oracle.Waiting {
 		return
 	}
 	delete(s.checks, call)
@@ -158,21 +161,21 @@ func (s *setWorker) checked(call uint64, valid bool) {
 
 // isHeld reports whether the application would be told that it holds the set, after the judge has checked that.
 func (s *setWorker) isHeld() bool {
-	held := s.progress.Held(func(index int) bool { return s.parts[index].believes() })
-	s.client.world.judge.checkSessionSet(s, held)
+	held := s.progress.Held(func(index int) bool { return s.parts[index].Believes() })
+	s.client.world.judge.CheckSet(s.names, s.turns, len(s.progress.Unconfirmed()) == 0, held)
 	return held
 }
 
 func (s *setWorker) beginWork() {
 	c, w := s.client, s.client.world
 	w.Tell("client %d holds the set %v", c.place+1, s.names)
-	w.hit(sessionHoldsSet)
+	w.hit(probe.SessionHoldsSet)
 	w.byShape.Sets++
-	s.stage, s.until = holding, w.Now()+c.shapeDraws.Exponential(w.knobs.hold)
+	s.stage, s.until = oracle.Holding, w.Now()+c.shapeDraws.Exponential(w.knobs.hold)
 	for _, part := range s.parts[:len(s.names)] {
 		part.callResource(resourceCall{verb: reads})
-		if !w.Healed() && (c.hangs(part.id(), 0) || c.keptGrant == part.id()) {
-			s.until = w.Now() + c.watch.ttl
+		if !w.Healed() && (c.hangs(part.ID(), 0) || c.keptGrant == part.ID()) {
+			s.until = w.Now() + c.ttl
 		}
 	}
 	s.actAt(s.until)
@@ -180,10 +183,18 @@ func (s *setWorker) beginWork() {
 
 func (s *setWorker) giveBack() {
 	for _, index := range s.progress.GiveBack() {
-		if part := s.parts[index]; part.stage == holding {
+		if part := s.parts[index]; part.Stage == oracle.Holding {
 			part.act()
 		}
 	}
-	s.client.world.judge.checkSetGivenBack(s)
+	s.checkGivenBack()
 	s.rest()
+}
+
+// checkGivenBack checks that nothing is left of a set that has ended.
+func (s *setWorker) checkGivenBack() {
+	_, more := s.progress.Next()
+	if more || s.progress.Held(func(int) bool { return true }) || slices.ContainsFunc(s.parts, func(w *worker) bool { return w.Stage == oracle.Holding }) {
+		s.client.world.fail(oracle.WholeSet, "client %d has given the set %v back, and still holds or wants a part of it", s.client.place+1, s.names)
+	}
 }

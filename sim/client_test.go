@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,17 +15,17 @@ import (
 func TestClientPausesAfterItsNextRenewal(t *testing.T) {
 	w, _ := worldWith(t, schedule.ClientPause)
 	c := w.clients[2]
-	w.runUntil(30*second, func() bool { return c.leaseUntil > 0 })
+	w.runUntil(30*second, func() bool { return c.session != nil && c.session.Until() > 0 })
 	w.nemesis.planNow(schedule.Strike{Fault: schedule.ClientPause, Number: 1, Client: 3, Lasts: schedule.Duration(20 * second), Amount: 1})
 	require.True(t, w.nemesis.attack(0))
 	require.False(t, c.paused, "it has sent nothing yet")
 	w.runUntil(30*second, func() bool { return c.paused })
-	require.True(t, c.renewalPending, "a renewal is under way")
-	until, stopped := c.leaseUntil, w.Now()
+	require.True(t, slices.ContainsFunc(c.output.Sends, isRenewal), "a renewal is under way")
+	until, stopped := c.session.Until(), w.Now()
 	w.runUntil(60*second, func() bool { return !c.paused })
 	require.Equal(t, stopped+20*second, w.Now())
 	require.NotZero(t, w.Count(schedule.ClientPause).Observed)
-	require.LessOrEqual(t, c.leaseUntil, until, "what comes too late makes no lease longer")
+	require.True(t, c.session == nil || c.session.Until() <= until, "what comes too late makes no lease longer")
 }
 
 // A schedule that only says for how long a client is paused pauses it at once.

@@ -10,18 +10,9 @@ import (
 	"lockd/schedule"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wire"
-)
-
-// stage is where a worker stands with its lock.
-type stage uint8
-
-const (
-	idle stage = iota
-	waiting
-	holding
-	leaving
-	stopping // its lock is revoked, and its work has yet to stop
 )
 
 // worker acquires a lock, works while it holds it, and releases it, again and again.
@@ -31,24 +22,12 @@ type worker struct {
 	set    *setWorker // that tells it what to do; nil: it decides by itself
 	turn   uint64     // counts its planned steps: only the latest is taken
 
-	stage  stage
-	handle session.Handle
-	claim
-	atLeast       time.Duration // the minimum time that it has asked for
-	atMost        time.Duration // and the maximum time
-	revokedWork   revokedWork
-	tokenFloor    lockfsm.Token // the highest token that any client knew when the lock was asked for
-	since         time.Duration
-	operation     int    // its Acquire or Release in the history
-	unused        bool   // it gives its lock back without having used it
-	releaseHinted moment // when an answer first showed that somebody else had released its lock; zero: none has
-	lateRounds    lateRounds
-	probing       bool // it waits for the probe lock, or holds it
-	probed        bool // it has held and released the probe lock
+	oracle.Turn
+	operation  int // its Acquire or Release in the history
+	lateRounds lateRounds
+	probing    bool // it waits for the probe lock, or holds it
+	probed     bool // it has held and released the probe lock
 }
-
-// moment is an instant in true time, and on a client's clock.
-type moment struct{ world, client time.Duration }
 
 // begin plans the first step in a new session.
 func (w *worker) begin() { w.rest() }
@@ -76,8 +55,8 @@ func (w *worker) actAfter(pause time.Duration) {
 
 // act takes the planned step: it acquires a lock, releases it, or cancels the wait for it.
 func (w *worker) act() {
-	switch w.stage {
-	case idle:
+	switch w.Stage {
+	case oracle.Idle:
 		if pause, allowed := w.client.takeOperation(); !allowed {
 			w.actAfter(pause)
 			return
@@ -86,16 +65,16 @@ func (w *worker) act() {
 		if w.client.session != nil {
 			w.client.makeMistake()
 		}
-	case waiting:
-		w.stage = leaving
-		w.client.step(session.Cancel{Handle: w.handle})
-	case holding:
-		w.client.world.judge.checkHeld(w)
-		w.stage = leaving
+	case oracle.Waiting:
+		w.Stage = oracle.Leaving
+		w.client.step(session.Cancel{Handle: w.Handle})
+	case oracle.Holding:
+		w.client.world.judge.CheckHeld(&w.Turn)
+		w.Stage = oracle.Leaving
 		w.checkOwnToken()
 		w.releaseElsewhere()
 		w.release()
-	case stopping:
+	case oracle.Stopping:
 		w.stopped()
 	}
 }
@@ -104,22 +83,22 @@ func (w *worker) act() {
 // the lock: it is free at once then, as after a release without a session.
 func (w *worker) release() {
 	o := w.asOperation(linearizability.Release)
-	w.unused = w.atLeast != 0 && w.client.minimumDraws.Chance(draw.Million/4)
-	if w.unused {
+	w.Unused = w.AtLeast != 0 && w.client.minimumDraws.Chance(draw.Million/4)
+	if w.Unused {
 		o.Session = 0
 	}
 	w.operation = w.client.world.recordCall(o)
-	if w.unused {
-		w.client.step(session.Cancel{Handle: w.handle})
+	if w.Unused {
+		w.client.step(session.Cancel{Handle: w.Handle})
 	} else {
-		w.client.step(session.Release{Handle: w.handle})
+		w.client.step(session.Release{Handle: w.Handle})
 	}
 }
 
 func (w *worker) asOperation(kind linearizability.Kind) linearizability.Operation {
-	o := w.addTo(linearizability.Operation{Kind: kind, Client: int32(w.client.place + 1), Session: uint64(w.client.session.ID())})
+	o := w.AddTo(linearizability.Operation{Kind: kind, Client: int32(w.client.place + 1), Session: uint64(w.client.session.ID())})
 	if kind == linearizability.Acquire {
-		o.AtLeast = w.atLeast
+		o.AtLeast = w.AtLeast
 	}
 	return o
 }
@@ -138,7 +117,7 @@ func (w *worker) releaseElsewhere() {
 		wait /= 1000
 	}
 	c.straySite.RecordOccurred()
-	c.sendStrayRelease(w.claim, c.drawReleaser(d), wait)
+	c.sendStrayRelease(w.Claim, c.drawReleaser(d), wait)
 }
 
 // drawReleaser draws in whose session somebody else releases a lock of the client: in the next client's, or in none.
@@ -152,16 +131,16 @@ func (c *client) drawReleaser(d draw.Draws) lockfsm.SessionID {
 }
 
 // sendStrayRelease sends a release by somebody else who knows the token. The holder is not told.
-func (c *client) sendStrayRelease(g claim, by lockfsm.SessionID, wait time.Duration) {
+func (c *client) sendStrayRelease(g oracle.Claim, by lockfsm.SessionID, wait time.Duration) {
 	w, member := c.world, 0
 	if leader := w.leader(); leader != nil {
 		member = leader.place
 	}
-	release := lockfsm.Release{Request: lockfsm.Request{Session: by}, Name: g.name, Token: g.token, Place: draw.Pick(c.shapeDraws, 0, g.placeInCalls(), g.placeInCalls())}
-	if g.isReader() && release.Place == 0 {
-		w.hit(placeMissing) // it is left out of the history, because it must have no effect
+	release := lockfsm.Release{Request: lockfsm.Request{Session: by}, Name: g.Name, Token: g.Token, Place: draw.Pick(c.shapeDraws, 0, g.PlaceInCalls(), g.PlaceInCalls())}
+	if g.IsReader() && release.Place == 0 {
+		w.hit(probe.PlaceMissing) // it is left out of the history, because it must have no effect
 	} else {
-		w.recordCall(g.addTo(linearizability.Operation{Kind: linearizability.Release, Client: int32(c.place + 1), Session: uint64(by)}))
+		w.recordCall(g.AddTo(linearizability.Operation{Kind: linearizability.Release, Client: int32(c.place + 1), Session: uint64(by)}))
 	}
 	frame, _ := wire.EncodeCalls(nil, []wire.Call{{Request: release}})
 	w.Plan(w.Now()+wait, environment.Event{Kind: environment.CallsArrive, Duplicate: true, Place: int32(member), From: int32(c.place), Bytes: frame})
@@ -169,7 +148,7 @@ func (c *client) sendStrayRelease(g claim, by lockfsm.SessionID, wait time.Durat
 
 // strayAtGrant lets somebody else release a lock as soon as it is granted, perhaps before its holder learns of the
 // grant.
-func (w *world) strayAtGrant(session lockfsm.SessionID, g claim) {
+func (w *world) strayAtGrant(session lockfsm.SessionID, g oracle.Claim) {
 	if !w.knobs.Enabled[schedule.Stray] {
 		return
 	}
@@ -180,7 +159,7 @@ func (w *world) strayAtGrant(session lockfsm.SessionID, g claim) {
 			wait := d.Exponential(w.knobs.ClientDelay)
 			c.sendStrayRelease(g, c.drawReleaser(d), wait)
 			if d.Chance(draw.Million / 2) {
-				c.keptGrant = g.id()
+				c.keptGrant = g.ID()
 			}
 		}
 	}
@@ -208,32 +187,29 @@ func (w *worker) acquire() {
 	}
 	if d.Chance(k.closes) && !c.world.Healed() {
 		c.world.Tell("client %d closes its session", c.place+1)
-		c.closes = true
+		c.Closes = true
 		c.step(session.Close{})
 		return
 	}
-	w.atLeast, w.unused = w.drawMinimum(), false
-	w.atMost = c.drawMaximum(w.atLeast)
+	w.AtLeast, w.Unused = w.drawMinimum(), false
+	w.AtMost = c.drawMaximum(w.AtLeast)
 	w.turn++
 	if cancels {
 		w.actAfter(cancelDelay)
 	}
-	w.ask(claim{name: name, shape: c.drawShape(name)}, wait)
+	w.ask(oracle.Claim{Name: name, Shape: c.drawShape(name)}, wait)
 }
 
 // ask makes the Acquire of a turn.
-func (w *worker) ask(wanted claim, wait time.Duration) {
+func (w *worker) ask(wanted oracle.Claim, wait time.Duration) {
 	c := w.client
 	c.lastHandle += session.Handle(len(c.workers))
-	w.handle = c.lastHandle + session.Handle(w.number)
-	w.stage, w.claim, w.since = waiting, wanted, c.world.Now()
-	w.tokenFloor = c.world.judge.highestTold
+	w.Handle = c.lastHandle + session.Handle(w.number)
+	w.Stage, w.Claim = oracle.Waiting, wanted
+	c.world.judge.Asks(&w.Turn)
 	w.operation = c.world.recordCall(w.asOperation(linearizability.Acquire))
-	c.step(session.Acquire{Handle: w.handle, Name: w.name, Value: w.value(), Wait: wait, AtLeast: w.atLeast, AtMost: w.atMost, Shape: w.shape})
+	c.step(session.Acquire{Handle: w.Handle, Name: w.Name, Value: w.Value, Wait: wait, AtLeast: w.AtLeast, AtMost: w.AtMost, Shape: w.Shape})
 }
-
-// value returns the value of the worker's Acquires, by which the judge tells them from others of its session.
-func (w *worker) value() []byte { return []byte("w" + strconv.Itoa(w.number)) }
 
 // drawMinimum draws the minimum time for which the worker wants its next lock; mostly none.
 func (w *worker) drawMinimum() time.Duration {
@@ -265,44 +241,44 @@ const unfenced = "unfenced"
 
 func (c *client) ownLock() string { return "own-" + strconv.Itoa(c.place+1) }
 
-func (w *worker) isContended() bool { return len(w.name) < 4 || w.name == unfenced }
+func (w *worker) isContended() bool { return len(w.Name) < 4 || w.Name == unfenced }
 
 // granted handles the grant of the worker's lock.
 func (w *worker) granted(result lockfsm.Result) {
 	c := w.client
 	d, k := c.workloadDraws, &c.world.knobs
 	hold, long, longer := d.Exponential(k.hold), d.Chance(k.longHold), d.Exponential(3*second)
-	if w.stage != waiting && w.stage != leaving {
-		c.world.judge.fail(Reply, "client %d is granted lock %s, which it did not ask for", c.place+1, w.name)
+	if w.Stage != oracle.Waiting && w.Stage != oracle.Leaving {
+		c.world.fail(oracle.Reply, "client %d is granted lock %s, which it did not ask for", c.place+1, w.Name)
 		return
 	}
-	w.token, w.seat, w.place, w.releaseHinted = result.Token, result.Seat, result.Place, moment{}
+	w.Token, w.Seat, w.Place = result.Token, result.Seat, result.Place
 	if w.probing {
 		c.world.probeGrants++
 	}
 	if w.isContended() {
 		c.world.contended++
 	}
-	o := c.world.recordGrant(w.operation, w.claim)
+	o := c.world.recordGrant(w.operation, w.Claim)
 	o.Session, o.Revision = uint64(c.session.ID()), result.Revision
-	c.world.judge.checkToldGrant(w, result.Current)
-	c.world.Tell("client %d holds lock %s, %s", c.place+1, w.name, w.describeGrant())
+	c.world.judge.Granted(&w.Turn, result.Current)
+	w.noteWallClock()
+	c.world.Tell("client %d holds lock %s, %s", c.place+1, w.Name, w.Describe())
 	w.checkFreshToken()
-	if w.stage == leaving {
+	if w.Stage == oracle.Leaving {
 		return
 	}
-	w.stage = holding
-	c.world.judge.checkRevokedHolder(w.id())
-	c.world.judge.checkBelievers(w.name)
+	w.Stage = oracle.Holding
+	c.world.judge.Holds(&w.Turn)
 	switch {
 	case w.set != nil:
 		w.set.wake()
 		return
 	case c.world.Healed():
-	case c.keptGrant == w.id():
+	case c.keptGrant == w.ID():
 		hold = 30 * second
-	case c.hangs(w.id(), w.atMost):
-		hold = w.atMost + c.watch.ttl + longer
+	case c.hangs(w.ID(), w.AtMost):
+		hold = w.AtMost + c.ttl + longer
 	case long:
 		hold = longer
 	}
@@ -310,19 +286,30 @@ func (w *worker) granted(result lockfsm.Result) {
 	w.actAfter(hold)
 }
 
+// noteWallClock compares the clients' wall clocks at two successive grants of a lock. They may show the wrong order: as
+// tokens they would be unsafe.
+func (w *worker) noteWallClock() {
+	run := w.client.world
+	by := run.Now() + w.client.wall
+	if by < run.wallClockGrants[w.Name] {
+		run.CountObserved(schedule.WallJump)
+	}
+	run.wallClockGrants[w.Name] = by
+}
+
 // refused handles an Acquire that would not wait any longer, or a Release with an old token. The release of an unused
 // lock has no sequence number: if it was repeated, an earlier attempt may have freed the lock.
 func (w *worker) refused(t session.Refused) {
 	if t.Result.Status == lockfsm.Unsupported {
-		if w.shape != lockfsm.Exclusive {
-			w.client.world.hit(shapeRefused)
-		} else if w.atMost == 0 {
-			w.client.world.hit(minimumRefused)
+		if w.Shape != lockfsm.Exclusive {
+			w.client.world.hit(probe.ShapeRefused)
+		} else if w.AtMost == 0 {
+			w.client.world.hit(probe.MinimumRefused)
 		}
 		w.done(t.Handle) // a late copy of the request may have taken the lock before it was canceled
 		return
 	}
-	if t.Handle == w.handle && w.stage != idle && !w.unused {
+	if t.Handle == w.Handle && w.Stage != oracle.Idle && !w.Unused {
 		o := w.client.world.recordReturn(w.operation, linearizability.Refused)
 		o.Current, o.Tells, o.Revision = uint64(t.Result.Current), true, t.Result.Revision
 	}
@@ -333,20 +320,20 @@ func (w *worker) refused(t session.Refused) {
 func (w *worker) lost(t session.Lost) {
 	c := w.client
 	if t.Revocation != nil {
-		c.world.judge.checkToldRevocation(c, w.name, t.Revocation)
+		c.world.judge.Revoked(&w.Turn, t)
 		w.revoked(t)
 		return
 	}
-	if w.handle == t.Handle && w.stage == holding && c.session.State() != session.Gone {
-		c.world.hit(releaseNoticed)
+	if w.Handle == t.Handle && w.Stage == oracle.Holding && c.session.State() != session.Gone {
+		c.world.hit(probe.ReleaseNoticed)
 	}
-	c.world.Tell("client %d has lost lock %s, token %d", c.place+1, w.name, w.token)
+	c.world.Tell("client %d has lost lock %s, token %d", c.place+1, w.Name, w.Token)
 	w.done(t.Handle)
 }
 
 func (w *worker) released(handle session.Handle) {
 	c := w.client
-	if handle == w.handle && c.world.history.Operations[w.operation].Kind == linearizability.Release {
+	if handle == w.Handle && c.world.history.Operations[w.operation].Kind == linearizability.Release {
 		if c.session.State() != session.Closed { // closing it may have released the lock before this release was called
 			c.world.recordReturn(w.operation, linearizability.Done)
 			w.checkOwnToken()
@@ -358,7 +345,7 @@ func (w *worker) released(handle session.Handle) {
 }
 
 func (w *worker) rejected(handle session.Handle) {
-	if handle == w.handle && w.stage != idle {
+	if handle == w.Handle && w.Stage != oracle.Idle {
 		w.client.world.recordReturn(w.operation, linearizability.Rejected)
 	}
 	w.done(handle)
@@ -366,10 +353,10 @@ func (w *worker) rejected(handle session.Handle) {
 
 // done ends a turn, whatever became of it.
 func (w *worker) done(handle session.Handle) {
-	if handle != w.handle || w.stage == idle {
+	if handle != w.Handle || w.Stage == oracle.Idle {
 		return
 	}
-	w.stage, w.probing = idle, false
+	w.Stage, w.probing = oracle.Idle, false
 	if w.client.session != nil {
 		w.rest()
 	}
@@ -380,10 +367,10 @@ func (w *worker) done(handle session.Handle) {
 func (w *worker) resourceAnswered(answer resourceCall) {
 	c := w.client
 	careless := c.workloadDraws.Chance(c.world.knobs.careless)
-	if w.stage != holding || answer.token != w.token || answer.verb != reads || w.isReader() {
+	if w.Stage != oracle.Holding || answer.token != w.Token || answer.verb != reads || w.IsReader() {
 		return
 	}
-	if careless || c.session.Held(c.now(), w.handle) {
+	if careless || c.session.Held(c.Now(), w.Handle) {
 		w.callResource(resourceCall{verb: writes, base: answer.base})
 	}
 }
@@ -391,15 +378,15 @@ func (w *worker) resourceAnswered(answer resourceCall) {
 // callResource sends a call to the resource under the worker's token.
 func (w *worker) callResource(d resourceCall) {
 	c := w.client
-	d.token, d.worker, d.boot = w.token, w.number, c.boot
-	d.lock = w.register(c.place)
+	d.token, d.worker, d.boot = w.Token, w.number, c.boot
+	d.lock = registerOf(w.Claim, c.place)
 	d.operation = w.recordResourceCall(d)
-	c.world.sendToResource(c, d, w.name)
+	c.world.sendToResource(c, d, w.Name)
 }
 
 // recordResourceCall adds a call to the history. Calls to the unfenced resource are not judged.
 func (w *worker) recordResourceCall(d resourceCall) int {
-	if w.name == unfenced {
+	if w.Name == unfenced {
 		return unjudged
 	}
 	return w.client.world.recordCall(d.asOperation(w.asOperation(linearizability.Read)))

@@ -57,11 +57,6 @@ func (c Config) check() error {
 	return nil
 }
 
-// hears reports whether an oracle may fail the run.
-func (c *Config) hears(oracle Oracle) bool {
-	return c.Judge == "" || c.Judge == oracle || c.Judge == Guarantees && !slices.Contains(early, oracle)
-}
-
 // Verdict is how a run ended.
 type Verdict uint8
 

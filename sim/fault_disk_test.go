@@ -13,6 +13,7 @@ import (
 	"lockd/sim/disk"
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
+	"lockd/sim/internal/probe"
 )
 
 // atlasMember returns a run with a leader and with these faults alone, and a member of the fault atlas.
@@ -69,7 +70,7 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 	require.True(t, m.Running())
 	require.False(t, m.LacksLogPart())
 	require.True(t, w.consensus.Intact(m))
-	require.EqualValues(t, 1, w.probes[logRepaired])
+	require.EqualValues(t, 1, w.probes[probe.LogRepaired])
 	require.Greater(t, w.consensus.LastCommitted(), chosen)
 	w.losePowerAndReturn(m)
 	require.False(t, m.LacksLogPart(), "and it stays so")
@@ -80,7 +81,7 @@ func TestRottenMemberIsRepaired(t *testing.T) {
 func TestIsolatedMemberNeedNotBeRepaired(t *testing.T) {
 	w, m := atlasMember(t)
 	w.runUntil(w.Now()+500*millisecond, func() bool { return false })
-	w.judge.goal = w.consensus.LastCommitted()
+	w.goal = w.consensus.LastCommitted()
 	w.nemesis.breakForGood(m, mute)
 	name, last := lastSector(m)
 	rotSector(m, name, last-4)
@@ -144,7 +145,7 @@ func TestMemberThatLostItsVoteAbstains(t *testing.T) {
 	away.Resume()
 	w.runFiveSeconds()
 	require.False(t, m.LacksLogPart())
-	require.EqualValues(t, 1, w.probes[voteRegained])
+	require.EqualValues(t, 1, w.probes[probe.VoteRegained])
 	require.True(t, w.consensus.Intact(m))
 }
 
@@ -165,22 +166,22 @@ func TestMemberWithoutASnapshotIsGivenOne(t *testing.T) {
 	require.EqualValues(t, 0, m.server.Machine().Revision())
 	w.runFiveSeconds()
 	require.False(t, m.LacksLogPart())
-	require.EqualValues(t, 1, w.probes[snapshotReplaced])
+	require.EqualValues(t, 1, w.probes[probe.SnapshotReplaced])
 }
 
 // A member that refuses an intact disk is a fault of the product.
 func TestSoundMemberMustNotBeKeptOut(t *testing.T) {
 	w, m := atlasMember(t)
 	m.Disk().FlipBit("identity", 100)
-	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
+	require.Equal(t, Recovery, fires(func() { w.losePowerAndReturn(m) }))
 
 	w, m = atlasMember(t)
 	m.Disk().Wipe()
-	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
+	require.Equal(t, Recovery, fires(func() { w.losePowerAndReturn(m) }))
 
 	w, m = atlasMember(t)
 	m.Disk().SetCapacity(1)
-	require.Equal(t, Recovery, judgeThatFires(w.runFiveSeconds), "nor may it be refused room")
+	require.Equal(t, Recovery, fires(w.runFiveSeconds), "nor may it be refused room")
 }
 
 // Corruption in one file does not explain damage in another one.
@@ -190,7 +191,7 @@ func TestRotExplainsDamageInItsOwnFileOnly(t *testing.T) {
 		m.Corrupt("snapshot-0000000000000001", 100)
 	}
 	m.Disk().FlipBit("identity", 100)
-	require.Equal(t, Recovery, judgeThatFires(func() { w.losePowerAndReturn(m) }))
+	require.Equal(t, Recovery, fires(func() { w.losePowerAndReturn(m) }))
 }
 
 // A misdirected write is noticed after a power loss, not before.

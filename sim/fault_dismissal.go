@@ -3,7 +3,6 @@ package sim
 import (
 	"lockd/linearizability"
 	"lockd/lockfsm"
-	"lockd/schedule"
 )
 
 // dismiss lets an operator close a client's session. Nobody tells the client, which is not to blame for believing in
@@ -16,16 +15,8 @@ func (n *nemesis) dismiss(a *attack) bool {
 	}
 	id := c.session.ID()
 	w.TellFault("an operator closes session %d of client %d", id, c.place+1)
-	w.judge.dismissing[id] = true
+	w.judge.Dismisses(id)
 	w.recordCall(linearizability.Operation{Kind: linearizability.Close, Client: int32(c.place + 1), Session: uint64(id)})
 	leader.ask(lockfsm.Close{Session: id})
 	return true
-}
-
-// noteClosed notes a session that a committed Close has ended.
-func (j *judge) noteClosed(id lockfsm.SessionID) {
-	if j.dismissing[id] {
-		j.dismissed[id] = true
-		j.world.CountObserved(schedule.Dismissal)
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/forgery"
+	"lockd/sim/internal/oracle"
 	"lockd/wire"
 )
 
@@ -28,12 +29,12 @@ func (m *member) garble(e environment.Event, envelope *raft.Envelope) {
 	site.RecordOccurred()
 	w, d := m.world, site.Draws()
 	w.CountObserved(schedule.Garble)
-	w.judge.checkDecoder("a message", e.Bytes, func(damaged []byte) error {
+	w.judge.CheckDecoder("a message", e.Bytes, func(damaged []byte) error {
 		_, err := wire.DecodeEnvelope(damaged, m.supports)
 		return err
 	})
 	if a, is := envelope.Message.(*raft.Append); is && len(a.Entries) > 0 {
-		w.judge.checkEntryDecoder(&a.Entries[0])
+		w.judge.CheckEntryDecoder(&a.Entries[0])
 	}
 	copied, err := wire.DecodeEnvelope(slices.Clone(e.Bytes), m.supports)
 	must(err)
@@ -75,47 +76,6 @@ func (s *garbleSites) of(envelope *raft.Envelope) *environment.Site {
 	return &s.rare
 }
 
-func (j *judge) checkEntryDecoder(e *raft.Entry) {
-	switch e.Kind {
-	case raft.KindCommand:
-		j.checkDecoder("a command", e.Data, func(damaged []byte) error {
-			_, err := lockfsm.Decode(damaged)
-			return err
-		})
-	case raft.KindMembers:
-		if membership, _ := raft.DecodeMembership(e.Data); !membership.Plain() { // a plain one may end after any member
-			j.checkDecoder("a membership", e.Data, func(damaged []byte) error {
-				_, err := raft.DecodeMembership(damaged)
-				return err
-			})
-		}
-		j.checkMembershipDecoder(e.Data)
-	}
-}
-
-// checkMembershipDecoder checks that the decoder refuses memberships that are well encoded and impossible.
-func (j *judge) checkMembershipDecoder(valid []byte) {
-	m, err := raft.DecodeMembership(valid)
-	must(err)
-	voter, later := m.Members[0], m.Members[0]
-	later.ID++
-	twin := voter
-	twin.Incarnation++
-	for _, impossible := range []raft.Membership{
-		{Members: []raft.Member{{}}},
-		{Members: []raft.Member{voter, voter}},
-		{Members: []raft.Member{later, voter}},
-		{Members: []raft.Member{voter}, Former: []raft.Member{twin}},
-		{Members: []raft.Member{voter}, Learners: []raft.Member{voter}},
-		{Members: []raft.Member{later}, Former: []raft.Member{voter}, Learners: []raft.Member{voter}},
-		{Learners: []raft.Member{voter}},
-	} {
-		if _, err := raft.DecodeMembership(raft.AppendMembership(nil, impossible)); err == nil {
-			j.fail(Encoding, "the membership %+v is accepted", impossible)
-		}
-	}
-}
-
 // dropForged gives a member a forged message, and checks that it changes nothing.
 func (m *member) dropForged(f forged) {
 	node := m.server.Node()
@@ -124,10 +84,10 @@ func (m *member) dropForged(f forged) {
 	m.world.consensus.NoteForged(m)
 	after := node.Status()
 	if m.server.Behind() != behind {
-		m.world.judge.fail(Status, "server %d drops %T%+v, and reports that it is %d entries behind", m.id, f.envelope.Message, f.envelope.Message, m.server.Behind())
+		m.world.fail(oracle.Status, "server %d drops %T%+v, and reports that it is %d entries behind", m.id, f.envelope.Message, f.envelope.Message, m.server.Behind())
 	}
 	if after.Rejected != before.Rejected+1 || after.Rejection == "" || after.Term != before.Term || after.Last != before.Last || after.Commit != before.Commit {
-		m.world.judge.fail(Encoding, "server %d takes %T%+v from server %d for %d, which no correct member sends",
+		m.world.fail(oracle.Encoding, "server %d takes %T%+v from server %d for %d, which no correct member sends",
 			m.id, f.envelope.Message, f.envelope.Message, f.envelope.From, f.envelope.To)
 	}
 }

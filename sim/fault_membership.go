@@ -8,6 +8,7 @@ import (
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/probe"
 )
 
 // changeMembers lets an operator ask the leader for a change of the membership, or put a new disk into a node that does
@@ -101,6 +102,6 @@ func (m *member) replaceDisk() {
 	w := m.world
 	w.TellFault("server %d, which does not belong to the cluster, gets a new disk", m.id)
 	w.CountObserved(schedule.Members)
-	w.hit(nodeReplaced)
+	w.hit(probe.NodeReplaced)
 	m.ReplaceDisk()
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/sim/internal/probe"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -11,7 +13,7 @@ import (
 // the end.
 func TestMembershipChanges(t *testing.T) {
 	t.Parallel()
-	var hits [probes]uint64
+	var hits probe.Hits
 	for seed := range uint64(25) {
 		config := small(seed)
 		config.Profile, config.Members, config.Duration = MembersChange, 6, 15*time.Second
@@ -21,7 +23,7 @@ func TestMembershipChanges(t *testing.T) {
 			hits[p] += probe.Hits
 		}
 	}
-	for _, p := range [...]probe{learnerPromoted, leaderRemoved, removalTold, nodeReplaced, snapshotInstalled} {
-		require.NotZero(t, hits[p], probeNames[p])
+	for _, p := range [...]probe.Probe{probe.LearnerPromoted, probe.LeaderRemoved, probe.RemovalTold, probe.NodeReplaced, probe.SnapshotInstalled} {
+		require.NotZero(t, hits[p], probe.Names[p])
 	}
 }

@@ -10,9 +10,8 @@ import (
 
 // shutdown is how far a process is with a graceful stop.
 type shutdown struct {
-	stopping     bool
-	mustHandOver bool          // it has just been asked to stop, and another member can lead
-	exitDelay    time.Duration // between the end of the transfer and its exit
+	stopping  bool
+	exitDelay time.Duration // between the end of the transfer and its exit
 }
 
 // stopGracefully does what package daemon does at SIGTERM: the server refuses new calls and hands its leadership over.
@@ -26,8 +25,7 @@ func (n *nemesis) stopGracefully(a *attack) bool {
 	w.TellFault("server %d is asked to stop", m.id)
 	m.NoteTrouble()
 	m.stopping, m.exitDelay = true, a.draws.Exponential(10*millisecond)
-	m.mustHandOver = m.server.Node().Role() == raft.Leader && len(m.server.Node().Status().Membership.Members) > 1
-	if m.mustHandOver {
+	if m.server.Node().Role() == raft.Leader && len(m.server.Node().Status().Membership.Members) > 1 {
 		w.CountObserved(schedule.GracefulStop)
 	}
 	m.exitAfter(w.monitor.Slowest(2 * m.server.Node().ElectionTime()))
@@ -37,16 +35,7 @@ func (n *nemesis) stopGracefully(a *attack) bool {
 
 // stopWhenHandedOver is called after each drain.
 func (m *member) stopWhenHandedOver() {
-	status := m.Status()
-	leads := status.Role == raft.Leader
-	if m.server.Stopped() != (m.stopping && !leads) {
-		m.world.judge.fail(Status, "server %d is a %v, and says wrongly whether it has stopped", m.id, status.Role)
-	}
-	if m.mustHandOver && leads && status.Transfer == 0 && m.isCalmFor(m.ElectionTimeout()) && m.inputs == 1 {
-		m.world.judge.fail(TimeBound, "server %d is asked to stop, and does not hand its leadership over", m.id)
-	}
-	m.mustHandOver = false
-	if m.stopping && status.Transfer == 0 {
+	if m.stopping && m.Status().Transfer == 0 {
 		m.exitAfter(m.exitDelay)
 	}
 }

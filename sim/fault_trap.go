@@ -65,7 +65,7 @@ func (m *member) watchForTraps() {
 		membershipJoint:       s.Membership.Joint(),
 		jointCommitted:        s.Membership.Joint() && s.Since <= s.Commit,
 		repairingLog:          s.Hole.First != 0 && s.Leader != 0,
-		clearingSession:       s.Role == raft.Leader && m.world.judge.model.IsClearing(),
+		clearingSession:       s.Role == raft.Leader && m.world.judge.Model().IsClearing(),
 	}
 	for entered := range windows {
 		if inside[entered] && !m.inside[entered] {

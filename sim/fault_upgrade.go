@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"time"
 
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -10,6 +9,8 @@ import (
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // Rolling upgrades. In some runs the members begin with binaries of different versions, and an operator installs other
@@ -23,8 +24,6 @@ type program struct {
 	upgradeSite     environment.Site             // first: is the installed binary old? Then: is it replaced by an old one during an Upgrade?
 	metLaterVersion bool                         // the present process was sent what it can't read
 	greeted         [environment.MaxMembers]bool // by each other member, in the present process
-	// supportedUntil is, for each version, when a process last ran here that supported it.
-	supportedUntil [lockfsm.Newest + 1]time.Duration
 }
 
 func (w *world) newProgram(place int) program {
@@ -87,6 +86,19 @@ func (n *nemesis) installProgram(a *attack) bool {
 	return false
 }
 
+// onRecord is called with each output of a member. A fault may downgrade another one just when an Upgrade is written
+// and sent.
+func (n *nemesis) onRecord(m *member) {
+	node := m.server.Node()
+	for i := range m.output.Record.Entries {
+		if e := &m.output.Record.Entries[i]; node.Role() == raft.Leader && e.Term == node.Term() {
+			if _, upgrades := oracle.CommandIn(e).(lockfsm.Upgrade); upgrades {
+				n.downgradeAtUpgrade(m)
+			}
+		}
+	}
+}
+
 // downgradeAtUpgrade gives a member an old binary at the moment at which a leader proposes a version that the member
 // has just said it supports.
 func (n *nemesis) downgradeAtUpgrade(leader *member) {
@@ -104,19 +116,12 @@ func (n *nemesis) downgradeAtUpgrade(leader *member) {
 	}
 }
 
-// noteSupported notes which versions the process that exits now has supported.
-func (p *program) noteSupported(now time.Duration) {
-	for v := lockfsm.Oldest; v <= p.supports; v++ {
-		p.supportedUntil[v] = now
-	}
-}
-
 // noteMixedVersions counts that binaries of different versions run.
 func (m *member) noteMixedVersions() {
 	for _, other := range m.world.members {
 		if other.Running() && other.supports != m.supports {
 			m.world.CountObserved(schedule.Upgrade)
-			m.world.hit(clusterMixed)
+			m.world.hit(probe.ClusterMixed)
 			return
 		}
 	}
@@ -163,13 +168,13 @@ func versionOfPart(offset uint64, data []byte) lockfsm.Version {
 func (m *member) outdated(err error) {
 	var outdated *server.Outdated
 	if !errors.As(err, &outdated) {
-		fail(Recovery, "server %d can't go on from its own snapshot: %v", m.id, err)
+		oracle.Fail(oracle.Recovery, "server %d can't go on from its own snapshot: %v", m.id, err)
 	}
 	if outdated.Needed <= m.supports || outdated.Needed > lockfsm.Newest {
-		m.world.judge.fail(InForce, "server %d, whose program supports version %d, stops: %v", m.id, m.supports, err)
+		m.world.fail(oracle.InForce, "server %d, whose program supports version %d, stops: %v", m.id, m.supports, err)
 	}
 	m.world.CountObserved(schedule.Upgrade)
-	m.world.hit(oldProgramRefused)
+	m.world.hit(probe.OldProgramRefused)
 	m.world.Tell("server %d stops: %v", m.id, err)
 	m.Kill(m.Downtime())
 	m.supports = outdated.Needed

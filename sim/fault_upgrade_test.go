@@ -10,13 +10,14 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 	"lockd/wire"
 )
 
 // Runs with upgrades reach every situation that an upgrade may lead to, and every client is served in the end.
 func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
 	t.Parallel()
-	var hits [probes]uint64
+	var hits probe.Hits
 	for seed := range uint64(40) {
 		config := small(seed)
 		config.Profile, config.Duration = Versions, 15*time.Second
@@ -27,8 +28,8 @@ func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
 			hits[p] += probe.Hits
 		}
 	}
-	for _, p := range [...]probe{clusterMixed, versionRaised, oldProgramRefused} {
-		require.NotZero(t, hits[p], probeNames[p])
+	for _, p := range [...]probe.Probe{probe.ClusterMixed, probe.VersionRaised, probe.OldProgramRefused} {
+		require.NotZero(t, hits[p], probe.Names[p])
 	}
 }
 
@@ -36,45 +37,24 @@ func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
 func upgradedCluster(t *testing.T) (*world, *member) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil)
 	w.begin()
-	w.runUntil(10*second, func() bool { return w.judge.model.Version == lockfsm.Newest })
-	require.Equal(t, lockfsm.Newest, w.judge.model.Version)
+	w.runUntil(10*second, func() bool { return w.judge.Model().Version == lockfsm.Newest })
+	require.Equal(t, lockfsm.Newest, w.judge.Model().Version)
 	return w, w.leader()
-}
-
-// An Upgrade needs a binary at every member, learners included, that supports the version. The binary runs, or ran no
-// longer ago than an answer may be old.
-func TestUpgradeNeedsTheSupportOfAllMembers(t *testing.T) {
-	w, leader := upgradedCluster(t)
-	other := w.members[leader.place%2+1]
-	if other == leader {
-		other = w.members[0]
-	}
-	agreed := func() Oracle {
-		return judgeThatFires(func() { w.judge.checkAllSupport(leader, lockfsm.Newest, w.consensus.Membership()) })
-	}
-	require.Empty(t, agreed())
-	other.Kill(second)
-	require.Empty(t, agreed(), "it may have answered just before")
-	other.supports = lockfsm.Oldest
-	leader.firstInputAt = w.Now() + w.knobs.longest + second
-	require.Equal(t, InForce, agreed())
-	other.supports = lockfsm.Newest
-	require.Equal(t, InForce, agreed(), "it is down, and nobody can say what comes back")
 }
 
 // No log holds an entry or a snapshot that its member's binary can't read.
 func TestLogIsReadableByItsProgram(t *testing.T) {
 	w, leader := upgradedCluster(t)
-	entries := []raft.Entry{*entry(2, 0, lockfsm.Upgrade{To: lockfsm.Newest})}
+	entries := []raft.Entry{{Index: 2, Kind: raft.KindCommand, Data: lockfsm.Newest.Encode(nil, lockfsm.Clock{})}}
 	snapshot := &raft.Snapshot{Index: 9, Data: leader.server.Machine().Snapshot().Encode()}
 	holds := func(s *raft.Snapshot, e []raft.Entry) Oracle {
-		return judgeThatFires(func() { w.judge.checkReadable(leader, s, e) })
+		return fires(func() { w.judge.CheckReadable(leader, s, e) })
 	}
 	require.Empty(t, holds(snapshot, entries))
 	leader.supports = lockfsm.Oldest
 	require.Equal(t, InForce, holds(nil, entries))
 	require.Equal(t, InForce, holds(snapshot, nil))
-	require.Empty(t, holds(nil, []raft.Entry{*entry(2, 0, lockfsm.Clock{})}))
+	require.Empty(t, holds(nil, []raft.Entry{{Index: 2, Kind: raft.KindCommand, Data: lockfsm.Oldest.Encode(nil, lockfsm.Clock{})}}))
 }
 
 // If all members work, the new version must be in force; if one does not, it need not be.
@@ -84,19 +64,19 @@ func TestAVersionThatDoesNotRiseIsNoticed(t *testing.T) {
 		m.core = true
 	}
 	require.True(t, w.upgraded())
-	w.judge.model.Version = lockfsm.Oldest
+	w.judge.Model().Version = lockfsm.Oldest
 	require.False(t, w.upgraded())
 	w.config.Duration = -2 * w.livenessTimeout() // it had its time
-	require.Equal(t, Liveness, judgeThatFires(w.awaitUpgrade))
+	require.Equal(t, Liveness, fires(w.awaitUpgrade))
 	w.members[2].Kill(second)
 	require.True(t, w.upgraded())
-	require.Empty(t, judgeThatFires(w.awaitUpgrade))
+	require.Empty(t, fires(w.awaitUpgrade))
 
 	w, _ = upgradedCluster(t)
 	for _, m := range w.members {
 		m.core = true
 	}
-	w.judge.model.Version = lockfsm.Oldest
+	w.judge.Model().Version = lockfsm.Oldest
 	require.False(t, w.upgraded())
 	w.members[2].ReplaceDisk()
 	w.members[2].Start()

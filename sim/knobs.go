@@ -4,8 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
+	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
@@ -307,5 +310,12 @@ func (k *knobs) raft(id raft.ID, incarnation uint64, election time.Duration, sou
 		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
 		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: k.uncommittedBytes, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,
+	}
+}
+
+func (k *knobs) server(node raft.Config, supports lockfsm.Version) server.Config {
+	return server.Config{
+		Raft: node, Version: supports, SnapshotBytes: k.snapshotBytes, MaxCalls: k.calls, ClockInterval: second,
+		RenewalDelay: k.renewalDelay, LeaderWait: k.leaderWait, DrainWork: k.drainWork, EventBytes: k.eventBytes, Cluster: lockmodel.Cluster,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"lockd/schedule"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
 )
 
 // Distant members and slow disks. In most runs the members are near each other and their disks are fast, except for
@@ -124,4 +125,16 @@ func (g *topology) commits(leader int, counts []bool) time.Duration {
 func (g *topology) better(one, than int, counts []bool) bool {
 	clearly := func(sooner, later time.Duration) bool { return sooner <= later/5*4 }
 	return clearly(g.flush[one], g.flush[than]) && g.flush[than] > 0 || clearly(g.commits(one, counts), g.commits(than, counts))
+}
+
+// hasFasterLeader reports whether entries would take less than a third of the time with another leader.
+func (w *world) hasFasterLeader(leader oracle.Member) bool {
+	if len(leader.Status().Membership.Members) != len(w.members) {
+		return false
+	}
+	all := slices.Repeat([]bool{true}, len(w.members))
+	noise := w.knobs.SyncTime + 2*(w.knobs.MinDelay+w.knobs.MeanDelay+w.knobs.Linger) + 10*millisecond
+	return slices.ContainsFunc(w.members, func(other *member) bool {
+		return 3*(w.knobs.commits(other.place, all)+noise) < w.knobs.commits(int(leader.ID())-1, all)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
 )
 
 // The oracles of safety watch every run. Those that check each step for its time, its reason and its status, and those
@@ -25,6 +26,6 @@ func (k *knobs) drawScrutiny(c Config) (drawn bool) {
 		k.AuditBytes = 16 << 10
 	}
 	drawn = c.Profile != Default || d.Below(scrutinizedDefaults) == 0
-	k.Scrutiny = drawn && c.Judge == "" || slices.Contains(early, c.Judge) || slices.Contains([]Oracle{Reply, Bounded, Leasing}, c.Judge)
+	k.Scrutiny = drawn && c.Judge == "" || oracle.Name(c.Judge).IsEarly() || slices.Contains([]Oracle{Reply, Bounded, Leasing}, c.Judge)
 	return drawn
 }

@@ -92,7 +92,7 @@ func (s *shaping) drawShape(d draw.Draws, name string) lockfsm.Shape {
 
 // drawShape is shaping.drawShape for a client. Those of earlier releases know only exclusive locks.
 func (c *client) drawShape(name string) lockfsm.Shape {
-	if c.isOld {
+	if c.Old {
 		return lockfsm.Exclusive
 	}
 	return c.world.knobs.drawShape(c.shapeDraws, name)

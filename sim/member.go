@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -13,6 +12,7 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
 	"lockd/wire"
 )
 
@@ -31,20 +31,14 @@ type member struct {
 	program
 
 	// Of the present process. A member that is down has a nil server.
-	server           *server.Server
-	stepped          bool          // it has had an input since the last drain
-	firstInputAt     time.Duration // true time of the first of these inputs
-	clusterAheadThen time.Duration // judge.clusterAhead at that time
-	deadline         time.Duration
-	knowsDeadline    bool
-	output           server.Output
-	replies          []frame
-	calls            map[server.CallID]*call
-	lastCall         server.CallID
-	inputs           int // of the last drain
-	drains           uint64
-	serving          serving
-	inside           [windows]bool // at the last drain
+	server        *server.Server
+	deadline      time.Duration
+	knowsDeadline bool
+	output        server.Output
+	replies       []frame
+	calls         map[server.CallID]*call
+	lastCall      server.CallID
+	inside        [windows]bool // at the last drain
 	shutdown
 	forming
 	ruled
@@ -59,28 +53,20 @@ func newMember(w *world, place int) *member {
 		muteSite:    w.Site(schedule.LeaderMuted, place, environment.Nowhere),
 	}
 	m.Member = w.cluster.Add(m)
+	w.judge.AddMember(m)
 	return m
 }
 
 // Recover starts a server from what was on the disk.
 func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, time.Duration) {
 	w, election := m.world, m.drawElectionTimeout()
-	config := server.Config{
-		Raft:    w.knobs.raft(m.id, incarnation, election, draw.New(w.config.Seed, "election", m.place, int(m.Boot()))),
-		Version: m.supports, SnapshotBytes: w.knobs.snapshotBytes, MaxCalls: w.knobs.calls, ClockInterval: clockInterval,
-		RenewalDelay: w.knobs.renewalDelay, LeaderWait: w.knobs.leaderWait, DrainWork: w.knobs.drainWork,
-		EventBytes: w.knobs.eventBytes, Cluster: lockmodel.Cluster,
-	}
+	node := w.knobs.raft(m.id, incarnation, election, draw.New(w.config.Seed, "election", m.place, int(m.Boot())))
 	var err error
-	if m.server, err = server.New(config, stored, m.Now()); err != nil {
+	if m.server, err = server.New(w.knobs.server(node, m.supports), stored, m.Now()); err != nil {
 		m.outdated(err)
 		return nil, election
 	}
-	w.judge.checkReadable(m, &stored.Snapshot, stored.Entries)
-	m.serving = serving{term: stored.Term, acceptsAfter: m.lastCall, sameLeaderAfter: m.lastCall, revision: m.server.Machine().Revision()}
-	m.serving.unsettled, m.serving.counted.snapshotAt = stored.Snapshot.Index+1, stored.Snapshot.Index
-	m.serving.restoredAt = stored.Snapshot.Index
-	w.judge.noteStarted(m)
+	w.judge.Started(m, &stored)
 	m.resetRules()
 	m.noteMixedVersions()
 	m.followMembership()
@@ -90,9 +76,9 @@ func (m *member) Recover(stored raft.Stored, incarnation uint64) (*raft.Node, ti
 // Exited forgets what only the process knew.
 func (m *member) Exited() {
 	if m.server != nil {
-		m.noteSupported(m.world.Now())
+		m.world.judge.Exited(m)
 	}
-	m.server, m.output, m.stepped, m.knowsDeadline = nil, server.Output{}, false, false
+	m.server, m.output, m.knowsDeadline = nil, server.Output{}, false
 	clear(m.calls)
 	clear(m.greeted[:])
 	m.metLaterVersion = false
@@ -103,10 +89,8 @@ func (m *member) Exited() {
 
 // Input steps the server.
 func (m *member) Input(input any) {
-	if !m.stepped {
-		m.stepped, m.firstInputAt, m.clusterAheadThen, m.inputs = true, m.world.Now(), m.world.judge.clusterAhead, 0
-	}
-	m.inputs, m.knowsDeadline = m.inputs+1, false
+	m.world.judge.BeforeInput(m, input)
+	m.knowsDeadline = false
 	if m.world.Log() != nil {
 		m.traceInput(input)
 	}
@@ -116,33 +100,20 @@ func (m *member) Input(input any) {
 	} else {
 		m.server.Step(m.Now(), input)
 	}
-	_, m.serving.timedOut = input.(raft.Timeout)
-	m.noteStep()
-	m.world.judge.checkFullDiskNoted(m, input)
-	m.world.judge.noteTimeOfDay(m, input)
-	m.world.judge.countClusterTime(m)
+	m.world.judge.AfterInput(m, input)
 }
 
 // Output drains the server, which exits if it has met a version that it does not support.
 func (m *member) Output(out *cluster.Output) bool {
-	m.stepped, m.knowsDeadline = false, false
+	m.knowsDeadline = false
 	m.server.Drain(&m.output)
-	if outdated := m.output.Outdated != nil; outdated != m.metLaterVersion {
-		m.world.judge.fail(InForce, "server %d stops because it is too old: %v; it was sent what it can't read: %v", m.id, outdated, m.metLaterVersion)
-	}
+	m.world.judge.CheckOutdated(m, &m.output, m.metLaterVersion)
 	if m.output.Outdated != nil {
-		if o := &m.output; o.Record.Sequence != 0 || len(o.Send)+len(o.Replies)+len(o.Queued) > 0 || o.Snapshot != nil {
-			m.world.judge.fail(InForce, "server %d has met a version that it does not support, and goes on: %+v", m.id, m.output)
-		}
 		m.outdated(m.output.Outdated)
 		return false
 	}
-	m.world.judge.checkUpgradeProposed(m)
-	m.world.judge.checkStamps(m)
-	m.world.judge.afterDrain(m)
-	if received := m.output.Record.Snapshot; received != nil {
-		m.serving.restoredAt = max(m.serving.restoredAt, received.Index)
-	}
+	m.world.judge.Drained(m, &m.output)
+	m.world.nemesis.onRecord(m)
 	if m.output.Membership {
 		m.followMembership()
 	}
@@ -151,7 +122,7 @@ func (m *member) Output(out *cluster.Output) bool {
 		out.Snapshot = func() raft.Snapshot {
 			snapshot := ordered.Snapshot
 			snapshot.Data = ordered.Machine.Encode()
-			m.world.judge.checkStateEncoding(snapshot.Data)
+			m.world.judge.CheckStateEncoding(snapshot.Data)
 			return snapshot
 		}
 	}
@@ -166,11 +137,18 @@ func (m *member) NextDeadline() time.Duration {
 	return m.deadline
 }
 
-func (m *member) Appending(r *raft.Record) { m.world.judge.checkReadable(m, r.Snapshot, r.Entries) }
+func (m *member) Appending(r *raft.Record) { m.world.judge.CheckReadable(m, r.Snapshot, r.Entries) }
 
-func (m *member) Rewrite(through raft.Index) {
-	m.serving.counted.replacesFiles = true
-	m.Step(server.Rot{Through: through})
+func (m *member) Rewrite(through raft.Index) { m.Step(server.Rot{Through: through}) }
+
+// These methods complete oracle.Member.
+
+func (m *member) Server() *server.Server    { return m.server }
+func (m *member) Supports() lockfsm.Version { return m.supports }
+
+func (m *member) Writes() bool {
+	log, status := m.LogStatus(), m.Status()
+	return m.SavesSnapshot() || status.Stable != status.Last || log.Written != log.Durable
 }
 
 // Troubled reports whether the member runs an old binary, which measures no delays.
@@ -182,11 +160,11 @@ func (m *member) Encode(envelope raft.Envelope) environment.Message {
 	message := environment.Message{Number: uint64(m.server.Machine().Version()), SenderIncarnation: envelope.Incarnation}
 	to := m.world.members[envelope.To-1]
 	if answer, is := envelope.Message.(*raft.Appended); is && answer.Version != uint8(m.supports) {
-		m.world.judge.fail(Status, "server %d supports version %d, and tells its leader of version %d", m.id, m.supports, answer.Version)
+		m.world.fail(oracle.Status, "server %d supports version %d, and tells its leader of version %d", m.id, m.supports, answer.Version)
 	}
 	if version := min(m.supports, to.supports); wire.Speaks(version, envelope.Message) && m.carriesTo(to) {
 		message.Bytes = wire.AppendEnvelope(nil, version, envelope)
-		m.world.judge.checkEnvelopeEncoding(envelope, version, message.Bytes)
+		m.world.judge.CheckEnvelopeEncoding(envelope, version, message.Bytes)
 	}
 	return message
 }

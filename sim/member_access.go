@@ -5,16 +5,12 @@ import (
 	"fmt"
 
 	"lockd/internal/product/access"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
-// The identities of a run with access rules. Each client has one of its own.
-const (
-	operatorIdentity = "cert:operator"
-	scriptIdentity   = "cert:script"
-	erraticIdentity  = "cert:erratic"
-	intruderIdentity = "cert:intruder"
-	clientIdentity   = "cert:client-"
-)
+// clientIdentity begins the identity of each client, in a run with access rules.
+const clientIdentity = "cert:client-"
 
 // intruderLock is the only name on which the intruder has rights.
 const intruderLock = "intruder"
@@ -29,17 +25,17 @@ func (k *knobs) rules(reportOnly bool) *access.Rules {
 	return &access.Rules{
 		ReportOnly: reportOnly,
 		List: []access.Rule{
-			{Identities: []access.Pattern{operatorIdentity}, Rights: access.OnNames | access.Manage, Prefixes: []string{""}},
-			{Identities: []access.Pattern{clientIdentity + "*", scriptIdentity, erraticIdentity}, Rights: access.Lock, Prefixes: []string{""}},
-			{Identities: []access.Pattern{intruderIdentity}, Rights: access.OnNames, Prefixes: []string{intruderLock}},
+			{Identities: []access.Pattern{oracle.OperatorIdentity}, Rights: access.OnNames | access.Manage, Prefixes: []string{""}},
+			{Identities: []access.Pattern{clientIdentity + "*", oracle.ScriptIdentity, oracle.ErraticIdentity}, Rights: access.Lock, Prefixes: []string{""}},
+			{Identities: []access.Pattern{oracle.IntruderIdentity}, Rights: access.OnNames, Prefixes: []string{intruderLock}},
 		},
-		Quotas: []access.QuotaRule{{Identities: []access.Pattern{erraticIdentity}, Quota: k.quota}},
+		Quotas: []access.QuotaRule{{Identities: []access.Pattern{oracle.ErraticIdentity}, Quota: k.quota}},
 	}
 }
 
 // resetRules is called when a process starts.
 func (m *member) resetRules() {
-	m.ruled = ruled{forgotten: m.world.knobs.forgetful && m.place == 0 && m.world.judge.model.RulesRequired}
+	m.ruled = ruled{forgotten: m.world.knobs.forgetful && m.place == 0 && m.world.judge.Model().RulesRequired}
 }
 
 // followRules gives the server the present rules before an input, as package daemon does.
@@ -49,7 +45,7 @@ func (m *member) followRules() {
 	case !k.hasRules() || w.Now() < k.reportsAt:
 	case m.forgotten && !w.Healed():
 		if m.server.Node().Leader() == m.id {
-			w.hit(leaderWithoutRules)
+			w.hit(probe.LeaderWithoutRules)
 			w.consensus.NoteDisturbance()
 		}
 	case m.rules == nil || m.rules.ReportOnly != reportOnly:
@@ -67,7 +63,7 @@ func (w *world) identityOf(c *call) string {
 	case c.caller != nil:
 		return fmt.Sprint(clientIdentity, c.caller.client+1)
 	case c.line != nil:
-		return scriptIdentity
+		return oracle.ScriptIdentity
 	}
-	return cmp.Or(c.identity, operatorIdentity)
+	return cmp.Or(c.identity, oracle.OperatorIdentity)
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"lockd/internal/harness/trace"
-	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wire"
 )
 
@@ -21,9 +22,7 @@ type call struct {
 	line    *line         // nil: it has not come on a line
 	refused server.Answer // the status or the reason with which it must be refused; nil: it is valid
 	erratic bool          // it may be invalid or not
-	place   lockfsm.Place // in the queue, if the server has told it
 	traced  trace.ID      // its last event, if the run is recorded
-	arrival               // for the judge
 
 	identity string              // of a call that has come on no connection and no line; empty: the operator's
 	answered func(server.Answer) // gets the answer to an operator's call; nil: only the judge reads it
@@ -59,18 +58,18 @@ func (m *member) askImpatiently(request server.Request, d draw.Draws) {
 func (m *member) submit(c *call) {
 	m.lastCall++
 	m.calls[m.lastCall] = c
-	if m.world.knobs.Scrutiny {
-		m.noteArrival(c)
-	}
-	m.serving.furtherItems += c.weight() - 1
+	m.world.judge.Arrives(m, m.lastCall, oracle.Call{
+		Request: c.request, Identity: c.identity, MustRefuse: c.refused, Erratic: c.erratic,
+		Mistaken: c.caller != nil && m.world.knobs.mistakes > 0,
+	})
 	m.Step(server.Call{ID: m.lastCall, Request: c.request, From: server.Origin{Identity: m.world.identityOf(c)}})
 }
 
 // hangUp tells the server that a caller is gone.
 func (m *member) hangUp(id server.CallID) {
-	if c, waits := m.calls[id]; waits && m.Running() {
+	if _, waits := m.calls[id]; waits && m.Running() {
 		delete(m.calls, id)
-		m.noteHangup(id, c)
+		m.world.judge.HangsUp(m, id)
 		m.Step(server.Hangup{ID: id})
 	}
 }
@@ -134,7 +133,7 @@ func (m *member) Reply() {
 	if m.world.Log() != nil {
 		m.traceReplies()
 	}
-	m.noteLoad()
+	m.world.judge.Replies(m)
 	for _, queued := range m.output.Queued {
 		m.noteQueued(queued)
 	}
@@ -153,7 +152,7 @@ func (m *member) Reply() {
 	}
 	m.sendReplies()
 	m.world.Log().Resume(cause)
-	m.world.judge.checkServer(m)
+	m.world.judge.Replied(m)
 	m.stopWhenHandedOver()
 	m.watchForTraps()
 }
@@ -168,11 +167,8 @@ func (m *member) sendReplies() {
 }
 
 func (m *member) noteQueued(queued server.Queued) {
-	if c := m.calls[queued.Call]; c != nil {
-		c.place = queued.Place
-		if c.line != nil {
-			c.line.tellPlace(queued.Place)
-		}
+	if c := m.calls[queued.Call]; c != nil && c.line != nil {
+		c.line.tellPlace(queued.Place)
 	}
 }
 
@@ -182,12 +178,7 @@ func (m *member) takeCall(reply server.Reply) *call {
 	if c != nil {
 		m.world.Log().Resume(c.traced)
 	}
-	if m.world.knobs.Scrutiny {
-		m.world.judge.checkAnswer(m, c, reply)
-	}
-	if c != nil {
-		m.serving.furtherItems -= c.weight() - 1
-	}
+	m.world.judge.Answers(m, reply)
 	delete(m.calls, reply.Call)
 	return c
 }
@@ -210,13 +201,13 @@ func (m *member) addReply(c *call, answer server.Answer) {
 func (m *member) noteLeaseRead(request server.Request) {
 	check, checks := request.(server.Check)
 	if node := m.server.Node(); checks && check.Lease && node.Role() == raft.Leader && len(m.world.members) > 1 && node.Leased(m.Now()) {
-		m.world.hit(readByLease)
+		m.world.hit(probe.ReadByLease)
 	}
 }
 
 // noteFollowerRead counts a read that a follower answers.
 func (m *member) noteFollowerRead(answer server.Answer) {
 	if _, checked := answer.(server.Checked); checked && m.server.Node().Role() == raft.Follower {
-		m.world.hit(readAtFollower)
+		m.world.hit(probe.ReadAtFollower)
 	}
 }

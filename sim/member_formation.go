@@ -9,6 +9,7 @@ import (
 	"lockd/raft"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 	"lockd/wal"
 	"lockd/wire"
 )
@@ -53,7 +54,7 @@ func (m *member) opened(identity wal.Identity, membership raft.Membership) {
 	m.closeConnections()
 	m.greetings = draw.New(w.config.Seed, "greetings", m.place, int(m.Boot()))
 	if len(identity.Promised.Members) > 0 {
-		w.hit(restartedInBootstrap)
+		w.hit(probe.RestartedInBootstrap)
 	}
 	w.Plan(w.Now(), environment.Event{Kind: greetingsDue, Place: int32(m.place), Boot: m.Boot()})
 	m.drainFormation()
@@ -177,7 +178,7 @@ func (m *member) drainFormation() {
 	w, out := m.world, m.formation.Drain()
 	switch {
 	case out.Target != nil || len(out.Promise.Members) > 0:
-		w.judge.checkDecision(m, out)
+		w.orchestrator.checkDecision(m, out)
 		m.decided = out
 		w.Plan(w.Now()+m.WriteTime(), environment.Event{Kind: formationWrites, Place: int32(m.place), Boot: m.Boot()})
 	case out.Greet:

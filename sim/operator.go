@@ -38,7 +38,6 @@ func (o *operator) act() {
 		if !m.Running() || m.Paused() {
 			return
 		}
-		w.judge.checkDelays(m)
 		c := o.drawCall(m)
 		m.submit(c)
 		if id := m.lastCall; d.Chance(draw.Million / 8) {
@@ -51,7 +50,7 @@ func (o *operator) drawCall(m *member) *call {
 	w, d := o.world, o.draws
 	name, limit := draw.Pick(d, "a", "a", "b", "own-1", probeLock, "free"), draw.Pick(d, 0, 1, 2, 3, -1, 1000)
 	lease := w.knobs.leaseReads > 0 && d.Chance(w.knobs.leaseReads)
-	recent := w.judge.model.Revision - uint64(d.Below(int(min(w.judge.model.Revision, 40)+1)))
+	recent := w.judge.Model().Revision - uint64(d.Below(int(min(w.judge.Model().Revision, 40)+1)))
 	var request server.Request
 	switch d.Below(12) {
 	case 0, 1:
@@ -61,7 +60,7 @@ func (o *operator) drawCall(m *member) *call {
 	case 4:
 		request = server.Sessions{After: o.drawSession(), Limit: limit, Lease: lease}
 	case 5:
-		request = server.Check{Name: name, Token: draw.Pick(d, 0, w.judge.model.Last), Lease: lease}
+		request = server.Check{Name: name, Token: draw.Pick(d, 0, w.judge.Model().Last), Lease: lease}
 	case 6:
 		request = draw.Pick[server.Request](d, server.Init{}, server.Backup{}, server.Backup{})
 	case 7:
@@ -85,7 +84,7 @@ func (o *operator) drawSession() lockfsm.SessionID {
 // drawPointless draws a valid command that the lock machine refuses, or that has no effect. Some are at the limits of
 // what is valid.
 func (o *operator) drawPointless() server.Request {
-	nobody, last := lockfsm.Request{Session: 1, Sequence: 2}, o.world.judge.model.Last
+	nobody, last := lockfsm.Request{Session: 1, Sequence: 2}, o.world.judge.Model().Last
 	return draw.Pick[server.Request](o.draws,
 		lockfsm.Release{Name: "free", Token: last + 1<<20}, lockfsm.Release{Name: "free", Token: max(last, 1)}, lockfsm.Release{Name: "größe", Token: 1},
 		lockfsm.Release{Request: nobody, Name: "a", Token: 1}, lockfsm.Cancel{Request: nobody, Target: 1}, lockfsm.Close{Session: 1},

@@ -9,6 +9,8 @@ import (
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // revoker is an operator who revokes grants: mostly safely, sometimes with Now, and sometimes again or long after the
@@ -17,8 +19,8 @@ import (
 type revoker struct {
 	world *world
 	draws draw.Draws
-	armed bool             // it picks the next grant
-	stuck map[grantID]bool // the holders of these grants keep their locks for longer than a lease
+	armed bool                    // it picks the next grant
+	stuck map[oracle.GrantID]bool // the holders of these grants keep their locks for longer than a lease
 }
 
 // startOversight starts the revoker, the watchers and the members' wall clocks, if the run has them.
@@ -26,7 +28,7 @@ func (w *world) startOversight() {
 	if !w.knobs.isOverseen() {
 		return
 	}
-	w.revoker = revoker{world: w, draws: draw.New(w.config.Seed, "revoker"), stuck: map[grantID]bool{}}
+	w.revoker = revoker{world: w, draws: draw.New(w.config.Seed, "revoker"), stuck: map[oracle.GrantID]bool{}}
 	w.revoker.rest()
 	w.startWatchers()
 	w.startWallClocks()
@@ -44,14 +46,14 @@ func (r *revoker) noteGrant(h *lockmodel.Holder) {
 	w, d := r.world, r.draws
 	r.armed = false
 	r.rest()
-	r.stuck[claimOf(h).id()] = d.Chance(3 * draw.Million / 4)
+	r.stuck[oracle.ClaimOf(h).ID()] = d.Chance(3 * draw.Million / 4)
 	delay := time.Duration(0)
 	for i := range draw.Pick(d, 1, 1, 2, 3) {
 		revoke := lockfsm.Revoke{
 			By: fmt.Sprint("operator ", i+1), Reason: draw.Pick(d, "", "it hangs"), Now: d.Chance(draw.Million / 6),
 		}
 		delay += d.Exponential(draw.Pick(d, w.knobs.SyncTime, w.knobs.hold, 300*millisecond, 2*second))
-		w.after(delay, func() { r.revoke(claimOf(h), revoke) })
+		w.after(delay, func() { r.revoke(oracle.ClaimOf(h), revoke) })
 	}
 	if h.Shape != lockfsm.Exclusive && d.Chance(2*draw.Million/3) {
 		w.after(d.Exponential(w.knobs.hold), func() { r.revokeAll(h.Name) })
@@ -68,19 +70,19 @@ func (r *revoker) revokeAll(name string) {
 	leader.submit(&call{request: server.Show{Name: name}, answered: func(answer server.Answer) {
 		shown, _ := answer.(server.Shown)
 		if len(shown.Holders) > 1 {
-			w.hit(allRevoked)
+			w.hit(probe.AllRevoked)
 		}
 		for _, h := range shown.Holders {
-			w.after(0, func() { r.revoke(claim{name, h.Shape, h.Token, h.Seat, h.Place}, revoke) })
+			w.after(0, func() { r.revoke(oracle.Claim{name, h.Shape, h.Token, h.Seat, h.Place}, revoke) })
 		}
 	}})
 }
 
-func (r *revoker) revoke(g claim, revoke lockfsm.Revoke) {
+func (r *revoker) revoke(g oracle.Claim, revoke lockfsm.Revoke) {
 	w := r.world
-	revoke.Name, revoke.Token = g.name, g.token
-	if g.shape != lockfsm.Exclusive && r.draws.Chance(7*draw.Million/8) { // a seat needs none, and a share is refused
-		revoke.Place = g.place
+	revoke.Name, revoke.Token = g.Name, g.Token
+	if g.Shape != lockfsm.Exclusive && r.draws.Chance(7*draw.Million/8) { // a seat needs none, and a share is refused
+		revoke.Place = g.Place
 	}
 	m := w.members[r.draws.Below(len(w.members))]
 	if leader := w.leader(); r.draws.Chance(9*draw.Million/10) && leader != nil {
@@ -90,7 +92,7 @@ func (r *revoker) revoke(g claim, revoke lockfsm.Revoke) {
 		return
 	}
 	w.Tell("an operator revokes token %d of lock %s at server %d; by force: %v", revoke.Token, revoke.Name, m.id, revoke.Now)
-	if !g.isReader() || revoke.Place != 0 {
+	if !g.IsReader() || revoke.Place != 0 {
 		w.recordRevocation(g)
 	}
 	m.askImpatiently(revoke, r.draws)
@@ -98,7 +100,7 @@ func (r *revoker) revoke(g claim, revoke lockfsm.Revoke) {
 
 // recordRevocation adds a revocation to the history, as a release by somebody else that got no answer: the grant may
 // end from now on. How long it must still last is checked in judge_revocation.go.
-func (w *world) recordRevocation(g claim) {
+func (w *world) recordRevocation(g oracle.Claim) {
 	operator := int32((1+batchedTickets)*w.config.Clients + w.knobs.scripts + 1) // past all clients, tickets and scripts
-	w.recordCall(g.addTo(linearizability.Operation{Kind: linearizability.Release, Client: operator}))
+	w.recordCall(g.AddTo(linearizability.Operation{Kind: linearizability.Release, Client: operator}))
 }

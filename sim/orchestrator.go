@@ -6,12 +6,15 @@ import (
 	"time"
 
 	"lockd/internal/product/autojoin"
+	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wal"
 )
 
@@ -90,21 +93,10 @@ func (o *orchestrator) act() {
 // applyAsTwin plays a node that was started by mistake under the number of a member. It applies only while that member
 // is healthy, because a silent one would be replaced rightly.
 func (o *orchestrator) applyAsTwin() {
-	if leader := o.world.leader(); leader != nil && o.twinOf != nil && o.world.consensus.Belongs(o.twinOf) && o.twinOf.isHealthyFor(leader) {
-		o.world.hit(twinApplied)
+	if leader := o.world.leader(); leader != nil && o.twinOf != nil && o.world.consensus.Belongs(o.twinOf) && o.world.judge.IsHealthyFor(o.twinOf, leader) {
+		o.world.hit(probe.TwinApplied)
 		leader.Step(autojoin.Application{ID: o.twinOf.id, Incarnation: 1, Address: "elsewhere"})
 	}
-}
-
-// healthyTime is how long there must have been no trouble before a leader surely hears of a member.
-const healthyTime = 5 * second
-
-// isHealthyFor reports whether nothing was wrong with a member, a leader and their links for a while.
-func (m *member) isHealthyFor(leader *member) bool {
-	w := m.world
-	_, elected := w.consensus.LastLed(leader)
-	there, back := w.Network.LastTrouble(leader.place, m.place), w.Network.LastTrouble(m.place, leader.place)
-	return max(elected, m.LastTrouble(w.Now()), leader.LastTrouble(w.Now()), there, back)+healthyTime < w.Now()
 }
 
 // emptyVolume empties the disk of a member, unless the cluster would then need an operator.
@@ -163,7 +155,7 @@ func (o *orchestrator) loseMajority() {
 	committed := w.consensus.LastCommitted()
 	wait(10 * second)
 	if w.consensus.LastCommitted() != committed {
-		w.judge.fail(Admission, "entry %d is committed after a majority of the disks was emptied", w.consensus.LastCommitted())
+		w.fail(oracle.Admission, "entry %d is committed after a majority of the disks was emptied", w.consensus.LastCommitted())
 	}
 }
 
@@ -181,4 +173,32 @@ func (m *member) whyNoVoter() string {
 		return fmt.Sprintf("server %d is no voter: %v", m.id, m.formation.Pending())
 	}
 	return fmt.Sprintf("server %d is no voter, though its disk belongs to the cluster", m.id)
+}
+
+// checkDecision checks what an empty member is about to write into its directory. The first decision to bootstrap tells
+// the other oracles what the log begins with.
+func (o *orchestrator) checkDecision(m *member, out formation.Output) {
+	w, target := o.world, out.Target
+	bootstraps := target == nil || !target.Joins()
+	switch {
+	case bootstraps && !o.initializes:
+		w.fail(oracle.Admission, "server %d begins to bootstrap a cluster, and nobody has called Init", m.id)
+	case bootstraps && !o.isFounder(m):
+		w.fail(oracle.Admission, "server %d begins to bootstrap a second cluster", m.id)
+	case target == nil:
+	case o.cluster == wal.ClusterID{}:
+		first := target.FirstSnapshot()
+		if uint64(first.Index) <= uint64(o.above) {
+			w.fail(oracle.Admission, "the cluster begins at %d, and Init has asked for tokens above %d", first.Index, o.above)
+		}
+		if o.above != 0 {
+			w.epoch = lockfsm.Epoch(first.Index)
+		}
+		o.cluster, first.Membership = target.Cluster, raft.Membership{}
+		w.startFrom(first)
+		w.bootstrap()
+		w.consensus.NoteDisturbance()
+	case target.Cluster != o.cluster:
+		w.fail(oracle.Admission, "server %d enters the cluster %v, and another server the cluster %v", m.id, target.Cluster, o.cluster)
+	}
 }

@@ -3,12 +3,14 @@ package sim
 import (
 	"testing"
 
+	"lockd/sim/internal/probe"
+
 	"github.com/stretchr/testify/require"
 )
 
 func TestOrchestratedRunsReplaceMembersAndRepeatFromTheirSchedules(t *testing.T) {
 	t.Parallel()
-	hits := map[probe]uint64{replacedItself: 0, restartedInBootstrap: 0, twinApplied: 0}
+	hits := map[probe.Probe]uint64{replacedItself: 0, restartedInBootstrap: 0, twinApplied: 0}
 	for seed := range uint64(12) {
 		config := Config{Seed: seed, Profile: Orchestrated, Members: 5, Clients: 1, Duration: 15 * second, Record: true}
 		report := Run(config)
@@ -19,6 +21,6 @@ func TestOrchestratedRunsReplaceMembersAndRepeatFromTheirSchedules(t *testing.T)
 		require.Equal(t, report.Hash, Run(asSchedule(config, report.Strikes)).Hash, "seed %d", seed)
 	}
 	for p, count := range hits {
-		require.NotZero(t, count, probeNames[p])
+		require.NotZero(t, count, probe.Names[p])
 	}
 }

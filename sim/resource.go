@@ -9,6 +9,8 @@ import (
 	"lockd/schedule"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // resource is what the locks protect: a register for each lock. Each holder reads the register, and replaces the value
@@ -91,8 +93,10 @@ func lockNumber(name string, client int) uint64 {
 	return uint64(draw.NewDigest().Text(name))
 }
 
-// register returns the number of the register that a client uses under a grant. Each seat has its own.
-func (c claim) register(client int) uint64 { return lockNumber(c.name, client) + uint64(c.seat)<<32 }
+// registerOf returns the number of the register that a client uses under a grant. Each seat has its own.
+func registerOf(c oracle.Claim, client int) uint64 {
+	return lockNumber(c.Name, client) + uint64(c.Seat)<<32
+}
 
 var unfencedNumber = lockNumber(unfenced, 0)
 
@@ -134,16 +138,16 @@ func (w *world) serveResource(e environment.Event) {
 	switch {
 	case refuses:
 		d.verb = refusal
-		w.hit(oldTokenFenced)
+		w.hit(probe.OldTokenFenced)
 	case d.verb == reads:
 		r.mark, d.base = max(r.mark, d.token), r.value
 	case fenced:
-		w.judge.checkWrite(r, d)
+		w.judge.CheckWrite(oracle.Write{Token: d.token, Mark: r.mark, Read: d.base, Value: r.value})
 		r.mark = max(r.mark, d.token)
 		r.value = uint64(d.token)
 	default:
 		if r.value != d.base {
-			w.hit(unfencedUpdateLost)
+			w.hit(probe.UnfencedUpdateLost)
 		}
 		r.value = uint64(d.token)
 	}

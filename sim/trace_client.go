@@ -9,6 +9,7 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
 )
 
 // These functions record what a client's application does and believes. They are called only if the run is recorded.
@@ -24,7 +25,7 @@ func (c *client) traceInput(input session.Input) {
 	switch in := input.(type) {
 	case session.Answer, session.Refusal:
 	case session.Timeout:
-		e := c.event(trace.Timeout, "has a timeout; its clock shows %v", trace.Round(c.now()))
+		e := c.event(trace.Timeout, "has a timeout; its clock shows %v", trace.Round(c.Now()))
 		e.Level = trace.Heartbeat
 		log.Resume(0)
 		log.Enter(e)
@@ -51,11 +52,11 @@ func (c *client) describeHandle(input session.Input) string {
 func (c *client) lockOf(handle session.Handle) string {
 	for _, w := range c.workers {
 		switch {
-		case handle == 0 || w.handle != handle:
-		case w.token == 0:
-			return ", for lock " + w.name
+		case handle == 0 || w.Handle != handle:
+		case w.Token == 0:
+			return ", for lock " + w.Name
 		default:
-			return fmt.Sprintf(", for lock %s, token %d", w.name, w.token)
+			return fmt.Sprintf(", for lock %s, token %d", w.Name, w.Token)
 		}
 	}
 	return ""
@@ -63,13 +64,13 @@ func (c *client) lockOf(handle session.Handle) string {
 
 func (c *client) traceLease(until time.Duration) {
 	c.world.Log().Add(c.event(trace.Client, "counts on session %d for another %v, until %v on its clock",
-		c.session.ID(), trace.Round(until-c.now()), trace.Round(until)))
+		c.session.ID(), trace.Round(until-c.Now()), trace.Round(until)))
 }
 
 // traceOutput records what the session tells the application.
 func (c *client) traceOutput() {
 	for _, told := range c.output.Events {
-		e := c.event(trace.Client, "is told by session %d: %s%s", c.session.ID(), describe(told), c.lockOf(handleOf(told)))
+		e := c.event(trace.Client, "is told by session %d: %s%s", c.session.ID(), describe(told), c.lockOf(oracle.HandleOf(told)))
 		if _, changed := told.(session.Changed); changed {
 			e.Level = trace.Major
 		}
@@ -89,16 +90,16 @@ func (c *client) traceBeliefs() {
 		c.beliefs = make([]belief, len(c.workers)+len(c.tickets))
 	}
 	for _, w := range c.workers {
-		c.traceBelief(w.number, w.stage, w.name, w.token)
+		c.traceBelief(w.number, w.Stage, w.Name, w.Token)
 	}
 	for _, t := range c.tickets {
-		c.traceBelief(t.number(), t.stage, t.request.Name, t.request.Token)
+		c.traceBelief(t.number(), t.Stage, t.Request.Name, t.Request.Token)
 	}
 }
 
-func (c *client) traceBelief(number int, stage stage, name string, token lockfsm.Token) {
+func (c *client) traceBelief(number int, stage oracle.Stage, name string, token lockfsm.Token) {
 	log, b := c.world.Log(), &c.beliefs[number]
-	works := stage == holding || stage == stopping
+	works := stage == oracle.Holding || stage == oracle.Stopping
 	if b.span != nil && (!works || b.token != token) {
 		log.EndSpan(b.span)
 		b.span = nil
@@ -112,7 +113,7 @@ func (c *client) traceBelief(number int, stage stage, name string, token lockfsm
 func (t *ticketClient) traceLease() {
 	c := t.client
 	c.world.Log().Add(c.event(trace.Client, "counts on ticket %d for lock %s for another %v on its clock",
-		t.request.Ticket, t.request.Name, trace.Round(t.deadline-c.now())))
+		t.Request.Ticket, t.Request.Name, trace.Round(t.Deadline-c.Now())))
 }
 
 // describe says what a holder asks of the resource.

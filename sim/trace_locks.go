@@ -9,6 +9,7 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
+	"lockd/sim/internal/oracle"
 	"lockd/sim/internal/rafttrace"
 )
 
@@ -22,17 +23,17 @@ const otherCallers trace.Place = "other callers"
 // count from 0, and enter the hash of a run, so they can't be used as they are.
 func ownerOf(owner string) (trace.Place, string) {
 	var number int
-	if _, err := fmt.Sscanf(owner, clientOwner+"%d", &number); err == nil {
+	if _, err := fmt.Sscanf(owner, oracle.ClientOwner+"%d", &number); err == nil {
 		return trace.ClientPlace(number + 1), string(trace.ClientPlace(number + 1))
 	}
-	if _, err := fmt.Sscanf(owner, ticketOwner+"%d", &number); err == nil {
+	if _, err := fmt.Sscanf(owner, oracle.TicketOwner+"%d", &number); err == nil {
 		return trace.ClientPlace(number), owner
 	}
 	return otherCallers, trace.Shorten(owner, 40)
 }
 
-func (l *lockJudge) event(clause string, arguments ...any) trace.Event {
-	log := l.world.Log()
+func (w *world) lockEvent(clause string, arguments ...any) trace.Event {
+	log := w.Log()
 	e := trace.Event{Kind: trace.Lock, Text: fmt.Sprintf(clause, arguments...)}
 	if applying := log.Event(log.Current()); applying != nil {
 		e.Place = applying.Place
@@ -40,55 +41,51 @@ func (l *lockJudge) event(clause string, arguments ...any) trace.Event {
 	return e
 }
 
-func (l *lockJudge) traceEntry(e *raft.Entry) {
-	l.world.Log().Enter(l.event("entry %d of term %d is committed, with the cluster time %v: %s",
+func (w *world) traceEntry(e *raft.Entry) {
+	w.Log().Enter(w.lockEvent("entry %d of term %d is committed, with the cluster time %v: %s",
 		e.Index, e.Term, trace.Round(e.Time), rafttrace.DescribeEntry(e, (*member)(nil))))
 }
 
-// traceApplied records what the machine under test has done with an entry, before any oracle has seen it. It may be
-// called in a run that is not recorded.
-func (l *lockJudge) traceApplied(command lockfsm.Command) {
-	log := l.world.Log()
-	if log == nil {
-		return
-	}
-	log.Add(l.event("for entry %d the lock machine reports %s", l.replica.Revision(), describeApplied(&l.applied)))
+// traceApplied records what the machine under test has done with an entry, before any oracle has seen it.
+func (w *world) traceApplied(machine *lockfsm.Machine, command lockfsm.Command, applied *lockfsm.Applied) {
+	log := w.Log()
+	log.Add(w.lockEvent("for entry %d the lock machine reports %s", machine.Revision(), describeApplied(applied)))
 	var changed []string
-	for i := range l.applied.Events {
-		e := &l.applied.Events[i]
+	for i := range applied.Events {
+		e := &applied.Events[i]
 		if e.Kind == lockfsm.EventQueued {
-			l.traceWait(e)
-		} else if l.waitSpans[e.Place] != nil {
-			l.traceWaitEnd(e, command)
+			w.traceWait(e)
+		} else if w.waitSpans[e.Place] != nil {
+			w.traceWaitEnd(e, command)
 		}
 		if !slices.Contains(changed, e.Name) {
 			changed = append(changed, e.Name)
 		}
 	}
 	for _, name := range changed {
-		l.traceAs(trace.LockState, "lock %s, after entry %d: %s", trace.LockName(name), l.replica.Revision(), describeLock(l.replica, name))
+		w.traceAs(trace.LockState, "lock %s, after entry %d: %s", trace.LockName(name), machine.Revision(), describeLock(machine, name))
 	}
 }
 
-func (l *lockJudge) traceAs(kind trace.Kind, clause string, arguments ...any) {
-	e := l.event(clause, arguments...)
+func (w *world) traceAs(kind trace.Kind, clause string, arguments ...any) {
+	e := w.lockEvent(clause, arguments...)
 	e.Kind = kind
-	l.world.Log().Add(e)
+	w.Log().Add(e)
 }
 
-func (l *lockJudge) traceWait(e *lockfsm.Event) {
+func (w *world) traceWait(e *lockfsm.Event) {
 	place, owner := ownerOf(e.Owner)
 	request := describeRequest(e.Place, e.Shape)
-	l.traceAs(trace.Queue, "session %d (%s) joins the queue of lock %s with %s", e.Session, owner, trace.LockName(e.Name), request)
-	l.waitSpans[e.Place] = l.world.Log().BeginSpan(trace.Span{Kind: trace.WaitSpan, Place: place, Lock: e.Name, Label: request})
+	w.traceAs(trace.Queue, "session %d (%s) joins the queue of lock %s with %s", e.Session, owner, trace.LockName(e.Name), request)
+	w.waitSpans[e.Place] = w.Log().BeginSpan(trace.Span{Kind: trace.WaitSpan, Place: place, Lock: e.Name, Label: request})
 }
 
-func (l *lockJudge) traceWaitEnd(e *lockfsm.Event, command lockfsm.Command) {
+func (w *world) traceWaitEnd(e *lockfsm.Event, command lockfsm.Command) {
 	_, owner := ownerOf(e.Owner)
-	l.traceAs(trace.Queue, "session %d (%s) leaves the queue of lock %s after %v: %s %s", e.Session, owner,
+	w.traceAs(trace.Queue, "session %d (%s) leaves the queue of lock %s after %v: %s %s", e.Session, owner,
 		trace.LockName(e.Name), trace.Round(e.Duration), describeRequest(e.Place, e.Shape), describeWaitEnd(e, command))
-	l.world.Log().EndSpan(l.waitSpans[e.Place])
-	delete(l.waitSpans, e.Place)
+	w.Log().EndSpan(w.waitSpans[e.Place])
+	delete(w.waitSpans, e.Place)
 }
 
 // describeRequest names an Acquire by its entry, which is its place in the queue.
@@ -154,23 +151,23 @@ func listFirst(items []string, total int) string {
 	return strings.Join(items, ", ")
 }
 
-func (l *lockJudge) traceGrant(h *lockmodel.Holder) {
-	log := l.world.Log()
+func (w *world) traceGrant(h *lockmodel.Holder) {
+	log := w.Log()
 	place, owner := ownerOf(h.Owner)
-	log.Add(l.event("the model grants lock %s to session %d (%s), %s", trace.LockName(h.Name), h.Session, owner, claimOf(h).describeGrant()))
-	l.grantSpans[claimOf(h).id()] = log.BeginSpan(trace.Span{Kind: trace.GrantSpan, Place: place, Lock: h.Name, Label: fmt.Sprint(h.Token)})
+	log.Add(w.lockEvent("the model grants lock %s to session %d (%s), %s", trace.LockName(h.Name), h.Session, owner, oracle.ClaimOf(h).Describe()))
+	w.grantSpans[oracle.ClaimOf(h).ID()] = log.BeginSpan(trace.Span{Kind: trace.GrantSpan, Place: place, Lock: h.Name, Label: fmt.Sprint(h.Token)})
 }
 
-func (l *lockJudge) traceGrantEnd(g claim) {
-	log := l.world.Log()
-	log.Add(l.event("the model ends the grant of lock %s, %s", trace.LockName(g.name), g.describeGrant()))
-	log.EndSpan(l.grantSpans[g.id()])
-	delete(l.grantSpans, g.id())
+func (w *world) traceGrantEnd(g oracle.Claim) {
+	log := w.Log()
+	log.Add(w.lockEvent("the model ends the grant of lock %s, %s", trace.LockName(g.Name), g.Describe()))
+	log.EndSpan(w.grantSpans[g.ID()])
+	delete(w.grantSpans, g.ID())
 }
 
-func (l *lockJudge) traceExpiry(s *lockmodel.Session) {
+func (w *world) traceExpiry(s *lockmodel.Session) {
 	_, owner := ownerOf(s.Owner)
-	e := l.event("the model expires session %d (%s), whose TTL is %v", s.ID, owner, trace.Round(s.TTL))
+	e := w.lockEvent("the model expires session %d (%s), whose TTL is %v", s.ID, owner, trace.Round(s.TTL))
 	e.Level = trace.Major
-	l.world.Log().Add(e)
+	w.Log().Add(e)
 }

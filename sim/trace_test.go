@@ -2,12 +2,8 @@ package sim
 
 import (
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -199,21 +195,6 @@ func TestUntilTakesTheNumbersOfTheRecord(t *testing.T) {
 		config.Until--
 		require.NotRegexp(t, `\d +leader `, Run(config).State)
 	}
-}
-
-func TestEachOracleStatesItsGuarantee(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "judge_oracles.go", nil, 0)
-	require.NoError(t, err)
-	var oracles []Oracle
-	for node := range ast.Preorder(file) {
-		if constant, is := node.(*ast.ValueSpec); is && fmt.Sprint(constant.Type) == "Oracle" && constant.Names[0].Name != "Guarantees" {
-			name, err := strconv.Unquote(constant.Values[0].(*ast.BasicLit).Value)
-			require.NoError(t, err)
-			require.NotEmpty(t, guarantees[Oracle(name)], name)
-			oracles = append(oracles, Oracle(name))
-		}
-	}
-	require.Len(t, oracles, len(guarantees))
 }
 
 func TestAScheduleLimitsTheOperationsOfClients(t *testing.T) {

@@ -41,7 +41,7 @@ func (r *watcher) begin() {
 	d := r.draws
 	r.next = server.Watch{Prefix: draw.Pick(d, "", "", "", "a", "own-", "own-1", "free"), Limit: draw.Pick(d, 0, 0, 1, 3, 20)}
 	if d.Chance(draw.Million / 4) {
-		now := r.world.judge.model.Revision
+		now := r.world.judge.Model().Revision
 		r.next.From = draw.Pick(d, server.Cursor{Cluster: lockmodel.Cluster + 1, Revision: now}, server.Cursor{Cluster: lockmodel.Cluster, Revision: now + 1<<30})
 	}
 }
@@ -115,7 +115,7 @@ func (r *watcher) answered(turn uint64, answer server.Answer) {
 		return
 	}
 	if watched, is := answer.(server.Watched); is {
-		r.world.judge.checkWatched(r, watched)
+		r.world.judge.CheckWatched(r.member, r.next, watched, &r.copied)
 		r.next = watched.Next
 	} else {
 		r.move()
@@ -129,10 +129,10 @@ func (r *watcher) askHistory(m *member) {
 	if !m.Running() || m.Paused() {
 		return
 	}
-	committed := w.judge.model.Revision
+	committed := w.judge.Model().Revision
 	m.submit(&call{request: query, answered: func(answer server.Answer) {
 		if listed, is := answer.(server.HistoryListed); is {
-			w.judge.checkLockHistory(m, query, committed, listed)
+			w.judge.CheckLockHistory(m, query, committed, listed)
 		}
 	}})
 }

@@ -14,6 +14,8 @@ import (
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 	"lockd/wal"
 )
 
@@ -23,34 +25,37 @@ type world struct {
 	config Config
 	knobs  knobs
 
-	cluster        *cluster.Cluster
-	members        []*member
-	clients        []*client
-	hoarder        hoarder
-	revoker        revoker
-	intruder       *intruder     // nil: the run has no access rules
-	orchestrator   *orchestrator // nil: the simulation forms the cluster, and lets nodes join
-	formerLease    time.Duration // the longest TTL of the lost cluster, if grants are held back for it
-	resource       resource
-	epoch          lockfsm.Epoch       // zero, unless the cluster was recovered from a lost one
-	fresh          *raft.Snapshot      // with which the log begins; nil: an empty machine at the epoch
-	formerSessions []lockfsm.SessionID // that clients of a wiped cluster still use
-	nemesis        *nemesis
-	judge          *judge
-	consensus      *consensus.Judge // set by begin
-	monitor        *conduct.Monitor // set by begin
-	checkDraws     draw.Draws
-	planned        map[uint64]func() // by the numbers of their events
-	lastPlanned    uint64
+	cluster      *cluster.Cluster
+	members      []*member
+	clients      []*client
+	hoarder      hoarder
+	revoker      revoker
+	intruder     *intruder     // nil: the run has no access rules
+	orchestrator *orchestrator // nil: the simulation forms the cluster, and lets nodes join
+	resource     resource
+	epoch        lockfsm.Epoch  // zero, unless the cluster was recovered from a lost one
+	fresh        *raft.Snapshot // with which the log begins; nil: an empty machine at the epoch
+	nemesis      *nemesis
+	judge        *oracle.Judge
+	goal         raft.Index       // the entry that every member must apply after the healing
+	consensus    *consensus.Judge // set by begin
+	monitor      *conduct.Monitor // set by begin
+	checkDraws   draw.Draws
+	planned      map[uint64]func() // by the numbers of their events
+	lastPlanned  uint64
 
 	history      linearizability.History
 	historyOrder uint64 // of the last event in the history
 
+	wallClockGrants map[string]time.Duration // when each lock was last granted, by the holder's wall clock
+
 	// If the run is recorded.
+	grantSpans       map[oracle.GrantID]*trace.Span
+	waitSpans        map[lockfsm.Place]*trace.Span
 	tracedFrames     map[trace.ID][]trace.ID // the sendings of the replies in each frame that has not arrived, by the last one
 	tracedOperations []trace.ID              // for each operation of the history, the event of its answer, or else of its call
 
-	probes      probeHits
+	probes      probe.Hits
 	grants      uint64
 	byShape     GrantsByShape
 	releases    uint64
@@ -88,7 +93,7 @@ func Run(config Config) (report Report) {
 	}
 	w.begin()
 	w.runUntil(config.Duration, func() bool { return false })
-	w.judge.goal = w.consensus.LastCommitted()
+	w.goal = w.consensus.LastCommitted()
 	w.nemesis.heal()
 	over := func() bool { return w.converged() || w.majorityDestroyed() && w.Now() > config.Duration+10*second }
 	w.runUntil(config.Duration+w.livenessTimeout(), over)
@@ -96,19 +101,19 @@ func Run(config Config) (report Report) {
 	// A member that nobody could wait for may have returned meanwhile, and must catch up.
 	w.runUntil(config.Duration+w.livenessTimeout(), over)
 	destroyed := w.majorityDestroyed() // before the final checks, which may replace damaged files
-	w.judge.checkFinalState()
+	w.checkFinalState()
 	switch {
 	case w.converged():
 		w.awaitUpgrade()
 	case destroyed:
 		w.checkDamageNoticed()
 	default:
-		w.judge.checkNobodyStarved()
-		fail(Liveness, "%v after a majority had healed, %s", w.livenessTimeout(), w.whyNotConverged())
+		w.judge.CheckNobodyStarved(config.Duration, w.livenessTimeout())
+		oracle.Fail(oracle.Liveness, "%v after a majority had healed, %s", w.livenessTimeout(), w.whyNotConverged())
 	}
-	w.judge.checkHistory(&w.history)
+	w.judge.CheckHistory(&w.history, w.tracedOperations)
 	if workers := w.workers(); w.probeGrants < uint64(workers) && !destroyed {
-		fail(Exercise, "%d workers were to be served after the healing, and %d grants were made", workers, w.probeGrants)
+		oracle.Fail(oracle.Exercise, "%d workers were to be served after the healing, and %d grants were made", workers, w.probeGrants)
 	}
 	if w.orchestrator != nil {
 		w.orchestrator.loseMajority()
@@ -116,9 +121,27 @@ func Run(config Config) (report Report) {
 	return report
 }
 
+// checkFinalState checks the invariants of every running member at the end of the run.
+func (w *world) checkFinalState() {
+	for _, m := range w.members {
+		if !m.Running() {
+			continue
+		}
+		m.server.Node().Check()
+		if m.core {
+			m.CheckReplacedInTime()
+		}
+		w.judge.CheckInvariants(m)
+	}
+}
+
 // newWorld returns a run that has not begun. The log is nil unless the run is recorded.
 func newWorld(config Config, log *trace.Log) *world {
-	w := &world{config: config, knobs: drawKnobs(config), planned: map[uint64]func(){}, tracedFrames: map[trace.ID][]trace.ID{}}
+	w := &world{
+		config: config, knobs: drawKnobs(config), planned: map[uint64]func(){},
+		wallClockGrants: map[string]time.Duration{}, tracedFrames: map[trace.ID][]trace.ID{},
+		grantSpans: map[oracle.GrantID]*trace.Span{}, waitSpans: map[lockfsm.Place]*trace.Span{},
+	}
 	w.Environment = environment.New(environment.Config{
 		Seed: config.Seed, Members: config.Members, Clients: config.Clients, Process: w.process,
 		Conditions: &w.knobs.Conditions, Distance: &w.knobs.distance,
@@ -134,7 +157,7 @@ func newWorld(config Config, log *trace.Log) *world {
 		NewClock: func(d draw.Draws) environment.Clock {
 			return environment.NewClock(d.Between(0, time.Hour), w.drawDrift(d, 1), w.knobs.drift)
 		},
-		Fail:    func(oracle consensus.Oracle, message string) { fail(Oracle(oracle), "%s", message) },
+		Fail:    func(name consensus.Oracle, message string) { oracle.Fail(oracle.Name(name), "%s", message) },
 		Reached: func(s cluster.Situation) { w.hit(clusterProbes[s]) },
 	})
 	w.resource.registers = map[uint64]*register{}
@@ -188,24 +211,26 @@ func (w *world) begin() {
 func (w *world) bootstrap() {
 	// Promises are inherited in the runs that attack leases, because all members have the newest binary there.
 	w.consensus = w.cluster.Bootstrap(w.founders(), consensus.Config{
-		First: w.firstSnapshot(), Observer: w.judge,
+		First: w.firstSnapshot(), Observer: observer{w},
 		Better: w.knobs.better, InheritsPromises: w.knobs.attacksLeases, ElectionTimeout: w.knobs.election,
 	})
+	w.judge.Consensus = w.consensus
 }
 
 // watch lets the oracles for time bounds and reasons watch the members.
 func (w *world) watch() {
 	w.monitor = w.cluster.Watch(conduct.Config{
 		Raft: w.knobs.raft(0, 0, w.knobs.election, draw.Draws{}), Drift: w.knobs.maxDrift, Budget: w.knobs.budgetOf,
-		Violated: func(oracle conduct.Oracle, message string) { w.judge.fail(Oracle(oracle), "%s", message) },
+		Violated: func(name conduct.Oracle, message string) { w.judge.Violated(oracle.Name(name), message) },
 		Reached:  func(s conduct.Situation) { w.hit(conductProbes[s]) },
 	})
+	w.judge.Monitor = w.monitor
 }
 
 // runUntil handles events until done returns true or true time reaches end.
 func (w *world) runUntil(end time.Duration, done func() bool) {
 	if err := w.Run(end, done, w.handle); err != nil {
-		fail(Liveness, "%v", err)
+		oracle.Fail(oracle.Liveness, "%v", err)
 	}
 }
 

@@ -8,27 +8,29 @@ import (
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // runBare carries out a run of the profile Raft.
 func runBare(config Config) (report Report) {
-	var hits probeHits
+	var hits probe.Hits
 	log := trace.New(config.Trace, config.Tell)
 	w := bare.New(bare.Config{
 		Environment: environment.Config{
 			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell, Log: log,
 			BeforeEvent: func(at time.Duration) {
 				if config.Cancel != nil && config.Cancel(at) {
-					fail(Cancelled, "no oracle has fired so far")
+					oracle.Fail(oracle.Name(Cancelled), "no oracle has fired so far")
 				}
 			},
 		},
 		Duration: config.Duration, Schedule: config.Schedule,
-		Violated: func(oracle, message string) {
-			if config.hears(Oracle(oracle)) {
-				fail(Oracle(oracle), "%s", message)
+		Violated: func(name, message string) {
+			if oracle.Name(config.Judge).Selects(oracle.Name(name)) {
+				oracle.Fail(oracle.Name(name), "%s", message)
 			}
-			log.NoteSuppressed(oracle, "%s", message)
+			log.NoteSuppressed(name, "%s", message)
 		},
 		Reached: func(s consensus.Situation) { hits[consensusProbes[s]]++ },
 		Timed:   func(s conduct.Situation) { hits[conductProbes[s]]++ },
@@ -39,7 +41,7 @@ func runBare(config Config) (report Report) {
 		},
 	})
 	defer func() {
-		report = Report{Seed: config.Seed, Probes: hits.report()}
+		report = Report{Seed: config.Seed, Probes: reportOf(&hits)}
 		report.setVerdict(w.Environment, recover())
 		report.setEvents(w.Environment)
 		if config.Until != 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/schedule"
+	"lockd/sim/internal/oracle"
 )
 
 func TestARunOfBareNodesIsReproducedByItsSchedule(t *testing.T) {
@@ -51,7 +52,7 @@ func TestAStrikeThatEndsARunIsInItsSchedule(t *testing.T) {
 			Seed: 3, Profile: profile, Members: 3, Clients: 1, Duration: 30 * time.Second, Record: true,
 			Tell: func(_ time.Duration, sentence string) {
 				if strings.HasPrefix(sentence, "server 1 loses power") {
-					fail(Protocol, "an oracle fires")
+					oracle.Fail(oracle.Protocol, "an oracle fires")
 				}
 			},
 			Schedule: &schedule.Schedule{Faults: []schedule.Strike{{Fault: schedule.PowerLoss, Number: 1, At: schedule.Duration(time.Second), Server: 1}}},

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/lockfsm"
 	"lockd/raft"
+	"lockd/sim/internal/oracle"
 )
 
 // livenessTimeout is the time within which every client must be served after the healing. It covers the longest lease,
@@ -27,7 +29,7 @@ func (w *world) checkQuiet() {
 	before, stalls := w.consensus.HighestLed(), w.cluster.LeaderStalls()
 	w.runUntil(w.Now()+quietTime, func() bool { return false })
 	if rise := electionsBetween(before, w.consensus.HighestLed()); rise > 3+w.cluster.LeaderStalls()-stalls {
-		fail(Liveness, "the term rises by %d in the %v after everybody was served", rise, quietTime)
+		oracle.Fail(oracle.Liveness, "the term rises by %d in the %v after everybody was served", rise, quietTime)
 	}
 }
 
@@ -69,7 +71,7 @@ func (m *member) lags() bool {
 	if !m.world.consensus.Belongs(m) || m.LostReason() != "" || !m.mustRecover() || m.waitsForAbsent() {
 		return false
 	}
-	return !m.Running() || m.server.Node().Status().Applied < raft.Index(m.world.judge.goal)
+	return !m.Running() || m.server.Node().Status().Applied < raft.Index(m.world.goal)
 }
 
 // majorityDestroyed reports whether a majority of the disks is damaged. Such a cluster need not make progress; it must
@@ -91,7 +93,7 @@ func (w *world) checkDamageNoticed() {
 			return
 		}
 	}
-	fail(Exercise, "a majority of the disks is destroyed, and no server has found anything wrong with its own")
+	oracle.Fail(oracle.Exercise, "a majority of the disks is destroyed, and no server has found anything wrong with its own")
 }
 
 func (w *world) workers() (count int) {
@@ -113,8 +115,8 @@ func (w *world) whyNotConverged() string {
 		for _, worker := range c.workers {
 			switch {
 			case worker.probed:
-			case worker.stage == waiting:
-				return fmt.Sprintf("client %d still waits for lock %s, since %v: %s", c.place+1, worker.name, worker.since, w.requestState(worker))
+			case worker.Stage == oracle.Waiting:
+				return fmt.Sprintf("client %d still waits for lock %s, since %v: %s", c.place+1, worker.Name, worker.Since, w.requestState(worker))
 			default:
 				return fmt.Sprintf("client %d was not granted the probe", c.place+1)
 			}
@@ -133,8 +135,8 @@ func (w *world) whyNotConverged() string {
 		if !m.Running() {
 			return fmt.Sprintf("server %d is down", m.id)
 		}
-		if applied := m.server.Node().Status().Applied; applied < w.judge.goal {
-			return fmt.Sprintf("server %d has applied %d entries of %d", m.id, applied, w.judge.goal)
+		if applied := m.server.Node().Status().Applied; applied < w.goal {
+			return fmt.Sprintf("server %d has applied %d entries of %d", m.id, applied, w.goal)
 		}
 	}
 	return "everybody is served"
@@ -143,14 +145,14 @@ func (w *world) whyNotConverged() string {
 // requestState describes what the committed log says about a worker's request.
 func (w *world) requestState(of *worker) string {
 	session := of.client.session.ID()
-	for _, h := range w.judge.model.Holders {
-		if h.Name == of.name && h.Session == session {
+	for _, h := range w.judge.Model().Holders {
+		if h.Name == of.Name && h.Session == session {
 			return fmt.Sprintf("session %d holds it as token %d and was not told", session, h.Token)
 		}
 	}
-	for _, t := range w.judge.model.Queue {
-		if t.Name == of.name && t.Session == session {
-			h := w.judge.model.Holder(of.name)
+	for _, t := range w.judge.Model().Queue {
+		if t.Name == of.Name && t.Session == session {
+			h := w.judge.Model().Holder(of.Name)
 			if h == nil {
 				return fmt.Sprintf("session %d is queued at place %d, while nobody holds it", session, t.Place)
 			}
@@ -158,4 +160,28 @@ func (w *world) requestState(of *worker) string {
 		}
 	}
 	return fmt.Sprintf("session %d neither holds it nor is queued for it", session)
+}
+
+// awaitUpgrade waits until the version in force has risen, once everybody is served. The leader may have to ask all
+// members several times if they are slow, but not for ever.
+func (w *world) awaitUpgrade() {
+	w.runUntil(w.config.Duration+w.livenessTimeout(), w.upgraded)
+	if !w.upgraded() {
+		oracle.Fail(oracle.Liveness, "%v after a majority had healed, all members work and support a later version than %d, which is in force", w.livenessTimeout(), w.judge.Model().Version)
+	}
+}
+
+// upgraded reports whether the highest version that all members support is in force, if all members work. A node whose
+// disk was replaced while it was being added is not the one that belongs to the cluster, and that one will never
+// answer.
+func (w *world) upgraded() bool {
+	common := lockfsm.Newest
+	for _, one := range w.consensus.Membership().All() {
+		m := w.members[one.ID-1]
+		if !m.Is(one) || !m.Running() || !m.core || m.Paused() || m.Abstains() {
+			return true
+		}
+		common = min(common, m.supports)
+	}
+	return w.judge.Model().Version >= common
 }

@@ -10,6 +10,7 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
 	"lockd/wal"
 )
 
@@ -41,7 +42,7 @@ func runPredecessor(successor *world) predecessorState {
 		survivor.Disk().SetCapacity(0) // the mark needs free space
 		if epoch, granted, found := recoverFrom(survivor, luck); found {
 			w.Tell("all servers but server %d are lost; the tokens of the recovered cluster are above %d", survivor.id, epoch)
-			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.highestTold, granted), hash: w.Hash(), longestTTL: w.judge.model.longestTTL()}
+			return predecessorState{epoch: epoch, resource: w.resource, told: max(w.judge.HighestTold(), granted), hash: w.Hash(), longestTTL: w.longestTTL()}
 		}
 		w.Tell("server %d is lost as well: nothing can be read from its disk", survivor.id)
 	}
@@ -81,32 +82,27 @@ func recoverFrom(survivor *member, luck draw.Draws) (epoch lockfsm.Epoch, grante
 func (w *world) takeOver(left predecessorState) {
 	w.epoch, w.resource = left.epoch, left.resource
 	w.HashRun(left.hash)
-	w.judge = newJudge(w)
+	w.judge.BeginLog(raft.Index(w.epoch), w.epoch, lockfsm.NewIn(w.epoch))
+	former := oracle.Predecessor{Told: left.told}
 	if w.config.Profile == Delayed {
-		w.formerLease = left.longestTTL
+		former.Lease = left.longestTTL
 		w.startFrom(formation.RecoveredSnapshot(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}))
 	}
-	w.judge.highestTold, w.resource.formerToken = left.told, left.told
+	w.judge.Succeeds(former)
+	w.resource.formerToken = left.told
 	if lockfsm.Token(w.epoch) < left.told {
-		fail(Tokens, "the tokens of a recovered cluster begin above %d, and a client of the old one was told %d", w.epoch, left.told)
+		oracle.Fail(oracle.Tokens, "the tokens of a recovered cluster begin above %d, and a client of the old one was told %d", w.epoch, left.told)
 	}
 	for _, r := range w.resource.registers {
 		r.value = 0
 	}
 }
 
-func (l *lockJudge) longestTTL() (longest time.Duration) {
-	for _, s := range l.Sessions {
+func (w *world) longestTTL() (longest time.Duration) {
+	for _, s := range w.judge.Model().Sessions {
 		longest = max(longest, s.TTL)
 	}
 	return longest
-}
-
-// checkOldLeasesOver checks a grant of a cluster that holds its grants back: no lease of the lost one runs any more.
-func (j *judge) checkOldLeasesOver(token lockfsm.Token) {
-	if w := j.world; w.formerLease > 0 && w.Now() < earliestExpiry(0, w.formerLease, j.clusterAhead, w.knobs.drift) {
-		j.fail(Belief, "token %d is granted %v after the recovery, and a lease of the lost cluster lasts %v", token, w.Now(), w.formerLease)
-	}
 }
 
 // oldHolderReturns lets a holder from the lost cluster write to the resource, some time after the first holder of the

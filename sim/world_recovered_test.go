@@ -7,6 +7,7 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/schedule"
+	"lockd/sim/internal/probe"
 )
 
 func recoveredWorld(seed uint64) Config {
@@ -40,7 +41,7 @@ func TestOldHoldersAreRefused(t *testing.T) {
 		}
 	}
 	require.NotZero(t, returned)
-	require.Equal(t, returned, w.probes[oldTokenFenced])
+	require.Equal(t, returned, w.probes[probe.OldTokenFenced])
 }
 
 // The lost cluster is a function of the seed: a schedule changes only the run after it.
@@ -56,5 +57,5 @@ func TestRecoveryWithoutAnEpochIsNoticed(t *testing.T) {
 	require.Positive(t, left.told)
 	left.epoch = lockfsm.Epoch(left.told - 1)
 	w := newWorld(recoveredWorld(3), nil)
-	require.Equal(t, Tokens, judgeThatFires(func() { w.takeOver(left) }))
+	require.Equal(t, Tokens, fires(func() { w.takeOver(left) }))
 }

@@ -8,6 +8,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
 )
 
 // A cluster is wiped and installed again at the same addresses, while the clients of the first one still run. They
@@ -24,28 +25,13 @@ func (w *world) reinstall() {
 	w.Tell("all servers are wiped, and bootstrap a new cluster")
 	w.startFrom(formation.FreshSnapshot(luck.Uint64()))
 	w.HashRun(earlier.Hash())
-	w.formerSessions = slices.Sorted(maps.Keys(earlier.judge.model.Sessions))
+	w.judge.Succeeds(oracle.Predecessor{Sessions: slices.Sorted(maps.Keys(earlier.judge.Model().Sessions))})
 }
 
 // startFrom lets the log begin with a snapshot as that of a real cluster does.
 func (w *world) startFrom(first raft.Snapshot) {
 	w.fresh = &first
-	w.judge = newJudge(w)
-}
-
-// firstMachine returns the lock machine before the first entry.
-func (w *world) firstMachine() *lockfsm.Machine {
-	if w.fresh == nil {
-		return lockfsm.NewIn(w.epoch)
-	}
-	machine, err := lockfsm.Restore(w.fresh.Data)
+	machine, err := lockfsm.Restore(first.Data)
 	must(err)
-	return machine
-}
-
-// checkOpened checks the number of a new session.
-func (j *judge) checkOpened(id lockfsm.SessionID) {
-	if slices.Contains(j.world.formerSessions, id) {
-		j.fail(Belief, "session %d is opened, and a client of the wiped cluster still renews a session of that number", id)
-	}
+	w.judge.BeginLog(first.Index, w.epoch, machine)
 }

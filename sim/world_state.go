@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 
 	"lockd/raft"
+	"lockd/sim/internal/oracle"
 )
 
 // state describes all members, locks and clients, for a run that ends at Config.Until.
@@ -26,18 +27,18 @@ func (w *world) state() string {
 			s.First, s.Last, s.Stable, m.server.Machine().Digest())
 	}
 	table.Flush()
-	b := w.judge.model
+	b := w.judge.Model()
 	fmt.Fprintf(&text, "by the committed log: %d sessions, highest token %d\n", len(b.Sessions), b.Last)
 	for _, h := range b.Holders {
-		fmt.Fprintf(&text, "    lock %s is held by session %d, %s\n", h.Name, h.Session, claimOf(h).describeGrant())
+		fmt.Fprintf(&text, "    lock %s is held by session %d, %s\n", h.Name, h.Session, oracle.ClaimOf(h).Describe())
 	}
 	for _, t := range b.Queue {
 		fmt.Fprintf(&text, "    session %d waits for lock %s at place %d\n", t.Session, t.Name, t.Place)
 	}
 	for _, c := range w.clients {
 		for _, worker := range c.workers {
-			if worker.believes() {
-				fmt.Fprintf(&text, "client %d believes that it holds lock %s, %s\n", c.place+1, worker.name, worker.describeGrant())
+			if worker.Believes() {
+				fmt.Fprintf(&text, "client %d believes that it holds lock %s, %s\n", c.place+1, worker.Name, worker.Describe())
 			}
 		}
 	}

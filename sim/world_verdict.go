@@ -10,6 +10,8 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/oracle"
+	"lockd/sim/internal/probe"
 )
 
 // runStopped is the panic that ends a run at Config.Until.
@@ -21,10 +23,10 @@ func (w *world) checkCanceled(at time.Duration) {
 		return
 	}
 	if w.config.History {
-		w.judge.checkHistory(&w.history)
-		fail(Cancelled, "no oracle has fired so far, on the run or on its history of %d operations", len(w.history.Operations))
+		w.judge.CheckHistory(&w.history, w.tracedOperations)
+		oracle.Fail(oracle.Name(Cancelled), "no oracle has fired so far, on the run or on its history of %d operations", len(w.history.Operations))
 	}
-	fail(Cancelled, "no oracle has fired so far")
+	oracle.Fail(oracle.Name(Cancelled), "no oracle has fired so far")
 }
 
 // setEvents fills in what the environment of a run has seen.
@@ -37,7 +39,7 @@ func (r *Report) setEvents(e *environment.Environment) {
 
 func (w *world) report(r *Report) {
 	r.setEvents(w.Environment)
-	r.Operations, r.Probes = uint64(len(w.history.Operations)), w.probes.report()
+	r.Operations, r.Probes = uint64(len(w.history.Operations)), reportOf(&w.probes)
 	r.Grants, r.Releases, r.Contended, r.ByShape = w.grants, w.releases, w.contended, w.byShape
 	for _, c := range w.clients {
 		r.Asked = append(r.Asked, c.operations)
@@ -50,11 +52,19 @@ func (w *world) report(r *Report) {
 	}
 }
 
+func reportOf(hits *probe.Hits) []Probe {
+	reached := make([]Probe, len(probe.Names))
+	for p, name := range probe.Names {
+		reached[p] = Probe{Name: name, Hits: hits[p]}
+	}
+	return reached
+}
+
 // verdict is like Report.setVerdict. A run without grants does not pass.
 func (w *world) verdict(cause any, report *Report) {
 	long := w.config.Duration >= time.Minute
 	if cause == nil && (w.grants == 0 || long && w.grants == w.probeGrants && !w.scriptServed) && !w.majorityDestroyed() {
-		cause = violation{oracle: Exercise, message: "nobody was granted anything while there were faults"}
+		cause = oracle.Violation{Oracle: oracle.Exercise, Message: "nobody was granted anything while there were faults"}
 	}
 	report.setVerdict(w.Environment, cause)
 	if w.Log() == nil {
@@ -73,9 +83,9 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 	r.Verdict = Pass
 	switch c := cause.(type) {
 	case nil, runStopped:
-	case violation:
-		r.Verdict, r.Oracle, r.Message = Unsafe, c.oracle, c.message
-		switch c.oracle {
+	case oracle.Violation:
+		r.Verdict, r.Oracle, r.Message = Unsafe, Oracle(c.Oracle), c.Message
+		switch r.Oracle {
 		case Liveness, Starvation:
 			r.Verdict = Stuck
 		case Undecided, Cancelled:
@@ -101,10 +111,10 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 
 // traceViolation is called while the panic that has ended the run is still on the stack.
 func (r *Report) traceViolation(log *trace.Log, cause any) {
-	found, _ := cause.(violation)
+	found, _ := cause.(oracle.Violation)
 	log.Fail(trace.Violation{
-		Oracle: string(r.Oracle), Guarantee: guarantees[r.Oracle], Message: r.Message, Stack: trace.Functions(string(debug.Stack())),
-	}, found.causes)
+		Oracle: string(r.Oracle), Guarantee: oracle.Name(r.Oracle).Promise(), Message: r.Message, Stack: trace.Functions(string(debug.Stack())),
+	}, found.Causes)
 }
 
 // productPackages are the packages whose panics are faults of the product, as they appear in a stack.

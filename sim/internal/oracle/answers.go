@@ -1,0 +1,150 @@
+package oracle
+
+import (
+	"slices"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// checkAnswer checks that an answer says what the log has decided.
+func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
+	if c.Identity == IntruderIdentity {
+		return // see CheckIntrusion
+	}
+	if refusal, refused := answer.(server.Refusal); refused {
+		j.checkRefusal(m, c, refusal)
+		return
+	}
+	if result, _ := answer.(lockfsm.Result); c.MustRefuse != nil && c.MustRefuse != result.Status {
+		j.fail(Reply, "server %d answers %T%+v with %+v, and must refuse it with %v", m.id, c.Request, c.Request, answer, c.MustRefuse)
+	}
+	if c.stopping && c.traits.Path != operation.Local {
+		j.fail(Reply, "server %d is stopping, and takes a call: %T", m.id, c.Request)
+	}
+	if wrong := j.wrongIn(m, c, answer); wrong != "" {
+		j.fail(Reply, "server %d answers %T%+v with %+v: %s", m.id, c.Request, c.Request, answer, wrong)
+	}
+	j.checkAnswerTime(m, c, answer)
+}
+
+// wrongIn says what is wrong with an answer that is no refusal. Empty: nothing.
+func (j *Judge) wrongIn(m *process, c *call, answer server.Answer) string {
+	switch a := answer.(type) {
+	case lockfsm.Result:
+		return j.wrongResult(m, c, a)
+	case server.Holding:
+		return j.wrongHolding(m, c, server.ItemAnswer{Holding: a})
+	case server.BatchAnswered:
+		return j.wrongBatch(m, c, a)
+	case server.Revoked:
+		return j.wrongRevoked(c.Request.(lockfsm.Revoke), a)
+	case server.Watched, server.HistoryListed:
+		return "" // the watcher that has asked has them checked
+	case server.Transferred:
+		return unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader")
+	case server.MembersChanged:
+		return j.wrongChange(c.Request.(server.ChangeMembers).Change, a.Membership)
+	case server.Inspected:
+		return j.wrongInspection(m, a)
+	}
+	return j.wrongQueryAnswer(m, c, answer)
+}
+
+func (j *Judge) wrongResult(m *process, c *call, result lockfsm.Result) string {
+	switch r := c.Request.(type) {
+	case lockfsm.Revoke:
+		if result.Status == lockfsm.OK || result.Status == lockfsm.StaleToken {
+			return "a Revoke that was executed is answered with Revoked"
+		}
+	case server.Resume:
+		j.checkResumed(m, c, r, result)
+		return unless(result.Status != lockfsm.OK || j.wasDecided(m, result) || j.isCurrent(r.Acquire.Name, result), "the lock machine says otherwise")
+	case lockfsm.Renew:
+		return j.wrongRenewal(r, result)
+	case lockfsm.Acquire:
+		if r.Sequence == 0 && result.Status == lockfsm.Canceled {
+			return "nobody can cancel it"
+		}
+	case lockfsm.Close:
+		if j.model.Revision == m.server.Machine().Revision() && j.model.Clears(r.Session) && result.Status == lockfsm.OK {
+			return "its locks are not all given back yet"
+		}
+	}
+	switch {
+	case result.Status == lockfsm.SharedToken:
+		return "released clients don't know that status"
+	case result.Revision != 0:
+		return unless(j.wasDecided(m, result), "no entry has that result")
+	case result.Status == lockfsm.Unsupported:
+		return unless(m.server.Machine().Version() < lockfsm.Newest && j.mayLackVersion(m, c, versionFor(c)), "the version in force may support it")
+	}
+	mayBeInvalid := c.MustRefuse != nil || c.Erratic && result.Status == lockfsm.WrongName || c.Mistaken && result.Status >= lockfsm.InvalidName
+	return unless(mayBeInvalid, "the request is valid")
+}
+
+// wasDecided reports whether the model has given a result at its own entry, or at one that the member has just applied.
+func (j *Judge) wasDecided(m *process, result lockfsm.Result) bool {
+	gives := func(index uint64) bool {
+		applied := &j.stateAt(raft.Index(index)).applied
+		return applied.Result == result || slices.ContainsFunc(applied.Settled, func(s lockfsm.Settled) bool { return s.Result == result })
+	}
+	for index := m.server.Machine().Revision(); index > m.revision; index-- {
+		if gives(index) {
+			return true
+		}
+	}
+	return result.Revision > uint64(j.base) && result.Revision <= j.model.Revision && gives(result.Revision)
+}
+
+// isCurrent reports whether a grant was the lock's current one at the revision of its result.
+func (j *Judge) isCurrent(name string, result lockfsm.Result) bool {
+	return j.grants[j.idOf(result.Token, result.Place)].Name == name && result.Current == result.Token &&
+		result.Revision <= j.model.Revision && result.Last == j.stateAt(raft.Index(result.Revision)).applied.Result.Last
+}
+
+func (j *Judge) wrongRenewal(renew lockfsm.Renew, result lockfsm.Result) string {
+	if result.Revision <= uint64(j.base) || result.Revision > j.model.Revision || result.Session != renew.Sessions[0] {
+		return "it names another session or no entry"
+	}
+	applied := &j.stateAt(raft.Index(result.Revision)).applied
+	decided := func(status lockfsm.Status) bool {
+		return slices.Contains(applied.Renewals, lockfsm.Renewal{Session: result.Session, Status: status})
+	}
+	// The entry may not say that the client understands revocations, if it was proposed before the Upgrade was applied.
+	understands := len(renew.NextRevocation) > 0
+	switch {
+	case !decided(result.Status) && (result.Status != lockfsm.NotRenewed || !decided(lockfsm.UnknownSession)), result.Last != applied.Result.Last:
+		return "that entry says otherwise"
+	case result.HeldKnown != (result.Status == lockfsm.OK || result.Notices != nil):
+		return "a session that lives is told which locks it holds, and only revocations keep it from being renewed"
+	case result.Notices != nil && understands == (result.Status == lockfsm.UnknownSession):
+		return "a session with revocations is refused if its client does not understand them, and only then"
+	case result.Revision == j.model.Revision && !slices.Equal(result.Notices.All(), j.model.Notices(result.Session).All()):
+		return "the session has other revocations"
+	case result.HeldKnown && result.Revision == j.model.Revision && len(j.model.Holders) < manyLocks:
+		return unless(result.HeldTokens == j.heldTokens(result.Session), "the session holds other tokens")
+	}
+	return ""
+}
+
+// manyLocks is from how many locks or sessions on the judge leaves out comparisons that read all of them.
+const manyLocks = 200
+
+// wrongChange checks the membership that a change has led to.
+func (j *Judge) wrongChange(change raft.Change, result raft.Membership) string {
+	all := result.All()
+	switch {
+	case result.Joint():
+		return "the change is not complete"
+	case slices.ContainsFunc(change.Remove, func(id raft.ID) bool { return has(all, id) }):
+		return "a removed member is still there"
+	case slices.ContainsFunc(change.Add, func(added raft.Member) bool { return !slices.Contains(all, added) }):
+		return "an added node is missing"
+	case slices.ContainsFunc(change.Promote, func(id raft.ID) bool { return !has(result.Members, id) }):
+		return "a promoted node does not vote"
+	}
+	return ""
+}

@@ -1,0 +1,191 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/internal/product/lockset"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// These checks are about a batch: each item is answered by itself, each refusal has its code, and no item waits for
+// another one's lock.
+
+// wrongBatch says what is wrong with the answer to a batch. Empty: nothing.
+func (j *Judge) wrongBatch(m *process, c *call, answer server.BatchAnswered) string {
+	batch := c.Request.(server.HoldBatch)
+	switch {
+	case j.model.Version < batchVersion:
+		return "a member may not know the call"
+	case len(answer.Items) != len(batch.Items):
+		return "each item needs one answer"
+	case j.returnsEarly(m, c, answer):
+		return "it should have waited for a lock"
+	}
+	for i, item := range batch.Items {
+		if isDuplicate(batch.Items[:i], item) != (answer.Items[i].Code == "DUPLICATE_TICKET") {
+			return fmt.Sprintf("item %d: each further Hold of a ticket is refused as such, and no other", i)
+		}
+		if wrong := j.wrongItem(m, c, item, answer.Items[i]); wrong != "" {
+			return fmt.Sprintf("item %d: %s", i, wrong)
+		}
+	}
+	return ""
+}
+
+func isDuplicate(earlier []server.BatchItem, item server.BatchItem) bool {
+	return item.Action == server.HoldTicket && item.Ticket != 0 && slices.ContainsFunc(earlier, func(other server.BatchItem) bool {
+		return other.Action == server.HoldTicket && other.Ticket == item.Ticket
+	})
+}
+
+func (j *Judge) wrongItem(m *process, c *call, item server.BatchItem, answer server.ItemAnswer) string {
+	refused, faults := answer.State == server.HoldInvalid || answer.State == server.HoldDeferred, faultsOf(item)
+	switch {
+	case refused != (answer.Code != "") || refused != (len(strings.Fields(answer.Message)) > 1):
+		return "a refusal, and nothing else, has a code and a message"
+	case answer.State == server.HoldNotRenewed:
+		return "the call must fail as a whole"
+	case answer.State == server.HoldDeferred:
+		return j.wrongDeferral(m, c, item, answer)
+	case answer.Code == "UNSUPPORTED":
+		needs := versionForItem(item)
+		return unless(answer.State == server.HoldInvalid && needs > batchVersion && j.mayLackVersion(m, c, needs), "the version in force supports it")
+	case answer.State == server.HoldInvalid:
+		reused := c.Erratic && (answer.Code == "TICKET_REUSED" || answer.Code == "DUPLICATE_TICKET")
+		return unless(reused || slices.Contains(faults, answer.Code), "that is not its fault")
+	case len(faults) > 0:
+		return "it is invalid"
+	case answer.State == server.HoldWaiting && item.Ticket != 0:
+		return unless(answer.Ticket == item.Ticket && j.pacesWell(m, c, item, answer.Next), "the ticket or the time of the next call is wrong")
+	}
+	if len(item.Names) > 0 {
+		item.Name = item.Names[0]
+	}
+	part := *c
+	if part.Request = item.Hold; item.Action != server.HoldTicket {
+		part.Request = server.Unhold{Ticket: item.Ticket}
+	}
+	return j.wrongHolding(m, &part, answer)
+}
+
+// pacesWell reports whether a ticket in a queue is told a fitting pause: none if its call could wait, and otherwise one
+// with which it neither spins nor expires.
+func (j *Judge) pacesWell(m *process, c *call, item server.BatchItem, next time.Duration) bool {
+	waits := c.Request.(server.HoldBatch).Wait
+	if next == 0 {
+		return waits || j.isUnderWay(item)
+	}
+	fits := next >= shortestPoll(item.TTL) && next <= longestPause(item.TTL)
+	return (fits || c.Erratic) && (!waits || m.wasBusy(c))
+}
+
+// isUnderWay reports whether an item is for a set that was granted a lock, and may have to ask for the next at once.
+func (j *Judge) isUnderWay(item server.BatchItem) bool {
+	return len(item.Names) > 1 && len(j.tickets.grants[item.Ticket]) > 0
+}
+
+func isInvalidSet(item server.BatchItem) bool {
+	distinct := slices.Compact(slices.Sorted(slices.Values(item.Names)))
+	return len(distinct) != len(item.Names) || len(distinct) > lockset.Max ||
+		item.Name != "" || item.Shape != lockfsm.Exclusive || item.AtLeast != 0 || item.AtMost != 0
+}
+
+func isInvalidName(name string) bool { return name == "" || strings.Contains(name, "\n") }
+
+// faultsOf returns the codes with which an item may be refused. It must be refused if there are any.
+func faultsOf(item server.BatchItem) (codes []server.ItemCode) {
+	add := func(code server.ItemCode, applies bool) {
+		if applies {
+			codes = append(codes, code)
+		}
+	}
+	opens := item.Ticket == 0
+	if item.Action != server.HoldTicket {
+		add("MISSING_TICKET", opens)
+		return codes
+	}
+	add("INVALID_SET", len(item.Names) > 0 && isInvalidSet(item))
+	add("INVALID_SEATS", item.Shape > lockfsm.MaxSeats)
+	add("INVALID_NAME", len(item.Names) == 0 && item.Name == "" || slices.ContainsFunc(item.Names, isInvalidName))
+	add("INVALID_VALUE", len(item.Value) > lockfsm.MaxValue)
+	add("INVALID_AT_LEAST", item.AtLeast > lockfsm.MaxTTL)
+	add("INVALID_TTL", opens && item.TTL != 0 && item.TTL < lockfsm.MinTTL)
+	add("INVALID_OWNER", opens && strings.Contains(item.Owner, "\n"))
+	return codes
+}
+
+// wrongDeferral demands that the limit which a code names may have been reached.
+func (j *Judge) wrongDeferral(m *process, c *call, item server.BatchItem, answer server.ItemAnswer) string {
+	grows, faulty, reached := item.Action == server.HoldTicket && item.Token == 0, !j.calmSince(m, c), false
+	switch answer.Code {
+	case "TOO_MANY_CALLS": // a new lock must not hold up a renewal in its batch
+		renews := slices.ContainsFunc(c.Request.(server.HoldBatch).Items, func(i server.BatchItem) bool { return i.Token != 0 })
+		reached = faulty || m.wasBusy(c) || grows && renews && j.settings.TinyLimits || j.isRefusedByRules(c, "")
+	case "QUOTA":
+		reached = grows && j.isRefusedByRules(c, answer.Message)
+	case "MEMORY_LIMIT":
+		reached = grows && j.settings.Server.Raft.Budget > 0
+	case "RECOVERING":
+		reached = grows && j.former.Lease > 0
+	case "DISK_FULL":
+		reached = faulty
+	}
+	j.hit(probe.CallRefusedAtLimit)
+	return unless(reached && answer.Next > 0 && answer.Next <= time.Second, "it is deferred without a reason, or for too long")
+}
+
+// returnsEarly reports whether a waiting call is answered without news, although it has time left and was not replaced.
+func (j *Judge) returnsEarly(m *process, c *call, answer server.BatchAnswered) bool {
+	batch := c.Request.(server.HoldBatch)
+	for i, item := range batch.Items {
+		a := answer.Items[i]
+		if item.Ticket == 0 || a.State != server.HoldWaiting || a.Next != 0 || j.isUnderWay(item) || m.Now() >= c.at.own+shortestPoll(item.TTL) {
+			return false
+		}
+	}
+	return batch.Wait && !c.rivalled && !c.Erratic
+}
+
+// noteRivals notes which waiting calls share a ticket with a new one. Whichever gets to its queue later ends the other.
+func (m *process) noteRivals(c *call, batch server.HoldBatch) {
+	for _, other := range m.calls {
+		if earlier, is := other.Request.(server.HoldBatch); is && other != c && batch.Wait && earlier.Wait && shareTicket(batch, earlier) {
+			c.rivalled, other.rivalled = true, true
+		}
+	}
+}
+
+func shareTicket(a, b server.HoldBatch) bool {
+	return slices.ContainsFunc(a.Items, func(x server.BatchItem) bool {
+		return x.Ticket != 0 && slices.ContainsFunc(b.Items, func(y server.BatchItem) bool { return x.Ticket == y.Ticket })
+	})
+}
+
+// batchWaitsUntil is waitsUntil for a batch at an idle leader. Only a call whose tickets are all in queues may wait for
+// longer than renewals are collected, and only one call for each ticket.
+func (j *Judge) batchWaitsUntil(m *process, c *call, batch server.HoldBatch) time.Duration {
+	waits := batch.Wait && !j.waitsTwice(m, c, batch)
+	for _, item := range batch.Items {
+		waits = waits && item.Action == server.HoldTicket && item.Token == 0 && j.isQueued(item.Ticket)
+	}
+	if j.model.IsClearing() {
+		return c.dueUnless(true, m.Now())
+	}
+	return min(c.dueUnless(waits, m.Now()), c.idleAt+j.longestPoll(c)) + j.settings.Server.RenewalDelay
+}
+
+// waitsTwice reports whether another waiting call for one of a batch's tickets has been through the log, too.
+func (j *Judge) waitsTwice(m *process, c *call, batch server.HoldBatch) bool {
+	for _, other := range m.calls {
+		later, is := other.Request.(server.HoldBatch)
+		if is && other != c && later.Wait && other.idleAt != 0 && m.Now() > other.idleAt+j.settings.Server.RenewalDelay && shareTicket(batch, later) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,242 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/linearizability"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
+)
+
+// An oracle that sees nothing passes everything. So before any run, the oracles of locks, sessions, holders and
+// histories are shown correct cases, and the same cases with one thing wrong, and must tell them apart. The oracles of
+// consensus and disks have tests.
+
+// Case is what happens, and the oracle that must fire.
+type Case struct {
+	What   string
+	Oracle Name // empty: none may fire
+	Do     func()
+}
+
+// Calibrate tests the oracles on the cases of this package and on further ones, and returns the first mistake.
+func Calibrate(further ...Case) error {
+	for _, c := range slices.Concat(logCases(), eventCases(), ownershipCases(), shapeCases(), further) {
+		if fired := Fires(c.Do); fired != c.Oracle {
+			return fmt.Errorf("calibration: %s: %q should fire, and %q does", c.What, c.Oracle, fired)
+		}
+	}
+	return linearizability.Calibrate()
+}
+
+// Fires returns the oracle that fires while a function runs; empty: none does.
+func Fires(do func()) (fired Name) {
+	defer func() {
+		switch v := recover().(type) {
+		case nil:
+		case Violation:
+			fired = v.Oracle
+		default:
+			fired = Name(fmt.Sprint("panic: ", v))
+		}
+	}()
+	do()
+	return ""
+}
+
+// newJudge returns a judge without a run. Clocks may be a quarter fast, and time passes only by Skip.
+func newJudge() *Judge {
+	j := New(Config{
+		Environment: environment.New(environment.Config{Members: 1, Conditions: &environment.Conditions{}}),
+		Only:        Guarantees, Observer: nobody{}, Hits: &probe.Hits{}, Describe: func(v any) string { return fmt.Sprint(v) },
+	})
+	j.settings.Server.Raft.Drift = 250_000
+	return j
+}
+
+// nobody observes no log, and is a host whose clock stands still.
+type nobody struct{}
+
+func (nobody) Applying(*raft.Entry)                                         {}
+func (nobody) Reported(*lockfsm.Machine, lockfsm.Command, *lockfsm.Applied) {}
+func (nobody) Granted(*lockmodel.Holder)                                    {}
+func (nobody) GrantEnds(*lockmodel.Holder)                                  {}
+func (nobody) MaximumOver(Claim)                                            {}
+func (nobody) Expires(*lockmodel.Session)                                   {}
+func (nobody) Now() time.Duration                                           { return 0 }
+func (nobody) Behind() time.Duration                                        { return 0 }
+func (nobody) LastFault() time.Duration                                     { return 0 }
+
+// judgeOfWaiters returns a judge whose log has three sessions. The first one holds lock a, and the two others wait for
+// it.
+func judgeOfWaiters() *Judge {
+	j := newJudge()
+	j.settings.Watchers = true
+	for i, command := range commandsWithWaiters() {
+		j.Committed(entry(i+2, 0, command))
+	}
+	return j
+}
+
+func commandsWithWaiters() []lockfsm.Command {
+	return []lockfsm.Command{
+		lockfsm.Open{Nonce: 1, TTL: 5 * time.Second}, lockfsm.Open{Nonce: 2, TTL: 5 * time.Second}, lockfsm.Open{Nonce: 3, TTL: 5 * time.Second},
+		acquire(2, 1), acquire(3, 1), acquire(4, 1),
+	}
+}
+
+func acquire(session lockfsm.SessionID, sequence lockfsm.Sequence) lockfsm.Acquire {
+	return lockfsm.Acquire{Request: lockfsm.Request{Session: session, Sequence: sequence}, Name: "a", Wait: lockfsm.Forever}
+}
+
+// entry returns an entry with a command, in the first version that supports it.
+func entry(index int, at time.Duration, command lockfsm.Command) *raft.Entry {
+	version := lockfsm.Oldest
+	for !version.Supports(command) {
+		version++
+	}
+	return &raft.Entry{Index: raft.Index(index), Term: 2, Kind: raft.KindCommand, Time: at, Data: version.Encode(nil, command)}
+}
+
+func settled(place lockfsm.Place, session lockfsm.SessionID, token lockfsm.Token) lockfsm.Settled {
+	return lockfsm.Settled{Place: place, Result: lockfsm.Result{Status: lockfsm.OK, Session: session, Token: token}}
+}
+
+// comparison returns a case in which the machine does what the model says for a command, except for what alter changes.
+// The command comes when the sessions of judgeOfWaiters may expire.
+func comparison(command lockfsm.Command, alter func(j *Judge)) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.env.Skip(5 * time.Second)
+		j.holdersBefore = slices.Clone(j.model.Holders)
+		expected := j.model.Apply(8, 5*time.Second, command)
+		j.applied = expected
+		j.applied.Settled = slices.Clone(expected.Settled)
+		alter(j)
+		j.compare(expected, command)
+	}
+}
+
+// expires returns a case in which a session expires that was renewed at true time zero, for five seconds, on clocks
+// that may be a quarter fast.
+func expires(at time.Duration) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.env.Skip(at)
+		j.apply(entry(8, 5*time.Second, lockfsm.Expire{Sessions: []lockfsm.Expiry{{Session: 2, Deadline: 5 * time.Second}}}), proposalTime{at: at})
+	}
+}
+
+// passesKept returns a case in which a lock was granted at true time zero for at least five seconds, was released, and
+// is passed on, on clocks that may be a quarter fast.
+func passesKept(at time.Duration) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.env.Skip(at)
+		for i, command := range []lockfsm.Command{
+			lockfsm.Upgrade{To: lockfsm.Newest},
+			lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: "b", AtLeast: 5 * time.Second},
+			lockfsm.Release{Request: lockfsm.Request{Session: 2}, Name: "b", Token: 2},
+		} {
+			j.apply(entry(8+i, 0, command), proposalTime{})
+		}
+		j.apply(entry(11, 5*time.Second, lockfsm.Clock{}), proposalTime{at: at})
+	}
+}
+
+// worksInOneEntry returns a case in which an entry ends `work` waits, grants and answers, with steps of one.
+func worksInOneEntry(work int) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.applied = lockfsm.Applied{Work: work}
+		j.checkWork(1)
+	}
+}
+
+// fillsMemory returns a case in which locks with values of 256 KiB in all are granted, whatever the members' budget is.
+func fillsMemory(budget int64) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.settings.LargestBudget = budget
+		for i := range 256 << 10 / lockfsm.MaxValue {
+			j.apply(entry(8+i, 0, lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: fmt.Sprint(i), Value: make([]byte, lockfsm.MaxValue)}), proposalTime{})
+		}
+	}
+}
+
+func logCases() []Case {
+	idle, release := lockfsm.Clock{}, lockfsm.Release{Request: lockfsm.Request{Session: 2}, Name: "a", Token: 1}
+	expiry := lockfsm.Expire{Sessions: []lockfsm.Expiry{{Session: 2, Deadline: 5 * time.Second}, {Session: 4, Deadline: 5 * time.Second}}}
+	return []Case{
+		{"nothing is wrong", "", comparison(idle, func(*Judge) {})},
+		{"the next is granted before the holder has let go", Exclusion, comparison(idle, func(j *Judge) {
+			j.applied.Settled = append(j.applied.Settled, settled(6, 3, 2))
+		})},
+		{"the third is granted before the second", FirstCome, comparison(release, func(j *Judge) {
+			j.applied.Settled[0] = settled(7, 4, 2)
+		})},
+		{"one that has ended is granted", DeadSession, comparison(lockfsm.Close{Session: 3}, func(j *Judge) {
+			j.applied.Settled[0] = settled(6, 3, 2)
+		})},
+		{"the right waiters, in another order", ExactlyOnce, comparison(expiry, func(j *Judge) {
+			slices.Reverse(j.applied.Settled)
+		})},
+		{"a token is skipped", Tokens, comparison(idle, func(j *Judge) { j.applied.Result.Last = 7 })},
+		{"another answer", ExactlyOnce, comparison(idle, func(j *Judge) { j.applied.Result.Status = lockfsm.StaleToken })},
+		{"another session has ended", ExactlyOnce, comparison(idle, func(j *Judge) { j.applied.Ended = append(j.applied.Ended, 3) })},
+		{"a command is written in the version in force", "", writesInVersion(lockfsm.Newest, lockfsm.Upgrade{To: lockfsm.Newest}, lockfsm.Clock{})},
+		{"a command is written in a later version", InForce, writesInVersion(lockfsm.Newest, lockfsm.Clock{})},
+		{"a command is written in a version that an upgrade did not lead to", InForce, writesInVersion(lockfsm.Newest, lockfsm.Upgrade{To: lockfsm.Oldest}, lockfsm.Clock{})},
+		{"a session expires when its time is over on the fastest clock", "", expires(4 * time.Second)},
+		{"a session expires before", EarlyExpiry, expires(4*time.Second - time.Millisecond)},
+		{"a kept lock is passed on when its minimum time is over on the fastest clock", "", passesKept(4 * time.Second)},
+		{"a kept lock is passed on before", MinimumTime, passesKept(4*time.Second - time.Millisecond)},
+		{"a kept lock is granted to who waits", MinimumTime, comparison(idle, func(j *Judge) {
+			j.model.Holders[0].Session = 0
+			j.applied.Settled = append(j.applied.Settled, settled(6, 3, 2))
+		})},
+		{"an entry takes every step that it may", "", worksInOneEntry(lockfsm.MaxRequests + 10)},
+		{"an entry does more", Bounded, worksInOneEntry(lockfsm.MaxRequests + 11)},
+		{"the state fits into the members' memory", "", fillsMemory(512 << 10)},
+		{"the state outgrows it", Bounded, fillsMemory(64 << 10)},
+		{"a write replaces the value that was read", "", resourceWrite(4, 7)},
+		{"a write replaces another value", Fencing, resourceWrite(4, 8)},
+		{"a write shows a lower token than was seen", Fencing, resourceWrite(5, 7)},
+		{"cluster time stands still", "", commitsAt(time.Second, time.Second)},
+		{"it falls", Monotonic, commitsAt(time.Second, time.Second-1)},
+	}
+}
+
+// writesInVersion returns a case in which commands are committed, the last of them encoded in the given version.
+func writesInVersion(version lockfsm.Version, commands ...lockfsm.Command) func() {
+	return func() {
+		j := judgeOfWaiters()
+		for i, command := range commands {
+			e := entry(8+i, 0, command)
+			if i == len(commands)-1 {
+				e.Data = version.Encode(nil, command)
+			}
+			j.apply(e, proposalTime{})
+		}
+	}
+}
+
+// commitsAt returns a case in which entries with these cluster times are committed.
+func commitsAt(times ...time.Duration) func() {
+	return func() {
+		j := judgeOfWaiters()
+		for i, at := range times {
+			j.Committed(entry(8+i, at, lockfsm.Clock{}))
+		}
+	}
+}
+
+// resourceWrite returns a case in which the resource accepts a write under token 4, from a client that read 7.
+func resourceWrite(mark lockfsm.Token, value uint64) func() {
+	return func() { newJudge().CheckWrite(Write{Token: 4, Mark: mark, Read: 7, Value: value}) }
+}

@@ -1,0 +1,95 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+func shapeCases() []Case {
+	reader, writer := Claim{Shape: lockfsm.Shared}, Claim{}
+	seat := func(number lockfsm.Seat, of int) Claim { return Claim{Shape: lockfsm.Seats(of), Seat: number} }
+	cases := []Case{
+		{"a reader waits behind a waiting writer", "", occupies(false, granted(reader), queued(writer), queued(reader))},
+		{"it enters before that writer", Overtaking, occupies(false, granted(reader), queued(writer), granted(reader))},
+		{"a free seat is left to the next entry", "", occupies(true, granted(seat(1, 2)), queued(seat(0, 2)))},
+		{"it is left free", Starvation, occupies(false, granted(seat(1, 2)), queued(seat(0, 2)))},
+		{"a request waits for some time after the healing", "", waitsAfterHealing(10 * time.Second)},
+		{"it waits for a minute", Starvation, waitsAfterHealing(time.Minute)},
+		{"a client is told of a whole set", "", tellsOfSet(8, 2, 1)},
+		{"it is told of one token only", WholeSet, tellsOfSet(8, 2)},
+		{"it is told the tokens in another order", WholeSet, tellsOfSet(8, 1, 2)},
+		{"it is told of the set after one lock was released", WholeSet, tellsOfSet(9, 2, 1)},
+	}
+	together := func(what string, oracle Name, holders ...Claim) {
+		var events []lockfsm.Event
+		for _, h := range holders {
+			events = append(events, granted(h))
+		}
+		cases = append(cases, Case{"the machine reports " + what, oracle, occupies(false, events...)},
+			Case{"clients count on " + what, oracle, believeIn(holders)})
+	}
+	together("three readers", "", reader, reader, reader)
+	together("a reader with a writer", ReaderWriter, writer, reader)
+	together("a reader with a seat", ReaderWriter, reader, seat(1, 5))
+	together("seats within all limits", "", seat(1, 3), seat(2, 5), seat(3, 4))
+	together("seats beyond an earlier holder's limit", HolderLimit, seat(1, 2), seat(2, 5), seat(3, 5))
+	together("a seat beside an exclusive holder", HolderLimit, writer, seat(1, 5))
+	together("one seat twice", Seating, seat(1, 3), seat(1, 3))
+	together("a seat that the semaphore does not have", Seating, seat(3, 2))
+	return cases
+}
+
+func granted(c Claim) lockfsm.Event {
+	return lockfsm.Event{Kind: lockfsm.EventGranted, Shape: c.Shape, Seat: c.Seat}
+}
+
+func queued(c Claim) lockfsm.Event { return lockfsm.Event{Kind: lockfsm.EventQueued, Shape: c.Shape} }
+
+func judgeOfShapes() *Judge {
+	j := newJudge()
+	j.settings.Shapes = true
+	return j
+}
+
+// occupies returns a case in which an entry has events of different requests for one lock.
+func occupies(unfinished bool, events ...lockfsm.Event) func() {
+	for i := range events {
+		events[i].Place = lockfsm.Place(i + 1)
+	}
+	return func() { judgeOfShapes().checkOccupancy(events, unfinished) }
+}
+
+// believeIn returns a case in which each of the grants has a ticket with a second of its lease left.
+func believeIn(grants []Claim) func() {
+	return func() {
+		j := judgeOfShapes()
+		c := &Client{Host: nobody{}}
+		for _, g := range grants {
+			c.Tickets = append(c.Tickets, &Ticket{Stage: Holding, Claims: []Claim{g}, Deadline: time.Second})
+		}
+		j.AddClient(c)
+		j.checkBelievers("")
+	}
+}
+
+func waitsAfterHealing(waited time.Duration) func() {
+	return func() {
+		j := judgeOfShapes()
+		j.checkOccupancy([]lockfsm.Event{granted(Claim{}), queued(Claim{})}, false)
+		j.env.Skip(waited)
+		j.checkOccupancy(nil, false)
+		j.CheckNobodyStarved(0, 90*time.Second)
+	}
+}
+
+// tellsOfSet returns a case in which a session was granted lock a as token 1 and lock b as token 2. Entry 9 has
+// released b.
+func tellsOfSet(revision uint64, tokens ...lockfsm.Token) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.apply(entry(8, 0, lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: "b"}), proposalTime{})
+		j.apply(entry(9, 0, lockfsm.Release{Name: "b", Token: 2}), proposalTime{})
+		j.checkWholeSet(&Client{}, 2, []string{"b", "a"}, tokens, revision)
+	}
+}

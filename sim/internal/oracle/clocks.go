@@ -1,0 +1,93 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/sim/draw"
+)
+
+// What holds when clocks break their promise. The protocol's safety needs no clock. It promises two more things if no
+// clock is off by more than ρ: a session lasts for at least TTL/(1+ρ) of true time after its last renewal, and no
+// client believes in its locks for longer. A faulty clock relaxes these two bounds by an amount that can be measured:
+//
+//   - ahead: how much more cluster time the leaders have counted than the fastest clock allowed would have let them,
+//     summed over all members and steps (leaderClock.step);
+//   - behind: how far a client's clock has fallen behind the slowest clock allowed (Clock.Behind).
+//
+// Both totals never fall, so their growth between two instants bounds what happened in any part of that time.
+
+// leaderClock observes how one member counts cluster time.
+//
+// At each step raft adds what the member's clock has counted since the step before, at most one heartbeat
+// (raft/clock.go), if the member led when the step began. So a clock that jumps by an hour makes its leader count one
+// heartbeat too much at most, however many jumps lie between two steps, and the clock of a follower makes no
+// difference. A jump takes at most
+//
+//	min(jump, heartbeat)
+//
+// from the sessions, and a clock that runs fast for a while takes what it exceeds (1+ρ) by. After a freeze or a pause a
+// leader has counted too little: that only lengthens leases, and is never set off against the rest.
+type leaderClock struct{ at, shown time.Duration } // the last step, in true time and on the member's clock
+
+// step notes a step of the member, and returns how far cluster time ran ahead in it if the member leads. A member that
+// has only just been elected has counted nothing yet; counting that step, too, excuses one heartbeat too much at most.
+func (c *leaderClock) step(at, shown, heartbeat time.Duration, drift int64, leads bool) time.Duration {
+	counted := min(shown-c.shown, heartbeat)
+	fastest := roundUp(at-c.at, draw.Million+drift, draw.Million)
+	c.at, c.shown = at, shown
+	if !leads || counted <= fastest {
+		return 0
+	}
+	return counted - fastest + 1 // for the rounding
+}
+
+// begin notes what a new process reads from its clock first.
+func (c *leaderClock) begin(at, shown time.Duration) { *c = leaderClock{at, shown} }
+
+// clockSlack is what whole nanoseconds can take from a bound: one for each leader that counted in between, and two for
+// the reader.
+const clockSlack = time.Microsecond
+
+// earliestExpiry returns the true time before which a session must not expire. Its last renewal was proposed at renewed
+// or later, and ahead is the growth of the total since then.
+//
+// Proof. The Expire that ends the session is in an entry whose time is at least that of the renewal's entry plus TTL.
+// Take the entries between these two, in log order, and group them by term. A new leader starts with the time of the
+// last entry in its log, which is the entry before its first one in this log. So the times in this log grow only by
+// what each leader counted from its election (the first leader: from the renewal's proposal) to its last entry here.
+// Each leader had received its predecessor's entries when it was elected. So these spans of true time are disjoint, and
+// lie between renewed and now. In each span the leader counted at most (1+ρ) times the span, plus the growth of the
+// total. The sum is:
+//
+//	TTL ≤ (1+ρ)·(now-renewed) + ahead
+func earliestExpiry(renewed, ttl, ahead time.Duration, drift int64) time.Duration {
+	return renewed + max(0, ttl-ahead)*draw.Million/time.Duration(draw.Million+drift) - clockSlack
+}
+
+// overstay bounds how much of its lease a client may have left, on its own clock, when the servers end its session or
+// grant its lock to another one. Ahead and behind are the growth of the totals since the client first sent the renewal
+// that its lease counts from. Without clock faults the bound is zero, but for the rounding.
+//
+// Proof. Let the renewal be sent at s, and the session expire at e. The client's lease is TTL·(1-ρ)/(1+ρ) on its clock,
+// which has counted at least (e-s)·(1-ρ) - behind by e. The renewal was proposed after s, so e-s ≥ (TTL-ahead)/(1+ρ),
+// by earliestExpiry. What is left is
+//
+//	TTL·(1-ρ)/(1+ρ) - (e-s)·(1-ρ) + behind ≤ ahead·(1-ρ)/(1+ρ) + behind
+//
+// and later it is less.
+func overstay(ahead, behind time.Duration, drift int64) time.Duration {
+	return roundUp(ahead, draw.Million-drift, draw.Million+drift) + behind + clockSlack
+}
+
+// roundUp returns d·times/by, rounded up to a nanosecond. It takes up to two hours of d.
+func roundUp(d time.Duration, times, by int64) time.Duration {
+	return (d*time.Duration(times) + time.Duration(by) - 1) / time.Duration(by)
+}
+
+// clockTotals are the two totals when a client first sent the renewal, or the Open, that its lease counts from.
+type clockTotals struct{ ahead, behind time.Duration }
+
+// since bounds what the client may have left of its lease now if its session has ended.
+func (p clockTotals) since(ahead, behind time.Duration, drift int64) time.Duration {
+	return overstay(ahead-p.ahead, behind-p.behind, drift)
+}

@@ -1,0 +1,211 @@
+package oracle
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/environment"
+)
+
+// The time bounds of the lock service are of two sorts. By its own clock, a member that has nothing left to apply owes
+// no answer and no expiry. In true time, a member that is in step with a leader which serves answers within a few
+// rounds. docs/safety.md has the table.
+
+// promptly is the time within which a member or a client does what is due. It may collect work for that long.
+const promptly = 250 * time.Millisecond
+
+// fewElections returns how long a member may wait for a leader, for the other members or for a caller to come back.
+func (j *Judge) fewElections() time.Duration {
+	config := &j.settings.Server.Raft
+	return 5 * max(config.ElectionTimeout, config.MaxElectionTimeout)
+}
+
+// checkCallsWait checks that each unanswered call has a reason to wait until the member's next Timeout.
+func (j *Judge) checkCallsWait(m *process) {
+	var late, slow *call // the first of each, so that the verdict does not depend on the order of the map
+	for _, c := range m.calls {
+		if m.idle && c.idleAt == 0 {
+			c.idleAt = m.Now()
+		}
+		if m.Deadline()-promptly > j.waitsUntil(m, c) && (late == nil || c.id < late.id) {
+			late = c
+		}
+		if c.traits.Path == operation.Read && (slow == nil || c.id < slow.id) {
+			slow = c
+		}
+	}
+	if late != nil {
+		j.fail(TimeBound, "server %d has not answered %T%+v for %v, and has no reason to wait for another %v",
+			m.id, late.Request, late.Request, m.Now()-late.at.own, m.Deadline()-m.Now())
+	}
+	if slow != nil {
+		j.checkCallTime(m, slow)
+	}
+}
+
+// waitsUntil returns the time on the member's clock at which a call's answer is due, if nothing else happens.
+func (j *Judge) waitsUntil(m *process, c *call) time.Duration {
+	status := m.Status()
+	switch r := c.Request.(type) {
+	case server.Transfer:
+		return c.dueUnless(status.Transfer != 0 || status.Leader == 0 && m.Now() < c.at.own+time.Minute, m.Now())
+	case server.Watch:
+		return min(c.at.own+server.ProgressInterval, c.dueUnless(!j.hasNews(m, c, r), m.Now()))
+	}
+	switch path := c.traits.Path; {
+	case status.Role == raft.Leader && path == operation.Log:
+		return j.commandWaitsUntil(m, c)
+	case status.Role == raft.Leader:
+		return c.dueUnless(!is[server.ChangeMembers](c.Request) || m.server.Node().Changing(), m.Now())
+	case path == operation.Read && status.Leader != 0, path == operation.Log && status.Leader == 0:
+		// A leader may have come and gone between two drains.
+		return max(c.at.own, m.leaderLostAt) + j.settings.Server.LeaderWait + j.fewElections()
+	}
+	return c.dueUnless(false, m.Now())
+}
+
+// dueUnless returns never if a call has a reason to wait, and otherwise since when it has had none.
+func (c *call) dueUnless(mayWait bool, now time.Duration) time.Duration {
+	if mayWait {
+		c.dueAt = 0
+		return never
+	}
+	if c.dueAt == 0 {
+		c.dueAt = now
+	}
+	return c.dueAt
+}
+
+// never is later than any run, and leaves room for sums.
+const never = environment.Never / 2
+
+// commandWaitsUntil is waitsUntil for a command at a leader.
+func (j *Judge) commandWaitsUntil(m *process, c *call) time.Duration {
+	machine := m.server.Machine()
+	if !m.idle || machine.Revision() != j.model.Revision || !j.calmSince(m, c) || m.Status().Transfer != 0 {
+		return never
+	}
+	if machine.Version() < versionFor(c) {
+		c.idleAt = m.Now() // its own waits begin when the version is in force
+		return max(m.electedAt+j.fewElections(), c.at.own+j.settings.Server.RenewalDelay+j.longestPoll(c))
+	}
+	switch r := c.Request.(type) {
+	case lockfsm.Acquire:
+		return c.dueUnless(j.queues(r, c.place), m.Now())
+	case lockfsm.Renew:
+		return c.idleAt + j.settings.Server.RenewalDelay
+	case server.Hold:
+		return c.idleAt + j.longestPoll(c)
+	case server.HoldBatch:
+		return j.batchWaitsUntil(m, c, r)
+	case lockfsm.Close, server.Unhold:
+		return c.dueUnless(j.model.IsClearing(), m.Now()) // the steps are bounded by checkNothingOverdue
+	}
+	return c.idleAt
+}
+
+// longestPoll returns how long a call of tickets may wait for a lock: its clients give up after half of their TTL.
+func (j *Judge) longestPoll(c *call) time.Duration {
+	switch r := c.Request.(type) {
+	case server.Hold:
+		return j.ttlOf(r.Ticket) / 2
+	case server.HoldBatch:
+		shortest := never
+		for _, item := range r.Items {
+			shortest = min(shortest, j.ttlOf(item.Ticket))
+		}
+		return shortest / 2
+	}
+	return 0
+}
+
+// checkNothingOverdue checks an idle leader: it wakes up in time for each expiry, for the end of each wait and minimum
+// time, and to write the time into the log.
+func (j *Judge) checkNothingOverdue(m *process) {
+	if m.Deadline()-promptly <= m.retriesAt {
+		return
+	}
+	wakes := m.server.Node().Clock() + m.Deadline() - m.Now() // in cluster time
+	if what := j.dueBefore(m, wakes-promptly); what != "" {
+		j.fail(TimeBound, "server %d leads, and would do nothing until %v of cluster time, though %s", m.id, wakes, what)
+	}
+}
+
+// dueBefore says which entry a leader owes before a cluster time. Empty: none.
+func (j *Judge) dueBefore(m *process, at time.Duration) string {
+	if at <= j.model.Time { // it may have more to do than fits into one entry
+		return ""
+	}
+	if due := j.model.Due(at - 1); len(due) > 0 {
+		return fmt.Sprintf("session %d expires at %v", due[0].Session, due[0].Deadline)
+	}
+	if end, ends := j.model.NextEnd(); ends && end < at {
+		return fmt.Sprintf("a wait, a minimum or maximum time or a revocation ends at %v", end)
+	}
+	if j.model.IsClearing() {
+		return "a session has ended and still has locks"
+	}
+	interval := j.settings.Server.ClockInterval
+	if len(j.model.Sessions) > 0 && at > j.model.Time+interval && j.isCalmFor(m, 2*interval) {
+		return fmt.Sprintf("the last entry is of %v", j.model.Time)
+	}
+	return ""
+}
+
+// checkAnswerTime checks how long a call has taken that did not have to wait for a lock.
+func (j *Judge) checkAnswerTime(m *process, c *call, answer server.Answer) {
+	result, _ := answer.(lockfsm.Result)
+	grantedAtOnce := result.Status == lockfsm.OK && uint64(result.Place) == result.Revision
+	switch c.traits.Path {
+	case operation.Read:
+		j.checkCallTime(m, c)
+	case operation.Log:
+		if c.idleAt == 0 && (!c.traits.MayWait || grantedAtOnce) { // else checkCallsWait has looked at it
+			j.checkCallTime(m, c)
+		}
+	}
+}
+
+// checkCallTime checks in true time how long a call has been in flight.
+func (j *Judge) checkCallTime(m *process, c *call) {
+	took, bound := j.env.Now()-c.at.world, j.callTime(c.Request, c.lag)+j.Monitor.Slowest(promptly)
+	if took <= bound || m.leader == 0 {
+		return
+	}
+	leader := j.members[m.leader-1]
+	if max(j.Monitor.ServesSince(leader), j.Monitor.InStepSince(m, leader)) < c.at.world {
+		j.fail(TimeBound, "server %d has taken %v for %T%+v while nothing was wrong, and may take %v", m.id, took, c.Request, c.Request, bound)
+	}
+}
+
+// callTime returns how long the disks and links need for a call while nothing is wrong: a round for what is in flight,
+// one for the call itself, and more if many calls are ahead of it.
+func (j *Judge) callTime(request server.Request, ahead int) time.Duration {
+	const callsInRound = 8 // at least, unless the limits are lower
+	config := &j.settings.Server
+	perRound := min(config.Raft.MaxInflight, callsInRound)
+	if j.settings.TinyLimits {
+		perRound = 1
+	}
+	rounds := time.Duration(2+ahead/perRound) * j.Monitor.Round()
+	switch {
+	case operation.Of(request).Path == operation.Read:
+		if ahead >= config.Raft.MaxInflight {
+			return never // the leader may drop a follower's request beyond its window
+		}
+		// A query may wait for the next heartbeat, and a follower learns of a commit with the one after that.
+		return rounds + 2*j.Monitor.Trip() + j.Monitor.Slowest(2*config.Raft.Heartbeat)
+	case j.settings.LargeSessions && (is[lockfsm.Close](request) || is[server.Unhold](request) || is[server.HoldBatch](request)):
+		return never // a large session ends in steps
+	case j.model.Version < lockfsm.Newest || j.env.Now() < j.upgradedAt+time.Second:
+		rounds += j.Monitor.Slowest(j.fewElections()) // the call may wait for its version
+	}
+	if is[lockfsm.Renew](request) || is[server.Hold](request) || is[server.HoldBatch](request) {
+		rounds += j.Monitor.Slowest(config.RenewalDelay)
+	}
+	return rounds
+}

@@ -1,0 +1,19 @@
+// Package oracle checks the promises of the lock service in a simulated run. Those of Raft and of its log are checked
+// by the packages consensus and conduct.
+//
+// An oracle states a promise: an outcome, or a bound that the manual or a package's documentation gives. Every correct
+// implementation passes it, so it contains no constant, formula or order of steps of the product. Where the product is
+// free to choose, an oracle allows any reasonable choice, and the tests of the package pin the present one. The patches
+// in mutants/correct are such choices, and must pass.
+//
+// A Judge sees the run only through the types in view.go, and changes nothing in it. The run tells it what happens:
+//
+//	log.go      each entry that is proposed or committed. A reference model executes it too.
+//	member.go   each input and drain of a member, each call that arrives there, and each answer
+//	session.go  each step of a client's session; turns.go and tickets.go: what its application is told
+//
+// These call the checks, which are in one file for each subject. A check that fails calls Judge.fail with its name.
+//
+// To add an oracle, define its name and promise in names.go, write the check, and call it from one of the files above.
+// Then add a case in which it must fire, and one in which it must not, to calibrate.go.
+package oracle

@@ -1,0 +1,120 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// A leader has work that nobody asks for: it raises the version in force, promotes learners, and hands over to a member
+// that does better. If it forgets any of this, all calls may still be answered.
+
+const (
+	// slowLeaderTime is after how long a slow leader must have handed over: a minute, and the time to measure.
+	slowLeaderTime = 90 * time.Second
+	// settledTime is for how long after a transfer a leader need not hand over for speed.
+	settledTime = 10 * time.Minute
+)
+
+// checkLeaderDuties checks an idle leader with which all members have been in step for long enough.
+func (j *Judge) checkLeaderDuties(m *process) {
+	since := j.Monitor.ServesSince(m)
+	for _, one := range m.Status().Membership.All() {
+		other := j.members[one.ID-1]
+		if !other.Is(one) {
+			return
+		}
+		since = max(since, j.Monitor.InStepSince(other, m))
+	}
+	switch calm := j.env.Now() - since; {
+	case calm <= j.Monitor.Slowest(j.fewElections())+4*j.Monitor.Round():
+	case j.model.Version < lockfsm.Newest:
+		j.fail(TimeBound, "all members have supported version %d for %v, and server %d has not put it in force", lockfsm.Newest, calm, m.id)
+	case j.hasFastLearner(m):
+		j.fail(TimeBound, "a learner has been in step with server %d for %v, and is no voter", m.id, calm)
+	case calm > j.Monitor.Slowest(slowLeaderTime) && j.knowsOfFasterLeader(m):
+		j.fail(TimeBound, "another member would have been a much faster leader than server %d for %v", m.id, calm)
+	}
+}
+
+func (j *Judge) hasFastLearner(m *process) bool {
+	return j.Monitor.Round() < j.Monitor.Fastest(j.settings.Server.Raft.ElectionTimeout)/2 &&
+		slices.ContainsFunc(m.server.Node().Followers(), func(f raft.FollowerStatus) bool { return f.Learner && !f.Slow })
+}
+
+// knowsOfFasterLeader reports whether another member would be a much faster leader, and all links could be measured.
+func (j *Judge) knowsOfFasterLeader(m *process) bool {
+	var lastFault time.Duration
+	for from := range j.members {
+		for to := range j.members {
+			lastFault = max(lastFault, j.env.Network.LastFault(from, to))
+		}
+	}
+	return j.settings.Server.Raft.MeasureInterval != 0 && j.env.Now() > max(j.settledAt, lastFault+j.Monitor.Slowest(slowLeaderTime)) &&
+		j.config.HasFasterLeader(m.Member)
+}
+
+// A leader takes no commands while it hands over, nor while its disk is full. So it must give up a transfer whose
+// target does not take over, and must begin one when its disk is full and that of a follower is not. Otherwise all
+// sessions end under a leader that looks healthy.
+
+// handover is what the judge has seen of a leader's transfers.
+type handover struct {
+	to        raft.ID       // at the last drain
+	endsBy    time.Duration // when that transfer is given up at the latest
+	asked     bool          // a call for a transfer has arrived since the last drain
+	required  bool          // it has just been asked to stop, and another member can lead
+	fullSince time.Duration // since when its full disk is a reason to hand over; zero: it is none
+}
+
+// checkTransferEnds checks that a transfer is given up after about the time that an election takes.
+func (j *Judge) checkTransferEnds(m *process) {
+	h, status := &m.handover, m.Status()
+	// A leader that has a reason of its own may end one transfer and begin the next in a single step.
+	mayBeNew := status.Transfer != h.to || h.asked || m.stopping || status.Full || status.Stable < status.Last || status.Since != m.since
+	switch {
+	case status.Transfer == 0:
+		h.endsBy = 0
+	case mayBeNew:
+		h.endsBy = max(h.endsBy, m.Now()+2*status.ElectionTime+promptly)
+	case m.Now() > h.endsBy && m.Deadline() > m.Now():
+		j.fail(TimeBound, "server %d goes on handing over to server %d, and should have given up %v ago", m.id, h.to, m.Now()-h.endsBy)
+	}
+	h.to, h.asked = status.Transfer, false
+}
+
+// checkFullLeader checks that a leader whose disk stays full tries again and again to hand over.
+func (j *Judge) checkFullLeader(m *process) {
+	h, status, config := &m.handover, m.Status(), &j.settings.Server
+	switch {
+	case !status.Full || status.Transfer != 0 || m.stopping || !m.hasFollowerWithRoom():
+		h.fullSince = 0
+	case h.fullSince == 0:
+		h.fullSince = m.Now()
+	case m.idle && m.Now() > h.fullSince+config.ClockInterval+2*config.Raft.Heartbeat+promptly && m.Deadline() > m.Now():
+		j.fail(TimeBound, "the disk of server %d has been full for %v, a follower has room, and it does not hand over", m.id, m.Now()-h.fullSince)
+	}
+}
+
+// hasFollowerWithRoom reports whether the member leads, and a voter that stays and answers has free space.
+func (m *process) hasFollowerWithRoom() bool {
+	node := m.server.Node()
+	return node.Role() == raft.Leader && slices.ContainsFunc(node.Followers(), func(f raft.FollowerStatus) bool {
+		return f.Active && !f.Full && has(node.Status().Membership.Members, f.ID)
+	})
+}
+
+// checkStopping checks that a leader which is asked to stop hands over, and tells its shell when it no longer leads.
+func (j *Judge) checkStopping(m *process) {
+	status := m.Status()
+	leads := status.Role == raft.Leader
+	if m.server.Stopped() != (m.stopping && !leads) {
+		j.fail(Status, "server %d is a %v, and says wrongly whether it has stopped", m.id, status.Role)
+	}
+	if m.handover.required && leads && status.Transfer == 0 && j.isCalmFor(m, m.ElectionTimeout()) && m.inputs == 1 {
+		j.fail(TimeBound, "server %d is asked to stop, and does not hand its leadership over", m.id)
+	}
+	m.handover.required = false
+}

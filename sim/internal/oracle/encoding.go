@@ -1,0 +1,163 @@
+package oracle
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/draw"
+	"lockd/sim/internal/probe"
+	"lockd/wire"
+)
+
+// A field that an encoding drops looks like a peer that has nothing to say, which the protocol tolerates. So what is
+// encoded is decoded again and compared. The frequent messages and commands are sampled.
+const encodingSample = 16
+
+// CheckEnvelopeEncoding checks the bytes of a message in the version that two members have agreed on.
+func (j *Judge) CheckEnvelopeEncoding(sent raft.Envelope, version lockfsm.Version, encoded []byte) {
+	if !j.settings.Scrutiny {
+		return
+	}
+	switch sent.Message.(type) {
+	case *raft.Append, *raft.Appended, *raft.Ping, *raft.Pong, *raft.Lease, *raft.LeaseReply, *raft.ReadIndex, *raft.ReadIndexReply:
+		if j.encoded++; j.encoded%encodingSample != 0 {
+			return
+		}
+	}
+	decoded, err := wire.DecodeEnvelope(encoded, version)
+	sent.Incarnation = 0 // the connection tells it
+	if err != nil || !hasNewerFields(sent.Message, version) && !lockmodel.Same(sent, decoded) {
+		j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", sent.Message, sent.Message, version, decoded.Message, err)
+	}
+}
+
+// hasNewerFields reports whether an old version may lack a field of a message.
+func hasNewerFields(message raft.Message, version lockfsm.Version) bool {
+	switch message.(type) {
+	case *raft.Lease, *raft.LeaseReply, *raft.Pong:
+		return version < lockfsm.Newest
+	}
+	return false
+}
+
+// checkCommandEncoding checks how the version in force writes a request into the log.
+func (j *Judge) checkCommandEncoding(m *process, request server.Request) {
+	command, is := request.(lockfsm.Command)
+	if j.encoded++; !is || j.encoded%encodingSample != 0 {
+		return
+	}
+	if version := m.server.Machine().Version(); version.Supports(command) && lockfsm.Validate(command) == lockfsm.OK {
+		decoded, err := lockfsm.Decode(version.Encode(nil, command))
+		if err != nil || !lockmodel.Same(command, decoded) {
+			j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", command, command, version, decoded, err)
+		}
+	}
+}
+
+// CheckStateEncoding checks that a machine which is restored from a snapshot encodes to the same bytes. A field that is
+// not restored would otherwise show only if something reads it before it is replaced.
+func (j *Judge) CheckStateEncoding(snapshot []byte) {
+	const largest = 64 << 10 // larger ones are sampled
+	if j.encoded++; !j.settings.Scrutiny || len(snapshot) > largest && j.encoded%encodingSample != 0 {
+		return
+	}
+	restored, err := lockfsm.Restore(snapshot)
+	if err != nil {
+		j.fail(Encoding, "a snapshot of %d bytes can't be restored: %v", len(snapshot), err)
+	} else if again := restored.Snapshot().Encode(); !bytes.Equal(again, snapshot) {
+		j.fail(Encoding, "a snapshot is restored to another state, and encoded again: %s", describeDifference(again, snapshot))
+	}
+}
+
+// describeDifference shows where two encodings begin to differ.
+func describeDifference(actual, expected []byte) string {
+	const shown = 16
+	at := 0
+	for at < min(len(actual), len(expected)) && actual[at] == expected[at] {
+		at++
+	}
+	return fmt.Sprintf("it has %d bytes, and should have %d; after %q, at byte %d, it has %q, and should have %q", len(actual), len(expected),
+		expected[max(0, at-shown):at], at, actual[at:min(at+shown, len(actual))], expected[at:min(at+shown, len(expected))])
+}
+
+// CheckDecoder gives a decoder damaged copies of valid bytes. It must refuse those that are cut short or go on after
+// their end. It may accept changed bytes, which can be another valid value, but must not crash.
+func (j *Judge) CheckDecoder(what string, valid []byte, decode func([]byte) error) {
+	d := j.damageDraws
+	if cut := d.Below(len(valid)); decode(valid[:cut:cut]) == nil && cut > 0 {
+		j.fail(Encoding, "%s is accepted, though only %d of its %d bytes are there", what, cut, len(valid))
+	}
+	err := decode(append(slices.Clone(valid), 0))
+	if err == nil || !pointsAt(err, len(valid)) {
+		j.fail(Encoding, "%s has one byte too many, at offset %d, and the error is: %v", what, len(valid), err)
+	}
+	for range 4 {
+		changed := slices.Clone(valid)
+		at := min(d.Below(len(valid)), d.Below(len(valid))) // the beginning decides most
+		changed[at] = draw.Pick(d, 0, 0xff, changed[at]+1, changed[at]^0x80)
+		_ = decode(changed)
+	}
+	j.hit(probe.DamagedBytesDecoded)
+}
+
+// pointsAt reports whether a decoder's error names what was decoded and the offset, if it is of a type that can.
+func pointsAt(err error, offset int) bool {
+	if malformed, is := errors.AsType[*wire.Malformed](err); is {
+		return malformed.What != "" && malformed.At == offset
+	}
+	if format, is := errors.AsType[*lockfsm.FormatError](err); is {
+		return format.What != "" && format.Offset >= 0 && format.Offset <= offset+1
+	}
+	return true
+}
+
+// CheckEntryDecoder gives damaged copies of an entry's data to their decoder.
+func (j *Judge) CheckEntryDecoder(e *raft.Entry) {
+	switch e.Kind {
+	case raft.KindCommand:
+		j.CheckDecoder("a command", e.Data, func(damaged []byte) error {
+			_, err := lockfsm.Decode(damaged)
+			return err
+		})
+	case raft.KindMembers:
+		if membership, _ := raft.DecodeMembership(e.Data); !membership.Plain() { // a plain one may end after any member
+			j.CheckDecoder("a membership", e.Data, func(damaged []byte) error {
+				_, err := raft.DecodeMembership(damaged)
+				return err
+			})
+		}
+		j.checkMembershipDecoder(e.Data)
+	}
+}
+
+// checkMembershipDecoder checks that the decoder refuses memberships that are well encoded and impossible.
+func (j *Judge) checkMembershipDecoder(valid []byte) {
+	m, err := raft.DecodeMembership(valid)
+	if err != nil {
+		j.fail(Encoding, "a membership in the log can't be decoded: %v", err)
+		return
+	}
+	voter, later := m.Members[0], m.Members[0]
+	later.ID++
+	twin := voter
+	twin.Incarnation++
+	for _, impossible := range []raft.Membership{
+		{Members: []raft.Member{{}}},
+		{Members: []raft.Member{voter, voter}},
+		{Members: []raft.Member{later, voter}},
+		{Members: []raft.Member{voter}, Former: []raft.Member{twin}},
+		{Members: []raft.Member{voter}, Learners: []raft.Member{voter}},
+		{Members: []raft.Member{later}, Former: []raft.Member{voter}, Learners: []raft.Member{voter}},
+		{Learners: []raft.Member{voter}},
+	} {
+		if _, err := raft.DecodeMembership(raft.AppendMembership(nil, impossible)); err == nil {
+			j.fail(Encoding, "the membership %+v is accepted", impossible)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package oracle
+
+import (
+	"slices"
+
+	"lockd/internal/harness/trace"
+	"lockd/linearizability"
+	"lockd/sim/internal/probe"
+)
+
+// steps bounds porcupine's search of one history. Steps are counted rather than timed, so that a verdict is the same on
+// every machine.
+const steps = 20_000_000
+
+// CheckHistory checks the clients' history as a whole. If the run is recorded, events has the last event of each
+// operation.
+func (j *Judge) CheckHistory(h *linearizability.History, events []trace.ID) {
+	if !slices.Contains([]Name{"", Guarantees, Linearizable, Sweep, Tokens, Fencing}, j.config.Only) {
+		return
+	}
+	h.Drift, h.Slack = j.settings.Server.Raft.Drift, j.clusterAhead
+	verdict := j.verdict(h)
+	switch {
+	case verdict.Result == linearizability.Fail:
+		j.failHistory(verdict.Violation, events)
+	case verdict.Result == linearizability.Undecided:
+		Fail(Undecided, "the checkers of the history gave up after %d steps", steps)
+	}
+	if verdict.Skipped > 0 {
+		j.hit(probe.HistoryLeftToSweep)
+	}
+}
+
+// failHistory is like fail. The causes are the two operations that contradict each other, which may be long past.
+func (j *Judge) failHistory(v *linearizability.Violation, events []trace.ID) {
+	found := Violation{Oracle: Name(v.Oracle), Message: v.Message}
+	if events != nil {
+		found.Causes = [2]trace.ID{events[v.Operations[0]], events[v.Operations[1]]}
+	}
+	if j.config.Only.Selects(found.Oracle) {
+		panic(found)
+	}
+	j.env.Log().NoteSuppressed(string(v.Oracle), "%s", v.Message)
+}
+
+func (j *Judge) verdict(h *linearizability.History) linearizability.Verdict {
+	switch j.config.Only {
+	case Linearizable:
+		return linearizability.Porcupine(h, steps)
+	case Sweep:
+		return linearizability.Sweep(h)
+	}
+	return linearizability.Judge(h, steps)
+}

@@ -1,0 +1,76 @@
+package oracle
+
+import (
+	"cmp"
+	"time"
+
+	"lockd/server"
+	"lockd/sim/draw"
+)
+
+// These checks are about the answer to a Hold, or to one item of a batch, as it leaves its server. What it says of the
+// lock is checked when its client reads it (tickets.go).
+
+// wrongHolding says what is wrong with the answer to a Hold or an Unhold. Empty: nothing.
+func (j *Judge) wrongHolding(m *process, c *call, answer server.ItemAnswer) string {
+	hold, _ := c.Request.(server.Hold)
+	unhold, _ := c.Request.(server.Unhold)
+	if asked := cmp.Or(hold.Ticket, unhold.Ticket); answer.Ticket == 0 || asked != 0 && answer.Ticket != asked {
+		return "that is another ticket"
+	}
+	if s := j.model.Sessions[answer.Ticket]; s != nil && hold.Name != "" && !c.Erratic && (s.TTL != hold.TTL || s.Owner != hold.Owner) {
+		return "the ticket has another TTL or owner than was asked for"
+	}
+	switch answer.State {
+	case server.HoldHeld:
+		return j.wrongLease(c, hold, answer)
+	case server.HoldWaiting:
+		return j.wrongWait(m, c, hold, answer)
+	case server.HoldNotRenewed:
+		if answer.Token != hold.Token || answer.Next <= 0 || answer.Next > time.Second {
+			return "the client can't go on with that"
+		}
+		return unless(j.mayPostpone(m, c), "a leader could have decided")
+	}
+	return unless(c.Erratic || answer.Next <= longestPause(hold.TTL), "the next call would come too late")
+}
+
+// wrongLease demands a lease that is safe at the worst drift and not much shorter, and a next call that leaves time to
+// repeat it. The holder of a maximum time must call soon after that has passed, to learn of the revocation.
+func (j *Judge) wrongLease(c *call, hold server.Hold, answer server.ItemAnswer) string {
+	g, drift := j.grants[j.idOf(answer.Token, answer.Place)], j.settings.Server.Raft.Drift
+	safe := roundUp(hold.TTL, draw.Million-drift, draw.Million+drift)
+	switch {
+	case c.Erratic:
+		return unless(g.session == answer.Ticket && g.Name == hold.Name, "that grant was not made")
+	case answer.Lease > safe || answer.Lease < safe*3/4:
+		return "the lease is too long or too short for the TTL"
+	case g.maximum != 0:
+		return unless(answer.Next <= min(longestPause(hold.TTL), g.maximum+time.Second), "the next call would come too late")
+	}
+	return unless(answer.Next >= shortestPoll(hold.TTL) && answer.Next <= longestPause(hold.TTL), "the next call would come too soon or too late")
+}
+
+// wrongWait demands that a ticket in a queue waits at the server, unless that has a reason to send it away.
+func (j *Judge) wrongWait(m *process, c *call, hold server.Hold, answer server.ItemAnswer) string {
+	switch {
+	case c.Erratic:
+		return ""
+	case answer.Next == 0:
+		return unless(hold.Ticket == 0 || m.Now() >= c.at.own+shortestPoll(hold.TTL), "it should have waited for the lock")
+	case answer.Next > longestPause(hold.TTL):
+		return "the next call would come too late"
+	}
+	return unless(j.mayPostpone(m, c), "it has room to wait for the lock")
+}
+
+// mayPostpone reports whether a member may tell a ticket to come back later.
+func (j *Judge) mayPostpone(m *process, c *call) bool {
+	return c.Erratic || !j.calmSince(m, c) || c.id <= m.sameLeaderAfter || m.leader == 0 || m.wasBusy(c)
+}
+
+// shortestPoll is the least time between two calls of a ticket that has no news: clients must not spin.
+func shortestPoll(ttl time.Duration) time.Duration { return min(ttl/10, time.Second) }
+
+// longestPause is the most time between two calls of a ticket: it must be able to repeat a call before it expires.
+func longestPause(ttl time.Duration) time.Duration { return max(ttl/2, time.Second) }

@@ -1,0 +1,141 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/sim/draw"
+	"lockd/sim/internal/conduct"
+	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
+)
+
+// Config connects a Judge to its run.
+type Config struct {
+	Environment *environment.Environment
+	Seed        uint64
+	Only        Name // the oracles that may fail the run; empty: all
+	Settings    Settings
+	Observer    LogObserver
+	Hits        *probe.Hits
+	Describe    func(any) string // an answer, for people
+	// HasFasterLeader reports whether the distances and disks of the run make another member a much faster leader.
+	HasFasterLeader func(leader Member) bool
+}
+
+// Judge has the oracles of one run.
+type Judge struct {
+	// The oracles of Raft, which know who leads and what is calm. The run sets them before its members start.
+	Consensus *consensus.Judge
+	Monitor   *conduct.Monitor
+
+	config   Config
+	env      *environment.Environment
+	settings *Settings
+	members  []*process
+	clients  []*Client
+	workers  int // of all clients
+	former   Predecessor
+
+	committed
+	clusterAhead time.Duration // cluster time that leaders have counted too much (clocks.go)
+	highestTold  lockfsm.Token // the highest token that any client was told
+	tickets      tickets
+	unnumbered   unnumbered
+	dismissing   map[lockfsm.SessionID]bool // an operator has asked to close them
+	settledAt    time.Duration              // before then no leader need hand over for speed
+	drains       uint64
+	encoded      uint64 // counts messages and commands
+	damageDraws  draw.Draws
+}
+
+// New returns the judge of a run whose log begins with an empty lock machine.
+func New(config Config) *Judge {
+	j := &Judge{
+		config: config, env: config.Environment, settings: &config.Settings,
+		dismissing: map[lockfsm.SessionID]bool{},
+		tickets:    newTickets(), unnumbered: newUnnumbered(), damageDraws: draw.New(config.Seed, "damage"),
+	}
+	j.BeginLog(1, 0, lockfsm.New())
+	return j
+}
+
+// AddMember adds the member with the next ID.
+func (j *Judge) AddMember(m Member) {
+	j.members = append(j.members, &process{Member: m, id: raft.ID(len(j.members) + 1)})
+}
+
+// AddClient adds the client with the next number, and its turns and tickets.
+func (j *Judge) AddClient(c *Client) {
+	j.clients = append(j.clients, c)
+	c.number, j.workers = len(j.clients), j.workers+len(c.Turns)
+	for _, t := range c.Turns {
+		t.client = c
+	}
+	for _, t := range c.Tickets {
+		t.client = c
+	}
+}
+
+// Predecessor is what an earlier cluster at the same addresses has left behind.
+type Predecessor struct {
+	Told     lockfsm.Token       // the highest token that its clients were told, if the resources are the same
+	Lease    time.Duration       // its longest TTL, if grants are held back for that
+	Sessions []lockfsm.SessionID // that its clients still use
+}
+
+// Succeeds tells the judge of the cluster that ran before.
+func (j *Judge) Succeeds(former Predecessor) { j.former, j.highestTold = former, former.Told }
+
+// Model returns the state after the last committed entry. The caller must not change it.
+func (j *Judge) Model() *lockmodel.Model { return j.model }
+
+// HighestTold returns the highest token that any client was told.
+func (j *Judge) HighestTold() lockfsm.Token { return j.highestTold }
+
+// Violated ends the run with the finding of a check outside this package, if its oracle is selected.
+func (j *Judge) Violated(oracle Name, message string) { j.fail(oracle, "%s", message) }
+
+// fail ends the run with a violation. If the oracle is not selected, it returns.
+func (j *Judge) fail(oracle Name, format string, arguments ...any) {
+	if j.config.Only.Selects(oracle) {
+		Fail(oracle, format, arguments...)
+	}
+	j.env.Log().NoteSuppressed(string(oracle), format, arguments...)
+}
+
+func (j *Judge) hit(p probe.Probe) { j.config.Hits[p]++ }
+
+func (j *Judge) describe(value any) string { return j.config.Describe(value) }
+
+// leader returns the member that leads the highest term, or nil.
+func (j *Judge) leader() (leader *process) {
+	for _, m := range j.members {
+		if m.Running() && m.Node().Role() == raft.Leader && (leader == nil || m.Node().Term() > leader.Node().Term()) {
+			leader = m
+		}
+	}
+	return leader
+}
+
+// unless returns a complaint if a condition does not hold.
+func unless(holds bool, complaint string) string {
+	if holds {
+		return ""
+	}
+	return complaint
+}
+
+// is reports whether a value has the type T.
+func is[T any](value any) bool {
+	_, matches := value.(T)
+	return matches
+}
+
+func has(members []raft.Member, id raft.ID) bool {
+	return slices.ContainsFunc(members, func(m raft.Member) bool { return m.ID == id })
+}

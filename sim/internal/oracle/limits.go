@@ -1,0 +1,142 @@
+package oracle
+
+import (
+	"unsafe"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// A member keeps within the limits of its configuration. How it shares them out among the kinds of calls is its own
+// choice, so the judge demands only this: it refuses nothing while most of a limit is free, and it keeps some room for
+// renewals and releases.
+
+// sizeOf returns the memory that an entry takes.
+func sizeOf(e *raft.Entry) int { return int(unsafe.Sizeof(*e)) + len(e.Data) }
+
+// isBusy reports whether a member has used more than a quarter of its calls, or of the bytes that it may propose,
+// since the last drain.
+func (j *Judge) isBusy(m *process) bool {
+	config, bytes := &j.settings.Server, 0
+	if m.leader == m.id || m.idle {
+		unsettled := m.server.Node().Entries(m.unsettled)
+		for i := range unsettled {
+			bytes += sizeOf(&unsettled[i])
+		}
+	}
+	return 4*(m.weight+m.abandoned) > config.MaxCalls || 4*bytes > config.Raft.MaxUncommittedBytes
+}
+
+// isAtLimit reports whether a member may have had no room for a call.
+func (j *Judge) isAtLimit(m *process, c *call) bool {
+	switch c.Request.(type) {
+	case server.ChangeMembers:
+		return true // another change may be under way, or too few may have answered
+	case server.Show, server.List, server.Sessions: // each is much work, so they may have a small share
+		return m.wasBusy(c) || 16*(m.weight+m.abandoned) > j.settings.Server.MaxCalls
+	case lockfsm.Renew, lockfsm.Close, server.Unhold, server.Resume:
+		return m.wasBusy(c)
+	}
+	return m.wasBusy(c) || c.traits.Path == operation.Log && j.mayNotGrow(m, c)
+}
+
+// wasBusy reports whether the member has been busy while a call was in flight.
+func (m *process) wasBusy(c *call) bool { return c.id <= m.busyThrough }
+
+// mayNotGrow reports whether a recovered cluster may still hold its grants back, or the state with all that is
+// proposed may fill half of the smallest budget.
+func (j *Judge) mayNotGrow(m *process, c *call) bool {
+	const growth = 2 * (lockfsm.MaxName + lockfsm.MaxValue + lockfsm.MaxIdentity) // of one command at most
+	budget, pending := j.settings.Server.Raft.Budget, int64(m.Status().Last-m.unsettled+2)
+	return j.stateAt(min(m.unsettled-1, c.committed)).time < j.former.Lease ||
+		budget > 0 && 2*(j.stateAt(m.unsettled-1).bytes+pending*growth) > budget
+}
+
+// checkCallLimit checks that a member has no more calls in flight than it may, and that requests for sessions and locks
+// leave room for others.
+func (j *Judge) checkCallLimit(m *process) {
+	limit := j.settings.Server.MaxCalls
+	if len(m.calls) < limit {
+		return
+	}
+	all, growing := 0, 0
+	for _, c := range m.calls {
+		switch c.Request.(type) {
+		case server.Transfer, server.ChangeMembers, server.Watch: // these have limits of their own
+		case lockfsm.Open, lockfsm.Acquire:
+			all, growing = all+1, growing+1
+		default:
+			all++
+		}
+	}
+	if all > limit || growing >= limit && m.leader == m.id {
+		j.fail(Bounded, "server %d has %d calls in flight, %d of them for sessions and locks, and may have %d with room for renewals",
+			m.id, all, growing, limit)
+	}
+}
+
+// checkUncommitted checks that a leader keeps no more commands than it may that wait for a commit or for its own disk.
+func (j *Judge) checkUncommitted(m *process) {
+	status := m.Status()
+	settled := min(status.Commit, status.Stable)
+	if status.Role != raft.Leader || settled < m.firstEntry {
+		return
+	}
+	bytes, entries := 0, m.server.Node().Entries(settled+1)
+	for i := range entries[min(1, len(entries)):] { // one entry may exceed the limit
+		if e := &entries[i+1]; e.Kind == raft.KindCommand {
+			bytes += sizeOf(e)
+		}
+	}
+	if limit := j.settings.Server.Raft.MaxUncommittedBytes; bytes > limit {
+		j.fail(Bounded, "server %d has proposed %d bytes that are not committed or not durable, and may have %d", m.id, bytes, limit)
+	}
+}
+
+// checkSnapshotTaken checks that a member takes a snapshot after about SnapshotBytes of log: between half and twice
+// that.
+func (j *Judge) checkSnapshotTaken(m *process) {
+	c, revision, about := &m.counted, raft.Index(m.server.Machine().Revision()), j.settings.Server.SnapshotBytes
+	if received := m.output.Record.Snapshot; received != nil {
+		c.snapshotAt = received.Index
+	}
+	if revision <= j.base+1 || c.snapshotAt <= j.base {
+		return
+	}
+	grown := func(to raft.Index) int { return j.stateAt(to).logBytes - j.stateAt(c.snapshotAt).logBytes }
+	if ordered := m.output.Snapshot; ordered != nil {
+		if bytes := grown(ordered.Snapshot.Index); 2*bytes < about && !c.replacesFiles {
+			j.fail(Reason, "server %d takes a snapshot after %d bytes of log, and should wait for about %d", m.id, bytes, about)
+		}
+		c.snapshotAt = ordered.Snapshot.Index
+		return
+	}
+	about = max(about, len(m.server.Node().Latest().Data))
+	if grown(revision) > 2*about && !m.Writes() && m.server.Node().Covered() >= revision {
+		j.fail(Bounded, "server %d has applied %d bytes of log since its last snapshot, and should take one after about %d",
+			m.id, grown(revision), about)
+	}
+}
+
+// checkWork checks that an entry has done a bounded amount of work: a few steps, one window of answers, and the waits
+// that it has settled.
+func (j *Judge) checkWork(step int) {
+	const fewSteps = 10
+	if limit := fewSteps*int64(step) + int64(lockfsm.MaxRequests+len(j.applied.Settled)); int64(j.applied.Work) > limit {
+		j.fail(Bounded, "entry %d ends %d waits, grants and answers, and may end %d", j.model.Revision, j.applied.Work, limit)
+	}
+}
+
+// checkMemory checks that the state fits into the memory of the members. Releases and answers may take it somewhat
+// beyond the budget, but no Acquire with a large value may. Small ones pass if they acknowledge enough answers,
+// although a command in flight may free those first.
+func (j *Judge) checkMemory(command lockfsm.Command, bytesBefore int64) {
+	const smallGrowth = lockfsm.MaxValue / 2
+	bytes, budget := j.replica.Bytes(), j.settings.LargestBudget
+	if budget > 0 && (bytes > 2*budget || is[lockfsm.Acquire](command) && bytes > max(bytesBefore+smallGrowth, budget)) {
+		j.fail(Bounded, "entry %d lets the state grow from %d to %d bytes, and the members have room for %d",
+			j.model.Revision, bytesBefore, bytes, budget)
+	}
+}

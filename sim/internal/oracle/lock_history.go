@@ -1,0 +1,119 @@
+package oracle
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// pastGrant is a grant as the model's events have described it so far, and the entries that have made and revoked it.
+type pastGrant struct {
+	server.Grant
+	place                lockfsm.Place
+	endIndex             uint32 // of the event that has ended it
+	grantedBy, revokedBy uint64
+	revocation           *lockfsm.Revocation // until the grant has ended; a later Revoke may end it
+}
+
+// notePastGrants adds the model's events of one entry to the histories of their locks.
+func (j *Judge) notePastGrants(events []lockfsm.Event) {
+	for i := range events {
+		e := &events[i]
+		switch past := j.pastGrants[e.Name]; e.Kind {
+		case lockfsm.EventGranted:
+			granted := server.Grant{Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.At, Shape: e.Shape, Seat: e.Seat}
+			j.pastGrants[e.Name] = append(past, pastGrant{Grant: granted, place: e.Place, grantedBy: e.Revision})
+		case lockfsm.EventRevoked:
+			g := findPastGrant(past, e.Place)
+			g.revocation, g.revokedBy = e.Revocation, e.Revision
+		case lockfsm.EventEnded:
+			g := findPastGrant(past, e.Place)
+			g.Cause, g.EndedAt, g.EndedRevision, g.Duration, g.Revocation = e.Cause, e.At, e.Revision, e.Duration, e.Revocation
+			g.endIndex = e.Index
+		}
+	}
+}
+
+// findPastGrant searches from the end, where the grants that still last mostly are.
+func findPastGrant(past []pastGrant, place lockfsm.Place) *pastGrant {
+	at := len(past) - 1
+	for past[at].place != place {
+		at--
+	}
+	return &past[at]
+}
+
+// CheckLockHistory checks the answer to a History, which was asked for when the log was committed up to a revision.
+func (j *Judge) CheckLockHistory(member Member, query server.History, committed uint64, answer server.HistoryListed) {
+	m := j.process(member)
+	if wrong := j.wrongHistory(m, query, committed, answer); wrong != "" {
+		j.fail(LockHistory, "server %d answers %+v with %s: %s", m.id, query, j.describe(answer), wrong)
+	}
+}
+
+func (j *Judge) wrongHistory(m *process, query server.History, committed uint64, answer server.HistoryListed) string {
+	switch horizon := answer.Horizon.Revision; {
+	case answer.Revision > max(j.model.Revision, uint64(j.base+1)) || horizon > answer.Revision: // the first snapshot is at base+1
+		return "it names an entry that it can't know"
+	case !query.Local && answer.Revision < committed:
+		return "a later entry was committed before the query"
+	case horizon > uint64(m.restoredAt) && j.settings.Server.EventBytes == 0 && len(answer.Grants) < server.MaxHistory:
+		return "the member had no reason to forget anything"
+	}
+	j.hit(probe.HistoryCompared)
+	return j.wrongGrants(j.pastGrants[query.Name], answer)
+}
+
+// wrongGrants demands the newest grants without a gap, and at least those that have ended after the horizon.
+func (j *Judge) wrongGrants(past []pastGrant, answer server.HistoryListed) string {
+	listed := answer.Grants
+	for _, g := range inOrderOfHistory(past, answer.Revision) {
+		should := j.grantAt(g, answer.Revision)
+		if len(listed) == 0 && should.Cause != 0 && should.EndedRevision <= answer.Horizon.Revision {
+			j.hit(probe.HistoryIncomplete)
+			return ""
+		}
+		if len(listed) == 0 || !lockmodel.Same(listed[0], should) {
+			return fmt.Sprintf("grant %d should be %s", len(answer.Grants)-len(listed)+1, j.describe(should))
+		}
+		listed = listed[1:]
+	}
+	return unless(len(listed) == 0, "it has more grants than were made")
+}
+
+// inOrderOfHistory returns the grants made up to an entry: the present ones from the newest, and then the others from
+// the last to end.
+func inOrderOfHistory(past []pastGrant, revision uint64) []pastGrant {
+	var present, ended []pastGrant
+	for _, g := range slices.Backward(past) {
+		switch {
+		case g.grantedBy > revision:
+		case g.EndedRevision == 0 || g.EndedRevision > revision:
+			present = append(present, g)
+		default:
+			ended = append(ended, g)
+		}
+	}
+	slices.SortFunc(ended, func(a, b pastGrant) int {
+		return cmp.Or(cmp.Compare(b.EndedRevision, a.EndedRevision), cmp.Compare(b.endIndex, a.endIndex))
+	})
+	return append(present[max(0, len(present)-server.MaxHistory):], ended...)
+}
+
+// grantAt returns a grant as it was after an entry.
+func (j *Judge) grantAt(g pastGrant, revision uint64) server.Grant {
+	if g.revokedBy > revision {
+		g.revocation = nil
+	}
+	if g.EndedRevision == 0 || g.EndedRevision > revision {
+		g.Cause, g.EndedAt, g.EndedRevision, g.Revocation = 0, 0, 0, g.revocation
+		g.Duration = j.stateAt(raft.Index(revision)).time - j.stateAt(raft.Index(g.grantedBy)).time
+	}
+	return g.Grant
+}

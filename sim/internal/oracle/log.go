@@ -1,0 +1,212 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/schedule"
+	"lockd/sim/internal/consensus"
+)
+
+// Each committed entry is applied to the reference model and to a lock machine of the judge's own, and the results are
+// compared (log_compare.go). What the model does on the way is checked against true time (log_events.go).
+
+// committed is what the judge knows of the log.
+type committed struct {
+	model   *lockmodel.Model
+	replica *lockfsm.Machine // the machine under test
+	base    raft.Index       // of the entry before the first one in any log
+	states  []*machineState  // after each committed entry, from base on
+
+	// Of the entry that is being applied.
+	applied       lockfsm.Applied // by the replica
+	proposed      proposalTime
+	holdersBefore []*lockmodel.Holder
+
+	proposals  map[proposalID]proposalTime      // of the entries that are not committed yet
+	sessions   map[lockfsm.SessionID]sessionLog // all that were ever opened
+	grants     map[GrantID]grant                // all that were ever made
+	revoked    map[GrantID]*revocation
+	occupancy  occupancy              // only in runs with shapes
+	pastGrants map[string][]pastGrant // by lock, the oldest first; only in runs with watchers
+
+	erraticHas  lockfsm.Quota
+	upgradedAt  time.Duration // when the version in force last rose
+	grantsBegan time.Duration // when a recovered cluster stopped holding its grants back
+}
+
+// machineState is what every member's lock machine must be after an entry.
+type machineState struct {
+	digest   uint64
+	term     raft.Term       // of the entry
+	version  lockfsm.Version // in force
+	time     time.Duration
+	counts   lockfsm.Counts
+	bytes    int64           // that the state takes
+	logBytes int             // that all entries so far take
+	applied  lockfsm.Applied // what the entry has done
+}
+
+// proposalID names a proposal by its place in the log and its term.
+type proposalID struct {
+	index raft.Index
+	term  raft.Term
+}
+
+// proposalTime bounds when an entry was proposed.
+type proposalTime struct {
+	at, ahead time.Duration
+	drained   time.Duration // the latest time of the proposal
+}
+
+// sessionLog is what the log has done with a session.
+type sessionLog struct {
+	identity      string        // that has opened it, if any
+	renewed       proposalTime  // of its last renewal, or of its Open
+	latestRenewal time.Duration // the latest true time at which a renewal may have been proposed
+	endedBy       uint64        // the entry; zero: it lives
+	dismissed     bool          // an operator has closed it
+	revoked       bool          // one of its grants was revoked
+}
+
+// grant is a lock that was granted, to which session, for how long at least and at most, and when.
+type grant struct {
+	Claim
+	session          lockfsm.SessionID
+	minimum, maximum time.Duration
+	proposed         proposalTime
+	committedAt      time.Duration
+
+	// The entries that have made and ended it, and released it for somebody else than its holder; zero: none has.
+	grantedBy, endedBy, releasedElsewhere uint64
+}
+
+// BeginLog lets the log begin with the snapshot of a machine at an index. It is called before any entry is committed.
+func (j *Judge) BeginLog(index raft.Index, epoch lockfsm.Epoch, machine *lockfsm.Machine) {
+	j.committed = committed{
+		model: lockmodel.New(epoch, machine.Version(), machine.Settings(), modelEvents{j}), replica: machine, base: index - 1,
+		proposals: map[proposalID]proposalTime{}, sessions: map[lockfsm.SessionID]sessionLog{}, grants: map[GrantID]grant{},
+		revoked: map[GrantID]*revocation{}, pastGrants: map[string][]pastGrant{},
+	}
+	j.states = []*machineState{{}, j.state(lockfsm.Applied{})}
+}
+
+// Proposed notes an entry in a member's log that is not committed yet, and reports whether it is new.
+func (j *Judge) Proposed(at consensus.Member, e *raft.Entry) (isNew bool) {
+	m, id := j.members[at.ID()-1], proposalID{e.Index, e.Term}
+	if _, known := j.proposals[id]; known {
+		return false
+	}
+	j.proposals[id] = proposalTime{m.firstInputAt, m.clusterAheadThen, j.env.Now()}
+	return true
+}
+
+// Committed checks the next entry of the log.
+func (j *Judge) Committed(e *raft.Entry) {
+	id, cause, before := proposalID{e.Index, e.Term}, j.env.Log().Current(), j.states[len(j.states)-1]
+	state := j.apply(e, j.proposals[id])
+	j.env.Log().Resume(cause)
+	delete(j.proposals, id)
+	if state.digest == before.digest {
+		j.fail(StateMachine, "the digest does not cover entry %d, so members that differ there would not notice", e.Index)
+	}
+	state.term, state.logBytes = e.Term, before.logBytes+sizeOf(e)
+	j.states = append(j.states, state)
+	if j.settings.Watchers {
+		j.notePastGrants(state.applied.Events)
+	}
+	if before.time < j.former.Lease {
+		j.grantsBegan = j.env.Now()
+	}
+}
+
+// apply executes an entry, and returns the state after it.
+func (j *Judge) apply(e *raft.Entry, proposed proposalTime) *machineState {
+	j.config.Observer.Applying(e)
+	if e.Time < j.model.Time {
+		j.fail(Monotonic, "cluster time falls from %v to %v at entry %d", j.model.Time, e.Time, e.Index)
+	}
+	j.proposed, j.holdersBefore = proposed, append(j.holdersBefore[:0], j.model.Holders...)
+	if e.Kind == raft.KindCommand {
+		return j.state(j.applyCommand(e))
+	}
+	expected := j.model.Apply(uint64(e.Index), e.Time, nil)
+	j.replica.Advance(uint64(e.Index), e.Time, &j.applied)
+	j.config.Observer.Reported(j.replica, nil, &j.applied)
+	j.checkApplied(expected, nil)
+	return j.state(expected)
+}
+
+// applyCommand returns what the model has done with an entry.
+func (j *Judge) applyCommand(e *raft.Entry) lockfsm.Applied {
+	logged, err := lockfsm.Decode(e.Data)
+	if err != nil {
+		j.fail(ExactlyOnce, "entry %d is no command: %v", e.Index, err)
+	}
+	if written := lockfsm.Version(e.Data[0]); written > j.model.Version {
+		j.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, j.model.Version)
+	}
+	command, _, _ := lockfsm.Unwrap(logged)
+	step, bytesBefore := j.model.Step(command), j.replica.Bytes()
+	if err := j.replica.Apply(uint64(e.Index), e.Time, e.Data, &j.applied); err != nil {
+		j.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
+	}
+	j.config.Observer.Reported(j.replica, command, &j.applied)
+	j.checkOwnership(logged)
+	if j.applied.Result.Status != lockfsm.Denied {
+		j.checkTicketEnd(command)
+	}
+	expected := j.model.Apply(uint64(e.Index), e.Time, logged)
+	j.checkApplied(expected, command)
+	j.checkWork(step)
+	j.checkMemory(command, bytesBefore)
+	j.checkQuota()
+	if withdraw, is := command.(lockfsm.Withdraw); is {
+		j.checkWithdrawal(withdraw, e.Term)
+	}
+	return expected
+}
+
+// checkApplied checks what the machine has done with an entry: first by the oracles that read only its own events, and
+// then against the model.
+func (j *Judge) checkApplied(expected lockfsm.Applied, command lockfsm.Command) {
+	for _, id := range expected.Ended {
+		j.noteEnded(id, command)
+	}
+	next, due := j.replica.NextEnd()
+	j.checkOccupancy(j.applied.Events, due && next <= j.replica.Time())
+	j.checkRevocations(j.applied.Events)
+	j.compare(expected, command)
+}
+
+// Dismisses notes that an operator asks to close a session. Its client is not to blame for believing in its locks.
+func (j *Judge) Dismisses(id lockfsm.SessionID) { j.dismissing[id] = true }
+
+func (j *Judge) noteEnded(id lockfsm.SessionID, command lockfsm.Command) {
+	s := j.sessions[id]
+	s.endedBy = j.model.Revision
+	if closed, _ := command.(lockfsm.Close); closed.Session == id && j.dismissing[id] {
+		s.dismissed = true
+		j.env.CountObserved(schedule.Dismissal)
+	}
+	j.sessions[id] = s
+}
+
+func (j *Judge) state(applied lockfsm.Applied) *machineState {
+	r := j.replica
+	return &machineState{digest: r.Digest(), version: j.model.Version, time: r.Time(), counts: r.Counts(), bytes: r.Bytes(), applied: applied}
+}
+
+// stateAt returns the state after a committed entry. That before the first one is empty.
+func (j *Judge) stateAt(index raft.Index) *machineState { return j.states[max(index, j.base)-j.base] }
+
+// CommandIn returns the command of an entry without its caller, or nil.
+func CommandIn(e *raft.Entry) (command lockfsm.Command) {
+	if e.Kind == raft.KindCommand {
+		command, _ = lockfsm.Decode(e.Data)
+		command, _, _ = lockfsm.Unwrap(command)
+	}
+	return command
+}

@@ -1,0 +1,139 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// compare compares what the machine did with what the model says. The worst difference is reported first: a lock
+// granted wrongly comes before a wrong answer.
+func (j *Judge) compare(expected lockfsm.Applied, command lockfsm.Command) {
+	result, want := j.applied.Result, expected.Result
+	acquire, acquires := command.(lockfsm.Acquire)
+	if acquires && result.Status == lockfsm.OK && result.Token != want.Token {
+		j.wrongGrant(acquire.Name, acquire.Session, result.Token)
+	}
+	for _, s := range j.applied.Settled {
+		if s.Result.Status == lockfsm.OK && j.model.Sessions[s.Result.Session] == nil {
+			j.wrongSettlement(s) // its consequences are not the fault
+		}
+	}
+	same := func(a, s lockfsm.Settled) bool {
+		return a.Place == s.Place && a.Result.Status == s.Result.Status && a.Result.Token == s.Result.Token
+	}
+	for _, s := range j.applied.Settled {
+		// A waiter that was granted the right token out of turn is reported below.
+		rightly := slices.ContainsFunc(expected.Settled, func(other lockfsm.Settled) bool { return same(other, s) })
+		if s.Result.Status == lockfsm.OK && !rightly {
+			j.wrongSettlement(s)
+		}
+	}
+	if result.Last != j.model.Last {
+		j.fail(Tokens, "entry %d: the highest token is %d, and should be %d", j.model.Revision, result.Last, j.model.Last)
+	}
+	if !slices.EqualFunc(j.applied.Settled, expected.Settled, same) {
+		j.fail(ExactlyOnce, "entry %d settles %d waiters, in another way or order than the %d it should", j.model.Revision, len(j.applied.Settled), len(expected.Settled))
+	}
+	if !slices.Equal(j.applied.Ended, expected.Ended) {
+		j.fail(ExactlyOnce, "entry %d ends sessions %v, and should end %v", j.model.Revision, j.applied.Ended, expected.Ended)
+	}
+	if renew, renews := command.(lockfsm.Renew); renews {
+		j.compareRenewals(renew, expected.Renewals)
+	}
+	if result.Status != want.Status || result.Session != want.Session || result.Token != want.Token || result.Place != want.Place {
+		j.fail(ExactlyOnce, "entry %d, %T, is answered with status %d, session %d, token %d, place %d, and should be with %d, %d, %d, %d", j.model.Revision, command,
+			result.Status, result.Session, result.Token, result.Place, want.Status, want.Session, want.Token, want.Place)
+	}
+	if acquires && result.Current != want.Current {
+		j.fail(Reply, "entry %d tells session %d that token %d holds lock %s, and should name token %d",
+			j.model.Revision, acquire.Session, result.Current, acquire.Name, want.Current)
+	}
+	if result != want || !slices.Equal(j.applied.Settled, expected.Settled) {
+		j.fail(Status, "entry %d, %T, gives %+v and %+v, and should give %+v and %+v",
+			j.model.Revision, command, result, j.applied.Settled, want, expected.Settled)
+	}
+	if !lockmodel.SameEvents(j.applied.Events, expected.Events) {
+		j.fail(Status, "entry %d, %T, has the events %+v, and should have %+v", j.model.Revision, command, j.applied.Events, expected.Events)
+	}
+	if counts := j.replica.Counts(); counts != j.model.Counts() {
+		j.fail(Status, "after entry %d the machine counts %+v, and should count %+v", j.model.Revision, counts, j.model.Counts())
+	}
+}
+
+// wrongSettlement reports what is wrong with the grant of a waiter.
+func (j *Judge) wrongSettlement(s lockfsm.Settled) {
+	for _, t := range j.model.Queue {
+		if t.Place == s.Place {
+			j.wrongGrant(t.Name, t.Session, s.Result.Token)
+		}
+	}
+	j.wrongGrant("", s.Result.Session, s.Result.Token)
+}
+
+// wrongGrant reports what is wrong with a grant that the model does not have.
+func (j *Judge) wrongGrant(name string, session lockfsm.SessionID, token lockfsm.Token) {
+	if j.model.Sessions[session] == nil {
+		j.fail(DeadSession, "entry %d grants token %d to session %d, which has ended", j.model.Revision, token, session)
+	}
+	before, held := j.holdersBefore, func(h *lockmodel.Holder) bool { return h.Name == name }
+	if at := slices.IndexFunc(before, held); at >= 0 && slices.Contains(j.model.Holders, before[at]) {
+		if before[at].Session == 0 {
+			j.fail(MinimumTime, "entry %d grants lock %s to session %d as token %d, while it is kept under token %d until %v, and it is %v",
+				j.model.Revision, name, session, token, before[at].Token, before[at].MinimumEnd(), j.model.Time)
+		}
+		j.fail(Exclusion, "entry %d grants lock %s to session %d as token %d, while session %d holds it as token %d",
+			j.model.Revision, name, session, token, before[at].Session, before[at].Token)
+	}
+	if slices.ContainsFunc(j.model.Queue, func(t *lockmodel.Waiter) bool { return t.Name == name }) {
+		j.fail(FirstCome, "entry %d grants lock %s to session %d as token %d, and somebody else was first", j.model.Revision, name, session, token)
+	}
+	j.fail(ExactlyOnce, "entry %d grants session %d token %d, and should not", j.model.Revision, session, token)
+}
+
+// compareRenewals compares which sessions the machine has renewed.
+func (j *Judge) compareRenewals(c lockfsm.Renew, expected []lockfsm.Renewal) {
+	if len(j.applied.Renewals) != len(c.Sessions) {
+		j.fail(ExactlyOnce, "entry %d renews %d sessions, and answers %d", j.model.Revision, len(c.Sessions), len(j.applied.Renewals))
+		return
+	}
+	for i, id := range c.Sessions {
+		if told := j.applied.Renewals[i]; told != expected[i] {
+			j.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and should tell it %d", j.model.Revision, id, told.Status, expected[i].Status)
+		}
+	}
+}
+
+// CheckMachine compares a member's state with that of the judge's machine, which applies every entry.
+func (j *Judge) CheckMachine(m Member) { j.checkState(m.ID(), m.Server().Machine()) }
+
+func (j *Judge) checkState(id raft.ID, machine *lockfsm.Machine) {
+	revision := machine.Revision()
+	if revision <= 1 {
+		return
+	}
+	should := j.stateAt(raft.Index(revision))
+	if machine.Version() != should.version {
+		j.fail(InForce, "at server %d version %d is in force after entry %d, and should be version %d", id, machine.Version(), revision, should.version)
+	}
+	if machine.Digest() != should.digest || machine.Counts() != should.counts || machine.Bytes() != should.bytes || machine.Time() != should.time {
+		j.fail(StateMachine, "the state of server %d after entry %d has %s, and should have %s", id, revision,
+			describeState(machine.Digest(), machine.Counts(), machine.Bytes(), machine.Time()),
+			describeState(should.digest, should.counts, should.bytes, should.time))
+	}
+}
+
+func describeState(digest uint64, counts lockfsm.Counts, bytes int64, at time.Duration) string {
+	return fmt.Sprintf("the digest %016x, %+v, %d bytes and the cluster time %v", digest, counts, bytes, at)
+}
+
+// CheckInvariants lets a member's lock machine check its own invariants.
+func (j *Judge) CheckInvariants(m Member) {
+	if err := m.Server().Machine().Check(); err != nil {
+		j.fail(Assertion, "the machine of server %d: %v", m.ID(), err)
+	}
+}

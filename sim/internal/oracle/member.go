@@ -1,0 +1,348 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// process is what the judge has seen of a member. Its times are on the clock of the member's process, unless a comment
+// says otherwise.
+type process struct {
+	Member
+	id    raft.ID
+	clock leaderClock
+	// supportedUntil is, for each version, the true time at which a process last ran here that supported it.
+	supportedUntil [lockfsm.Newest + 1]time.Duration
+
+	stepped          bool          // it has had an input since the last drain
+	inputs           int           // of the last drain
+	firstInputAt     time.Duration // true time of the first of these inputs
+	clusterAheadThen time.Duration // Judge.clusterAhead at that time
+	drains           uint64
+	lastCall         server.CallID
+	serving
+}
+
+// serving is the part that ends with the process.
+type serving struct {
+	server *server.Server
+	output *server.Output // of the last drain
+	calls  map[server.CallID]*call
+
+	acceptsAfter    server.CallID // later calls have found it leading, and it has not begun to hand over since
+	sameLeaderAfter server.CallID // later calls have found the leader that it knows now
+	busyThrough     server.CallID // calls up to this one may have met a limit
+	leader          raft.ID       // after the last step
+	term            raft.Term
+	leaderLostAt    time.Duration
+	holdsUntil      time.Duration // commands must wait for a leader until then
+	stopping        bool
+
+	hungUp      []server.CallID // since the last drain
+	abandoned   int             // queries whose callers have hung up, and which may still count as in flight
+	weight      int             // of its calls, and of those that were hung up since the last drain
+	hungUpItems int             // the part of weight that is hung up
+	unsettled   raft.Index      // entries from here on may have waited for a commit or the disk since the last drain
+
+	since      raft.Index // of its membership at the last drain
+	revision   uint64     // of its machine at the last drain
+	restoredAt raft.Index // of the last snapshot that it has started from or received
+	leadership
+	counted  counters
+	stamping stamping
+}
+
+// leadership is what the judge has seen since a member was last elected.
+type leadership struct {
+	electedAt         time.Duration
+	firstEntry        raft.Index
+	upgradesCheckedTo raft.Index
+	resumed           []lockfsm.Place
+	waiterHungUpAt    time.Duration
+	retriesAt         time.Duration // a proposal of its own may have been refused, and it waits until then
+	idleFrom          time.Duration // when it had first applied its whole log
+	idle              bool          // it had applied its whole log at the last drain
+	handover          handover
+}
+
+// call is a call in flight, and how things stood when it arrived.
+type call struct {
+	Call
+	id        server.CallID
+	traits    operation.Traits
+	at        moment
+	committed raft.Index      // by any member
+	ownCommit raft.Index      // as this member knew
+	version   lockfsm.Version // in force, as this member knew
+	lag       int             // entries and calls that were ahead of it
+	mustWait  time.Duration   // it must not be refused for want of a leader before then
+	stopping  bool
+
+	place       lockfsm.Place // in the queue, if the server has told it
+	firstResume bool          // of its wait at this leader
+	rivalled    bool          // a waiting batch has had a ticket in common with another one
+	idleAt      time.Duration // when the member was first idle afterwards; zero: not yet
+	dueAt       time.Duration // when it was first seen without a reason to wait; zero: it has one
+	lookedTo    uint64        // the judge has looked for a watcher's events before this entry
+}
+
+// moment is an instant in true time, and on the clock of a member or a client.
+type moment struct{ world, own time.Duration }
+
+func (j *Judge) process(m Member) *process { return j.members[m.ID()-1] }
+
+// Started checks a new process, and the machine that it has restored.
+func (j *Judge) Started(member Member, stored *raft.Stored) {
+	m, first := j.process(member), stored.Snapshot.Index
+	m.serving = serving{
+		server: m.Server(), calls: map[server.CallID]*call{}, acceptsAfter: m.lastCall, sameLeaderAfter: m.lastCall,
+		term: stored.Term, revision: m.Server().Machine().Revision(), unsettled: first + 1, restoredAt: first,
+		counted: counters{snapshotAt: first},
+	}
+	m.clock.begin(j.env.Now(), m.Now())
+	j.CheckReadable(m, &stored.Snapshot, stored.Entries)
+	j.CheckMachine(m)
+}
+
+// Exited notes the end of a process that had a server.
+func (j *Judge) Exited(member Member) {
+	m := j.process(member)
+	for version := range m.Supports() + 1 {
+		m.supportedUntil[version] = j.env.Now()
+	}
+	m.stepped, m.serving = false, serving{}
+}
+
+// BeforeInput is called before a member's server takes an input.
+func (j *Judge) BeforeInput(member Member, input any) {
+	m := j.process(member)
+	if !m.stepped {
+		m.stepped, m.inputs, m.firstInputAt, m.clusterAheadThen = true, 0, j.env.Now(), j.clusterAhead
+	}
+	m.inputs++
+	switch input.(type) {
+	case server.Stop:
+		m.stopping = true
+		m.handover.required = m.Node().Role() == raft.Leader && len(m.Node().Status().Membership.Members) > 1
+	case server.Rot:
+		m.counted.replacesFiles = true
+	}
+}
+
+// AfterInput is called when the server has taken the input.
+func (j *Judge) AfterInput(member Member, input any) {
+	m := j.process(member)
+	j.noteLeader(m)
+	j.noteTimeOfDay(m, input)
+	led, _ := j.Consensus.LastLed(member)
+	leads, config := m.leader == m.id && led == m.term, &j.settings.Server.Raft
+	j.clusterAhead += m.clock.step(j.env.Now(), m.Now(), config.Heartbeat, config.Drift, leads)
+}
+
+// noteLeader notes the term and the leader of a member after a step.
+func (j *Judge) noteLeader(m *process) {
+	node := m.server.Node()
+	if node.Leader() == m.leader && node.Term() == m.term {
+		if m.leader != m.id {
+			m.acceptsAfter = m.lastCall
+		}
+		return
+	}
+	m.holdsUntil = 0
+	if m.leader != 0 {
+		m.leaderLostAt = m.Now()
+	}
+	if node.Leader() == 0 && m.leader != 0 && m.leader != m.id {
+		m.holdsUntil = m.Now() + j.settings.Server.LeaderWait
+	}
+	if node.Term() != m.term {
+		m.counted.terms++
+	}
+	m.leader, m.term, m.acceptsAfter, m.sameLeaderAfter = node.Leader(), node.Term(), m.lastCall, m.lastCall
+	if m.leader == m.id {
+		m.leadership = leadership{electedAt: m.Now(), firstEntry: node.Status().Last}
+		m.counted.elected++
+	}
+}
+
+// Arrives is called before a member's server is given a call.
+func (j *Judge) Arrives(member Member, id server.CallID, arrived Call) {
+	m := j.process(member)
+	if m.lastCall = id; !j.settings.Scrutiny {
+		return
+	}
+	c := &call{
+		Call: arrived, id: id, traits: operation.Of(arrived.Request), at: moment{j.env.Now(), m.Now()},
+		committed: j.Consensus.LastCommitted(), ownCommit: m.Status().Commit, version: m.server.Machine().Version(),
+		mustWait: m.holdsUntil, stopping: m.stopping,
+	}
+	m.calls[id] = c
+	m.weight += c.weight()
+	m.counted.calls++
+	c.lag = m.weight + m.abandoned
+	if m.leader != 0 {
+		leader := j.members[m.leader-1].Status()
+		c.lag += int(max(leader.Last, m.Status().Last) - min(leader.Commit, m.Status().Applied))
+	}
+	j.noteRequest(m, c)
+	j.checkCommandEncoding(m, c.Request)
+}
+
+func (j *Judge) noteRequest(m *process, c *call) {
+	switch r := c.Request.(type) {
+	case lockfsm.Open:
+		if j.settings.Rules {
+			c.traits.Since = lockfsm.AccessVersion // it waits for that version as if it needed it
+		}
+	case server.Resume:
+		c.place, c.firstResume = r.Place, !slices.Contains(m.resumed, r.Place)
+		m.resumed = append(m.resumed, r.Place)
+	case server.HoldBatch:
+		m.noteRivals(c, r)
+	case server.Transfer:
+		m.handover.asked = true
+	}
+}
+
+// HangsUp is called before a member's server is told that a caller is gone.
+func (j *Judge) HangsUp(member Member, id server.CallID) {
+	m := j.process(member)
+	c := m.calls[id]
+	if c == nil {
+		return
+	}
+	delete(m.calls, id)
+	m.hungUp, m.hungUpItems = append(m.hungUp, id), m.hungUpItems+c.weight()
+	if is[server.Resume](c.Request) || c.traits.Path == operation.Read {
+		m.abandoned++
+	}
+	if c.mayWaitForLock() {
+		m.waiterHungUpAt = m.Now()
+	}
+}
+
+// Drained checks the output of a server, before any of it is carried out. The output stays valid until the next drain.
+func (j *Judge) Drained(member Member, out *server.Output) {
+	const checkMachineEvery = 512 // drains, because its invariants are costly
+	m := j.process(member)
+	m.stepped, m.output = false, out
+	if received := out.Record.Snapshot; received != nil {
+		m.restoredAt = max(m.restoredAt, received.Index)
+	}
+	j.checkUpgradeProposed(m)
+	j.checkStamps(m)
+	if j.drains++; j.drains%checkMachineEvery == 0 {
+		j.CheckInvariants(m)
+	}
+}
+
+// Replies is called before the replies of a drain leave. It notes what may have been a reason to refuse a call.
+func (j *Judge) Replies(member Member) {
+	m := j.process(member)
+	if !j.settings.Scrutiny {
+		return
+	}
+	if j.isBusy(m) {
+		m.busyThrough = m.lastCall
+	}
+	// Calls since the last drain may have come before the end of a transfer.
+	if m.Status().Transfer != 0 || m.handover.to != 0 || m.stopping {
+		m.acceptsAfter, m.sameLeaderAfter = m.lastCall, m.lastCall
+		j.settledAt = j.env.Now() + j.Monitor.Slowest(settledTime)
+	}
+	for _, queued := range m.output.Queued {
+		if c := m.calls[queued.Call]; c != nil {
+			c.place = queued.Place
+		}
+	}
+}
+
+// Answers checks a reply as it leaves its server. Every call gets one answer.
+func (j *Judge) Answers(member Member, reply server.Reply) {
+	m := j.process(member)
+	if c := m.calls[reply.Call]; c != nil {
+		j.checkAnswer(m, c, reply.Answer)
+		m.weight -= c.weight()
+		delete(m.calls, reply.Call)
+	} else if j.settings.Scrutiny && !slices.Contains(m.hungUp, reply.Call) {
+		j.fail(Reply, "server %d answers call %d twice, or after its caller has hung up: %+v", m.id, reply.Call, reply.Answer)
+	}
+}
+
+// Replied checks a member when the replies of a drain have left.
+func (j *Judge) Replied(member Member) {
+	m := j.process(member)
+	status, revision := m.Status(), m.server.Machine().Revision()
+	m.idle = status.Role == raft.Leader && revision == uint64(status.Last)
+	if m.idle && m.idleFrom == 0 {
+		m.idleFrom = m.Now()
+	}
+	if j.settings.Scrutiny {
+		j.scrutinize(m)
+	}
+	j.checkStopping(m)
+	if status.Since != m.since && m.since != 0 && !m.output.Membership {
+		j.fail(Status, "server %d has another membership, and does not tell its shell", m.id)
+	}
+	if m.server.Depths().Reading == 0 {
+		m.abandoned = 0
+	}
+	m.weight, m.hungUpItems, m.hungUp = m.weight-m.hungUpItems, 0, m.hungUp[:0]
+	m.since, m.revision, m.unsettled = status.Since, revision, min(raft.Index(revision), status.Stable)+1
+}
+
+// scrutinize checks what a server reports, and that it leaves nothing undone before its next Timeout. The checks that
+// look at every call and session are spread out where there are many.
+func (j *Judge) scrutinize(m *process) {
+	j.checkCounters(m)
+	j.checkSnapshotTaken(m)
+	j.checkTransferEnds(m)
+	j.checkFullLeader(m)
+	if m.Status().Transfer != 0 || !m.idle && j.settings.TinyLimits {
+		m.retriesAt = m.Now() + j.settings.Server.Raft.Heartbeat
+	}
+	if m.drains++; m.drains%16 == 0 {
+		j.checkBehind(m)
+	}
+	if m.drains%uint64(1+len(m.calls)/16+len(j.model.Sessions)/16) != 0 || m.Deadline() <= m.Now() {
+		return
+	}
+	j.checkCallsWait(m)
+	j.checkCallLimit(m)
+	j.checkUncommitted(m)
+	if m.idle && m.server.Machine().Revision() == j.model.Revision && m.Status().Transfer == 0 &&
+		j.isCalmFor(m, 2*j.settings.Server.Raft.Heartbeat+promptly) {
+		j.checkIdleLeader(m)
+	}
+}
+
+func (j *Judge) checkIdleLeader(m *process) {
+	j.checkNothingOverdue(m)
+	j.checkOrphans(m)
+	if m.drains%8 == 0 {
+		j.checkLeaderDuties(m)
+	}
+}
+
+// isCalmFor reports whether no fault has touched a member for a time on its clock.
+func (j *Judge) isCalmFor(m *process, d time.Duration) bool {
+	return m.LastFault(j.env.Now())+j.Monitor.Slowest(d) < j.env.Now()
+}
+
+// calmSince reports whether no fault has touched a member since a call arrived.
+func (j *Judge) calmSince(m *process, c *call) bool { return m.LastFault(j.env.Now()) < c.at.world }
+
+// weight returns for how many calls in flight a call may count.
+func (c *call) weight() int {
+	if batch, is := c.Request.(server.HoldBatch); is {
+		return max(len(batch.Items), 1)
+	}
+	return 1
+}
+
+func (c *call) mayWaitForLock() bool { return is[server.Resume](c.Request) || c.traits.MayWait }

@@ -1,0 +1,113 @@
+package oracle
+
+import (
+	"fmt"
+
+	"lockd/internal/harness/trace"
+)
+
+// Name names an oracle.
+type Name string
+
+// The oracles, each with what it demands of every run. An explanation prints that as what was expected.
+var (
+	Election     = define(guarantee, "election-safety", "a term has at most one leader, who has the votes of a quorum")
+	Completeness = define(guarantee, "leader-completeness", "a new leader has every entry that was committed before")
+	Matching     = define(guarantee, "log-matching", "what one member has applied at an index, every member applies there")
+	StateMachine = define(guarantee, "state-machine", "members that have applied the same entries are in the same state")
+	Monotonic    = define(guarantee, "monotonic", "terms, commit indexes and cluster time never fall, and the vote of a term never changes")
+	Loyalty      = define(guarantee, "loyalty", "a member grants no pre-vote against a leader that it hears")
+	Stability    = define(guarantee, "stable-leader", "a healthy leader keeps its post, or hands over to a member that does better")
+	Removal      = define(guarantee, "removal", "a member believes that it was removed only if a committed entry has removed it")
+	Admission    = define(guarantee, "admission", "empty members form one cluster, and later replace only members whose disks are gone, one at a time")
+	Leasing      = define(guarantee, "lease-safety", "promises of leases are kept, and nobody is elected while another leader has a lease")
+	Durability   = define(guarantee, "durability", "what a member acknowledges is on its disk, and is still there after a restart")
+	Recovery     = define(always, "recovery", "after any crash a member can read its own disk")
+	Scrubbing    = define(always, "scrub", "a scrub finds each corrupted file that it reads, and the file is replaced")
+	Assertion    = define(always, "assertion", "the invariants that the product itself asserts hold")
+	Tokens       = define(guarantee, "token-order", "tokens rise over all grants, in the log and as clients see them")
+	Exclusion    = define(guarantee, "mutual-exclusion", "no lock is granted before its last grant has ended")
+	FirstCome    = define(guarantee, "first-come", "the longest waiter is served first")
+	DeadSession  = define(guarantee, "dead-session", "nothing is granted to a session that has ended")
+	ExactlyOnce  = define(guarantee, "exactly-once", "every command does and answers what the lock model says, repeated or not")
+	EarlyExpiry  = define(guarantee, "early-expiry", "no session expires before its TTL has passed in true time, within the drift")
+	MinimumTime  = define(guarantee, "minimum-time", "no lock is free or passes on before its minimum time is over in true time, within the drift")
+	Ownership    = define(guarantee, "ownership", "once access rules are required, no session or lock is used or changed by an identity without the right")
+	Revocation   = define(guarantee, "revocation", "a revoked lock passes on only when its holder no longer counts on it, and no maximum time ends early")
+	HolderLimit  = define(guarantee, "holder-limit", "a lock never has more holders than any of them allows")
+	Seating      = define(guarantee, "seat", "each holder of a semaphore has a seat of its own, within its limit")
+	ReaderWriter = define(guarantee, "reader-writer", "a shared holder is never together with one that is not shared")
+	Overtaking   = define(guarantee, "overtaking", "no request is granted while an earlier one waits, whatever their shapes are")
+	Starvation   = define(guarantee, "starvation", "no request is left waiting while its lock has room for it, or for long after the faults have ended")
+	WholeSet     = define(guarantee, "whole-set", "a client is told that it holds a set only if it holds each of its locks")
+	Watching     = define(guarantee, "watch", "a watcher gets the events of the log in order, none missed and none twice, and they reproduce the state")
+	LockHistory  = define(guarantee, "lock-history", "the history of a lock has its last grants as the log has them, and all that have ended after its horizon")
+	Bounded      = define(guarantee, "bounded", "the work of an entry, the state, the calls, the messages and the files stay within their limits")
+	Belief       = define(guarantee, "belief", "no client believes in a lock that the servers have taken from it")
+	Reply        = define(guarantee, "reply", "clients are told what the log has decided, and nothing else")
+	InForce      = define(guarantee, "version-in-force", "the version in force never falls, and no log holds what its member's binary can't read")
+	Fencing      = define(guarantee, "fenced-resource", "the resource accepts no lower token after a higher one, and no update is lost")
+	Linearizable = define(guarantee, "linearizability", "one order of all operations explains every answer")
+	Sweep        = define(guarantee, "token-sweep", "the order of the tokens explains every answer that clients got")
+	TimeBound    = define(early, "time-bound", "members and clients act within the time that the run's own delays and their timeouts allow")
+	Reason       = define(early, "reason", "no call, vote, session, ticket or leadership is refused, repeated or given up without a reason")
+	Status       = define(early, "status", "what members and sessions report about themselves is true")
+	Encoding     = define(early, "encoding", "what is encoded is decoded unchanged, and what no correct member can have sent is refused")
+	Protocol     = define(early, "protocol", "nothing: the name is accepted, because stored schedules and scripts may have it")
+	Undecided    = define(always, "undecided", "the checks of the history end within their steps")
+	Liveness     = define(always, "liveness", "after the healing every client is served, and every member catches up")
+	Exercise     = define(always, "not-vacuous", "a run grants locks, and has the faults that it was meant to have")
+	Harness      = define(always, "harness", "the simulator itself works")
+)
+
+// Guarantees selects all oracles but the early ones.
+const Guarantees Name = "guarantees"
+
+type kind uint8
+
+const (
+	guarantee kind = iota
+	early          // it notices most bugs first, and so hides whether a bug breaks a guarantee
+	always         // it can't be selected by itself
+)
+
+type definition struct {
+	kind    kind
+	promise string
+}
+
+var definitions = map[Name]definition{}
+
+// Selectable has the names that Config.Only may have.
+var Selectable = []Name{Guarantees}
+
+func define(kind kind, name Name, promise string) Name {
+	definitions[name] = definition{kind, promise}
+	if kind != always {
+		Selectable = append(Selectable, name)
+	}
+	return name
+}
+
+// Promise returns what the oracle demands, or "" if there is no such oracle.
+func (n Name) Promise() string { return definitions[n].promise }
+
+// IsEarly reports whether Guarantees leaves the oracle out.
+func (n Name) IsEarly() bool { return definitions[n].kind == early }
+
+// Selects reports whether an oracle may fail a run for which n was selected. The empty name selects all.
+func (n Name) Selects(oracle Name) bool {
+	return n == "" || n == oracle || n == Guarantees && !oracle.IsEarly()
+}
+
+// Violation is the panic of a check that has failed. It ends the run.
+type Violation struct {
+	Oracle  Name
+	Message string
+	Causes  [2]trace.ID // zero: it follows from the current event
+}
+
+// Fail ends the run with a violation, whichever oracles are selected.
+func Fail(oracle Name, format string, arguments ...any) {
+	panic(Violation{Oracle: oracle, Message: fmt.Sprintf(format, arguments...)})
+}

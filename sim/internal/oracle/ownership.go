@@ -1,0 +1,118 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// Ownership is checked at both ends. What the lock machine has done with each entry is held against the run's own
+// rules, whatever the entry says that its caller may do. And the intruder must never be told that a call has worked,
+// which shows an entry that names the wrong caller.
+
+// checkOwnership checks what the lock machine has done with an entry, before the model applies it.
+func (j *Judge) checkOwnership(logged lockfsm.Command) {
+	command, by, attributed := lockfsm.Unwrap(logged)
+	if !attributed && !j.model.RulesRequired {
+		return
+	}
+	if by.OfSession { // if that is untrue, the intruder is told that its call has worked
+		session, _ := lockmodel.SessionIn(command)
+		by.Identity = j.sessions[session].identity
+	}
+	for _, owner := range j.ownersAffectedBy(command) {
+		switch {
+		case !j.model.RulesRequired, by.Identity == OperatorIdentity, by.OfSession && is[lockfsm.Renew](command):
+		case !attributed:
+			j.fail(Ownership, "entry %d, a %T, is executed for an unknown caller, and access rules are required", j.replica.Revision(), command)
+		case owner != "" && owner != by.Identity:
+			j.fail(Ownership, "entry %d, a %T of %s, is executed on what belongs to %s", j.replica.Revision(), command, by.Identity, owner)
+		}
+	}
+	if s := j.applied.Result.Session; attributed && is[lockfsm.Open](command) && uint64(s) == j.replica.Revision() {
+		j.sessions[s] = sessionLog{identity: by.Identity}
+	}
+}
+
+// ownersAffectedBy returns the identities of the sessions and grants that the last command has used or changed.
+func (j *Judge) ownersAffectedBy(command lockfsm.Command) (owners []string) {
+	result := j.applied.Result
+	for _, renewal := range j.applied.Renewals {
+		if j.model.Sessions[renewal.Session] != nil && renewal.Status != lockfsm.Denied {
+			owners = append(owners, j.sessions[renewal.Session].identity)
+		}
+	}
+	if session, _ := lockmodel.SessionIn(command); j.model.Sessions[session] != nil && result.Status != lockfsm.Denied {
+		owners = append(owners, j.sessions[session].identity)
+	}
+	if result.Status != lockfsm.OK {
+		return owners
+	}
+	switch c := command.(type) {
+	case lockfsm.Open:
+		owners = append(owners, j.sessions[result.Session].identity)
+	case lockfsm.Release:
+		owners = append(owners, j.sessions[j.granteeOf(c.Token, c.Place)].identity)
+	case lockfsm.Revoke:
+		owners = append(owners, j.sessions[j.granteeOf(c.Token, c.Place)].identity)
+	}
+	return owners
+}
+
+// granteeOf also finds a grant that the present entry has made.
+func (j *Judge) granteeOf(token lockfsm.Token, place lockfsm.Place) lockfsm.SessionID {
+	named := func(s lockfsm.Settled) bool { return s.Result.Token == token && (place == 0 || s.Place == place) }
+	if at := slices.IndexFunc(j.applied.Settled, named); at >= 0 {
+		return j.applied.Settled[at].Result.Session
+	}
+	return j.grants[j.idOf(token, place)].session
+}
+
+// checkQuota checks that no entry has taken the erratic client beyond its quota, or further beyond it.
+func (j *Judge) checkQuota() {
+	if !j.settings.Rules {
+		return
+	}
+	before, has, quota := j.erraticHas, j.model.Usage(ErraticIdentity), j.settings.Quota
+	j.erraticHas = has
+	beyond := func(before, now, limit int) bool { return limit != 0 && now > max(before, limit) }
+	if j.model.RulesRequired && (beyond(before.Sessions, has.Sessions, quota.Sessions) || beyond(before.Waiters, has.Waiters, quota.Waiters) ||
+		has.Locks+has.Waiters > before.Locks+before.Waiters && len(j.applied.Settled) == 0 && beyond(before.Locks, has.Locks, quota.Locks)) {
+		j.fail(Bounded, "after entry %d, %s has %+v, and its quota is %+v", j.model.Revision, ErraticIdentity, has, quota)
+	}
+}
+
+// CheckIntrusion checks the answer to a call of the intruder: it is refused, or what it names does not exist.
+func (j *Judge) CheckIntrusion(request server.Request, answer server.Answer) {
+	if batch, is := answer.(server.BatchAnswered); is {
+		answer = batch.Items[0].Holding
+	}
+	futile := true
+	switch a := answer.(type) {
+	case lockfsm.Result:
+		unknown := []lockfsm.Status{lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.WrongName}
+		futile = slices.Contains(unknown, a.Status) && a.Current == 0 && !a.HeldKnown
+	case server.Holding:
+		queued := a.State == server.HoldWaiting && a.Next == 0
+		futile = a.State != server.HoldHeld && a.State != server.HoldBusy && !queued && a.Revocation == nil
+	case server.Revoked:
+		futile = a.Over
+	}
+	if !futile {
+		j.fail(Ownership, "the intruder calls %T%+v, and is answered %+v", request, request, answer)
+	}
+}
+
+// isRefusedByRules reports whether access rules are a reason for a refusal with this text: the caller has a quota, or a
+// new leader has proposed its command in a version without identities.
+func (j *Judge) isRefusedByRules(c *call, text string) bool {
+	if c.Identity == ErraticIdentity && strings.Contains(text, "quota") {
+		j.hit(probe.QuotaReached)
+		return j.env.Now() >= j.settings.EnforcedFrom
+	}
+	return j.model.RulesRequired && c.version < lockfsm.AccessVersion
+}

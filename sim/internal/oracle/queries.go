@@ -1,0 +1,135 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// pageSize returns the limit with which the model must be asked for a listing that has returned some items. A member
+// may return fewer than were asked for, but not so few that a client can't get on.
+func pageSize(asked, returned int) int {
+	const smallestPage = 10
+	size := max(returned, smallestPage)
+	if asked > 0 {
+		return min(size, asked)
+	}
+	return size
+}
+
+// wrongQueryAnswer compares the answer to a query with the model. The answer is no older than what was committed when
+// the query arrived. Its content is compared if the model has not gone on meanwhile, which is the usual case.
+func (j *Judge) wrongQueryAnswer(m *process, c *call, answer server.Answer) string {
+	revision := revisionOf(m, answer)
+	if revision < uint64(c.ownCommit) || revision < uint64(c.committed) && !c.traits.ByLease {
+		return "a later entry was committed before the query"
+	}
+	if backup, is := answer.(server.BackedUp); is {
+		return j.wrongBackup(m, backup)
+	}
+	if revision != j.model.Revision {
+		return unless(revision <= j.model.Revision, "no such entry is committed")
+	}
+	j.hit(probe.QueryCompared)
+	if should := j.answerTo(c.Request, answer); !lockmodel.Same(answer, should) {
+		return fmt.Sprintf("it should be %+v", should)
+	}
+	return ""
+}
+
+func revisionOf(m *process, answer server.Answer) uint64 {
+	switch a := answer.(type) {
+	case server.Checked:
+		return a.Revision
+	case server.Shown:
+		return a.Revision
+	case server.Listed:
+		return a.Revision
+	case server.SessionsListed:
+		return a.Revision
+	case server.BackedUp:
+		return uint64(a.Snapshot.Index)
+	}
+	return m.server.Machine().Revision()
+}
+
+// answerTo returns the model's answer to a query, in a page as large as that of the member's answer.
+func (j *Judge) answerTo(request server.Request, answer server.Answer) server.Answer {
+	switch q := request.(type) {
+	case server.Check:
+		return j.answerToCheck(q)
+	case server.Show:
+		shown, _ := answer.(server.Shown)
+		size := pageSize(q.Limit, max(len(shown.Waiters), len(shown.Holders)))
+		return server.Shown{
+			Lock: j.model.LockView(q.Name), Waiters: j.model.WaiterViews(q.Name, q.After, size), Last: j.model.Last, Revision: j.model.Revision, Time: j.model.Time,
+			AlsoLost: j.model.AlsoLost(q.Name), Holders: j.model.HolderViews(q.Name, q.After, size),
+		}
+	case server.List:
+		listed, _ := answer.(server.Listed)
+		locks, more := j.model.LockViews(q.Prefix, q.After, pageSize(q.Limit, len(listed.Locks)))
+		return server.Listed{Locks: locks, More: more, Last: j.model.Last, Revision: j.model.Revision, Time: j.model.Time}
+	case server.Sessions:
+		listed, _ := answer.(server.SessionsListed)
+		sessions, more := j.model.SessionViews(q.After, pageSize(q.Limit, len(listed.Sessions)))
+		return server.SessionsListed{Sessions: sessions, More: more, Revision: j.model.Revision}
+	}
+	return server.Initialized{Last: j.model.Last}
+}
+
+func (j *Judge) answerToCheck(q server.Check) server.Checked {
+	current, h := j.model.Current(q.Name), j.holderOf(GrantID{Token: q.Token}) // a shared token has no one holder
+	if h != nil && h.Name == q.Name && h.Seat != 0 {
+		current = h.Token
+	}
+	valid := current != 0 && q.Token == current && (h == nil || h.Revocation == nil)
+	if h != nil && h.Seat != 0 && j.model.Sessions[h.Session] == nil && h.MinimumEnd() <= j.model.Time {
+		valid = false // the seat only awaits its step
+	}
+	return server.Checked{Valid: valid, Current: current, Last: j.model.Last, Revision: j.model.Revision}
+}
+
+// wrongBackup restores a backup, and a damaged copy of it.
+func (j *Judge) wrongBackup(m *process, backup server.BackedUp) string {
+	data := backup.Machine.Encode()
+	j.CheckStateEncoding(data)
+	restored, err := lockfsm.Restore(data)
+	if err != nil {
+		return err.Error()
+	}
+	if restored.Revision() > 1 {
+		j.Consensus.CheckSnapshot(m.Member, &backup.Snapshot)
+		j.checkState(m.id, restored)
+	}
+	j.CheckDecoder("a backup", data, func(damaged []byte) error {
+		_, err := lockfsm.Restore(damaged)
+		return err
+	})
+	return unless(restored.Revision() <= 1 || raft.Index(restored.Revision()) == backup.Snapshot.Index, "its state is of another entry")
+}
+
+// wrongInspection checks a member's view of itself, which it may have taken before the last drain.
+func (j *Judge) wrongInspection(m *process, seen server.Inspected) string {
+	status, machine := m.Status(), m.server.Machine()
+	switch {
+	case seen.Node.ID != m.id || seen.Supports != m.Supports():
+		return "that is another member"
+	case machine.Revision() == m.revision && (seen.Time != machine.Time() || seen.Counts != machine.Counts() || seen.Version != machine.Version()):
+		return "its machine says otherwise"
+	case m.inputs > 1 || seen.Node.Role != raft.Leader || status.Role != raft.Leader:
+		return ""
+	}
+	same := func(p server.Progress, f raft.FollowerStatus) bool {
+		lags := p.Lag == uint64(status.Last-f.Match) || f.Match == 0 && p.Lag <= uint64(status.Last)
+		// The drain may have told the node the time, and a follower's last answer may have become too old by that.
+		return lags && p.Member == f.ID && p.Match == f.Match && (p.Active || !f.Active) && p.Learner == f.Learner &&
+			p.Slow == f.Slow && p.Supports == lockfsm.Version(f.Version) && p.Full == f.Full
+	}
+	followers := m.server.Node().Followers()
+	return unless(seen.Node.Last != status.Last || slices.EqualFunc(seen.Members, followers, same), fmt.Sprintf("its followers are %+v", followers))
+}

@@ -1,0 +1,116 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// A refusal is always safe, so only a reason tells a right one from a wrong one. The judge demands the reason that the
+// refusal names, unless a fault has touched the member since the call arrived.
+
+func (j *Judge) checkRefusal(m *process, c *call, r server.Refusal) {
+	calm := j.calmSince(m, c)
+	if calm && !j.hasReason(m, c, r) || len(strings.Fields(r.Detail)) < 2 {
+		j.fail(Reason, "server %d refuses %T%+v without a reason: %+v", m.id, c.Request, c.Request, r)
+	}
+	if calm && c.id > m.sameLeaderAfter && r.Leader != m.leader && r.Reason != server.Invalid {
+		j.fail(Reply, "server %d refuses a call and names server %d as the leader, and knows that server %d leads", m.id, r.Leader, m.leader)
+	}
+	if r.Reason == server.Overloaded {
+		j.hit(probe.CallRefusedAtLimit)
+	}
+}
+
+func (j *Judge) hasReason(m *process, c *call, r server.Refusal) bool {
+	switch r.Reason {
+	case server.NotLeader:
+		return j.mayLackLeader(m, c, r)
+	case server.Unknown:
+		if status := m.Status(); is[server.Transfer](c.Request) { // it has led to no other leader
+			return status.Transfer == 0 && (status.Leader == m.id || status.Leader == 0)
+		}
+		return c.id <= m.acceptsAfter || c.mayWaitForLock() // a later call may take the place of one that waits
+	case server.Overloaded:
+		return j.isRefusedByRules(c, r.Detail) || j.isAtLimit(m, c)
+	case server.Invalid:
+		return c.MustRefuse == server.Invalid || c.Erratic || j.lacksPlace(c.Request) || j.mayBeInvalid(m, c)
+	case server.Stopping:
+		return m.stopping
+	}
+	return false // a full disk is a fault
+}
+
+// grantNamedBy returns the token and the place in a Release or a Revoke, and zeros for other requests.
+func grantNamedBy(request server.Request) (lockfsm.Token, lockfsm.Place) {
+	switch r := request.(type) {
+	case lockfsm.Release:
+		return r.Token, r.Place
+	case lockfsm.Revoke:
+		return r.Token, r.Place
+	}
+	return 0, 0
+}
+
+// lacksPlace reports whether a request names a shared grant by its token alone.
+func (j *Judge) lacksPlace(request server.Request) bool {
+	token, place := grantNamedBy(request)
+	_, unshared := j.grants[GrantID{Token: token}]
+	return j.settings.Shapes && token != 0 && token <= j.model.Last && place == 0 && !unshared
+}
+
+// mayLackLeader reports whether a member may say that it does not lead, or that no leader has confirmed a query.
+func (j *Judge) mayLackLeader(m *process, c *call, r server.Refusal) bool {
+	leaderless := c.id <= m.sameLeaderAfter || m.leader == 0
+	switch c.traits.Path {
+	case operation.Local:
+		if is[server.Watch](c.Request) { // the member must also have applied an entry of that leader
+			return leaderless || j.stateAt(raft.Index(m.revision)).term != m.term
+		}
+	case operation.Read: // a follower may give up on its leader, but not before it could have heard of it
+		return leaderless || m.leader != m.id && m.Now() >= c.at.own+j.settings.Server.Raft.Heartbeat
+	case operation.Log:
+		if r.Leader == 0 && m.Now() < c.mustWait && c.mustWait == m.holdsUntil && !m.stopping {
+			return false // it must hold the command until a leader is elected
+		}
+	}
+	return c.id <= m.acceptsAfter
+}
+
+// mayBeInvalid reports whether a request may be impossible in the membership that the member had.
+func (j *Judge) mayBeInvalid(m *process, c *call) bool {
+	status := m.Status()
+	if status.Since > c.committed || status.Membership.Joint() || j.settings.MixedVersions {
+		_, changes := c.Request.(server.ChangeMembers)
+		_, transfers := c.Request.(server.Transfer)
+		return changes || transfers
+	}
+	switch r := c.Request.(type) {
+	case server.Transfer:
+		return r.To == m.id || r.To == 0 && len(status.Membership.Members) == 1 || r.To != 0 && !has(status.Membership.Members, r.To)
+	case server.ChangeMembers:
+		return !isPossible(r.Change, &status.Membership)
+	}
+	return false
+}
+
+// isPossible reports whether a change makes sense for a membership that is not joint.
+func isPossible(change raft.Change, m *raft.Membership) bool {
+	removed := func(id raft.ID) bool { return slices.Contains(change.Remove, id) }
+	voters := len(change.Promote)
+	for _, voter := range m.Members {
+		if !removed(voter.ID) {
+			voters++
+		}
+	}
+	all := m.All()
+	return voters > 0 && len(change.Add)+len(change.Promote)+len(change.Remove) > 0 &&
+		!slices.ContainsFunc(change.Remove, func(id raft.ID) bool { return !has(all, id) }) &&
+		!slices.ContainsFunc(change.Promote, func(id raft.ID) bool { return !has(m.Learners, id) || removed(id) }) &&
+		!slices.ContainsFunc(change.Add, func(added raft.Member) bool { return has(all, added.ID) })
+}

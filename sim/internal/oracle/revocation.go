@@ -1,0 +1,133 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/client/session"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// The oracle of revocations reads the events of the machine under test, not those of the model, and compares them with
+// what clients believe in true time. So it also finds a rule that is wrong in both.
+
+type revocation struct {
+	lockfsm.Revocation
+	revision uint64
+	passed   bool // the lock is available to others, and nobody has forced that
+}
+
+// revokedBy reports whether an entry up to a revision has revoked a grant.
+func (j *Judge) revokedBy(id GrantID, revision uint64) bool {
+	return j.revoked[id] != nil && j.revoked[id].revision <= revision
+}
+
+// checkRevocations checks the events of a committed entry.
+func (j *Judge) checkRevocations(events []lockfsm.Event) {
+	for i := range events {
+		switch e := &events[i]; {
+		case e.Revocation == nil || e.Kind == lockfsm.EventFreed:
+		case e.Kind == lockfsm.EventRevoked:
+			j.noteRevoked(e)
+		case e.Cause != lockfsm.CauseForced && !j.sessions[e.Session].dismissed:
+			j.revoked[ClaimIn(e).ID()].passed = true
+			j.checkRevokedHolder(ClaimIn(e).ID())
+		}
+	}
+}
+
+func (j *Judge) noteRevoked(e *lockfsm.Event) {
+	j.revoked[ClaimIn(e).ID()] = &revocation{Revocation: *e.Revocation, revision: e.Revision}
+	s := j.sessions[e.Session]
+	s.revoked = true
+	j.sessions[e.Session] = s
+	if e.Cause != lockfsm.CauseMaximumOver {
+		j.hit(probe.GrantRevoked)
+		return
+	}
+	j.config.Observer.MaximumOver(ClaimIn(e))
+	if g := j.grants[ClaimIn(e).ID()]; j.tooEarly(g.proposed, e.Revocation.AtMost) {
+		j.fail(Revocation, "lock %s, which token %d holds for at most %v, is revoked %v after the grant was proposed",
+			e.Name, e.Token, e.Revocation.AtMost, j.env.Now()-g.proposed.at)
+	}
+}
+
+// checkRevokedHolder checks that nobody counts on a revoked grant whose lock may be granted again, unless clock faults
+// explain all that is left of the lease. It is called when the lock passes on, and when a client learns of a grant.
+func (j *Judge) checkRevokedHolder(id GrantID) {
+	r := j.revoked[id]
+	if r == nil || !r.passed {
+		return
+	}
+	for _, c := range j.clients {
+		if l, works := c.worksUnder(id); works && j.outlasts(c, l) {
+			j.fail(Revocation, "client %d counts on lock %s, token %d, for %v more, but the grant was revoked and the lock has passed on",
+				c.number, r.Name, id.Token, l.until-c.Now())
+		}
+	}
+}
+
+// worksUnder returns the lease within which the client works under a grant, if it does.
+func (c *Client) worksUnder(id GrantID) (lease, bool) {
+	for _, t := range c.Turns {
+		switch {
+		case t.ID() != id:
+		case t.Believes():
+			return lease{c.session.Until(), c.lease.totals}, true
+		case t.Stage == Stopping && !c.Closes:
+			return t.revokedLease, true
+		}
+	}
+	for _, t := range c.Tickets {
+		if t.believesIn(id) {
+			return lease{t.Deadline, t.totals}, true
+		}
+	}
+	return lease{}, false
+}
+
+// Revoked checks the news that a worker's lock was revoked. It may go on working until the time that it is told.
+func (j *Judge) Revoked(t *Turn, lost session.Lost) {
+	j.checkToldRevocation(t.client, t.Name, lost.Revocation)
+	t.revokedLease = lease{lost.Until, t.client.earlierLease.totals}
+}
+
+// checkToldRevocation checks what a holder is told about a revocation of the lock that it has asked for.
+func (j *Judge) checkToldRevocation(c *Client, name string, told *lockfsm.Revocation) {
+	if r := j.revoked[j.idOf(told.Token, told.Place)]; r == nil || r.Revocation != *told || told.Name != name {
+		j.fail(Revocation, "client %d is told of the revocation %+v of lock %s, which the log does not have", c.number, *told, name)
+	}
+}
+
+// CheckValidity checks that a token which holds its lock is called valid until it is revoked, and no longer. A shared
+// token is not revoked with any one of its holders. A seat may be invalid once its session has ended, although a later
+// entry gives it back.
+func (j *Judge) CheckValidity(a server.Checked) {
+	id := GrantID{Token: a.Current}
+	g := j.grants[id]
+	ended := j.sessions[g.session].endedBy
+	abandonedSeat := g.Seat != 0 && ended != 0 && ended <= a.Revision
+	if revoked := j.revokedBy(id, a.Revision); a.Valid && revoked || !a.Valid && !revoked && !abandonedSeat {
+		j.fail(Revocation, "a check after entry %d says that token %d holds its lock, and that it is valid: %v", a.Revision, a.Current, a.Valid)
+	}
+}
+
+// wrongRevoked says what is wrong with the answer to a Revoke. Empty: nothing.
+func (j *Judge) wrongRevoked(revoke lockfsm.Revoke, answer server.Revoked) string {
+	if answer.Revision <= uint64(j.base) || answer.Revision > j.model.Revision {
+		return "it names no entry"
+	}
+	state, left := j.stateAt(raft.Index(answer.Revision)), time.Duration(0)
+	if answer.Over {
+		j.hit(probe.RevokedTooLate)
+	}
+	if h := j.holderOf(j.idOf(revoke.Token, revoke.Place)); h != nil {
+		left = max(0, h.RevokedUntil-state.time)
+	}
+	if answer.Over != (state.applied.Result.Status == lockfsm.StaleToken) {
+		return "that entry says otherwise"
+	}
+	return unless(answer.Left == left || answer.Revision != j.model.Revision, "the lock stays unavailable for another time")
+}

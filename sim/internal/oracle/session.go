@@ -1,0 +1,234 @@
+package oracle
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"lockd/client/session"
+	"lockd/lockfsm"
+)
+
+// A session is not lost, and no request is slow, while everything works.
+
+// sessionWatch is what the judge has seen of a client's present session.
+type sessionWatch struct {
+	config       session.Config
+	lease        lease
+	earlierLease lease        // before the last step
+	renewal      *clockTotals // of the renewal under way; nil: there is none
+
+	open     []*sentRequest   // that have no final answer yet
+	sequence lockfsm.Sequence // of its last Acquire
+	usable   bool             // after the last step
+	// disturbedAt is when the session last had a reason to change its route or to pause: a refusal, a broken
+	// connection or a timeout.
+	disturbedAt     time.Duration
+	lastDisturbance time.Duration // in true time: until when its route may have been in doubt
+	renewedBy       *process      // that has answered the last renewal at once; nil: none has, or there was a refusal since
+	renewedAt       time.Duration // the true time at which that renewal was sent
+}
+
+// sentRequest is a request of a session, with all its attempts.
+type sentRequest struct {
+	command  lockfsm.Command
+	attempts []session.Send
+	sentAt   time.Duration // in true time, for the first attempt
+	verifies bool          // it repeats an Acquire that was granted
+}
+
+// SessionBegins notes a client's new session.
+func (j *Judge) SessionBegins(c *Client, s *session.Session, config session.Config) {
+	c.session, c.sessionWatch = s, sessionWatch{config: config}
+}
+
+// SessionDropped notes that a client has crashed, or has given its session up.
+func (j *Judge) SessionDropped(c *Client) { c.session, c.Closes = nil, false }
+
+// SessionStepped checks a session that has taken an input and was drained.
+func (j *Judge) SessionStepped(c *Client, input session.Input, output *session.Output) {
+	j.noteLease(c, output)
+	if !j.settings.Scrutiny {
+		return
+	}
+	j.noteInput(c, input)
+	for _, send := range output.Sends {
+		j.noteSend(c, send)
+	}
+	if pause := c.config.LongestPause; c.disturbedAt != 0 && c.Now() <= c.disturbedAt+pause {
+		c.lastDisturbance = j.env.Now() + j.Monitor.Slowest(pause)
+	}
+	if c.usable && c.session.State() == session.Gone {
+		j.checkLoss(c)
+	}
+	c.usable = c.session.Until() != 0
+}
+
+// noteLease notes the clock totals from which a lease counts: those at the first sending of its renewal.
+func (j *Judge) noteLease(c *Client, output *session.Output) {
+	c.earlierLease = c.lease
+	if until := c.session.Until(); until > c.lease.until {
+		j.checkLeaseExtended(c)
+		if c.lease.until = until; c.renewal != nil {
+			c.lease.totals, c.renewal = *c.renewal, nil
+		}
+	}
+	if c.renewal == nil && slices.ContainsFunc(output.Sends, func(s session.Send) bool { return givesLease(s.Command) }) {
+		c.renewal = new(j.totals(c))
+	}
+}
+
+func givesLease(command lockfsm.Command) bool {
+	return is[lockfsm.Open](command) || is[lockfsm.Renew](command)
+}
+
+// checkLeaseExtended checks that a lease which had run out does not come back, since others may hold the locks by now.
+func (j *Judge) checkLeaseExtended(c *Client) {
+	if c.lease.until == 0 || c.Now() < c.lease.until {
+		return
+	}
+	for _, t := range c.Turns {
+		if t.Stage == Holding {
+			j.fail(Belief, "client %d holds lock %s again, token %d, after its lease was over", c.number, t.Name, t.Token)
+		}
+	}
+}
+
+func (j *Judge) noteInput(c *Client, input session.Input) {
+	switch in := input.(type) {
+	case session.Answer:
+		if r := c.takeRequest(in.Correlation); r != nil {
+			j.noteAnswer(c, r, in.Result)
+		}
+	case session.Refusal:
+		c.disturbedAt, c.renewedBy = c.Now(), nil
+		if in.Reason == session.Invalid {
+			c.takeRequest(in.Correlation)
+		}
+	case session.Disconnected:
+		c.disturbedAt = c.Now()
+	}
+}
+
+// takeRequest removes and returns the open request that has an attempt with this correlation, or nil.
+func (s *sessionWatch) takeRequest(correlation session.Correlation) *sentRequest {
+	for i, r := range s.open {
+		if slices.ContainsFunc(r.attempts, func(a session.Send) bool { return a.Correlation == correlation }) {
+			s.open = slices.Delete(s.open, i, i+1)
+			return r
+		}
+	}
+	return nil
+}
+
+func (j *Judge) noteAnswer(c *Client, r *sentRequest, result lockfsm.Result) {
+	j.checkRequestTime(c, r)
+	if givesLease(r.command) && c.session.Until() != 0 {
+		c.renewedAt, c.renewedBy = r.sentAt, nil
+		if len(r.attempts) == 1 && c.Balancer == 0 && c.session.Until()-c.Now() > c.config.TTL/2 {
+			c.renewedBy = j.members[r.attempts[0].Endpoint]
+		}
+	}
+	if result.Status == lockfsm.TooManyRequests {
+		c.disturbedAt = c.Now()
+	}
+}
+
+func (j *Judge) noteSend(c *Client, send session.Send) {
+	if at := slices.IndexFunc(c.open, func(r *sentRequest) bool { return isSameRequest(r.command, send.Command) }); at >= 0 {
+		c.open[at].attempts, c.disturbedAt = append(c.open[at].attempts, send), c.Now()
+		return
+	}
+	r := &sentRequest{command: send.Command, attempts: []session.Send{send}, sentAt: j.env.Now()}
+	switch command := send.Command.(type) {
+	case lockfsm.Acquire:
+		r.verifies, c.sequence = command.Sequence <= c.sequence, max(c.sequence, command.Sequence)
+	case lockfsm.Cancel: // the session gives the Acquire up
+		c.open = slices.DeleteFunc(c.open, func(earlier *sentRequest) bool {
+			acquire, is := earlier.command.(lockfsm.Acquire)
+			return is && acquire.Sequence == command.Target
+		})
+	}
+	c.open = append(c.open, r)
+}
+
+// isSameRequest reports whether two commands of a session are attempts to do the same.
+func isSameRequest(a, b lockfsm.Command) bool {
+	switch a := a.(type) {
+	case lockfsm.Acquire:
+		other, is := b.(lockfsm.Acquire)
+		return is && a.Sequence == other.Sequence
+	case lockfsm.Release:
+		other, is := b.(lockfsm.Release)
+		return is && a.Token == other.Token && a.Place == other.Place
+	case lockfsm.Cancel:
+		other, is := b.(lockfsm.Cancel)
+		return is && a.Target == other.Target
+	}
+	return reflect.TypeOf(a) == reflect.TypeOf(b)
+}
+
+// checkLoss checks a session that has just been lost.
+func (j *Judge) checkLoss(c *Client) {
+	switch id, dismissed := c.session.ID(), c.session.Dismissed(); {
+	case dismissed && c.Old && j.sessions[id].revoked: // it can't be told of a revocation in another way
+	case dismissed && j.model.Sessions[id] != nil:
+		j.fail(Reason, "client %d gives its session up with some of its lease left, and the servers still have it", c.number)
+	case !dismissed && c.renewedBy != nil && j.isServedBy(c, c.renewedBy, c.renewedAt, min(c.config.Resend, c.config.TTL/5)):
+		j.fail(Reason, "client %d loses its session, and nothing was wrong with it, its link or server %d", c.number, c.renewedBy.id)
+	}
+}
+
+// lastFault returns the true time until which a fault has touched a client, or its connection to a member.
+func (j *Judge) lastFault(c *Client, m *process) time.Duration {
+	return max(c.LastFault(), j.env.Network.LastClientFault(c.number-1, int(m.id)-1))
+}
+
+// requestTime is callTime as a client sees it.
+func (j *Judge) requestTime(request lockfsm.Command) time.Duration {
+	return 2*j.env.Network.LongestClientDelay() + j.callTime(request, 2*j.workers)
+}
+
+// isServedBy reports whether nothing has kept a leader, since a true time, from answering each renewal of a client
+// within that client's timeout.
+func (j *Judge) isServedBy(c *Client, leader *process, since, timeout time.Duration) bool {
+	return max(j.Monitor.ServesSince(leader), j.lastFault(c, leader)) < since && !j.settings.TinyLimits &&
+		j.requestTime(lockfsm.Renew{}) < j.Monitor.Fastest(timeout)
+}
+
+// checkRequestTime checks in true time how long a request has taken since everything works. The client may first have
+// to give an attempt up, and to try all members. Those that are down may be silent.
+func (j *Judge) checkRequestTime(c *Client, r *sentRequest) {
+	acquire, _ := r.command.(lockfsm.Acquire)
+	waits := is[lockfsm.Acquire](r.command) && acquire.Wait != lockfsm.NoWait && !r.verifies
+	if waits || j.env.Now()-r.sentAt <= promptly || j.settings.TinyLimits {
+		return
+	}
+	answer, leader := j.requestTime(r.command), j.leader()
+	if leader == nil || answer > c.config.TTL/8 {
+		return
+	}
+	since, attempts := max(r.sentAt, j.Monitor.ServesSince(leader), j.lastGrantsHeld()), time.Duration(1)
+	for _, m := range j.members {
+		if m.Running() {
+			since = max(since, j.lastFault(c, m), j.Monitor.InStepSince(m, leader))
+		} else {
+			attempts += 2
+		}
+	}
+	tries := time.Duration(len(j.members) + 2)
+	bound := answer + tries*2*j.env.Network.LongestClientDelay() + attempts*c.Balancer +
+		j.Monitor.Slowest(attempts*c.config.TTL/4+tries*c.config.LongestPause+promptly)
+	if waited := j.env.Now() - since; waited > bound {
+		j.fail(TimeBound, "client %d has waited %v for the answer to %T%+v while everything worked, and must have it within %v",
+			c.number, waited, r.command, r.command, bound)
+	}
+}
+
+// lastGrantsHeld returns the true time until which a recovered cluster may have held its grants back.
+func (j *Judge) lastGrantsHeld() time.Duration {
+	if j.model.Time < j.former.Lease {
+		return j.env.Now()
+	}
+	return j.grantsBegan
+}

@@ -1,0 +1,67 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// stampTolerance is how closely the times of day follow the leader's wall clock, by docs/events.md. stampRounding
+// allows for times in whole milliseconds.
+const (
+	stampTolerance = 200 * time.Millisecond
+	stampRounding  = 3 * time.Millisecond
+)
+
+// stamping is what the judge knows of a process's wall clock, and of the times of day that it has put into the log. An
+// origin is the time of day at which a clock showed zero.
+type stamping struct {
+	told        bool
+	clockOrigin time.Duration // of the member's clock
+	steppedAt   time.Duration // the member's clock at its last input
+	logOrigin   time.Duration // of the cluster time, by the last Stamp
+	term        raft.Term     // of that Stamp
+	checkedTo   raft.Index
+}
+
+// noteTimeOfDay is called after each input of a member.
+func (j *Judge) noteTimeOfDay(m *process, input any) {
+	if !j.settings.Overseen {
+		return
+	}
+	s := &m.stamping
+	s.steppedAt = m.Now()
+	if told, is := input.(server.TimeOfDay); is {
+		s.told, s.clockOrigin = true, time.Duration(told.At)*time.Millisecond-m.Now()
+	}
+	j.checkStamps(m)
+}
+
+// checkStamps checks a leader's new entries: each is dated by its wall clock.
+func (j *Judge) checkStamps(m *process) {
+	if !j.settings.Overseen {
+		return
+	}
+	s, status := &m.stamping, m.server.Node().Status()
+	if status.Role == raft.Leader && s.told && status.Last > s.checkedTo {
+		for _, e := range m.server.Node().Entries(s.checkedTo + 1) {
+			if e.Term == status.Term && e.Kind == raft.KindCommand && lockfsm.Version(e.Data[0]) >= lockfsm.RevocationVersion {
+				j.checkDated(m, &e)
+			}
+		}
+	}
+	s.checkedTo = status.Last
+}
+
+func (j *Judge) checkDated(m *process, e *raft.Entry) {
+	s := &m.stamping
+	trueOrigin := s.clockOrigin + s.steppedAt - e.Time
+	if stamp, is := CommandIn(e).(lockfsm.Stamp); is {
+		s.term, s.logOrigin = e.Term, time.Duration(stamp.At)*time.Millisecond-e.Time
+	}
+	if off := s.logOrigin - trueOrigin; s.term != e.Term || off.Abs() > stampTolerance+stampRounding {
+		j.fail(LockHistory, "server %d proposes entry %d, whose time of day is not that of its wall clock", m.id, e.Index)
+	}
+}

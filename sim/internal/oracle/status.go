@@ -1,0 +1,94 @@
+package oracle
+
+import (
+	"lockd/internal/harness/lockmodel"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// counters are what a server's statistics must be, as far as the judge counts them itself.
+type counters struct {
+	calls, terms, elected, snapshots uint64
+
+	before        server.Statistics // at the last drain
+	countsFrom    raft.Index        // the cluster's totals count for the entries after this one; zero: not known yet
+	snapshotAt    raft.Index        // of the last snapshot that it has ordered, started from or received
+	hole          raft.Hole         // at the last drain
+	replacesFiles bool              // a scrub has asked for a snapshot, and may need several
+}
+
+// checkCounters compares the statistics behind a member's metrics with what the judge has seen.
+func (j *Judge) checkCounters(m *process) {
+	c, got := &m.counted, m.server.Statistics()
+	if m.output.Snapshot != nil {
+		c.snapshots++ // one that still waits for its records counts as well
+	}
+	if got.Calls != c.calls || got.Terms != c.terms || got.Elected != c.elected || got.Snapshots < c.snapshots {
+		j.fail(Status, "server %d has had %d calls, %d terms, %d victories and %d snapshots, and has counted %+v",
+			m.id, c.calls, c.terms, c.elected, c.snapshots, got)
+	}
+	j.checkApplyCounted(m, &got)
+	if depths := m.server.Depths(); m.idle && (depths.Proposed != 0 || depths.Waiting+depths.Reading > m.weight+m.abandoned) {
+		j.fail(Status, "server %d has applied its whole log and has %d calls, and reports %+v", m.id, len(m.calls), depths)
+	}
+	if missing := c.hole.First; missing != 0 && m.inputs == 1 && (m.Status().Last >= missing) != (got.Repaired > c.before.Repaired) {
+		j.fail(Status, "server %d lacked entry %d, has entry %d, and counts %d more as repaired", m.id, missing, m.Status().Last, got.Repaired-c.before.Repaired)
+	}
+	c.before, c.hole = got, m.Status().Hole
+}
+
+// checkApplyCounted checks what a member reports of the entries that it has applied in one drain.
+func (j *Judge) checkApplyCounted(m *process, got *server.Statistics) {
+	from, to := raft.Index(m.revision), raft.Index(m.server.Machine().Revision())
+	if m.output.Record.Snapshot == nil && from > j.base && to > from {
+		j.checkTotals(m, got, from, to)
+		j.checkEvents(m, from, to)
+	}
+	if to == from && len(m.output.Events) > 0 {
+		j.fail(Status, "server %d has applied nothing, and reports the events %+v", m.id, m.output.Events)
+	}
+	if c := &m.counted; m.Status().Leader != 0 && c.countsFrom == 0 && to > from {
+		c.countsFrom = j.Consensus.LastCommitted()
+		for _, other := range j.members {
+			c.countsFrom = max(c.countsFrom, other.Status().Last)
+		}
+	}
+}
+
+// checkBehind checks how many entries a member says that it lacks: no fewer than it knows of, and no more than exist.
+func (j *Judge) checkBehind(m *process) {
+	applied, behind := raft.Index(m.server.Machine().Revision()), raft.Index(m.server.Behind())
+	if applied > 1 && applied+behind < m.Status().Commit || applied+behind > j.Consensus.LastCommitted() {
+		j.fail(Status, "server %d has applied entry %d, and reports that it is %d entries behind", m.id, applied, behind)
+	}
+}
+
+// checkTotals checks what a member has added to its totals for the entries of one drain.
+func (j *Judge) checkTotals(m *process, got *server.Statistics, from, to raft.Index) {
+	c, a, b := &m.counted, j.stateAt(from).counts, j.stateAt(to).counts
+	added := [...]uint64{got.Granted - c.before.Granted, got.Released - c.before.Released, got.Expired - c.before.Expired, got.TimedOut - c.before.TimedOut}
+	should := [...]uint64{b.Grants - a.Grants, b.Releases - a.Releases, b.Expiries - a.Expiries, b.TimedOut - a.TimedOut}
+	if c.countsFrom == 0 || from < c.countsFrom {
+		should = added // the entries from around its start may count or not
+	}
+	if added != should || got.Applied-c.before.Applied != uint64(to-from) {
+		j.fail(Status, "server %d counts %v grants, releases, expiries and timeouts for the entries %d to %d, which have %v", m.id, added, from+1, to, should)
+	}
+}
+
+// checkEvents checks that a member reports the events of the entries of one drain, each once and in order.
+func (j *Judge) checkEvents(m *process, from, to raft.Index) {
+	left, countsFrom := m.output.Events, m.counted.countsFrom
+	for index := from + 1; index <= to; index++ {
+		should := j.stateAt(index).applied.Events
+		switch {
+		case len(left) >= len(should) && lockmodel.SameEvents(left[:len(should)], should):
+			left = left[len(should):]
+		case countsFrom != 0 && index > countsFrom: // the entries from around its start may be left out
+			j.fail(Status, "server %d reports the events %+v, and entry %d has %+v", m.id, left, index, should)
+		}
+	}
+	if len(left) > 0 {
+		j.fail(Status, "server %d reports the events %+v, which the entries %d to %d don't have", m.id, left, from+1, to)
+	}
+}

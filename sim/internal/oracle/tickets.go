@@ -1,0 +1,195 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// tickets is what the judge knows of tickets.
+type tickets struct {
+	told     map[lockfsm.SessionID]bool     // to a client
+	grants   map[lockfsm.SessionID][]Claim  // in the log
+	canceled map[lockfsm.SessionID]int      // cancelAsked or cancelApplied
+	sets     map[lockfsm.SessionID][]string // the names, in byte order
+}
+
+func newTickets() tickets {
+	return tickets{
+		told: map[lockfsm.SessionID]bool{}, grants: map[lockfsm.SessionID][]Claim{},
+		canceled: map[lockfsm.SessionID]int{}, sets: map[lockfsm.SessionID][]string{},
+	}
+}
+
+// sentHold is how things stood when a ticket made a call.
+type sentHold struct {
+	at       time.Duration // in true time
+	totals   clockTotals
+	revision uint64 // of the committed log
+}
+
+// TicketCalls notes that a call is made for a ticket.
+func (j *Judge) TicketCalls(t *Ticket) {
+	t.sent = sentHold{at: j.env.Now(), totals: j.totals(t.client), revision: j.model.Revision}
+}
+
+// TicketAsks notes that a ticket begins to ask for its locks.
+func (j *Judge) TicketAsks(t *Ticket) {
+	if t.Set != nil {
+		j.tickets.sets[t.Request.Ticket] = slices.Sorted(slices.Values(t.Set))
+	}
+}
+
+// TicketAnswered compares the answer to a ticket's last call with the committed log.
+func (j *Judge) TicketAnswered(t *Ticket, answer server.ItemAnswer) {
+	c := t.client
+	if answer.State == server.HoldHeld && t.Set != nil {
+		j.checkWholeSet(c, answer.Ticket, t.Set, answer.Tokens, t.sent.revision)
+	}
+	if wrong := j.contradiction(t, answer); wrong != "" {
+		j.fail(Reply, "client %d, with ticket %d for lock %s, is told %s", c.number, answer.Ticket, t.Request.Name, wrong)
+	}
+	if answer.State == server.HoldHeld && j.notRenewedSince(answer.Ticket, t.sent.at) {
+		j.fail(Belief, "client %d is given a lease for ticket %d, which no entry of the log has renewed since it asked", c.number, answer.Ticket)
+	}
+	if answer.Revocation != nil {
+		revoked := t.Claims[max(0, slices.Index(t.Set, answer.Revocation.Name))]
+		j.checkToldRevocation(c, revoked.Name, answer.Revocation)
+	}
+	if answer.State == server.HoldBusy && len(j.tickets.grants[answer.Ticket]) > 0 {
+		j.hit(probe.SetGivenBack)
+	}
+	j.tickets.told[answer.Ticket] = true
+}
+
+// TicketHolds checks a ticket that has just got a lease by its last call against all others who count on its locks.
+func (j *Judge) TicketHolds(t *Ticket) {
+	t.totals = t.sent.totals
+	for _, held := range t.Claims {
+		if j.holderOf(held.ID()) == nil {
+			j.checkTicketGrantEnded(held)
+		}
+		j.checkRevokedHolder(held.ID())
+		j.checkBelievers(held.Name)
+	}
+}
+
+// GrantsIn returns the ticket's claims with what an answer says that they were granted.
+func (t *Ticket) GrantsIn(answer server.ItemAnswer) []Claim {
+	grants := slices.Clone(t.Claims)
+	for i := range min(len(grants), len(answer.Tokens)) {
+		grants[i].Token = answer.Tokens[i]
+	}
+	grants[0].Token, grants[0].Seat, grants[0].Place = answer.Token, answer.Seat, answer.Place
+	return grants
+}
+
+func (j *Judge) contradiction(t *Ticket, answer server.ItemAnswer) string {
+	lives, grants := j.model.Sessions[answer.Ticket] != nil, j.tickets.grants[answer.Ticket]
+	released := slices.ContainsFunc(grants, func(g Claim) bool { return j.grants[g.ID()].releasedElsewhere != 0 })
+	switch state := answer.State; {
+	case t.Request.Ticket == 0 && j.tickets.told[answer.Ticket]:
+		return "a ticket that a client has had before"
+	case j.model.Version < lockfsm.HoldVersion:
+		return "its ticket while a member may not know the call"
+	case state == server.HoldHeld:
+		return j.contradictedGrant(t, answer)
+	case state == server.HoldLost && lives && !released && answer.Revocation == nil:
+		return "that it has lost, although its ticket lives"
+	case state == server.HoldBusy && (len(grants) >= len(t.Claims) || !t.Request.NoWait):
+		return "that the lock is busy, although it waits or was granted it"
+	case state == server.HoldReleased && lives:
+		return "that its ticket has ended, although it lives"
+	case state == server.HoldWaiting && t.Stage == Holding, state == server.HoldNotRenewed && t.Stage != Holding:
+		return "what only fits a client in another state"
+	}
+	return ""
+}
+
+// contradictedGrant is contradiction for the first lock of a ticket that is told it holds.
+func (j *Judge) contradictedGrant(t *Ticket, answer server.ItemAnswer) string {
+	told := t.GrantsIn(answer)[0]
+	g := j.grants[told.ID()]
+	switch g.Place = g.PlaceInCalls(); {
+	case g.session != answer.Ticket || g.Claim != told || len(answer.Tokens) != len(t.Set):
+		return "of a grant that the log has not made"
+	case g.minimum != t.AtLeast:
+		return "of a grant with another minimum time than it has asked for"
+	case g.releasedElsewhere != 0 && g.releasedElsewhere <= t.sent.revision:
+		return "that it holds the lock, which was released before it asked"
+	case g.maximum != t.AtMost:
+		return "of a grant with another maximum time than it has asked for"
+	case j.revokedBy(told.ID(), t.sent.revision):
+		return "that it holds the lock, which was revoked before it asked"
+	}
+	return ""
+}
+
+// TicketRefused checks a refusal, after which a real client would give up.
+func (j *Judge) TicketRefused(t *Ticket, answer server.Answer) {
+	result, decided := answer.(lockfsm.Result)
+	if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Invalid || decided && result.Status != lockfsm.Unsupported {
+		j.fail(Reply, "client %d has made a valid call with ticket %d, and is refused: %+v", t.client.number, t.Request.Ticket, answer)
+	}
+}
+
+// checkTicketGrant checks a grant in the log: a ticket brings one at most, or those of its set in byte order.
+func (j *Judge) checkTicketGrant(h *lockmodel.Holder) {
+	if !strings.HasPrefix(h.Owner, TicketOwner) {
+		return
+	}
+	earlier, names := j.tickets.grants[h.Session], j.tickets.sets[h.Session]
+	if len(earlier) >= max(1, len(names)) {
+		j.fail(ExactlyOnce, "ticket %d is granted token %d after token %d", h.Session, h.Token, earlier[0].Token)
+	} else if names != nil && names[len(earlier)] != h.Name {
+		j.fail(ExactlyOnce, "ticket %d is granted lock %s, and the next one of its set is lock %s", h.Session, h.Name, names[len(earlier)])
+	}
+	j.tickets.grants[h.Session] = append(earlier, ClaimOf(h))
+}
+
+// checkTicketExpired checks a ticket that has expired while its client still used it.
+func (j *Judge) checkTicketExpired(id lockfsm.SessionID, renewed time.Duration) {
+	leader := j.leader()
+	for t := range j.allTickets {
+		if t.Request.Ticket != id || t.Stage != Waiting && t.Stage != Holding || leader == nil || t.Member != int(leader.id)-1 {
+			continue
+		}
+		if t.ServedSince < renewed && j.isServedBy(t.client, leader, renewed-j.env.Network.LongestClientDelay(), t.Request.TTL/8) {
+			j.fail(Reason, "ticket %d of client %d expires, and nothing was wrong with the client, its link or server %d", id, t.client.number, leader.id)
+		}
+	}
+}
+
+// The stages of a ticket that its client cancels.
+const (
+	cancelAsked = iota + 1
+	cancelApplied
+)
+
+// CancelsTicket notes that a client asks to end its ticket together with the minimum time of its lock.
+func (j *Judge) CancelsTicket(ticket lockfsm.SessionID) {
+	j.tickets.canceled[ticket] = max(j.tickets.canceled[ticket], cancelAsked)
+}
+
+// checkTicketEnd checks a command of the log before it is applied. A ticket's minimum time ends early if its client has
+// asked for that, and only then.
+func (j *Judge) checkTicketEnd(command lockfsm.Command) {
+	switch c := command.(type) {
+	case lockfsm.Cancel:
+		if s := j.model.Sessions[c.Session]; s != nil && strings.HasPrefix(s.Owner, TicketOwner) {
+			if j.tickets.canceled[c.Session] == 0 {
+				j.fail(MinimumTime, "ticket %d is canceled, and its client has not asked for that", c.Session)
+			}
+			j.tickets.canceled[c.Session] = cancelApplied
+		}
+	case lockfsm.Close:
+		if j.model.Sessions[c.Session] != nil && j.tickets.canceled[c.Session] == cancelAsked {
+			j.fail(MinimumTime, "ticket %d is closed with its minimum time, and its client has canceled it", c.Session)
+		}
+	}
+}

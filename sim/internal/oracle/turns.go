@@ -1,0 +1,151 @@
+package oracle
+
+import (
+	"errors"
+	"slices"
+
+	"lockd/client/session"
+	"lockd/lockfsm"
+	"lockd/sim/internal/probe"
+)
+
+// These checks are about what a session tells its application.
+
+// Asks is called when a worker makes the Acquire of a turn.
+func (j *Judge) Asks(t *Turn) { t.Since, t.tokenFloor = j.env.Now(), j.highestTold }
+
+// Granted checks a grant at the moment at which the worker learns of it. The answer has named current as the token that
+// holds the lock.
+func (j *Judge) Granted(t *Turn, current lockfsm.Token) {
+	c := t.client
+	if current != t.Token {
+		j.fail(Reply, "client %d is told that it holds lock %s under token %d, by an answer that says that token %d holds it",
+			c.number, t.Name, t.Token, current)
+	}
+	g, known := j.grants[t.ID()]
+	if !known || g.Claim != t.Claim || g.session != c.session.ID() {
+		j.fail(Reply, "client %d is told that it holds lock %s under %s, which was never granted", c.number, t.Name, t.Describe())
+	}
+	if g.minimum != t.AtLeast {
+		j.fail(MinimumTime, "client %d asked for lock %s for at least %v, and is granted it for at least %v", c.number, t.Name, t.AtLeast, g.minimum)
+	}
+	if g.maximum != t.AtMost {
+		j.fail(Revocation, "client %d asked for lock %s for at most %v, and is granted it for at most %v", c.number, t.Name, t.AtMost, g.maximum)
+	}
+	if t.Token <= t.tokenFloor && !t.IsReader() { // which may join an earlier period
+		j.fail(Tokens, "client %d asked for lock %s after token %d was known, and got token %d", c.number, t.Name, t.tokenFloor, t.Token)
+	}
+	j.highestTold, t.releaseHinted = max(j.highestTold, t.Token), moment{}
+	j.checkGrantTime(t)
+}
+
+// Holds checks a worker that begins to work under its lock against all others who count on that lock.
+func (j *Judge) Holds(t *Turn) {
+	if t.Shape == lockfsm.Exclusive && j.turnRelies(t) {
+		j.checkSoleHolder(t)
+	}
+	j.checkRevokedHolder(t.ID())
+	j.checkBelievers(t.Name)
+}
+
+// checkGrantTime checks in true time how long it has taken until a worker learns of a grant that it has waited for.
+func (j *Judge) checkGrantTime(t *Turn) {
+	c, leader := t.client, j.leader()
+	if !j.settings.Scrutiny || leader == nil || max(j.Monitor.ServesSince(leader), j.lastFault(c, leader), c.lastDisturbance) >= t.Since {
+		return
+	}
+	j.hit(probe.GrantTimed)
+	took := j.env.Now() - j.grants[t.ID()].committedAt
+	if bound := j.Monitor.Trip() + j.env.Network.LongestClientDelay() + j.Monitor.Slowest(promptly); took > bound {
+		j.fail(TimeBound, "client %d learns of its grant of lock %s %v after the commit, and must within %v", c.number, t.Name, took, bound)
+	}
+}
+
+// CheckHeld checks that a worker which was granted its lock finds it held, as long as its lease lasts.
+func (j *Judge) CheckHeld(t *Turn) {
+	if c := t.client; c.Now() < c.session.Until() && !t.Believes() {
+		j.fail(Reason, "client %d was granted lock %s and has its lease, and does not find the lock held", c.number, t.Name)
+	}
+}
+
+// Ends checks an event that ends a worker's turn. Each turn has one such event, it has a reason, and the session keeps
+// nothing of which the worker no longer knows.
+func (j *Judge) Ends(t *Turn, outcome session.Event) {
+	c := t.client
+	if HandleOf(outcome) != t.Handle || !t.awaitsOutcome() {
+		if rejected, _ := outcome.(session.Rejected); !errors.Is(rejected.Err, session.ErrNotHeld) {
+			j.fail(Reply, "client %d is told a second outcome of a request: %T%+v", c.number, outcome, outcome)
+		}
+		return
+	}
+	usable := c.session.Until() != 0
+	if usable && !j.mayEndSo(t, outcome) {
+		j.fail(Reason, "client %d has a session, and its request for lock %s ends with %T%+v", c.number, t.Name, outcome, outcome)
+	}
+	decided := is[session.Released](outcome) || usable && !is[session.Unknown](outcome) && !is[session.Lost](outcome)
+	if id := c.session.ID(); decided && len(j.model.Holders) < manyLocks && j.wants(id, t.Name, t.Value) {
+		j.fail(Reply, "client %d is told %T for lock %s, and its session still holds it or waits for it", c.number, outcome, t.Name)
+	}
+}
+
+func (t *Turn) awaitsOutcome() bool { return t.Stage != Idle && t.Stage != Stopping }
+
+// mayEndSo reports whether a turn may have an outcome while its session is usable.
+func (j *Judge) mayEndSo(t *Turn, outcome session.Event) bool {
+	s := t.client.session
+	ended := j.model.Sessions[s.ID()] == nil
+	takenAway := ended || j.settings.StrayReleases
+	revoked := j.revoked[t.ID()] != nil || t.Token == 0 && j.sessions[s.ID()].revoked
+	switch o := outcome.(type) {
+	case session.Released:
+		return t.Stage == Leaving && o.Result.Revision != 0
+	case session.Canceled:
+		return t.Stage == Leaving
+	case session.Rejected:
+		return t.Stage == Leaving && errors.Is(o.Err, session.ErrCanceled) || errors.Is(o.Err, session.ErrTooManyRequests) && s.Room() <= 0
+	case session.Lost:
+		return ended || revoked || j.grants[t.ID()].releasedElsewhere != 0 || t.Token == 0 && takenAway
+	case session.Refused:
+		switch o.Result.Status {
+		case lockfsm.Busy, lockfsm.TimedOut, lockfsm.Unsupported:
+			return t.Token == 0
+		case lockfsm.StaleToken:
+			return takenAway || revoked || t.Unused
+		}
+	}
+	return false
+}
+
+// SessionEnded checks a session that has ended with some events: each worker knows the outcome of its request.
+func (j *Judge) SessionEnded(c *Client, events []session.Event) {
+	for _, t := range c.Turns {
+		// A request that is made in the step in which the session ends is rejected afterwards.
+		if t.awaitsOutcome() && !slices.ContainsFunc(events, func(e session.Event) bool { return HandleOf(e) == t.Handle }) {
+			j.fail(Reply, "the session of client %d has ended, and its request for lock %s has no outcome", c.number, t.Name)
+		}
+	}
+	if c.session.GivesBack() {
+		j.fail(Status, "the session of client %d has ended, and says that it still gives something back", c.number)
+	}
+}
+
+// HandleOf returns the handle that an event is about; zero: it is about the session.
+func HandleOf(event session.Event) session.Handle {
+	switch e := event.(type) {
+	case session.Granted:
+		return e.Handle
+	case session.Released:
+		return e.Handle
+	case session.Canceled:
+		return e.Handle
+	case session.Refused:
+		return e.Handle
+	case session.Rejected:
+		return e.Handle
+	case session.Lost:
+		return e.Handle
+	case session.Unknown:
+		return e.Handle
+	}
+	return 0
+}

@@ -1,0 +1,101 @@
+package oracle
+
+import (
+	"slices"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// unnumbered is what the judge knows of the Acquires without a sequence number, by their places.
+type unnumbered struct {
+	withdrawnIn map[lockfsm.Place]raft.Term // the term of the first Withdraw
+	told        map[lockfsm.Place]bool      // a script was told of the grant
+}
+
+func newUnnumbered() unnumbered {
+	return unnumbered{withdrawnIn: map[lockfsm.Place]raft.Term{}, told: map[lockfsm.Place]bool{}}
+}
+
+// CheckScriptAnswer checks what a script is told about its Acquire: a grant is sent or taken back, never both, and a
+// refusal leaves nothing behind.
+func (j *Judge) CheckScriptAnswer(acquire lockfsm.Acquire, answer server.Answer) {
+	result, _ := answer.(lockfsm.Result)
+	if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Unknown {
+		return
+	}
+	if result.Status != lockfsm.OK {
+		if j.wants(acquire.Session, acquire.Name, nil) {
+			j.fail(Reply, "session %d is refused lock %s with %+v, and holds it or waits for it", acquire.Session, acquire.Name, answer)
+		}
+		return
+	}
+	if g := j.grants[j.idOf(result.Token, result.Place)]; g.Name != acquire.Name || g.Shape != acquire.Shape || g.Seat != result.Seat ||
+		g.session != acquire.Session || j.unnumbered.withdrawnIn[result.Place] != 0 {
+		j.fail(Reply, "session %d is told that it holds lock %s under %s, which was never granted or was withdrawn",
+			acquire.Session, acquire.Name, Claim{acquire.Name, acquire.Shape, result.Token, result.Seat, result.Place}.Describe())
+	}
+	j.unnumbered.told[result.Place] = true
+}
+
+// checkWithdrawal checks a Withdraw that is committed.
+func (j *Judge) checkWithdrawal(withdraw lockfsm.Withdraw, term raft.Term) {
+	if j.unnumbered.told[withdraw.Place] {
+		j.fail(Belief, "the Acquire of lock %s at place %d is withdrawn, and its caller was told of its grant", withdraw.Name, withdraw.Place)
+	}
+	if j.unnumbered.withdrawnIn[withdraw.Place] == 0 {
+		j.unnumbered.withdrawnIn[withdraw.Place] = term
+	}
+	j.hit(probe.WaitWithdrawn)
+}
+
+// checkOrphans checks an idle leader: each wait without a sequence number has a caller here. A wait that was made at an
+// earlier leader may stay for a few election timeouts, so that its caller can resume it.
+func (j *Judge) checkOrphans(m *process) {
+	if m.Now() <= max(m.waiterHungUpAt, m.retriesAt)+promptly {
+		return
+	}
+	resumable := m.Now() <= m.idleFrom+j.fewElections()+promptly
+	for _, w := range j.model.Queue {
+		if inherited := w.Place < lockfsm.Place(m.firstEntry); w.Sequence == 0 && !(inherited && resumable) && !m.hasCallerAt(w.Place) {
+			j.fail(TimeBound, "server %d leads, and keeps place %d in the queue of lock %s for a caller that is gone", m.id, w.Place, w.Name)
+		}
+	}
+}
+
+// waitedUntil reports whether the wait at a place was not settled up to an entry. A grant that its caller was not told
+// of is withdrawn, because the earlier leader may have done so already.
+func (j *Judge) waitedUntil(place lockfsm.Place, index raft.Index) bool {
+	for ; index > raft.Index(place); index-- {
+		if slices.ContainsFunc(j.stateAt(index).applied.Settled, func(s lockfsm.Settled) bool { return s.Place == place }) {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *process) hasCallerAt(place lockfsm.Place) bool {
+	for _, c := range m.calls {
+		if c.place == place {
+			return true
+		}
+	}
+	return false
+}
+
+// checkResumed checks the answer to a call that has resumed a wait. The first such call at a new leader keeps its place
+// if it comes within an election timeout.
+func (j *Judge) checkResumed(m *process, c *call, r server.Resume, result lockfsm.Result) {
+	if result.Status == lockfsm.OK && (result.Session != r.Acquire.Session || result.Place != r.Place) {
+		j.fail(Reply, "server %d answers the resumed wait of session %d at place %d with %+v", m.id, r.Acquire.Session, r.Place, result)
+	}
+	inTime := c.firstResume && r.Place < lockfsm.Place(m.firstEntry) && m.Now() < m.electedAt+m.ElectionTimeout()
+	if result.Status == lockfsm.Canceled && inTime && j.unnumbered.withdrawnIn[r.Place] == m.Status().Term && j.waitedUntil(r.Place, m.firstEntry) {
+		j.fail(Reason, "server %d withdraws the wait at place %d, which its caller has resumed in time", m.id, r.Place)
+	}
+	if result.Status == lockfsm.OK {
+		j.hit(probe.WaitResumed)
+	}
+}

@@ -1,0 +1,107 @@
+package oracle
+
+import (
+	"iter"
+	"strings"
+	"unsafe"
+
+	"lockd/internal/harness/lockmodel"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/sim/internal/probe"
+)
+
+// CheckWatched checks a member's answer to a watcher's call, and applies it to the watcher's copy of the state.
+func (j *Judge) CheckWatched(member Member, asked server.Watch, answer server.Watched, copied *lockmodel.Copy) {
+	if wrong := j.wrongWatched(j.process(member), asked, answer, copied); wrong != "" {
+		j.fail(Watching, "server %d answers %+v with %s: %s", member.ID(), asked, j.describe(answer), wrong)
+	}
+}
+
+func (j *Judge) wrongWatched(m *process, asked server.Watch, answer server.Watched, copied *lockmodel.Copy) string {
+	if wrong := lockmodel.WrongChanges(asked, answer, j.eventsBetween, j.model.Revision); wrong != "" {
+		return wrong
+	}
+	if wrong := j.wrongCopy(copied, answer); wrong != "" {
+		return wrong
+	}
+	return j.wrongWithoutEvents(m, asked, answer)
+}
+
+// hasNews reports whether a member has a state to describe to a watcher, or has applied an event for it.
+func (j *Judge) hasNews(m *process, c *call, watch server.Watch) bool {
+	if c.dueAt != 0 || watch.Listing || watch.From.Cluster != lockmodel.Cluster {
+		return true
+	}
+	from, to := watch.From, server.Cursor{Revision: m.server.Machine().Revision() + 1}
+	if c.lookedTo > from.Revision {
+		from = server.Cursor{Revision: c.lookedTo}
+	}
+	c.lookedTo = min(to.Revision, j.model.Revision+1)
+	for e := range j.eventsBetween(from, to) {
+		if strings.HasPrefix(e.Name, watch.Prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+// eventsBetween yields the model's events from one cursor to before another.
+func (j *Judge) eventsBetween(from, to server.Cursor) iter.Seq[*lockfsm.Event] {
+	return func(yield func(*lockfsm.Event) bool) {
+		for revision := max(from.Revision, uint64(j.base)); revision <= min(to.Revision, j.model.Revision); revision++ {
+			events := j.stateAt(raft.Index(revision)).applied.Events
+			for i := range events {
+				at := server.Cursor{Revision: revision, Index: uint32(i)}
+				if !lockmodel.IsBefore(at, from) && lockmodel.IsBefore(at, to) && !yield(&events[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// wrongCopy applies an answer to the watcher's copy, and compares that with the model if the watcher has caught up.
+func (j *Judge) wrongCopy(copied *lockmodel.Copy, answer server.Watched) string {
+	if wrong := copied.Follow(answer); wrong != "" {
+		return wrong
+	}
+	if answer.Synced && answer.Reset == 0 {
+		j.hit(probe.StateListedInParts)
+	}
+	if answer.Next.Listing || answer.Next.From.Revision <= j.model.Revision {
+		return ""
+	}
+	j.hit(probe.WatcherCompared)
+	return copied.Differs(lockmodel.CopyOf(j.model, answer.Next.Prefix))
+}
+
+// wrongWithoutEvents demands a reason for an answer that is a reset or a progress mark.
+func (j *Judge) wrongWithoutEvents(m *process, asked server.Watch, answer server.Watched) string {
+	switch answer.Reset {
+	case server.ResetStart:
+		return unless(asked.From == server.Cursor{}, "the watcher has a cursor")
+	case server.ResetUnknownCursor:
+		ahead := lockmodel.IsBefore(server.Cursor{Revision: m.revision + 1}, asked.From)
+		return unless(asked.From.Cluster != lockmodel.Cluster || ahead, "the member has come to that cursor")
+	case server.ResetBehind:
+		j.hit(probe.WatcherFellBehind)
+		return unless(j.mayHaveDropped(m, asked.From), "the member has room for all events since that cursor")
+	}
+	if len(answer.Events) > 0 || answer.Synced {
+		return ""
+	}
+	j.hit(probe.ProgressMarked)
+	return unless(m.leader != 0, "a member that knows no leader can't tell that nothing has happened")
+}
+
+// mayHaveDropped reports whether a member may lack an event from a cursor on: it has started from a later snapshot, or
+// the events take more than half of its memory for them.
+func (j *Judge) mayHaveDropped(m *process, from server.Cursor) bool {
+	bytes := 0
+	for e := range j.eventsBetween(from, server.Cursor{Revision: m.server.Machine().Revision() + 1}) {
+		bytes += int(unsafe.Sizeof(*e)) + len(e.Owner) + len(e.Name) + len(e.Value)
+	}
+	return from.Revision <= uint64(m.restoredAt) || j.settings.Server.EventBytes != 0 && 2*bytes > j.settings.Server.EventBytes
+}
