@@ -83,7 +83,7 @@ func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operati
 	w.judge.CheckScriptAnswer(acquire, answer)
 	switch result, _ := answer.(lockfsm.Result); result.Status {
 	case lockfsm.OK:
-		held := oracle.Claim{acquire.Name, acquire.Shape, result.Token, result.Seat, result.Place}
+		held := oracle.Claim{Name: acquire.Name, Shape: acquire.Shape, Token: result.Token, Seat: result.Seat, Place: result.Place}
 		w.Tell("script %d holds lock %s, %s", s.number+1, acquire.Name, held.Describe())
 		o := w.recordReturn(operation, linearizability.Done)
 		*o = held.AddTo(*o)

@@ -29,15 +29,12 @@
 //	internal/environment  true time and events, clocks, the network, disks, accidents and partitions
 //	internal/consensus    the oracles for consensus and durability
 //	internal/conduct      the oracles for Raft's time bounds, reasons and status
-//	internal/protocol     the specification of each step of a Raft node
-//	internal/contract     the same for a client's session
-//	internal/forgery      messages that no correct member sends
 //	internal/bare         Raft nodes by themselves, under dense faults: the profile "raft"
 //	internal/drill        drives a log on a spare disk through errors and damage
 //	internal/cluster      Raft members: their processes, their logs, and the faults of both
 //	internal/rafttrace    records what a member does, when a run is replayed for people
 //
-// This package is the lock service on top of them:
+// This package is the lock service on top of them, and internal/oracle has its oracles:
 //
 //	world…     the run itself: events in order, the verdict, the trace
 //	member…    the lock service on a member: versions, messages and calls
@@ -47,7 +44,6 @@
 //	knobs…     what a seed draws once for a run: tuning, load, enabled faults; one function for each profile
 //	nemesis…   plans the attacks, and ends them
 //	fault_…    what each kind of attack does, and whom it hits
-//	judge…     what must hold, and the checks
 //	trace…     records calls, beliefs and grants (internal/harness/trace)
 //
 // # Faults
@@ -59,7 +55,7 @@
 // follows the schedule has the same hash.
 //
 // The faults stay within what the protocol promises to survive. Durable data is destroyed on a minority of the servers
-// at most. The error of a clock is measured, and relaxes two checks by exactly that much (judge_clock_bounds.go). The
+// at most. The error of a clock is measured, and relaxes two checks by exactly that much (internal/oracle). The
 // profiles whose names begin with "beyond" exceed the promises. There the service must refuse to serve rather than
 // answer wrongly. Only reads by lease, which rest on clocks alone, may be stale there, and the oracles must notice.
 //
@@ -86,25 +82,19 @@
 //
 // # Oracles
 //
-// Each oracle (judge_oracles.go) is one sentence that must hold in every run. They are checked from several sides:
+// Each oracle states one promise that must hold in every run. They are checked from several sides:
 //
-//   - Package internal/consensus observes the members from outside, and tracks what each disk must hold.
-//   - The reference model (internal/harness/lockmodel) is a second lock service, written as plainly as possible. It
-//     executes each committed entry, and its result is compared with that of the lock machine (judge_model.go).
+//   - The packages internal/consensus and internal/conduct observe the members from outside, and track what each disk
+//     must hold.
+//   - A reference model (internal/harness/lockmodel) executes each committed entry, and internal/oracle compares the
+//     lock machine, each answer and each event with it.
 //   - Clients are checked by what they believe at instants of true time, the resource by the order of its tokens, and
 //     sessions by the true time that they were given.
-//   - Those who hold a lock together must tolerate each other, by the machine's events and by what clients believe
-//     (judge_shapes.go).
-//   - What watchers get, and the histories of locks, are compared with the model's events (judge_watch.go,
-//     judge_lock_history.go).
-//   - Each step of a member and of a session is checked for its time and its reason (internal/conduct,
-//     internal/contract, judge_serving.go). The default profile does so in a share of its runs (knobs_scrutiny.go).
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows
 //     nothing about servers.
 //   - A failed assertion in the product fails the run, too. So does a run in which no lock was granted.
 //
-// Probes (probe.go) count situations that must come up in some run. If no client ever waited for a lock, the runs say
-// nothing about queues.
+// Probes (internal/probe) count situations that must come up in some run.
 //
 // The hash of a run covers every event and its bytes. Two runs of one seed have the same hash; otherwise something in
 // the product depends on more than its inputs.

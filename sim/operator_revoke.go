@@ -73,7 +73,7 @@ func (r *revoker) revokeAll(name string) {
 			w.hit(probe.AllRevoked)
 		}
 		for _, h := range shown.Holders {
-			w.after(0, func() { r.revoke(oracle.Claim{name, h.Shape, h.Token, h.Seat, h.Place}, revoke) })
+			w.after(0, func() { r.revoke(oracle.Claim{Name: name, Shape: h.Shape, Token: h.Token, Seat: h.Seat, Place: h.Place}, revoke) })
 		}
 	}})
 }
@@ -99,7 +99,7 @@ func (r *revoker) revoke(g oracle.Claim, revoke lockfsm.Revoke) {
 }
 
 // recordRevocation adds a revocation to the history, as a release by somebody else that got no answer: the grant may
-// end from now on. How long it must still last is checked in judge_revocation.go.
+// end from now on. How long it must still last is checked by the oracle of revocations.
 func (w *world) recordRevocation(g oracle.Claim) {
 	operator := int32((1+batchedTickets)*w.config.Clients + w.knobs.scripts + 1) // past all clients, tickets and scripts
 	w.recordCall(g.AddTo(linearizability.Operation{Kind: linearizability.Release, Client: operator}))

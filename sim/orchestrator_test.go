@@ -10,7 +10,7 @@ import (
 
 func TestOrchestratedRunsReplaceMembersAndRepeatFromTheirSchedules(t *testing.T) {
 	t.Parallel()
-	hits := map[probe.Probe]uint64{replacedItself: 0, restartedInBootstrap: 0, twinApplied: 0}
+	hits := map[probe.Probe]uint64{probe.ReplacedItself: 0, probe.RestartedInBootstrap: 0, probe.TwinApplied: 0}
 	for seed := range uint64(12) {
 		config := Config{Seed: seed, Profile: Orchestrated, Members: 5, Clients: 1, Duration: 15 * second, Record: true}
 		report := Run(config)
