@@ -8,14 +8,14 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
-	"lockd/sim/internal/forgery"
 	"lockd/sim/internal/oracle"
 	"lockd/wire"
 )
 
 // A member must drop what no correct member can have sent, and its decoders must survive any bytes. So before some
-// messages, their receiver gets a copy with one impossible change (package forgery).
+// messages, their receiver gets a copy with one impossible change (consensus.Forge).
 
 // forged is an input of a member: a message that it must drop.
 type forged struct{ envelope raft.Envelope }
@@ -39,7 +39,7 @@ func (m *member) garble(e environment.Event, envelope *raft.Envelope) {
 	copied, err := wire.DecodeEnvelope(slices.Clone(e.Bytes), m.supports)
 	must(err)
 	copied.Incarnation = envelope.Incarnation
-	forge := forgery.Draw(d, &copied, m.server.Node(), m.Now())
+	forge := consensus.Forge(d, &copied, m.server.Node(), m.Now())
 	if m.supports == lockfsm.Newest { // an older binary would stop at what it takes for a later version
 		forge()
 		m.Step(forged{copied})

@@ -8,7 +8,6 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/internal/consensus"
-	"lockd/sim/internal/protocol"
 	"lockd/sim/internal/rafttrace"
 )
 
@@ -42,20 +41,6 @@ func describeResult(err error) string {
 	return err.Error()
 }
 
-func describeInput(input any) string {
-	switch in := input.(type) {
-	case raft.Receive:
-		return fmt.Sprintf("%s from server %d", raft.Describe(in.Envelope.Message), in.Envelope.From)
-	case protocol.Propose:
-		return fmt.Sprintf("a proposal of %d bytes", len(in.Command))
-	case protocol.Reconfigure:
-		return describeChange(in.Change)
-	case raft.Snapshotted:
-		return fmt.Sprintf("its snapshot at entry %d", in.Snapshot.Index)
-	}
-	return fmt.Sprintf("%T%+v", input, input)
-}
-
 func describeChange(c raft.Change) string {
 	return fmt.Sprintf("a change that adds %v, promotes %v and removes %v", consensus.IDs(c.Add), c.Promote, c.Remove)
 }
@@ -82,9 +67,9 @@ func (m *member) DescribeCommand(data []byte) string {
 func (m *member) DescribeState() string { return "" }
 
 // traceCall records an input that is no raft.Input: a call of one of the node's methods, or a forged message.
-func (m *member) traceCall(done any) {
-	if _, recorded := done.(raft.Input); m.trace != nil && !recorded {
+func (m *member) traceCall(input any) {
+	if _, recorded := input.(raft.Input); m.trace != nil && !recorded {
 		place := m.world.TracePlace(m.place)
-		m.world.Log().Enter(trace.Event{Place: place, Text: fmt.Sprintf("%s takes %s", place, rafttrace.Describe(done))})
+		m.world.Log().Enter(trace.Event{Place: place, Text: fmt.Sprintf("%s takes %s", place, rafttrace.Describe(input))})
 	}
 }

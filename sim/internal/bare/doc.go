@@ -2,9 +2,8 @@
 // it can be dense. Limits are tiny, logs and snapshots are damaged and members come and go all the time, and states
 // that take a whole cluster hours to reach come about in milliseconds.
 //
-// Each node is drained after each input, and package protocol checks both against the specification. The oracles of
-// packages consensus and conduct watch as well, except that of a stable leader, and reads and snapshots are compared
-// with the committed log.
+// Each node is drained after each input. The oracles of packages consensus and conduct watch, except that of a stable
+// leader, and caller.go checks what a node returns to its caller.
 //
 // Clocks count whole ticks, of which a heartbeat interval has a few. So it often happens that two times are equal, and
 // both sides of a bound are tried.

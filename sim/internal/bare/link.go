@@ -10,8 +10,6 @@ import (
 	"lockd/sim/draw"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
-	"lockd/sim/internal/forgery"
-	"lockd/sim/internal/protocol"
 )
 
 // link is one direction between two members. While it is narrow, each byte of data takes its time, and messages queue.
@@ -52,9 +50,7 @@ func (m *member) send(e raft.Envelope) {
 func dataBytes(message raft.Message) (bytes int) {
 	switch m := message.(type) {
 	case *raft.Append:
-		for _, e := range m.Entries {
-			bytes += len(e.Data)
-		}
+		bytes = entryBytes(m.Entries)
 	case *raft.Chunk:
 		bytes = len(m.Data)
 	case *raft.SnapshotPart:
@@ -98,17 +94,19 @@ func (m *member) receive(e raft.Envelope) {
 	m.step(raft.Receive{Envelope: e})
 }
 
+// forgedMessage is the input for a message that the node must drop.
+type forgedMessage struct{}
+
 // garble gives the member a forged copy of a message. It returns the message, in which it may have changed a bit of a
 // snapshot that only the checksum of the whole shows.
 func (m *member) garble(e raft.Envelope) raft.Envelope {
 	w, d, forged := m.world, m.garbles.Draws(), copyOf(e)
 	m.garbles.RecordOccurred()
 	w.CountObserved(schedule.Garble)
-	forgery.Draw(d, &forged, m.node, m.Now())()
-	m.take(protocol.Forged{}, func() any {
+	consensus.Forge(d, &forged, m.node, m.Now())()
+	m.take(forgedMessage{}, func() {
 		m.node.Step(m.Now(), raft.Receive{Envelope: forged})
 		w.judge.NoteForged(m)
-		return protocol.Forged{}
 	})
 	e = copyOf(e)
 	if data := reflect.ValueOf(e.Message).Elem().FieldByName("Data"); data.IsValid() && data.Len() > 0 && d.Chance(draw.Million/8) {

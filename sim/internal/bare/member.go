@@ -1,7 +1,6 @@
 package bare
 
 import (
-	"bytes"
 	"reflect"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"lockd/schedule"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
-	"lockd/sim/internal/protocol"
 	"lockd/sim/internal/rafttrace"
 )
 
@@ -34,10 +32,11 @@ type member struct {
 	// Of the present process. A member that is down has a nil node.
 	boot    uint32
 	node    *raft.Node
-	checker *protocol.Checker // nil: it has found a mistake, and the run goes on
 	output  raft.Output
 	status  raft.Status // at the last drain
 	timerAt time.Duration
+	reads   []openRead    // in the order in which they began
+	known   []raft.Member // at the last drain
 }
 
 func newMember(w *World, place int) *member {
@@ -66,7 +65,7 @@ func (m *member) Deadline() time.Duration        { return m.node.Deadline() }
 func (m *member) ElectionTimeout() time.Duration { return m.world.knobs.raft.ElectionTimeout }
 func (m *member) LongestSync() time.Duration     { return m.disk.longestSync }
 
-// LastTrouble is always now, because package protocol says when a leader may be replaced.
+// LastTrouble is always now, which turns the oracle of a stable leader off: these runs are never calm for long enough.
 func (m *member) LastTrouble(now time.Duration) time.Duration { return now }
 
 func (m *member) LastFault(now time.Duration) time.Duration {
@@ -103,7 +102,7 @@ func (m *member) start() {
 	given := stored
 	given.Snapshot.Membership = m.inAnyOrder(stored.Snapshot.Membership)
 	m.node = raft.New(config, given, m.Now())
-	m.checker, m.status = protocol.New(m.node, config, &stored, m.Now()), m.node.Status()
+	m.status, m.known = m.node.Status(), m.node.Known()
 	m.trace.Started()
 	w.judge.NoteStarted(m)
 	w.monitor.Started(m, &stored)
@@ -138,16 +137,13 @@ func (m *member) stop(d draw.Draws, downtime time.Duration) {
 	m.trace.Stopped()
 	m.world.judge.NoteStopped(m)
 	m.world.monitor.Stopped(m)
-	m.node, m.timerAt = nil, 0
+	m.node, m.timerAt, m.reads = nil, 0, nil
 	m.boot++
 	m.later(downtime, m.start)
 }
 
 func (m *member) step(input raft.Input) {
-	m.take(input, func() any {
-		m.node.Step(m.Now(), m.passed(input))
-		return input
-	})
+	m.take(input, func() { m.node.Step(m.Now(), m.passed(input)) })
 }
 
 // passed returns an input in one of the forms that a node takes: also as a pointer, or with an unsorted membership.
@@ -167,15 +163,14 @@ func (m *member) passed(input raft.Input) raft.Input {
 	return pointer.Interface().(raft.Input)
 }
 
-// take gives the node one input and drains it, under the eyes of all oracles. The function do carries the input out,
-// and returns it as package protocol knows it.
-func (m *member) take(input any, do func() any) {
+// take gives the node one input and drains it, under the eyes of all oracles. The function do carries the input out.
+func (m *member) take(input any, do func()) {
 	w, out := m.world, &m.output
 	cause := w.Log().Current()
 	m.trace.BeforeStep(input)
 	w.monitor.BeforeStep(m, input)
-	done := do()
-	m.traceCall(done)
+	m.traceCall(input)
+	do()
 	m.trace.AfterStep()
 	w.judge.AfterStep(m)
 	w.monitor.AfterStep(m)
@@ -185,36 +180,17 @@ func (m *member) take(input any, do func() any) {
 		out.Record.Snapshot.Membership, _ = received.Membership.Sorted()
 	}
 	m.trace.AfterDrain(&out.Record, out.Send)
+	before := m.status
 	m.status = w.judge.AfterDrain(m, &out.Record)
 	m.write(out.Record)
 	m.sendAll()
-	m.checkState()
+	m.checkOutput(&before)
 	w.monitor.AfterDrain(m, &m.status, &out.Record, out.Send)
-	if m.checker != nil {
-		if err := m.checker.Check(m.Now(), done, out); err != nil {
-			m.checker = nil
-			w.fail(Protocol, "after %s, %v", describeInput(done), err)
-		}
-	}
 	m.SetTimer()
 	if m.draws.Chance(w.knobs.compaction) {
 		m.later(w.knobs.tick, m.compact)
 	}
 	w.Log().Resume(cause)
-}
-
-// checkState checks what the state machine is given: a received snapshot, and the index of each read.
-func (m *member) checkState() {
-	w := m.world
-	if s := m.output.Install; s != nil && !bytes.Equal(s.Data, w.stateAt(s.Index)) {
-		w.fail(StateMachine, "server %d installs another state than that of entry %d", m.id, s.Index)
-	}
-	for _, r := range m.output.Reads {
-		if r.Index < w.reads[r.ID] || r.Index > m.status.Applied {
-			w.fail(Linearizable, "server %d serves a read at entry %d; it has applied entry %d, and entry %d was committed before the read began",
-				m.id, r.Index, m.status.Applied, w.reads[r.ID])
-		}
-	}
 }
 
 // stateAt returns the bytes that stand for the state machine as of an entry.

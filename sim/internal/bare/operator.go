@@ -6,11 +6,19 @@ import (
 
 	"lockd/raft"
 	"lockd/sim/draw"
-	"lockd/sim/internal/protocol"
 )
 
-// call is the input that package conduct sees for a call of one of the node's methods.
-type call struct{}
+// The calls of a node's methods, as inputs for the oracles and the trace.
+type (
+	callPropose struct{ Bytes int }
+	callRead    struct {
+		ID uint64
+		By raft.Confirmation
+	}
+	callAsk         struct{}
+	callTransfer    struct{ To raft.ID }
+	callReconfigure struct{ Change raft.Change }
+)
 
 // operate makes a burst of calls, mostly at the leader, and plans the next one.
 func (w *World) operate() {
@@ -31,31 +39,29 @@ func (w *World) operate() {
 }
 
 func (m *member) propose(d draw.Draws) {
-	p := protocol.Propose{Command: make([]byte, 4*d.Below(m.world.knobs.command/4+1))}
-	for i := range p.Command {
-		p.Command[i] = byte('a' + d.Below(26))
+	command := make([]byte, 4*d.Below(m.world.knobs.command/4+1))
+	for i := range command {
+		command[i] = byte('a' + d.Below(26))
 	}
-	m.take(call{}, func() any {
-		p.Index, p.Err = m.node.Propose(m.Now(), p.Command)
-		return p
+	m.take(callPropose{len(command)}, func() {
+		index, err := m.node.Propose(m.Now(), command)
+		m.checkProposal(command, index, err)
 	})
 }
 
 func (m *member) read(d draw.Draws) {
 	w := m.world
-	r := protocol.Read{ID: uint64(len(w.reads) + 1), By: raft.ByRound}
-	if w.reads[r.ID] = w.judge.LastCommitted(); d.Chance(w.knobs.byLease) {
-		r.By = raft.ByLease
+	w.lastRead++
+	call := callRead{w.lastRead, raft.ByRound}
+	if d.Chance(w.knobs.byLease) {
+		call.By = raft.ByLease
 	}
-	m.take(call{}, func() any {
-		r.Err = m.node.Read(m.Now(), r.ID, r.By)
-		return r
-	})
+	m.take(call, func() { m.noteRead(call.ID, m.node.Read(m.Now(), call.ID, call.By)) })
 }
 
 func (m *member) ask(draw.Draws) {
 	m.step(raft.Timeout{}) // Ask does not take the time
-	m.take(call{}, func() any { return protocol.Ask{Round: m.node.Ask()} })
+	m.take(callAsk{}, func() { m.node.Ask() })
 }
 
 func (a *attack) handOver() bool {
@@ -63,31 +69,26 @@ func (a *attack) handOver() bool {
 }
 
 func (m *member) transfer(to raft.ID) bool {
-	t := protocol.Transfer{To: to}
-	m.take(call{}, func() any {
-		t.Err = m.node.Transfer(m.Now(), t.To)
-		return t
-	})
-	m.world.Tell("server %d is asked to hand over (to server %d; 0 is any): %s", m.id, t.To, describeResult(t.Err))
-	return t.Err == nil
+	var err error
+	m.take(callTransfer{to}, func() { err = m.node.Transfer(m.Now(), to) })
+	m.world.Tell("server %d is asked to hand over (to server %d; 0 is any): %s", m.id, to, describeResult(err))
+	return err == nil
 }
 
 // changeMembers asks for up to three changes at once, and sometimes for a handover to a member that they remove.
 func (a *attack) changeMembers() bool {
 	m := a.member
-	var r protocol.Reconfigure
+	var change raft.Change
 	for range draw.Pick(a.draws, 1, 1, 1, 2, 3) {
-		a.addStep(&r.Change, &m.status.Membership)
+		a.addStep(&change, &m.status.Membership)
 	}
-	m.take(call{}, func() any {
-		r.Index, r.Err = m.node.Reconfigure(m.Now(), r.Change)
-		return r
-	})
-	m.world.Tell("server %d is asked for %s: %s", m.id, describeChange(r.Change), describeResult(r.Err))
-	if len(r.Change.Remove) > 0 && a.draws.Chance(draw.Million/4) {
-		m.transfer(r.Change.Remove[0])
+	var err error
+	m.take(callReconfigure{change}, func() { _, err = m.node.Reconfigure(m.Now(), change) })
+	m.world.Tell("server %d is asked for %s: %s", m.id, describeChange(change), describeResult(err))
+	if len(change.Remove) > 0 && a.draws.Chance(draw.Million/4) {
+		m.transfer(change.Remove[0])
 	}
-	return r.Err == nil
+	return err == nil
 }
 
 // addStep adds something to a change. Most steps make sense for the membership, and the others must be refused.

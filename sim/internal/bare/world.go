@@ -14,10 +14,10 @@ import (
 
 // The oracles of this package, beside those of consensus and conduct. Package sim states what each one demands.
 const (
-	Protocol     = "protocol"
 	Linearizable = "linearizability"
 	StateMachine = "state-machine"
 	Liveness     = "liveness"
+	Reply        = "reply"
 )
 
 // healingTimeouts is how many election timeouts the cluster has after the last fault to commit an entry at all members.
@@ -45,11 +45,11 @@ type World struct {
 	monitor     *conduct.Monitor
 	faultsEnd   time.Duration
 	calls       draw.Draws
-	reads       map[uint64]raft.Index // what was committed when each read began
-	removedLast *member               // an operator is likely to add it again
-	planned     []func()              // by the numbers of their events
-	attacks     []attack              // the same
-	sent        []raft.Envelope       // the same
+	lastRead    uint64          // the ID of the last read
+	removedLast *member         // an operator is likely to add it again
+	planned     []func()        // by the numbers of their events
+	attacks     []attack        // the same
+	sent        []raft.Envelope // the same
 }
 
 // The kinds of events beside the environment's own.
@@ -61,7 +61,7 @@ const (
 // New returns a cluster that is bootstrapped and has not started.
 func New(config Config) *World {
 	e := config.Environment
-	w := &World{config: config, knobs: drawKnobs(e.Seed, e.Members), calls: draw.New(e.Seed, "calls"), reads: map[uint64]raft.Index{}}
+	w := &World{config: config, knobs: drawKnobs(e.Seed, e.Members), calls: draw.New(e.Seed, "calls")}
 	e.Conditions, e.Distance, e.Process = &w.knobs.Conditions, &w.knobs.distance, func(place int) environment.Process { return w.members[place] }
 	w.Environment = environment.New(e)
 	for place := range e.Members {

@@ -36,18 +36,20 @@ func changing[M raft.Message](change func(M)) flaw {
 	}}
 }
 
-// The cluster elects a leader, commits commands, and transfers its leadership. None of the flaws is unsafe.
+// The cluster elects a leader, commits commands, and transfers its leadership. None of the flaws is unsafe, and
+// those without an oracle break no promise.
 func TestTheMonitorTellsFlawedMembersFromSoundOnes(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw   flaw
 		oracle conduct.Oracle
 	}{
 		"none":                       {},
+		"links are measured often":   {flaw: configured(func(c *raft.Config) { c.MeasureInterval /= 2 })},
+		"the window is small":        {flaw: configured(func(c *raft.Config) { c.MaxInflight = 1 })},
 		"heartbeats are rare":        {configured(func(c *raft.Config) { c.Heartbeat += time.Millisecond }), conduct.TimeBound},
 		"elections begin late":       {configured(func(c *raft.Config) { c.ElectionTimeout *= 3 }), conduct.TimeBound},
 		"elections begin early":      {configured(func(c *raft.Config) { c.ElectionTimeout /= 2 }), conduct.Reason},
-		"links are measured often":   {configured(func(c *raft.Config) { c.MeasureInterval /= 2 }), conduct.Reason},
-		"the window is not used":     {configured(func(c *raft.Config) { c.MaxInflight = 1 }), conduct.TimeBound},
+		"links are not measured":     {withholding[*raft.Ping](), conduct.TimeBound},
 		"pre-votes get no answer":    {withholding[*raft.PreVoteReply](), conduct.TimeBound},
 		"the target is not told":     {withholding[*raft.TimeoutNow](), conduct.TimeBound},
 		"pre-votes are refused":      {changing(func(m *raft.PreVoteReply) { m.Granted = false }), conduct.Reason},

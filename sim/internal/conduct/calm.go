@@ -13,12 +13,12 @@ import (
 // or dropped nothing does not count. The bounds are sums of the longest delays that the run has drawn without a fault,
 // so they are tight where disks and links are fast: far below a heartbeat, which would repair most mistakes.
 
-// calmSince returns the true time since which a member has worked, with a complete log.
+// calmSince returns the true time since which a member has worked, with a complete log and a disk that does not hang.
 func (c *Monitor) calmSince(v *view) time.Duration {
 	if v.Node() == nil || v.Node().Hole().First != 0 {
 		return c.env.Now()
 	}
-	return max(v.LastFault(c.env.Now()), v.damagedAt)
+	return max(v.LastFault(c.env.Now()), v.impairedAt)
 }
 
 // linkCalmSince returns the true time since which all messages between two members have arrived in time.
@@ -56,9 +56,10 @@ func (c *Monitor) Fastest(d time.Duration) time.Duration {
 	return d / time.Duration(draw.Million+c.config.Drift) * draw.Million
 }
 
-// recovery returns how long a leader may need after a fault to find out how far a follower is: a pause after a loss,
-// the next heartbeat, and its answer.
-func (c *Monitor) recovery() time.Duration { return c.Slowest(2*c.config.Raft.Heartbeat) + c.Round() }
+// recovery returns how long a leader may need after a fault to find out how far a follower is.
+func (c *Monitor) recovery() time.Duration {
+	return c.Slowest(c.config.Raft.ElectionTimeout) + c.Round()
+}
 
 // calmQuorum reports whether some members that are a quorum, and all links between them, were calm since an instant.
 // They must agree on the membership, and include the given members.

@@ -22,12 +22,9 @@ func (b *ballot) noteAttempt(attempt uint64) {
 	}
 }
 
-// protectsLeader reports whether a member may refuse to help any candidate, before its step.
-func (v *view) protectsLeader() bool {
-	now := v.step.at
-	return v.step.role == raft.Leader || now < v.timer.boundUntil ||
-		v.step.leader != 0 && now < v.timer.heardAt+v.Node().ElectionTimeout()
-}
+// mayProtectLeader reports whether a member may refuse to help any candidate, before its step: it names a leader, or a
+// promise may bind it. checkTimedOut bounds for how long it names a leader that it does not hear.
+func (v *view) mayProtectLeader() bool { return v.step.leader != 0 || v.step.at < v.timer.boundUntil }
 
 // mustSupport reports whether a member has no reason against a candidate whose log ends at a position.
 func (v *view) mustSupport(end raft.Position) bool {
@@ -51,7 +48,7 @@ func (c *Monitor) checkVoting(v *view) {
 			v.ballot.granted = append(v.ballot.granted, s.from)
 		}
 	case *raft.Vote:
-		heeded := (m.Transfer || !v.protectsLeader()) && m.Term > s.term
+		heeded := (m.Transfer || !v.mayProtectLeader()) && m.Term > s.term
 		if heeded && v.mustSupport(raft.Position{Index: m.LastIndex, Term: m.LastTerm}) && node.Status().Vote != s.from.ID {
 			c.fail(Reason, "server %d does not vote for server %d in term %d, and has no reason against it", v.ID(), s.from.ID, m.Term)
 		}
@@ -68,7 +65,7 @@ func (c *Monitor) checkGaveWay(v *view) {
 	if _, asked := v.step.message.(*raft.PreVote); !asked {
 		return
 	}
-	if l := &v.measured.links[v.step.from.ID-1]; l.last == nil || !c.isRecent(v, l.answeredAt) {
+	if !hasLink(v.Node().Status().Links, v.step.from.ID) {
 		c.fail(Reason, "server %d gives up its pre-vote for server %d, which has not answered it lately", v.ID(), v.step.from.ID)
 	}
 }

@@ -7,27 +7,24 @@ import (
 )
 
 // A voter that hears no leader campaigns after one election timeout at the earliest, and after two at the latest. If
-// the leader has closed its connection, it campaigns within two heartbeats or a round trip. Only a promise holds it
-// back for longer.
+// the leader has closed its connection, it campaigns within one. Only a promise holds it back for longer.
 
-// restartGrace is for how long a restarted member may keep still although it has recorded no promise.
-const restartGrace = 300 * time.Millisecond
+// restartWait is the documented time for which a restarted member may keep still although it has recorded no promise.
+const restartWait = time.Second
 
 // electionTimer is when a member may campaign, and when it must.
 type electionTimer struct {
 	earliest, latest time.Duration
 	boundUntil       time.Duration // the end of all that it may have promised
-	longestPromise   time.Duration
+	longestPromise   time.Duration // since it last followed a leader without being bound
 	heardAt          time.Duration // when it last heard a leader
 	heardUntil       time.Duration // how long it may take that member for the leader
 }
 
 func (v *view) startTimer(stored *raft.Stored) {
 	now := v.Now()
-	v.timer = electionTimer{
-		earliest: now + v.ElectionTimeout(), latest: now + restartGrace + 2*v.Node().ElectionTime(),
-	}
-	v.timer.promise(now, max(stored.Lease, v.ElectionTimeout(), restartGrace))
+	v.timer = electionTimer{earliest: now + v.ElectionTimeout(), latest: now + restartWait + 2*v.Node().ElectionTime()}
+	v.timer.promise(now, max(stored.Lease, v.ElectionTimeout(), restartWait))
 }
 
 func (t *electionTimer) promise(now, length time.Duration) {
@@ -57,13 +54,16 @@ func (c *Monitor) checkTimer(v *view) {
 	case v.heardLeader():
 		c.leaderSeenAt, c.campaigns = c.env.Now(), 0
 		t.heardAt, t.earliest, t.latest = now, now+v.ElectionTimeout(), now+2*node.ElectionTimeout()
+		if now >= t.boundUntil {
+			t.longestPromise = 0
+		}
 		if lease, is := v.step.message.(*raft.Lease); is {
 			t.promise(now, max(lease.Length, v.ElectionTimeout()))
 		}
 		t.heardUntil = t.latest
 	case closed.Member != 0 && closed.Member == v.step.leader:
 		t.earliest, t.heardUntil = now, 0
-		t.latest = max(now, t.boundUntil) + max(2*c.config.Raft.Heartbeat, c.longestRoundTrip(node))
+		t.latest = max(now, t.boundUntil) + node.ElectionTimeout()
 	case v.mayRestartTimer():
 		t.latest = max(t.latest, now+2*node.ElectionTime())
 	}
@@ -71,14 +71,6 @@ func (c *Monitor) checkTimer(v *view) {
 		c.checkTimedOut(v)
 	}
 	c.checkTimerSet(v)
-}
-
-// longestRoundTrip returns the longest round trip that a node can have measured, given its election timeout.
-func (c *Monitor) longestRoundTrip(node *raft.Node) time.Duration {
-	if timeout := node.ElectionTimeout(); timeout < c.config.Raft.MaxElectionTimeout {
-		return timeout / tripsInTimeout
-	}
-	return node.ElectionTimeout()
 }
 
 // mayRestartTimer reports whether the last step was a reason to wait anew: an election has begun or ended, the member

@@ -57,7 +57,7 @@ func (c *Monitor) noteMembershipChanged(v *view) {
 	v.lead.settledAt = c.env.Now()
 	for place := range c.views {
 		f := &v.lead.followers[place]
-		f.addedAt, f.sentAt, f.round, f.stream, f.progress = v.Now(), v.Now(), 0, stream{sent: f.sent, mayBeInFlight: f.mayBeInFlight, lostAt: f.lostAt}, progress{}
+		f.addedAt, f.sentAt, f.round, f.stream, f.progress = v.Now(), v.Now(), 0, stream{sent: f.sent, lostAt: f.lostAt}, progress{}
 	}
 }
 
@@ -184,7 +184,6 @@ func (c *Monitor) checkFollower(v *view, f *follower, identity raft.Member) {
 		c.fail(TimeBound, "server %d leads, and would send nothing to server %d for %v, with a heartbeat interval of %v",
 			v.ID(), f.id, v.Deadline()-f.sentAt, heartbeat)
 	}
-	c.checkWindowUsed(v, f)
 	if c.view(f.id).Is(identity) {
 		c.checkProgress(v, f)
 	}

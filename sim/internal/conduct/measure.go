@@ -8,108 +8,121 @@ import (
 	"lockd/sim/internal/environment"
 )
 
-// What a member reports of its links and disks is the median of what it has seen lately, and its timeouts follow from
-// that. The other bounds of this package are multiples of these timeouts, so they would allow anything without this.
+// What a member reports of its links and its disk lies within what it has seen, and its timeouts suit these delays. The
+// other bounds of this package are multiples of these timeouts, so they would allow anything without this.
 
-const (
-	tripsInTimeout  = 3  // round trips that fit into an election timeout
-	syncsInElection = 4  // records that an election may take beside these
-	measuredFor     = 10 // intervals for which an answer counts
-	sampleCount     = 8
-)
+// delaysInTimeout is the documented number of round trips and fsyncs beyond which no timeout grows.
+const delaysInTimeout = 10
 
-// measurements are the delays that a member has seen, or was told of.
+// measurements are the delays that a process has seen, or was told of.
 type measurements struct {
-	links           [environment.MaxMembers]link
-	pingedAt        span
-	longestSync     time.Duration // that it has ever measured or was told
-	longestElection time.Duration // of the election times that it has had
+	links    [environment.MaxMembers]link
+	syncs    samples // of its own disk
+	pingedAt time.Duration
+
+	longestTrip, longestSync time.Duration // of any link and disk
+	longestElection          time.Duration // of the election times that it has had
 }
 
+// link is what a process has seen of another member.
 type link struct {
-	trips      samples
-	answeredAt time.Duration
-	last       *raft.Pong // nil: the member has not answered
+	trips, syncs samples
+	reaches      uint // a bit for the ID of each member to which it has reported a round trip
+	counted      bool // the process has reported this link
 }
 
-// samples are the last durations of one kind.
+// samples are the shortest and the longest of some durations.
 type samples struct {
-	last  [sampleCount]time.Duration
-	count int
+	span
+	some bool
 }
 
-func (s *samples) add(took time.Duration) {
-	s.last[s.count%sampleCount] = took
-	s.count++
+func (s *samples) add(took span) {
+	if !s.some {
+		s.span, s.some = took, true
+	}
+	s.least, s.most = min(s.least, took.least), max(s.most, took.most)
 }
 
-// median returns the middle one, the longer of two; zero if there is none.
-func (s *samples) median() time.Duration {
-	sorted := s.last
-	known := sorted[:max(1, min(s.count, sampleCount))]
-	slices.Sort(known)
-	return known[len(known)/2]
+// cover reports whether a duration can be a typical one of the samples. Without samples only zero is.
+func (s *samples) cover(d time.Duration) bool { return s.least <= d && d <= s.most }
+
+func (m *measurements) noteSync(took span) {
+	m.syncs.add(took)
+	m.longestSync = max(m.longestSync, took.most)
 }
 
-// checkMeasured notes the answer to a Ping, and checks the timeouts that follow from it.
+func (m *measurements) notePong(from raft.ID, pong *raft.Pong, trip time.Duration) {
+	l := &m.links[from-1]
+	l.trips.add(span{trip, trip})
+	l.syncs.add(span{pong.Sync, pong.Sync})
+	m.longestTrip, m.longestSync = max(m.longestTrip, trip), max(m.longestSync, pong.Sync)
+	for _, reported := range pong.RoundTrips {
+		m.longestTrip = max(m.longestTrip, reported.Time)
+		l.reaches |= 1 << reported.Member
+	}
+}
+
+// checkMeasured notes the answer to a Ping, and checks what follows from it. A node may ignore an answer that is late.
 func (c *Monitor) checkMeasured(v *view) {
 	m, s := &v.measured, &v.step
 	m.longestElection = max(m.longestElection, v.Node().ElectionTime())
 	pong, is := s.message.(*raft.Pong)
-	if !is || s.abstains || pong.Sent > s.at || !c.isRecent(v, pong.Sent) {
+	if !is || s.abstains || pong.Sent > s.at {
 		return
 	}
-	status := v.Node().Status()
+	status, trip := v.Node().Status(), s.at-pong.Sent
 	if !belongs(&status.Membership, s.from) {
 		return
 	}
-	l := &m.links[s.from.ID-1]
-	l.trips.add(s.at - pong.Sent)
-	l.answeredAt, l.last, m.longestSync = s.at, pong, max(m.longestSync, pong.Sync)
-	links, sync := c.expectedLinks(v), span{v.disk.shortSyncs.median(), v.disk.longSyncs.median()}
-	if !slices.Equal(status.Links, links) || status.Sync < sync.least || status.Sync > sync.most {
-		c.fail(Status, "server %d reports the links %v and records of %v, and has measured %v and %v",
-			v.ID(), status.Links, status.Sync, links, sync.most)
+	m.notePong(s.from.ID, pong, trip)
+	counts := hasLink(status.Links, s.from.ID)
+	if counts {
+		m.links[s.from.ID-1].counted = true
+	}
+	c.checkDelays(v, &status)
+	if trip >= c.config.Raft.MeasureInterval {
+		return
+	}
+	if !counts {
+		c.fail(Status, "server %d does not report its link to server %d, which has just answered", v.ID(), s.from.ID)
 	}
 	c.checkTimeouts(v, &status)
 	c.checkBudget(v, &status)
 }
 
-func (c *Monitor) isRecent(v *view, at time.Duration) bool {
-	return v.step.at-at < measuredFor*c.config.Raft.MeasureInterval
+func hasLink(links []raft.LinkStatus, to raft.ID) bool {
+	return slices.ContainsFunc(links, func(l raft.LinkStatus) bool { return l.Member == to })
 }
 
-func (c *Monitor) expectedLinks(v *view) (links []raft.LinkStatus) {
-	for place := range c.views {
-		if l := &v.measured.links[place]; l.last != nil && c.isRecent(v, l.answeredAt) {
-			links = append(links, raft.LinkStatus{Member: raft.ID(place + 1), RoundTrip: l.trips.median(), Sync: l.last.Sync})
+// checkDelays checks that a member reports no delay that it has not seen.
+func (c *Monitor) checkDelays(v *view, status *raft.Status) {
+	if syncs := &v.measured.syncs; !syncs.cover(status.Sync) {
+		c.fail(Status, "server %d reports records of %v, and they took %v to %v", v.ID(), status.Sync, syncs.least, syncs.most)
+	}
+	for _, reported := range status.Links {
+		if l := &v.measured.links[reported.Member-1]; !l.trips.cover(reported.RoundTrip) || !l.syncs.cover(reported.Sync) {
+			c.fail(Status, "server %d reports the link %+v, and has seen round trips of %v to %v and records of %v to %v",
+				v.ID(), reported, l.trips.least, l.trips.most, l.syncs.least, l.syncs.most)
 		}
 	}
-	return links
 }
 
-// checkTimeouts checks that the timeouts are as long as the slowest link and disk of any voter need, and no longer.
+// checkTimeouts checks that the timeouts allow for a round trip to each voter and for an election with it, and are not
+// much longer than any delay demands.
 func (c *Monitor) checkTimeouts(v *view, status *raft.Status) {
-	votes := func(id raft.ID) bool { return hasVoter(&status.Membership, id) }
-	trip, sync := time.Duration(0), status.Sync
+	limit := c.config.Raft.MaxElectionTimeout
 	for _, l := range status.Links {
-		if !votes(l.Member) {
-			continue
-		}
-		trip, sync = max(trip, l.RoundTrip), max(sync, l.Sync)
-		for _, reported := range v.measured.links[l.Member-1].last.RoundTrips {
-			if votes(reported.Member) {
-				trip = max(trip, reported.Time)
-			}
+		tooShort := status.ElectionTimeout < min(l.RoundTrip, limit) || status.ElectionTime < min(l.RoundTrip+2*l.Sync, limit)
+		if tooShort && hasVoter(&status.Membership, l.Member) {
+			c.fail(TimeBound, "server %d has an election timeout of %v and gives an election %v, too little for the link %+v",
+				v.ID(), status.ElectionTimeout, status.ElectionTime, l)
 		}
 	}
-	within := func(d time.Duration) time.Duration {
-		return max(v.ElectionTimeout(), min(d, c.config.Raft.MaxElectionTimeout))
-	}
-	timeout, election := within(tripsInTimeout*trip), within(tripsInTimeout*trip+syncsInElection*sync)
-	if status.ElectionTimeout != timeout || status.ElectionTime != election {
-		c.fail(TimeBound, "server %d has an election timeout of %v and gives an election %v; round trips of %v and records of %v need %v and %v",
-			v.ID(), status.ElectionTimeout, status.ElectionTime, trip, sync, timeout, election)
+	trip, sync := v.measured.longestTrip, v.measured.longestSync
+	if status.ElectionTime > max(v.ElectionTimeout(), delaysInTimeout*(trip+sync)) {
+		c.fail(TimeBound, "server %d gives an election %v, and knows of no round trip above %v and no record above %v",
+			v.ID(), status.ElectionTime, trip, sync)
 	}
 }
 
@@ -125,7 +138,7 @@ func (c *Monitor) checkBudget(v *view, status *raft.Status) {
 	}
 	smallest := c.config.Budget(v.ID())
 	for place := range c.views {
-		if id := raft.ID(place + 1); v.measured.links[place].last != nil && hasVoter(&status.Membership, id) {
+		if id := raft.ID(place + 1); v.measured.links[place].counted && hasVoter(&status.Membership, id) {
 			smallest = min(smallest, c.config.Budget(id))
 		}
 	}
@@ -134,41 +147,27 @@ func (c *Monitor) checkBudget(v *view, status *raft.Status) {
 	}
 }
 
-// checkPong checks what a member tells another one of its measurements, if it has learned nothing since it was asked.
+// checkPong checks that a member tells others the measurements that its status has, if it has learned nothing since it
+// was asked.
 func (c *Monitor) checkPong(v *view, pong *raft.Pong) {
 	ping, asked := v.step.message.(*raft.Ping)
 	if !asked || v.steps != 1 {
 		return
 	}
 	same := func(r raft.RoundTrip, l raft.LinkStatus) bool { return r.Member == l.Member && r.Time == l.RoundTrip }
-	if pong.Sent != ping.Sent || pong.Sync != v.status.Sync || !slices.EqualFunc(pong.RoundTrips, c.expectedLinks(v), same) {
+	if pong.Sent != ping.Sent || pong.Sync != v.status.Sync || !slices.EqualFunc(pong.RoundTrips, v.status.Links, same) {
 		c.fail(Status, "server %d has measured %v and records of %v, and answers %s", v.ID(), v.status.Links, v.status.Sync, raft.Describe(pong))
 	}
 }
 
-// checkPings checks after a drain that a member has asked the others if that is due, and only then. Without a leader it
-// asks after a few heartbeats.
+// checkPings checks after a drain that a member has not let a whole interval pass without measuring its links.
 func (c *Monitor) checkPings(v *view, send []raft.Envelope) {
-	const leaderlessHeartbeats = 4
-	m, interval := &v.measured, c.config.Raft.MeasureInterval
-	if v.status.Leader == 0 {
-		interval = min(interval, leaderlessHeartbeats*c.config.Raft.Heartbeat)
-	}
-	waited, pings := v.nodeClock.since(m.pingedAt), 0
-	for i := range send {
-		if _, is := send[i].Message.(*raft.Ping); is {
-			pings++
-		}
-	}
-	switch {
-	case pings > 0 && (interval == 0 || waited.most < interval):
-		c.fail(Reason, "server %d measures its links again after %v", v.ID(), waited.most)
-	case interval == 0 || waited.most < interval:
-	case pings > 0:
-		m.pingedAt = v.nodeClock
-	case len(v.status.Membership.All()) < 2:
-		m.pingedAt.most = v.nodeClock.most // it may have found nobody to ask
-	case waited.least >= interval:
-		c.fail(TimeBound, "server %d has not measured its links for %v", v.ID(), waited.least)
+	m, interval, membership := &v.measured, c.config.Raft.MeasureInterval, &v.status.Membership
+	alone := len(membership.Members)+len(membership.Learners) < 2
+	switch waited := v.nodeClock.least - m.pingedAt; {
+	case alone || sends[*raft.Ping](send):
+		m.pingedAt = v.nodeClock.most
+	case interval > 0 && waited > 2*interval:
+		c.fail(TimeBound, "server %d has not measured its links for %v", v.ID(), waited)
 	}
 }

@@ -79,17 +79,16 @@ type view struct {
 	step   step        // the last one
 	// nodeClock is what the node takes for the present time. It is told the time with each of its own inputs, and with
 	// some of the other inputs of the process.
-	nodeClock span
-	steps     int           // since the last drain
-	damagedAt time.Duration // in true time: when its log was last incomplete
-	disk      diskView
-	timer     electionTimer
-	ballot    ballot
-	requests  requests
-	fetch     *raft.Fetch // the last one that it has sent
-	parts     parts
-	measured  measurements
-	lead      *leadership // nil: it does not lead
+	nodeClock  span
+	steps      int           // since the last drain
+	impairedAt time.Duration // in true time: when its log was last incomplete, or its disk stalled
+	disk       diskView
+	timer      electionTimer
+	ballot     ballot
+	requests   requests
+	fetch      *raft.Fetch // the last one that it has sent
+	measured   measurements
+	lead       *leadership // nil: it does not lead
 }
 
 // step is an input, and the state of the node before it.
@@ -139,9 +138,8 @@ func (v *view) place() int { return int(v.ID()) - 1 }
 func (c *Monitor) Started(m Member, stored *raft.Stored) {
 	v := c.view(m.ID())
 	*v = view{Member: m, status: m.Node().Status(), nodeClock: span{m.Now(), m.Now()}}
-	v.disk = diskView{term: stored.Term, vote: stored.Vote, lease: stored.Lease, rolledBack: stored.RolledBack, wasRolledBack: stored.RolledBack}
-	v.measured = measurements{longestElection: m.Node().ElectionTime(), pingedAt: span{-environment.Never / 2, -environment.Never / 2}}
-	v.disk.noteEntries(stored.Entries)
+	v.disk = diskView{term: stored.Term, vote: stored.Vote, rolledBack: stored.RolledBack}
+	v.measured = measurements{longestElection: m.Node().ElectionTime(), pingedAt: m.Now()}
 	v.startTimer(stored)
 	c.checkTimerSet(v)
 }
@@ -176,10 +174,10 @@ func (c *Monitor) BeforeStep(m Member, input any) {
 func (c *Monitor) AfterStep(m Member) {
 	v, node := c.view(m.ID()), m.Node()
 	if v.step.damaged || node.Hole().First != 0 {
-		v.damagedAt = c.env.Now()
+		v.impairedAt = c.env.Now()
 	}
 	v.voidRequests()
-	v.notePart()
+	v.noteState()
 	c.checkVoting(v)
 	c.checkTerm(v)
 	c.checkMeasured(v)
@@ -206,6 +204,9 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 	before := v.status
 	v.status = *status
 	v.noteRecord(record)
+	if status.Stalled {
+		v.impairedAt = c.env.Now()
+	}
 	if v.lead != nil && status.Since != before.Since {
 		c.noteMembershipChanged(v)
 	}
@@ -218,7 +219,6 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 	}
 	c.checkAnswered(v)
 	c.checkRepair(v, &before, send)
-	c.checkPartTaken(v, send)
 	c.checkRemovalTold(v, send)
 	c.checkPings(v, send)
 	c.checkStatus(v)

@@ -6,9 +6,9 @@ import (
 	"lockd/raft"
 )
 
-// A calm follower that lacks entries gets on in every round: it acknowledges more entries or more of a snapshot, or the
-// leader's search for the point at which their logs match goes further back. That search takes a round for each term in
-// which the logs differ. Together with the use of the window (stream.go) this bounds the time to catch up.
+// A calm follower that lacks entries gets on every two rounds: it acknowledges more entries or more of a snapshot, or
+// the leader's search for the point at which their logs match goes further back. That search takes a step for each term
+// in which the logs differ.
 
 // progress is how a follower gets on. Its times are true times.
 type progress struct {
@@ -76,28 +76,6 @@ func (c *Monitor) checkSearch(v *view, f *follower, m *raft.Mismatch) {
 	}
 }
 
-// checkProbe checks that the leader's search goes no further back than a refusal demands: to the end of the follower's
-// log, or to the last entry that both have of the term in conflict, or else to the entry before that term. Going back
-// further is safe, but may send a whole log or a snapshot for one missing entry.
-func (c *Monitor) checkProbe(v *view, f *follower, probe *raft.Append) {
-	m, is := v.step.message.(*raft.Mismatch)
-	if !is || v.steps != 1 || v.step.from.ID != f.id || m.Term != v.lead.term || m.PrevIndex != f.probe || c.view(f.id).Damaged() {
-		return
-	}
-	lowest := m.Last
-	if m.ConflictTerm != 0 {
-		lowest = m.ConflictIndex - 1
-		for _, e := range v.Node().Entries(v.status.First) {
-			if e.Term == m.ConflictTerm && e.Index <= m.PrevIndex {
-				lowest = e.Index
-			}
-		}
-	}
-	if lowest = min(lowest, m.PrevIndex-1); probe.PrevIndex < lowest {
-		c.fail(Reason, "server %d goes back to entry %d for server %d, whose log may match up to entry %d", v.ID(), probe.PrevIndex, f.id, lowest)
-	}
-}
-
 // checkProgress checks that a follower which lacks entries has got on lately.
 func (c *Monitor) checkProgress(v *view, f *follower) {
 	now := c.env.Now()
@@ -109,15 +87,15 @@ func (c *Monitor) checkProgress(v *view, f *follower) {
 		f.behindSince = now
 		return
 	}
-	bound := c.Round()
+	bound := 2 * c.Round()
 	if !f.flowing {
-		bound += c.Slowest(c.config.Raft.ChunkPause)
+		bound += c.Slowest(2*c.config.Raft.ChunkPause + c.config.Raft.Heartbeat)
 	}
 	if now-f.behindSince <= bound || c.view(f.id).status.Term > v.lead.term {
 		return
 	}
 	if since := max(f.behindSince, c.followerCalmSince(v, f)+c.recovery()); now-since > bound {
-		c.fail(TimeBound, "server %d has acknowledged entry %d of %d to server %d, and has not got on for %v; a round takes %v at most",
+		c.fail(TimeBound, "server %d has acknowledged entry %d of %d to server %d, and has not got on for %v, where %v is enough",
 			f.id, f.acknowledged, v.status.Last, v.ID(), now-since, bound)
 	}
 }

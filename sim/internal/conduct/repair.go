@@ -16,6 +16,10 @@ func (c *Monitor) checkRepair(v *view, before *raft.Status, send []raft.Envelope
 		c.checkFetchAnswered(v, m, send)
 	case *raft.SnapshotRequest:
 		c.checkPartGiven(v, m, send)
+	case *raft.SnapshotPart:
+		if v.step.damaged && v.step.leader == 0 {
+			c.config.Reached(PartTaken)
+		}
 	case *raft.Fetched:
 		fits := len(m.Entries) > 0 && m.Index == before.Hole.Last+1 && v.fetch != nil && v.fetch.Index == m.Index && v.fetch.EntryTerm == m.EntryTerm
 		if fits && !v.step.abstains && v.status.Hole == before.Hole && before.Hole.First < before.Hole.Last {
@@ -54,5 +58,22 @@ func (c *Monitor) checkFetchAnswered(v *view, m *raft.Fetch, send []raft.Envelop
 		if reply, is := e.Message.(*raft.Fetched); is && (len(reply.Entries) == 0 || reply.Entries[len(reply.Entries)-1].Index != m.Index-1) {
 			c.fail(TimeBound, "server %d has the entries before entry %d, and answers %s", v.ID(), m.Index, raft.Describe(reply))
 		}
+	}
+}
+
+// checkPartGiven checks that a member answers a request with that part of its snapshot, or with the beginning if the
+// request is for another snapshot.
+func (c *Monitor) checkPartGiven(v *view, request *raft.SnapshotRequest, send []raft.Envelope) {
+	latest := v.Node().Latest()
+	if latest.Index == 0 || !v.disk.idle() || v.step.abstains {
+		return
+	}
+	offset := uint64(0)
+	if request.Index == latest.Index && request.IndexTerm == latest.Term {
+		offset = request.Offset
+	}
+	part, given := firstSent[*raft.SnapshotPart](send)
+	if !given || part.Index != latest.Index || part.Offset != offset || part.Total != uint64(len(latest.Data)) {
+		c.fail(TimeBound, "server %d has snapshot %d, and does not give server %d the part at byte %d", v.ID(), latest.Index, v.step.from.ID, offset)
 	}
 }

@@ -46,7 +46,7 @@ func (v *view) noteRequest() {
 		kind = preVote
 		v.notePreVote(m)
 	case *raft.Vote:
-		if m.Transfer || !v.protectsLeader() {
+		if m.Transfer || !v.mayProtectLeader() {
 			kind = vote
 		}
 	case *raft.Ping:
@@ -56,7 +56,7 @@ func (v *view) noteRequest() {
 	case *raft.TermQuery:
 		kind = termQuery
 	case *raft.Lease:
-		if m.Term == s.term && m.Length <= min(restartGrace, v.ElectionTimeout()) && v.disk.idle() && v.steps == 1 {
+		if m.Term == s.term && v.disk.idle() && v.steps == 1 {
 			kind = lease
 		}
 	}
@@ -72,7 +72,7 @@ func (v *view) notePreVote(m *raft.PreVote) {
 		r.mustGrant = map[preVoteRequest]bool{}
 	}
 	earlier, repeated := r.mustGrant[asked]
-	r.mustGrant[asked] = (earlier || !repeated) && m.Term >= v.step.term && !v.protectsLeader() &&
+	r.mustGrant[asked] = (earlier || !repeated) && m.Term >= v.step.term && !v.mayProtectLeader() &&
 		v.mustSupport(raft.Position{Index: m.LastIndex, Term: m.LastTerm})
 }
 
@@ -121,14 +121,15 @@ func (c *Monitor) checkAnswer(v *view, to raft.ID, message raft.Message) {
 
 // checkAnswered checks after a drain that no request waits without a reason.
 func (c *Monitor) checkAnswered(v *view) {
-	mayWait := ^(ping | fetch | lease)
-	switch {
-	case v.disk.idle():
-		mayWait = 0
-	case v.answersHeartbeatAtOnce():
-		if from := v.step.from.ID; v.requests.unanswered[from-1]&replication != 0 {
-			c.fail(TimeBound, "server %d lets a heartbeat of server %d wait for entries that are being written", v.ID(), from)
+	var mayWait requestKind
+	if !v.disk.idle() {
+		mayWait = ^(ping | fetch)
+		for place := range v.requests.unanswered {
+			v.requests.unanswered[place] &^= lease // a promise that needs a record is given when the leader asks again
 		}
+	}
+	if from := v.step.from.ID; v.answersHeartbeatAtOnce() && v.requests.unanswered[from-1]&replication != 0 {
+		c.fail(TimeBound, "server %d does not answer a heartbeat of server %d at once", v.ID(), from)
 	}
 	if place := slices.IndexFunc(v.requests.unanswered[:], func(k requestKind) bool { return k&^mayWait != 0 }); place >= 0 {
 		c.fail(TimeBound, "server %d does not answer a request of server %d", v.ID(), place+1)
@@ -139,6 +140,6 @@ func (c *Monitor) checkAnswered(v *view) {
 // writes nothing but entries.
 func (v *view) answersHeartbeatAtOnce() bool {
 	m, is := v.step.message.(*raft.Append)
-	return is && len(m.Entries) == 0 && m.Term == v.step.term && !v.step.damaged && v.disk.writesOnlyEntries() &&
+	return is && len(m.Entries) == 0 && m.Term == v.step.term && !v.step.damaged && v.disk.onlyEntries &&
 		logEnd(v.Node()) == raft.Position{Index: m.PrevIndex, Term: m.PrevTerm}
 }

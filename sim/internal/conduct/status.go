@@ -10,32 +10,39 @@ import (
 // the server's own decisions rely on it.
 func (c *Monitor) checkStatus(v *view) {
 	s, node, d := &v.status, v.Node(), &v.disk
-	busy, stall := v.nodeClock.since(d.busySince), node.ElectionTime()/2
+	busy := v.nodeClock.since(d.busySince)
+	mustStall := !d.idle() && busy.least >= node.ElectionTime()
 	for _, field := range [...]struct {
 		name  string
 		right bool
 	}{
 		{"ID", s.ID == v.ID()},
 		{"role", s.Role == node.Role() && (s.Role == raft.Leader) == (s.Leader == s.ID)},
-		{"term", s.Term == d.term && s.Term == node.Term()},
-		{"vote", s.Vote == d.vote},
+		{"term", s.Term == node.Term() && (s.Term == d.term || !d.idle())},
+		{"vote", s.Vote == d.vote || !d.idle()},
 		{"leader", s.Leader == node.Leader()},
 		{"applied index", s.Applied == s.Commit},
 		{"durable index", s.Stable <= s.Last && (!d.idle() || s.Stable == s.Last || v.Deadline() <= v.Now())},
 		{"snapshot", s.Snapshot == node.Latest().Index && s.First <= s.Snapshot+1 && s.First > 0},
 		{"full disk", s.Full == d.full},
-		{"stalled disk", s.Stalled == (!d.idle() && busy.least >= stall) || s.Stalled == (!d.idle() && busy.most >= stall)},
+		{"stalled disk", s.Stalled && c.diskIsSlow(v) || !s.Stalled && !mustStall},
 		{"damage", s.Hole == node.Hole() && s.Doubt == node.InDoubt() && (s.Hole.First == 0 || s.Hole.First == s.Last+1 && s.Hole.Last > s.Last)},
 		{"awaited voters", !slices.Contains(s.Awaits, s.ID) && (s.Doubt || len(s.Awaits) == 0)},
-		{"rollback", s.RolledBack == d.wasRolledBack},
+		{"rollback", s.RolledBack == d.rolledBack || s.RolledBack && !d.idle()},
 		{"removal", s.Removed == node.Removed()},
 		{"timeouts", s.ElectionTimeout == node.ElectionTimeout() && s.ElectionTime == node.ElectionTime() &&
-			s.ElectionTimeout >= v.ElectionTimeout() && s.ElectionTime <= max(v.ElectionTimeout(), c.config.Raft.MaxElectionTimeout)},
+			s.ElectionTimeout >= v.ElectionTimeout() && s.ElectionTime >= s.ElectionTimeout &&
+			s.ElectionTime <= max(v.ElectionTimeout(), c.config.Raft.MaxElectionTimeout)},
 	} {
 		if !field.right {
 			c.fail(Status, "server %d reports its %s wrongly: %+v", v.ID(), field.name, *s)
 		}
 	}
+}
+
+// diskIsSlow reports whether a member's disk may have been at work on one record for a heartbeat interval.
+func (c *Monitor) diskIsSlow(v *view) bool {
+	return !v.disk.idle() && v.nodeClock.since(v.disk.busySince).most >= c.config.Raft.Heartbeat
 }
 
 // checkFollowerStatus compares what a leader reports of its followers with what they have told it.

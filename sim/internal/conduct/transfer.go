@@ -10,7 +10,8 @@ import (
 // A transfer of leadership takes a few rounds, and no election timeout: the target catches up, is told to campaign, and
 // wins the very next term. A leader whose disk hangs begins a transfer by itself.
 
-// transferRounds are two rounds for the entries in flight, and two for the order and the election.
+// transferRounds are two rounds for the entries in flight, and two for the order and the election. Each entry that the
+// leader still has to send may take another one.
 const transferRounds = 4
 
 // transfer is one that began while its target was in step. Its times are true times.
@@ -18,6 +19,7 @@ type transfer struct {
 	from, to *view
 	term     raft.Term
 	began    time.Duration
+	rounds   time.Duration // that it may take
 	givenUp  time.Duration // the earliest time at which the leader may go on by itself
 	helpers  uint          // the set of members among which it needs a quorum
 }
@@ -33,13 +35,14 @@ func (c *Monitor) watchTransfer(v *view) {
 		c.fail(Reason, "server %d hands over to server %d, which has no vote", v.ID(), to)
 	}
 	if to != 0 && l.transferTo == 0 {
-		c.checkTransferReason(v)
+		c.checkTransferReason(v, to)
 	}
-	small := int(v.status.Last-v.status.Commit) <= c.config.Raft.MaxInflight &&
-		dataBytes(v.Node().Entries(v.status.Commit+1)) < c.config.Raft.MinInflightBytes
-	if to != 0 && small && v.status.Since <= v.status.Commit && !v.status.Membership.Joint() && c.InStepSince(c.view(to), v) < now {
-		began := now - c.config.Linger
-		c.transfer = &transfer{v, c.view(to), l.term, began, began + c.Fastest(v.ElectionTimeout()), c.transferHelpers(v)}
+	if to != 0 && !v.Node().Changing() && c.InStepSince(c.view(to), v) < now {
+		began, pending := now-c.config.Linger, v.status.Last-min(v.status.Commit, l.follower(to).acknowledged)
+		c.transfer = &transfer{
+			from: v, to: c.view(to), term: l.term, began: began, rounds: transferRounds + time.Duration(pending),
+			givenUp: began + c.Fastest(v.ElectionTimeout()), helpers: c.transferHelpers(v),
+		}
 	}
 	l.transferTo, l.triedTransfer = to, true
 	if to == 0 {
@@ -62,15 +65,25 @@ func (c *Monitor) transferHelpers(leader *view) uint {
 	return helpers
 }
 
-// checkTransferReason checks a transfer that a Timeout has begun at a leader that stays a voter: its disk is full, or a
-// record has taken half an election timeout.
-func (c *Monitor) checkTransferReason(v *view) {
-	if _, is := v.step.input.(raft.Timeout); !is || v.steps != 1 || v.disk.full || !slices.ContainsFunc(v.status.Membership.Members, v.Is) {
+// checkTransferReason checks a transfer that a leader has begun by itself, although it stays a voter. Its disk must be
+// full or slow, or it must know enough of the target to take that for faster. Package consensus checks that it is.
+func (c *Monitor) checkTransferReason(v *view, to raft.ID) {
+	_, timeout := v.step.input.(raft.Timeout)
+	_, pong := v.step.message.(*raft.Pong)
+	if !timeout && !pong || v.steps != 1 || !slices.ContainsFunc(v.status.Membership.Members, v.Is) {
 		return
 	}
-	if v.disk.idle() || v.nodeClock.since(v.disk.busySince).most < v.ElectionTimeout()/2 {
-		c.fail(Reason, "server %d hands over unasked, and its disk is neither full nor hanging", v.ID())
+	if !v.disk.full && !c.diskIsSlow(v) && !v.knowsLinksOf(to) {
+		c.fail(Reason, "server %d hands over unasked to server %d, whose links it does not know, and its disk is neither full nor slow",
+			v.ID(), to)
 	}
+}
+
+// knowsLinksOf reports whether a leader knows the round trips from another member to a quorum.
+func (v *view) knowsLinksOf(id raft.ID) bool {
+	return hasLink(v.status.Links, id) && isQuorum(&v.status.Membership, func(voter raft.Member) bool {
+		return voter.ID == id || voter.ID == v.ID() || v.measured.links[id-1].reaches>>voter.ID&1 == 1
+	})
 }
 
 // checkTransferPauses checks that a leader takes no commands while it hands over. Its target would lack them, and lose
@@ -91,11 +104,11 @@ func (c *Monitor) isCalm(t *transfer) bool {
 // checkTransferTime checks that the transfer under way is not late.
 func (c *Monitor) checkTransferTime() {
 	t := c.transfer
-	if t == nil || c.env.Now() <= t.began+transferRounds*c.Round() {
+	if t == nil || c.env.Now() <= t.began+t.rounds*c.Round() {
 		return
 	}
 	c.transfer = nil
-	if bound := transferRounds * c.Round(); t.began+bound < t.givenUp && c.isCalm(t) && !c.termLeapt(t) {
+	if bound := t.rounds * c.Round(); t.began+bound < t.givenUp && c.isCalm(t) && !c.termLeapt(t) {
 		c.fail(TimeBound, "server %d began to hand over to server %d %v ago, which takes %v at most, and that does not lead",
 			t.from.ID(), t.to.ID(), c.env.Now()-t.began, bound)
 	}
@@ -121,11 +134,11 @@ func (c *Monitor) checkSuccessor(v *view) {
 	}
 }
 
-// checkHungDisk checks that a leader does not keep its post while one record takes its disk several times as long as
-// any disk usually needs, and all its followers have got further.
+// checkHungDisk checks that a leader does not keep its post while one record takes its disk an election time and
+// many times as long as any other has, and all its followers have got further.
 func (c *Monitor) checkHungDisk(v *view) {
 	l, now := v.lead, v.nodeClock.least
-	hangs := !v.disk.idle() && now-v.disk.busySince.most >= max(v.ElectionTimeout()/2, 3*v.measured.longestSync)
+	hangs := !v.disk.idle() && now-v.disk.busySince.most >= max(v.status.ElectionTime, delaysInTimeout*v.measured.longestSync)
 	switch {
 	case !hangs || l.triedTransfer || !v.followersAhead():
 		l.hungSince = 0

@@ -153,25 +153,26 @@ func (d *drill) mark() {
 	}
 }
 
-// prepare checks that two calls reserve the next segment and begin with its zeros, unless there are old segments to
-// delete first.
+// prepareCalls is more calls of Prepare than the work on one segment of a drill needs.
+const prepareCalls = 1000
+
+// prepare lets the log work ahead, at its own pace. If it has been rewritten, it must delete the old segments in the
+// end.
 func (d *drill) prepare() {
 	before := d.segments()
-	for range 2 {
+	keepsOld := func() bool {
+		return before[0] < d.firstSegment && d.claimEnded() && !d.watch.everFull && d.disk.Number(segmentName(before[0])) != 0
+	}
+	for calls := 0; calls < 2 || keepsOld(); calls++ {
+		if calls == prepareCalls {
+			violated("Prepare keeps segment %d, which the rewritten log no longer needs", before[0])
+		}
 		if d.try("Prepare", d.log.Prepare) != done {
 			return
 		}
 	}
 	d.checkClaimKept(before)
 	d.checkFull(false)
-	old, next := before[0] < d.firstSegment, d.watch.newest
-	switch {
-	case d.watch.everFull:
-	case old && d.claimEnded() && d.disk.Number(segmentName(before[0])) != 0:
-		violated("Prepare keeps segment %d, which the rewritten log no longer needs", before[0])
-	case !old && (next == nil || !next.unused || next.synced == 0):
-		violated("Prepare has not begun with the zeros of the next segment")
-	}
 }
 
 func (d *drill) reserve() {

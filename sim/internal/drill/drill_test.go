@@ -151,13 +151,16 @@ func TestEachCheckFires(t *testing.T) {
 		"has the mark":               func(d *drill) { d.checkMarked(d.readLayout()) },
 		"Full returns false":         func(d *drill) { d.checkFull(true) },
 		"only 0 are reserved":        func(d *drill) { f, _ := d.watch.Create("some.new"); _, _ = f.WriteAt([]byte{1}, 0) },
-		"and 0 written":              func(d *drill) { f, _ := d.watch.Create("some.new"); _ = f.Allocate(9); _ = f.Sync() },
+		"0 are written and durable": func(d *drill) {
+			f, _ := d.watch.Create("some.new")
+			_ = f.Allocate(9)
+			_ = d.watch.Rename("some.new", "some")
+		},
 		"are durable zeros": func(d *drill) {
 			d.watch.segmentSize = 1 << 20
 			d.append(&raft.Record{Term: 2, Entries: longEntry(d)})
 			d.sync()
 		},
-		"begun with the zeros":  func(d *drill) { d.prepare(); d.watch.newest.synced = 0; d.prepare() },
 		"Prepare keeps segment": func(d *drill) { d.firstSegment = 2; d.prepare() },
 		"are kept after":        func(d *drill) { _, _ = d.disk.Create(snapshotName(99)); d.saveSnapshot(30) },
 		"Release keeps segment": func(d *drill) { d.saveSnapshot(39); d.remove(snapshotName(2)); d.release(39) },

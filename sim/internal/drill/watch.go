@@ -34,7 +34,7 @@ type watch struct {
 	operations int
 	open       int      // files and locks
 	unfinished []string // the files *.new that were created
-	newest     *file    // the segment that was created last
+	newest     *file    // the last of them
 
 	// Of the present process.
 	everFull, markRefused, removalRefused bool
@@ -129,9 +129,9 @@ func (w *watch) Create(name string) (wal.File, error) {
 	w.open++
 	f := &file{File: created, watch: w, name: name}
 	if strings.HasSuffix(name, ".new") {
-		w.unfinished = append(w.unfinished, name)
+		w.unfinished, w.newest = append(w.unfinished, name), f
 	} else {
-		f.unused, w.newest = true, f
+		f.unused = true
 	}
 	return f, nil
 }
@@ -148,7 +148,11 @@ func (w *watch) Open(name string) (wal.File, error) {
 	return &file{File: opened, watch: w, name: name}, nil
 }
 
+// Rename checks that a file gets its final name only when all of it is durable.
 func (w *watch) Rename(from, to string) error {
+	if f, size := w.newest, w.disk.Size(from); f != nil && f.name == from && f.synced != size {
+		violated("%s is renamed with %d bytes, of which %d are written and durable", from, size, f.synced)
+	}
 	if err := w.inject("rename", from, true); err != nil {
 		return err
 	}
@@ -177,7 +181,6 @@ type file struct {
 	name                     string
 	unused                   bool  // it is a new segment, and has taken no record
 	written, synced          int64 // from its beginning, without a gap
-	allocated                int64
 	uncachedFrom, uncachedTo int64 // the range that was last dropped from the page cache
 }
 
@@ -202,7 +205,6 @@ func (f *file) Allocate(size int64) error {
 	if err := f.watch.inject("allocate", f.name, true); err != nil {
 		return err
 	}
-	f.allocated = max(f.allocated, size)
 	return f.File.Allocate(size)
 }
 
@@ -247,9 +249,6 @@ func (f *file) Sync() error {
 		f.written = f.synced
 		return injected
 	}
-	if size := f.watch.disk.Size(f.name); strings.HasSuffix(f.name, ".new") && (f.written != size || f.allocated != size) {
-		violated("%s has %d bytes, of which %d were reserved and %d written", f.name, size, f.allocated, f.written)
-	}
 	f.synced = f.written
 	return f.File.Sync()
 }
@@ -274,8 +273,8 @@ func (f *file) WriteDirect(data []byte, offset int64) (done bool, err error) {
 	return true, injected
 }
 
-// checkWrite checks that a segment never grows by a write, and that it has the configured size and its zeros when it
-// takes its first record. A record that is too long gets a segment for itself and a mark.
+// checkWrite checks that a segment never grows by a write, and that it has its zeros and at least the configured
+// size when it takes its first record. A record that is longer needs a segment for itself and a mark.
 func (f *file) checkWrite(data []byte, offset int64) {
 	f.watch.work += int64(len(data))
 	size := f.watch.disk.Size(f.name)
@@ -286,7 +285,7 @@ func (f *file) checkWrite(data []byte, offset int64) {
 		return
 	}
 	f.unused = false
-	if want := max(f.watch.segmentSize, int64(word(data, partsOffset)+1)*disk.SectorSize); size != want || f.synced != size {
+	if want := max(f.watch.segmentSize, int64(word(data, partsOffset)+1)*disk.SectorSize); size < want || f.synced != size {
 		violated("%s takes a record with %d bytes, of which %d are durable zeros, and should have %d", f.name, size, f.synced, want)
 	}
 }

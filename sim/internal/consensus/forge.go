@@ -1,8 +1,4 @@
-// Package forgery changes a message between Raft members into one that no correct member can have sent.
-//
-// A flipped bit in a peer's memory, or a bug, may change a message after its checksum. Raft can't tell a plausible lie,
-// but a node must drop a message that contradicts itself or what the node knows.
-package forgery
+package consensus
 
 import (
 	"math"
@@ -13,9 +9,12 @@ import (
 	"lockd/sim/draw"
 )
 
-// Draw returns a function that makes one impossible change to an envelope which a node is about to receive at a time.
+// A flipped bit in a peer's memory, or a bug, may change a message after its checksum. Raft can't tell a plausible lie,
+// but a node must drop a message that contradicts itself or what the node knows. Judge.NoteForged demands that.
+
+// Forge returns a function that makes one impossible change to an envelope which a node is about to receive at a time.
 // It changes the message and its list of entries in place, so the envelope must have its own copies of these.
-func Draw(d draw.Draws, e *raft.Envelope, node *raft.Node, now time.Duration) (forge func()) {
+func Forge(d draw.Draws, e *raft.Envelope, node *raft.Node, now time.Duration) (forge func()) {
 	r := receiver{node, now}
 	changes := r.impossibleChanges(e.Message)
 	if len(changes) == 0 || d.Chance(draw.Million/8) {

@@ -1,0 +1,121 @@
+package bare
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"time"
+
+	"lockd/raft"
+	"lockd/sim/internal/conduct"
+)
+
+// These oracles check what package raft promises to its caller. In a whole cluster the server is that caller, and the
+// oracles of the lock service see the consequences.
+
+// checkProposal checks the result of Propose, before the node is drained.
+func (m *member) checkProposal(command []byte, index raft.Index, err error) {
+	w, before := m.world, &m.status
+	waiting := m.node.Entries(min(before.Commit, before.Stable) + 1)
+	if err != nil {
+		hasReason := errors.Is(err, raft.ErrNotLeader) && before.Role != raft.Leader ||
+			errors.Is(err, raft.ErrTransferring) && before.Transfer != 0 ||
+			errors.Is(err, raft.ErrFull) && len(waiting) > 0
+		if !hasReason {
+			w.fail(string(conduct.Reason), "server %d refuses a command without a reason: %v", m.id, err)
+		}
+		return
+	}
+	if e := m.node.Entries(index); len(e) == 0 || e[0].Index != index || !bytes.Equal(e[0].Data, command) {
+		w.fail(Reply, "server %d names entry %d for a command, which is not there", m.id, index)
+	}
+	if size, limit := entryBytes(waiting), w.knobs.raft.MaxUncommittedBytes; len(waiting) > 1 && size > limit {
+		w.fail(string(conduct.Bounded), "server %d lets %d bytes wait for a commit or its disk, and may let %d", m.id, size, limit)
+	}
+}
+
+func entryBytes(entries []raft.Entry) (size int) {
+	for i := range entries {
+		size += len(entries[i].Data)
+	}
+	return size
+}
+
+// openRead is a read that a node has accepted, and neither served nor refused.
+type openRead struct {
+	id        uint64
+	committed raft.Index    // when it began
+	began     time.Duration // in true time
+	asked     time.Duration // the same instant on the member's clock
+}
+
+// noteRead notes the result of Read.
+func (m *member) noteRead(id uint64, err error) {
+	w := m.world
+	switch {
+	case err == nil:
+		m.reads = append(m.reads, openRead{id, w.judge.LastCommitted(), w.Now(), m.Now()})
+	case m.status.Leader != 0:
+		w.fail(string(conduct.Reason), "server %d knows a leader, and refuses a read: %v", m.id, err)
+	}
+}
+
+// checkOutput checks what a drain has returned, beside records and messages.
+func (m *member) checkOutput(before *raft.Status) {
+	w, out := m.world, &m.output
+	if s := out.Install; s != nil && !bytes.Equal(s.Data, w.stateAt(s.Index)) {
+		w.fail(StateMachine, "server %d installs another state than that of entry %d", m.id, s.Index)
+	}
+	for _, r := range out.Reads {
+		if committed := m.endRead(r.ID).committed; r.Index < committed || r.Index > m.status.Applied {
+			w.fail(Linearizable, "server %d serves a read at entry %d; it has applied entry %d, and entry %d was committed before the read began",
+				m.id, r.Index, m.status.Applied, committed)
+		}
+	}
+	for _, id := range out.Refused {
+		m.endRead(id)
+	}
+	if len(m.reads) > 0 {
+		m.checkReadTime(&m.reads[0])
+	}
+	m.checkKnown(before)
+}
+
+// endRead returns the open read that has been answered. Each one gets one answer.
+func (m *member) endRead(id uint64) openRead {
+	at := slices.IndexFunc(m.reads, func(r openRead) bool { return r.id == id })
+	if at < 0 {
+		m.world.fail(Reply, "server %d answers read %d, which does not wait there", m.id, id)
+		return openRead{}
+	}
+	read := m.reads[at]
+	m.reads = slices.Delete(m.reads, at, at+1)
+	return read
+}
+
+// checkReadTime checks that a read does not wait for ever. A leader serves it if a quorum works; any other member
+// serves or refuses it whatever happens.
+func (m *member) checkReadTime(r *openRead) {
+	w, config := m.world, &m.world.knobs.raft
+	waited, bound := m.Now()-r.asked, 2*max(config.ElectionTimeout, config.MaxElectionTimeout)
+	if m.status.Role == raft.Leader {
+		waited, bound = w.Now()-max(r.began, w.monitor.ServesSince(m)), config.Heartbeat+2*w.monitor.Round()
+	}
+	if waited > bound {
+		w.fail(string(conduct.TimeBound), "server %d has neither served nor refused read %d for %v", m.id, r.id, waited)
+	}
+}
+
+// checkKnown checks that the caller learns of each node to which it needs a connection.
+func (m *member) checkKnown(before *raft.Status) {
+	known := m.node.Known()
+	if before.Hole.First == 0 && !m.output.Membership && !slices.Equal(known, m.known) {
+		m.world.fail(string(conduct.Status), "server %d knows other nodes than before, and does not say so", m.id)
+	}
+	for _, member := range m.status.Membership.All() {
+		if !slices.Contains(known, member) {
+			m.world.fail(string(conduct.Status), "server %d does not name member %d among the nodes that it knows", m.id, member.ID)
+		}
+	}
+	m.known = known
+}
