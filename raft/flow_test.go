@@ -164,3 +164,13 @@ func TestRepeatedLossesCauseNoFlood(t *testing.T) {
 	s.appended(2, 4)
 	require.Len(t, one[*Append](t, s.propose("c"), 2).Entries, 1, "new entries are sent as before")
 }
+
+// An answer to an older message does not show that the logs match where the probe began.
+func TestOnlyTheAnswerToAProbeEndsTheProbing(t *testing.T) {
+	s := newSolo(t, withLog(3, 1, 1)).afterGrace()
+	probe := one[*Append](t, s.takeLead(), 2)
+	s.propose("a")
+	s.saved()
+	require.Empty(t, only[*Append](s.appended(2, probe.PrevIndex-1), 2))
+	require.NotEmpty(t, one[*Append](t, s.appended(2, probe.PrevIndex), 2).Entries)
+}

@@ -299,3 +299,71 @@ func TestAPreCandidateGivesWayOnlyToAMemberThatHearsIt(t *testing.T) {
 		})
 	}
 }
+
+func measuring(c *Config) { c.MeasureInterval, c.MaxElectionTimeout = time.Second, time.Minute }
+
+func TestLinksAreMeasuredMoreOftenWithoutALeader(t *testing.T) {
+	s := newSolo(t, foundation(3), measuring)
+	pingTimes := func(span time.Duration, input func() []Envelope) (times []time.Duration) {
+		for end := s.clock + span; s.clock < end; s.clock += 10 * ms {
+			if len(only[*Ping](input(), 3)) > 0 {
+				times = append(times, s.clock)
+			}
+		}
+		return times
+	}
+	require.Equal(t, []time.Duration{0, 80 * ms, 160 * ms}, pingTimes(200*ms, func() []Envelope { return s.step(Timeout{}) }))
+	require.Equal(t, []time.Duration{1160 * ms, 2160 * ms}, pingTimes(2*time.Second, func() []Envelope { return s.leaderAppends(2, 2) }))
+}
+
+// The slowest link between two voters and the slowest disk of a voter count, as long as their measurements are recent.
+func TestTimeoutsFollowTheSlowestVoter(t *testing.T) {
+	stored := foundation(3)
+	stored.Snapshot.Membership.Learners = []Member{{ID: 4, Incarnation: 4}}
+	s := newSolo(t, stored, measuring)
+	s.clock = time.Hour
+	timeouts := func() [2]time.Duration { return [2]time.Duration{s.ElectionTimeout(), s.ElectionTime()} }
+
+	s.hear(2, &Pong{Sent: s.clock - 100*ms, Sync: 10 * ms})
+	require.Equal(t, [2]time.Duration{300 * ms, 340 * ms}, timeouts())
+	s.hear(3, &Pong{Sent: s.clock - 50*ms, Sync: 5 * ms, RoundTrips: []RoundTrip{{2, 200 * ms}, {4, time.Second}}})
+	require.Equal(t, [2]time.Duration{600 * ms, 640 * ms}, timeouts())
+	s.hear(4, &Pong{Sent: s.clock - time.Second, Sync: time.Second})
+	require.Equal(t, [2]time.Duration{600 * ms, 640 * ms}, timeouts(), "a learner does not count")
+
+	s.wait(measuredFor*time.Second - 1)
+	require.Equal(t, []LinkStatus{{2, 100 * ms, 10 * ms}, {3, 50 * ms, 5 * ms}, {4, time.Second, time.Second}}, s.Status().Links)
+	s.wait(1)
+	require.Empty(t, s.Status().Links)
+	s.wait(time.Second)
+	require.Equal(t, [2]time.Duration{testTimeout, testTimeout}, timeouts())
+}
+
+func TestAnElectionMayTakeAsLongAsTheOwnDiskNeeds(t *testing.T) {
+	s := newSolo(t, foundation(3), measuring)
+	s.leaderAppends(2, 2)
+	s.clock += 200 * ms
+	s.saved()
+	s.hear(2, &Pong{Sent: s.clock - ms})
+	require.Equal(t, 803*ms, s.ElectionTime())
+
+	s.leaderAppends(2, 2)
+	require.Less(t, s.Deadline(), s.clock+2*testTimeout, "a leader's heartbeats wait for no disk")
+	s.waitForTimeout()
+	require.GreaterOrEqual(t, s.Deadline(), s.clock+803*ms)
+}
+
+func TestTheSmallestBudgetOfTheVotersCounts(t *testing.T) {
+	stored := foundation(3)
+	stored.Snapshot.Membership.Learners = []Member{{ID: 4, Incarnation: 4}}
+	s := newSolo(t, stored, measuring)
+	for _, c := range []struct {
+		from, smallest ID
+		told, budget   int64
+	}{{2, 2, 500, 500}, {3, 2, 0, 500}, {4, 2, 100, 500}, {3, 3, 400, 400}, {3, 2, 600, 500}} {
+		s.hear(c.from, &Pong{Budget: uint64(c.told)})
+		member, budget := s.SmallestBudget()
+		require.Equal(t, c.smallest, member)
+		require.Equal(t, c.budget, budget)
+	}
+}

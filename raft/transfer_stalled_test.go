@@ -28,3 +28,14 @@ func TestADiskThatTakesTwiceAsLongDoesNotHang(t *testing.T) {
 	require.False(t, handsOver(2*usual+5*time.Millisecond))
 	require.True(t, handsOver(3*usual+5*time.Millisecond))
 }
+
+func TestADiskIsStalledAfterHalfAnElectionTime(t *testing.T) {
+	s := established(t, 3)
+	s.propose("x")
+	s.wait(testTimeout/2 - 1)
+	require.False(t, s.Status().Stalled)
+	s.wait(1)
+	require.True(t, s.Status().Stalled)
+	s.saved()
+	require.False(t, s.Status().Stalled)
+}

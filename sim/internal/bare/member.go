@@ -8,6 +8,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/rafttrace"
 )
@@ -209,6 +210,10 @@ func (m *member) compact() {
 		snapshot := m.node.SnapshotAt(index - raft.Index(m.draws.Below(int(min(3, index-last)))))
 		snapshot.Data = m.world.stateAt(snapshot.Index)
 		m.world.judge.CheckSnapshot(m, &snapshot)
+		if end := logEnd(&m.disk.stored).Index; snapshot.Index > end {
+			m.world.fail(string(consensus.Durability), "server %d allows a snapshot at entry %d, and its durable log ends at entry %d", m.id, snapshot.Index, end)
+			return
+		}
 		m.disk.saveSnapshot(snapshot)
 		m.later(m.draws.Exponential(m.world.knobs.raft.Heartbeat), func() { m.step(raft.Snapshotted{Snapshot: snapshot}) })
 	}
