@@ -18,7 +18,6 @@ type leadership struct {
 	// settledAt is the true time of its election, or of its last change of the membership or attempt to hand over.
 	settledAt       time.Duration
 	clock, clockAt  time.Duration // cluster time after the last input of its node, and when that came
-	round           uint64        // the highest one that it has sent
 	transferTo      raft.ID       // at the last drain
 	triedTransfer   bool
 	orderedElection bool          // it has told a follower to campaign, whom no promise holds back
@@ -34,7 +33,6 @@ type follower struct {
 	// addedAt is when the leader may have begun to count its silence: at the election, or a change of the membership.
 	addedAt  time.Duration
 	sentAt   time.Duration
-	round    uint64 // the highest round of heartbeats that it has answered
 	full     bool   // its disk, as it last said
 	versions uint64 // a bit for each one that it has said it supports
 	stream
@@ -57,7 +55,7 @@ func (c *Monitor) noteMembershipChanged(v *view) {
 	v.lead.settledAt = c.env.Now()
 	for place := range c.views {
 		f := &v.lead.followers[place]
-		f.addedAt, f.sentAt, f.round, f.stream, f.progress = v.Now(), v.Now(), 0, stream{sent: f.sent, lostAt: f.lostAt}, progress{}
+		f.addedAt, f.sentAt, f.stream, f.progress = v.Now(), v.Now(), stream{sent: f.sent, lostAt: f.lostAt}, progress{}
 	}
 }
 
@@ -71,9 +69,9 @@ func (c *Monitor) noteLeaderInput(v *view) {
 		f.lostAt, f.reportedLostAt, f.probe = s.at, c.env.Now(), 0
 		f.interrupt()
 	}
-	if term, round, is := replicationAnswer(s.message); is && term == l.term && belongs(&v.status.Membership, s.from) {
+	if term, is := replicationAnswer(s.message); is && term == l.term && belongs(&v.status.Membership, s.from) {
 		f := l.follower(s.from.ID)
-		f.heardAt, f.round = s.at, max(f.round, round)
+		f.heardAt = s.at
 		c.noteProgress(v, f, s.message)
 		f.noteAnswer(s.message)
 	}
@@ -92,44 +90,19 @@ func (c *Monitor) checkClusterTime(v *view) {
 	l.clock, l.clockAt = clock, v.step.at
 }
 
-// replicationAnswer returns the term and the round of a message that answers an Append or a Chunk.
-func replicationAnswer(message raft.Message) (term raft.Term, round uint64, is bool) {
+// replicationAnswer returns the term of a message that answers an Append or a Chunk.
+func replicationAnswer(message raft.Message) (term raft.Term, is bool) {
 	switch m := message.(type) {
 	case *raft.Appended:
-		return m.Term, m.Round, true
+		return m.Term, true
 	case *raft.Mismatch:
-		return m.Term, m.Round, true
+		return m.Term, true
 	case *raft.Lost:
-		return m.Term, m.Round, true
+		return m.Term, true
 	case *raft.ChunkReceived:
-		return m.Term, m.Round, true
+		return m.Term, true
 	}
-	return 0, 0, false
-}
-
-// Rounds returns the highest round of heartbeats that a leader has sent, and the highest that a quorum has answered.
-func (c *Monitor) Rounds(leader Member) (sent, confirmed uint64) {
-	v := c.view(leader.ID())
-	if v.lead == nil {
-		return 0, 0
-	}
-	for place := range c.views {
-		if round := v.lead.followers[place].round; round > confirmed && isQuorum(&v.status.Membership, func(voter raft.Member) bool {
-			return voter.ID == v.ID() || v.lead.follower(voter.ID).round >= round
-		}) {
-			confirmed = round
-		}
-	}
-	return v.lead.round, confirmed
-}
-
-// SkipsRounds reports whether a leader may lately have used up rounds without sending them, as it does to tell later
-// answers from those to lost messages.
-func (c *Monitor) SkipsRounds(leader Member) bool {
-	v := c.view(leader.ID())
-	return v.lead != nil && slices.ContainsFunc(v.lead.followers[:], func(f follower) bool {
-		return f.reportedLostAt != 0 && c.env.Now() < f.reportedLostAt+c.recovery()
-	})
+	return 0, false
 }
 
 // checkSteppedDown checks a leader that has stopped leading.

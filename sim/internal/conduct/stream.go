@@ -55,7 +55,7 @@ func (f *follower) noteAnswer(message raft.Message) {
 
 // checkAppend checks an Append as it leaves.
 func (c *Monitor) checkAppend(v *view, f *follower, m *raft.Append) {
-	f.sentAt, v.lead.round = v.Now(), max(v.lead.round, m.Round)
+	f.sentAt = v.Now()
 	if m.Commit > v.status.Commit || m.Commit < min(v.status.Commit, f.acknowledged) && !c.view(f.id).Damaged() {
 		c.fail(TimeBound, "server %d has committed entry %d, and tells server %d of entry %d", v.ID(), v.status.Commit, f.id, m.Commit)
 	}
@@ -101,7 +101,7 @@ func (c *Monitor) checkChunk(v *view, f *follower, m *raft.Chunk) {
 	if first && f.flowing && f.acknowledged+1 >= v.status.First && !c.view(f.id).Damaged() && !lostLately {
 		c.fail(Reason, "server %d sends a snapshot to server %d, and has all entries that it lacks", v.ID(), f.id)
 	}
-	f.sentAt, v.lead.round = v.Now(), max(v.lead.round, m.Round)
+	f.sentAt = v.Now()
 	f.interrupt()
 	if len(m.Data) == 0 {
 		return
