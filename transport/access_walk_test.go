@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,14 +19,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/harness/testtune"
 	"lockd/server"
-	"lockd/trials"
 )
 
 // walk calls two lockd processes, a leader and a follower, in every way and with every kind of proof.
 type walk struct {
-	*fixture.Cluster
+	*fixture.TLSCluster
 	leader *fixture.Member
 	key    ed25519.PrivateKey // of the issuer
 	made   atomic.Int64       // calls whose answers were checked
@@ -58,8 +59,8 @@ func TestRealMembersCheckEveryCallOnEveryTransport(t *testing.T) {
 }
 
 func startWalk(t *testing.T) *walk {
-	w := &walk{Cluster: fixture.NewCluster(t, 2), key: newKey(t)}
-	binary, err := trials.Build(t.Context(), w.Folder)
+	w := &walk{TLSCluster: fixture.NewTLSCluster(t, 2), key: newKey(t)}
+	binary, err := testbed.Build(t.Context(), filepath.Join(w.Folder, "lockd"), "")
 	require.NoError(t, err)
 	rules := rulesWithIssuer(t, w.key)
 	w.Start(binary, w.WriteRules(rules), "--election-timeout=2s") // so that a busy machine keeps its leader

@@ -3,7 +3,6 @@ package trials
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"lockd/internal/harness/testbed"
-	"lockd/internal/product/pki"
 )
 
 // balancer is a program in front of a cluster, through which alone clients reach it.
@@ -72,7 +70,9 @@ func (b *balancer) start(ctx context.Context, files, client, http string) error 
 			rewrites = append(rewrites, word+port, strings.TrimSuffix(word, ":")+addresses[i])
 		}
 	}
-	rewrites = append(rewrites, "10.0.0.", memberHosts, "7400", client, "7402", http, "/etc/lockd/", files+"/")
+	rewrites = append(rewrites, "10.0.0.", memberHosts, "7400", client, "7402", http)
+	// A balancer shows the certificate of the members.
+	rewrites = append(rewrites, "/etc/lockd/proxy.", files+"/member.", "/etc/lockd/", files+"/")
 	text := strings.NewReplacer(rewrites...).Replace(b.text)
 	b.endpoints, b.web = addresses[:1], "https://"+addresses[1]
 	if strings.Contains(b.text, "7441") {
@@ -121,7 +121,8 @@ const memberHosts = "127.0.0.1"
 // securedCluster starts three members with certificates, at addresses that differ in their last digit only. It returns
 // how clients check the certificates.
 func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, trust *tls.Config, err error) {
-	if trust, err = makeCertificates(folder); err != nil {
+	identity, err := testbed.NewIdentity(folder, "lockd", memberHosts+"1", memberHosts+"2", memberHosts+"3")
+	if err != nil {
 		return nil, nil, err
 	}
 	ports, err := testbed.NewLayout(folder, 0)
@@ -131,36 +132,11 @@ func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, tru
 	c = &Cluster{folder: folder}
 	for id := 1; id <= 3; id++ {
 		own := strings.NewReplacer("127.0.0.1", memberHosts+strconv.Itoa(id)).Replace
-		n := newNode(binary, testbed.Layout{
-			ID: id, Client: own(ports.Client), Peer: own(ports.Peer), HTTP: own(ports.HTTP), Data: testbed.DataDirectory(folder, id),
-		})
-		n.trust = trust
-		certificate, key, authority := filepath.Join(folder, "proxy.pem"), filepath.Join(folder, "proxy.key"), filepath.Join(folder, "member-ca.pem")
-		n.arguments = append(n.arguments, "--peer-cert", certificate, "--peer-key", key, "--peer-ca", authority, "--client-cert", certificate, "--client-key", key)
-		c.Nodes = append(c.Nodes, n)
+		c.Nodes = append(c.Nodes, newNode(binary, testbed.Layout{
+			ID: id, Data: testbed.DataDirectory(folder, id),
+			Client: own(ports.Client), Peer: own(ports.Peer), HTTP: own(ports.HTTP),
+		}))
 	}
-	for _, n := range c.Nodes {
-		n.setPeers(func(other *Node) string { return other.peer }, c.Nodes)
-	}
-	return c, trust, c.start(ctx)
-}
-
-// makeCertificates makes a CA, and one certificate for the members and the balancers.
-func makeCertificates(folder string) (*tls.Config, error) {
-	authority, err := pki.NewAuthority("lockd-ca", pki.Day)
-	if err != nil {
-		return nil, err
-	}
-	hosts := []string{"lockd", "127.0.0.1", memberHosts + "1", memberHosts + "2", memberHosts + "3"}
-	pair, err := authority.Issue(pki.Subject{Name: "lockd", Hosts: hosts}, pki.Day)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(authority.Certificate)
-	return &tls.Config{RootCAs: pool}, pki.Files{
-		filepath.Join(folder, "member-ca.pem"): authority.PEM(),
-		filepath.Join(folder, "proxy.pem"):     pair.Certificate,
-		filepath.Join(folder, "proxy.key"):     pair.Key,
-	}.Replace()
+	c.members().Secure(identity)
+	return c, identity.Trust, c.start(ctx)
 }

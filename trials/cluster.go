@@ -2,9 +2,7 @@ package trials
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"os/exec"
 	"path/filepath"
 
 	"lockd/client"
@@ -22,21 +20,13 @@ type Cluster struct {
 // Build compiles cmd/lockd into a folder, and returns the binary's path. It must be called inside of the module. The
 // disks of its members can be stalled.
 func Build(ctx context.Context, folder string) (string, error) {
-	return build(ctx, filepath.Join(folder, "lockd"), "stall")
+	return testbed.Build(ctx, filepath.Join(folder, "lockd"), "stall")
 }
 
 // BuildOldest does the same for a lockd that supports only the oldest version: what a cluster runs before it is
 // upgraded.
 func BuildOldest(ctx context.Context, folder string) (string, error) {
-	return build(ctx, filepath.Join(folder, "lockd-oldest"), "stall,oldest")
-}
-
-func build(ctx context.Context, binary, tags string) (string, error) {
-	build := exec.CommandContext(ctx, "go", "build", "-tags", tags, "-o", binary, "lockd/cmd/lockd")
-	if output, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building lockd/cmd/lockd, which needs a clone of lockd as the working directory: %w\n%s", err, output)
-	}
-	return binary, nil
+	return testbed.Build(ctx, filepath.Join(folder, "lockd-oldest"), "stall,oldest")
 }
 
 // Start starts a cluster of size members with their data below folder, and waits until it serves.
@@ -45,24 +35,27 @@ func Start(ctx context.Context, binary, folder string, size int) (*Cluster, erro
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range c.Nodes {
-		n.setPeers(func(other *Node) string { return other.peer }, c.Nodes)
-	}
 	return c, c.start(ctx)
 }
 
-// newCluster finds addresses for a cluster that is not started yet. Its members do not know of each other before
-// setPeers.
-func newCluster(binary, folder string, size int) (*Cluster, error) {
-	members, err := testbed.NewLayouts(folder, size)
+// newCluster finds addresses for a cluster that is not started yet.
+func newCluster(binary, folder string, size int, flags ...string) (*Cluster, error) {
+	layouts, err := testbed.NewLayouts(folder, size)
 	if err != nil {
 		return nil, err
 	}
 	c := &Cluster{folder: folder}
-	for _, m := range members {
-		c.Nodes = append(c.Nodes, newNode(binary, m))
+	for _, layout := range layouts {
+		c.Nodes = append(c.Nodes, newNode(binary, layout, flags...))
 	}
 	return c, nil
+}
+
+func (c *Cluster) members() (members testbed.Cluster) {
+	for _, n := range c.Nodes {
+		members = append(members, &n.member)
+	}
+	return members
 }
 
 // wildcardAddress is an address of no particular interface. A member that has it in its own list does not tell others
@@ -73,28 +66,14 @@ func wildcardAddress(address string) string {
 }
 
 // start starts all members, and waits until they serve.
-func (c *Cluster) start(ctx context.Context) error {
-	for _, n := range c.Nodes {
-		if err := n.Start(); err != nil {
-			c.Stop()
-			return err
-		}
-	}
-	for _, n := range c.Nodes {
-		if err := n.AwaitReady(ctx); err != nil {
-			c.Stop()
-			return err
-		}
-	}
-	return nil
-}
+func (c *Cluster) start(ctx context.Context) error { return c.members().Start(ctx) }
 
 // hideAddresses restarts the members so that they advertise an address which leads nowhere. Otherwise a client that is
 // cut off by its proxies would follow the leader past them.
 func (c *Cluster) hideAddresses(ctx context.Context) error {
 	c.Stop()
 	for _, n := range c.Nodes {
-		n.arguments = append(n.arguments, "--advertise", "127.0.0.1:1")
+		n.addFlags("--advertise", "127.0.0.1:1")
 	}
 	return c.start(ctx)
 }
@@ -112,17 +91,13 @@ func (c *Cluster) Endpoints() []string {
 func (c *Cluster) peers() []string {
 	peers := make([]string, len(c.Nodes))
 	for i, n := range c.Nodes {
-		peers[i] = n.peer
+		peers[i] = n.member.Peer
 	}
 	return peers
 }
 
 // Stop kills every member that still runs.
-func (c *Cluster) Stop() {
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-}
+func (c *Cluster) Stop() { c.members().Stop() }
 
 // Running tells how many members run.
 func (c *Cluster) Running() int {

@@ -54,7 +54,7 @@ func (t SlowTrial) start(ctx context.Context, name string, s Slowness, ownDisks 
 		return c, err
 	}
 	for _, n := range c.Nodes {
-		proxy, err := NewDelayedProxy(n.peer, s.Link)
+		proxy, err := NewDelayedProxy(n.member.Peer, s.Link)
 		if err != nil {
 			return c, err
 		}
@@ -62,7 +62,7 @@ func (t SlowTrial) start(ctx context.Context, name string, s Slowness, ownDisks 
 		if !ownDisks {
 			continue
 		}
-		disk, err := MountSlowDisk(n.data, s.Flush)
+		disk, err := MountSlowDisk(n.member.Data, s.Flush)
 		if err != nil {
 			return c, err
 		}

@@ -89,21 +89,21 @@ func execute(ctx context.Context, command ...string) error {
 // with the original. From then on, overwriting them takes space.
 func (n *Node) backUp(ctx context.Context) error {
 	var system unix.Statfs_t
-	if err := unix.Statfs(n.data, &system); err != nil {
+	if err := unix.Statfs(n.member.Data, &system); err != nil {
 		return err
 	}
-	copied := filepath.Join(n.data, fmt.Sprintf("backup-%d", time.Now().UnixNano()))
+	copied := filepath.Join(n.member.Data, fmt.Sprintf("backup-%d", time.Now().UnixNano()))
 	switch int64(system.Type) {
 	case unix.BTRFS_SUPER_MAGIC:
 		if err := n.checkSegments(); err != nil {
 			return err
 		}
-		return execute(ctx, "btrfs", "subvolume", "snapshot", n.data, copied)
+		return execute(ctx, "btrfs", "subvolume", "snapshot", n.member.Data, copied)
 	case unix.XFS_SUPER_MAGIC:
 		if err := os.Mkdir(copied, 0o700); err != nil {
 			return err
 		}
-		return execute(ctx, "sh", "-c", `cp --reflink=always "$1"/*.segment "$2"`, "sh", n.data, copied)
+		return execute(ctx, "sh", "-c", `cp --reflink=always "$1"/*.segment "$2"`, "sh", n.member.Data, copied)
 	}
 	return nil
 }
@@ -113,9 +113,9 @@ const noCopyOnWrite = 0x00800000
 
 // checkSegments requires that btrfs overwrites the member's log in place, as long as no snapshot shares its blocks.
 func (n *Node) checkSegments() error {
-	segments, err := filepath.Glob(filepath.Join(n.data, "*.segment"))
+	segments, err := filepath.Glob(filepath.Join(n.member.Data, "*.segment"))
 	if err != nil || len(segments) == 0 {
-		return errors.Join(err, fmt.Errorf("member %d has no segments in %s", n.ID, n.data))
+		return errors.Join(err, fmt.Errorf("member %d has no segments in %s", n.ID, n.member.Data))
 	}
 	for _, name := range segments {
 		file, err := os.Open(name)

@@ -61,7 +61,7 @@ func Cron(ctx context.Context, c *Cluster, machine []string) (report CronReport,
 	start := time.Now().Add(2 * time.Second)
 	var mutex sync.Mutex
 	err = runParallel(cronMachines, func(number int) error {
-		m := cronMachine{Number: number, Start: start, Lockd: c.Nodes[0].binary, Endpoints: c.Endpoints(), Journal: journal}
+		m := cronMachine{Number: number, Start: start, Lockd: c.Nodes[0].member.Binary, Endpoints: c.Endpoints(), Journal: journal}
 		killed, err := m.keepRunning(ctx, machine, filepath.Join(c.folder, fmt.Sprintf("machine-%d.log", number)))
 		mutex.Lock()
 		defer mutex.Unlock()

@@ -161,7 +161,7 @@ func (r *cutoffRun) begin(ctx context.Context, c *Cluster) error {
 	if r.ignoresTERM {
 		script = "trap '' TERM; " + script
 	}
-	command := exec.CommandContext(ctx, c.Nodes[0].binary, "lock", "--endpoints", strings.Join(endpoints, ","),
+	command := exec.CommandContext(ctx, c.Nodes[0].member.Binary, "lock", "--endpoints", strings.Join(endpoints, ","),
 		"--ttl", r.ttl.String(), r.name(), "--", "sh", "-c", script)
 	var err error
 	if r.output, err = r.lockd.StartReading(command); err != nil {

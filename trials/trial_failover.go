@@ -167,7 +167,7 @@ func startAgain(ctx context.Context, n *Node) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(10 * time.Second):
-		return errors.New("a leader that was asked to stop still runs after ten seconds: " + n.logTail())
+		return errors.New("a leader that was asked to stop still runs after ten seconds: " + n.member.LogTail())
 	}
 	return n.Start()
 }
@@ -179,7 +179,7 @@ func suspend(n *Node) error {
 	return nil
 }
 
-func (n *Node) stallFile() string { return filepath.Join(n.data, "STALL") }
+func (n *Node) stallFile() string { return filepath.Join(n.member.Data, "STALL") }
 
 // stall makes the member's disk hang: no fsync completes.
 func (n *Node) stall() error { return os.WriteFile(n.stallFile(), nil, 0o600) }

@@ -148,7 +148,7 @@ func (s *runningTrial) connect() (err error) {
 	for _, n := range s.cluster.Nodes {
 		n.setPeers(func(other *Node) string {
 			if other == n {
-				return wildcardAddress(n.peer) // if it told the others where it listens, they would go past the proxies
+				return wildcardAddress(n.member.Peer) // if it told the others where it listens, they would go past the proxies
 			}
 			return s.network.address(member(n.ID), member(other.ID))
 		}, s.cluster.Nodes)

@@ -169,7 +169,7 @@ func (t *fullDisks) fillMost(ctx context.Context) (time.Duration, error) {
 // of it back, and may be called again.
 func (t *fullDisks) fill(ctx context.Context, n *Node) (remove func() error, err error) {
 	fmt.Fprintf(t.progress, "\rfilling the disk of member %d                    ", n.ID)
-	file, err := os.Create(filepath.Join(n.data, "filler.new"))
+	file, err := os.Create(filepath.Join(n.member.Data, "filler.new"))
 	if err != nil {
 		return nil, err
 	}
@@ -213,10 +213,10 @@ func (n *Node) awaitFull(ctx context.Context, full bool) error {
 			return nil
 		}
 		if !n.Running() {
-			return fmt.Errorf("member %d exited: %s", n.ID, n.logTail())
+			return fmt.Errorf("member %d exited: %s", n.ID, n.member.LogTail())
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("member %d does not report that %s is %t: %w; the end of its log: %s", n.ID, metric, full, ctx.Err(), n.logTail())
+			return fmt.Errorf("member %d does not report that %s is %t: %w; the end of its log: %s", n.ID, metric, full, ctx.Err(), n.member.LogTail())
 		}
 		sleep(ctx, 5*time.Millisecond)
 	}

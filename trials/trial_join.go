@@ -80,7 +80,7 @@ func (r *JoinReport) follow(ctx context.Context, c *Cluster, history *History, l
 		seen, err := watcher.Status(ctx, newcomer.Client)
 		switch {
 		case ctx.Err() != nil || !newcomer.Running():
-			return fmt.Errorf("member %d does not join: %w; the end of its log: %s", newcomer.ID, errors.Join(ctx.Err(), err), newcomer.logTail())
+			return fmt.Errorf("member %d does not join: %w; the end of its log: %s", newcomer.ID, errors.Join(ctx.Err(), err), newcomer.member.LogTail())
 		case err != nil: // the newcomer has not heard yet that it was added
 			continue
 		}
@@ -121,7 +121,7 @@ func (d *farLinks) close() {
 // joinFar starts a node that waits to be added, and returns where the members will find it.
 func (c *Cluster) joinFar(d *farLinks) (newcomer *Node, address string, err error) {
 	for _, n := range c.Nodes {
-		if d.near[n], err = d.connect(n.peer); err != nil {
+		if d.near[n], err = d.connect(n.member.Peer); err != nil {
 			return nil, "", err
 		}
 	}
@@ -129,12 +129,12 @@ func (c *Cluster) joinFar(d *farLinks) (newcomer *Node, address string, err erro
 		if near, is := d.near[n]; is {
 			return near
 		}
-		return wildcardAddress(n.peer) // if it told the others where it listens, they would go past the proxies
+		return wildcardAddress(n.member.Peer) // if it told the others where it listens, they would go past the proxies
 	})
 	if err != nil {
 		return nil, "", err
 	}
-	if address, err = d.connect(newcomer.peer); err != nil {
+	if address, err = d.connect(newcomer.member.Peer); err != nil {
 		newcomer.Kill()
 	}
 	return newcomer, address, err

@@ -57,7 +57,7 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 		d.inflict(t, victim)
 	}
 	awaitGrants(50)
-	victim.arguments = append(victim.arguments, "--scrub-interval", "200ms")
+	victim.addFlags("--scrub-interval", "200ms")
 	require.NoError(t, victim.restart(t.Context(), l))
 	if d.running {
 		d.inflict(t, victim)
@@ -65,7 +65,7 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 	awaitGrants(100)
 	for _, message := range []string{d.found, d.repaired} {
 		require.Eventually(t, func() bool {
-			log, err := os.ReadFile(victim.process.Log)
+			log, err := os.ReadFile(victim.member.Log)
 			return err == nil && strings.Contains(string(log), message)
 		}, 30*time.Second, 20*time.Millisecond, message)
 	}
@@ -77,7 +77,7 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 
 // inflict changes the file in place, as a disk does.
 func (d damage) inflict(t *testing.T, victim *Node) {
-	paths, err := filepath.Glob(filepath.Join(victim.data, d.file))
+	paths, err := filepath.Glob(filepath.Join(victim.member.Data, d.file))
 	require.NoError(t, err)
 	require.Len(t, paths, 1)
 	path := paths[0]

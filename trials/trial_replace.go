@@ -28,10 +28,10 @@ func Replace(ctx context.Context, c *Cluster, clients int, progress io.Writer) (
 	return c.disturb(ctx, clients, func(_ *recordedLoad, leader *Node) (err error) {
 		leader.Kill()
 		fmt.Fprintf(progress, "member %d is dead\n", leader.ID)
-		if newcomer, err = c.join(func(other *Node) string { return other.peer }); err != nil {
+		if newcomer, err = c.join((*Node).PeerAddress); err != nil {
 			return err
 		}
-		if err := c.admit(ctx, newcomer, newcomer.peer); err != nil {
+		if err := c.admit(ctx, newcomer, newcomer.member.Peer); err != nil {
 			return err
 		}
 		fmt.Fprintf(progress, "member %d was added\n", newcomer.ID)
@@ -47,12 +47,11 @@ func Replace(ctx context.Context, c *Cluster, clients int, progress io.Writer) (
 // join starts a node of the next number, with an empty directory, which finds the others at these addresses. The others
 // do not know it yet.
 func (c *Cluster) join(address func(*Node) string) (*Node, error) {
-	m, err := testbed.NewLayout(c.folder, len(c.Nodes)+1)
+	layout, err := testbed.NewLayout(c.folder, len(c.Nodes)+1)
 	if err != nil {
 		return nil, err
 	}
-	n := newNode(c.Nodes[0].binary, m)
-	n.arguments = append(n.arguments, "--join")
+	n := newNode(c.Nodes[0].member.Binary, layout, "--join")
 	n.setPeers(address, append(c.Nodes[:len(c.Nodes):len(c.Nodes)], n))
 	return n, n.Start()
 }
@@ -73,12 +72,12 @@ var admission = regexp.MustCompile(`--incarnation ([0-9a-f]{16})`)
 // incarnation reads it from the member's log.
 func (n *Node) incarnation(ctx context.Context) (string, error) {
 	for ctx.Err() == nil && n.Running() {
-		if found := admission.FindStringSubmatch(n.logTail()); found != nil {
+		if found := admission.FindStringSubmatch(n.member.LogTail()); found != nil {
 			return found[1], nil
 		}
 		sleep(ctx, 10*time.Millisecond)
 	}
-	return "", fmt.Errorf("member %d does not tell how it is admitted; the end of its log: %s", n.ID, n.logTail())
+	return "", fmt.Errorf("member %d does not tell how it is admitted; the end of its log: %s", n.ID, n.member.LogTail())
 }
 
 // awaitVoter waits until the leader lists a member as a voter.
@@ -109,7 +108,7 @@ func (c *Cluster) awaitVoter(ctx context.Context, n *Node) error {
 
 // lockd runs a command of lockd's command line.
 func (c *Cluster) lockd(ctx context.Context, arguments ...string) ([]byte, error) {
-	command := testbed.Command(ctx, c.Nodes[0].binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
+	command := testbed.Command(ctx, c.Nodes[0].member.Binary, append(arguments, "--endpoints", strings.Join(c.Endpoints(), ","))...)
 	output, err := command.Output()
 	if failed, is := errors.AsType[*exec.ExitError](err); is {
 		return nil, fmt.Errorf("lockd %s: %w: %s", strings.Join(arguments, " "), err, failed.Stderr)

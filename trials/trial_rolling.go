@@ -52,7 +52,7 @@ func (s Setup) Rolling(ctx context.Context, next string, clients int, progress i
 // work. If the binary supports a later version, the version in force rises with the last member and not before. Then
 // the first member is given its old binary once more, which must refuse to run.
 func Rolling(ctx context.Context, c *Cluster, binary string, clients int, progress io.Writer) (RollingReport, error) {
-	r := rollingRestart{cluster: c, old: c.Nodes[0].binary, next: binary, progress: progress}
+	r := rollingRestart{cluster: c, old: c.Nodes[0].member.Binary, next: binary, progress: progress}
 	watcher, err := client.New(c.Endpoints())
 	if err != nil {
 		return r.RollingReport, err
@@ -99,7 +99,7 @@ func (r *rollingRestart) restartAll(ctx context.Context, l *recordedLoad, leader
 
 func (r *rollingRestart) restart(ctx context.Context, n *Node, binary string) error {
 	n.Terminate()
-	n.binary = binary
+	n.member.Binary = binary
 	if err := startAgain(ctx, n); err != nil {
 		return err
 	}
@@ -145,18 +145,18 @@ func (r *rollingRestart) awaitUpgrade(ctx context.Context) (int, error) {
 // one.
 func (r *rollingRestart) tryOldBinary(ctx context.Context, n *Node) error {
 	n.Terminate()
-	n.binary = r.old
+	n.member.Binary = r.old
 	if err := startAgain(ctx, n); err != nil {
 		return err
 	}
-	n.process.Expect() // to end by itself
+	n.member.Expect() // to end by itself
 	select {
 	case <-n.Ended():
 	case <-time.After(10 * time.Second):
 		n.Kill()
 		return fmt.Errorf("member %d runs with a binary that does not support version %d, which is in force", n.ID, r.After)
 	}
-	words := strings.Split(strings.TrimSpace(n.logTail()), "\n")
+	words := strings.Split(strings.TrimSpace(n.member.LogTail()), "\n")
 	r.Refused = words[len(words)-1]
 	if !strings.Contains(r.Refused, fmt.Sprintf("install a lockd that supports version %d", r.After)) {
 		return fmt.Errorf("member %d does not say what to install: %s", n.ID, r.Refused)

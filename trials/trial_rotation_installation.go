@@ -34,6 +34,7 @@ type installation struct {
 	setup   Setup
 	cluster *Cluster
 	proxies []*testbed.Proxy
+	peers   map[int]string // the proxies through which the members reach each other
 	ports   []port
 }
 
@@ -54,13 +55,11 @@ func (i *installation) start(ctx context.Context) (err error) {
 	i.cluster.clientOptions = []client.Option{client.WithTLSFiles(client.TLSFiles{
 		Authorities: files.Authorities, Certificate: files.Certificate, Key: files.Key,
 	})}
+	i.peers = map[int]string{}
 	for _, n := range i.cluster.Nodes {
 		if err := errors.Join(i.editRules(n), i.configure(n)); err != nil {
 			return err
 		}
-	}
-	for _, n := range i.cluster.Nodes {
-		n.setPeers(func(other *Node) string { return other.peer }, i.cluster.Nodes)
 	}
 	return i.cluster.start(ctx)
 }
@@ -98,18 +97,28 @@ func (i *installation) editRules(n *Node) error {
 
 // configure gives a member its configuration file, and puts proxies before it.
 func (i *installation) configure(n *Node) (err error) {
-	i.ports = append(i.ports, port{n.peer, "member"}, port{n.Client, "client"}, port{n.HTTP, "client"})
-	for _, address := range []*string{&n.peer, &n.Client} {
-		p, err := testbed.DelayedProxy(*address, 0)
-		if err != nil {
-			return err
-		}
-		i.proxies, *address = append(i.proxies, p), p.Address()
+	i.ports = append(i.ports, port{n.member.Peer, "member"}, port{n.Client, "client"}, port{n.HTTP, "client"})
+	if i.peers[n.ID], err = i.proxyTo(n.member.Peer); err != nil {
+		return err
 	}
+	if n.Client, err = i.proxyTo(n.member.Client); err != nil {
+		return err
+	}
+	n.member.Peers = i.peers
 	config := filepath.Join(i.installed(memberDirectory(n)), "lockd.yaml")
-	n.arguments = append(n.arguments, "--config", config, "--advertise", n.Client)
-	n.trust, err = loadTLS(i.files(memberDirectory(n), "client"))
+	n.addFlags("--config", config, "--advertise", n.Client)
+	n.member.Trust, err = loadTLS(i.files(memberDirectory(n), "client"))
 	return err
+}
+
+// proxyTo starts a proxy, and returns its address.
+func (i *installation) proxyTo(address string) (string, error) {
+	p, err := NewProxy(address)
+	if err != nil {
+		return "", err
+	}
+	i.proxies = append(i.proxies, p)
+	return p.Address(), nil
 }
 
 func (i *installation) stop() {
@@ -183,10 +192,10 @@ func (i *installation) updateMember(n *Node) (err error) {
 	if err := i.install(memberDirectory(n), certificateFiles...); err != nil {
 		return err
 	}
-	if n.trust, err = loadTLS(i.files(memberDirectory(n), "client")); err != nil {
+	if n.member.Trust, err = loadTLS(i.files(memberDirectory(n), "client")); err != nil {
 		return err
 	}
-	return n.process.Signal(syscall.SIGHUP)
+	return n.member.Signal(syscall.SIGHUP)
 }
 
 // files returns the installed files with which the owner of a directory connects in a role.

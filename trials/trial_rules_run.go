@@ -67,13 +67,10 @@ func (s Setup) startWithLargeTokens(ctx context.Context) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := newCluster(s.Binary, folder, 1)
+	c, err := newCluster(s.Binary, folder, 1, "--above", fmt.Sprint(uint64(1)<<60))
 	if err != nil {
 		return nil, err
 	}
-	n := c.Node(1)
-	n.setPeers(func(*Node) string { return n.peer }, c.Nodes)
-	n.arguments = append(n.arguments, "--above", fmt.Sprint(uint64(1)<<60))
 	return c, c.start(ctx)
 }
 

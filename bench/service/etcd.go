@@ -76,7 +76,7 @@ func launchEtcd(c *Cluster, binary string, timing Timing) error {
 		return err
 	}
 	listen, peer, scheme := addresses[:3], addresses[3:], "http://"
-	if c.trust != nil {
+	if c.identity.Trust != nil {
 		scheme = "https://"
 	}
 	reached, members := make([]string, len(peer)), make([]string, len(peer))
@@ -93,9 +93,10 @@ func launchEtcd(c *Cluster, binary string, timing Timing) error {
 				"--listen-client-urls", scheme + listen[i], "--advertise-client-urls", scheme + listen[i],
 				"--listen-peer-urls", scheme + peer[i], "--initial-advertise-peer-urls", scheme + reached[i],
 				"--initial-cluster", strings.Join(members, ",")}
-			if c.trust != nil {
-				command = append(command, "--cert-file", c.pair, "--key-file", c.pair,
-					"--peer-cert-file", c.pair, "--peer-key-file", c.pair, "--peer-trusted-ca-file", c.authority)
+			if c.identity.Trust != nil {
+				command = append(command, "--cert-file", c.identity.Certificate, "--key-file", c.identity.Key,
+					"--peer-cert-file", c.identity.Certificate, "--peer-key-file", c.identity.Key,
+					"--peer-trusted-ca-file", c.identity.CA)
 			}
 			if timing != (Timing{}) {
 				command = append(command, "--heartbeat-interval", strconv.FormatInt(timing.Heartbeat.Milliseconds(), 10),
@@ -111,7 +112,7 @@ func launchEtcd(c *Cluster, binary string, timing Timing) error {
 }
 
 func dialEtcd(c *Cluster, endpoints ...string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: c.trust, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+	return clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: c.identity.Trust, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 }
 
 func connectEtcd(ctx context.Context, c *Cluster, sessions int) (*SessionGroup, error) {

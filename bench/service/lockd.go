@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,9 +57,19 @@ func (s *System) WithServers(servers int) *System {
 }
 
 func launchLockd(c *Cluster, binary string, timing Timing) error {
-	members, err := testbed.NewLayouts(c.folder, c.System.Servers)
+	var flags []string
+	if c.System.rules != "" {
+		flags = append(flags, "--access-rules", c.System.rules)
+	}
+	if timing != (Timing{}) {
+		flags = append(flags, "--heartbeat", timing.Heartbeat.String(), "--election-timeout", timing.Election.String())
+	}
+	members, err := testbed.NewCluster(binary, c.folder, c.System.Servers, flags...)
 	if err != nil {
 		return err
+	}
+	if c.System.secured {
+		members.Secure(c.identity)
 	}
 	peers := map[int]string{}
 	for _, m := range members {
@@ -69,21 +78,10 @@ func launchLockd(c *Cluster, binary string, timing Timing) error {
 		}
 		c.endpoints, c.web = append(c.endpoints, m.Client), append(c.web, m.HTTP)
 	}
-	settings := testbed.Peers(peers)
-	if c.trust != nil {
-		settings = append(settings, "--client-cert", c.pair, "--client-key", c.pair,
-			"--peer-cert", c.pair, "--peer-key", c.pair, "--peer-ca", c.authority)
-	}
-	if c.System.rules != "" {
-		settings = append(settings, "--access-rules", c.System.rules)
-	}
-	if timing != (Timing{}) {
-		settings = append(settings, "--heartbeat", timing.Heartbeat.String(), "--election-timeout", timing.Election.String())
-	}
-	for _, m := range members {
+	for _, m := range members { // they are run and measured like the servers of every other service
 		err := c.run("lockd-"+strconv.Itoa(m.ID), func(data string) ([]string, error) {
-			m.Data = data // which may be on a slow disk
-			return slices.Concat([]string{binary}, m.Serve(), settings), nil
+			m.Data, m.Peers = data, peers // the data may be on a slow disk
+			return m.CommandLine(), nil
 		})
 		if err != nil {
 			return err
@@ -114,8 +112,8 @@ func OpenLockd(ctx context.Context, c *Cluster, sessions int, options SessionOpt
 
 func dialLockd(c *Cluster, connection int) (*client.Client, error) {
 	var options []client.Option
-	if c.trust != nil {
-		options = append(options, client.WithTLS(c.trust))
+	if c.identity.Trust != nil {
+		options = append(options, client.WithTLS(c.identity.Trust))
 	}
 	if file := c.Credential(connection).File; file != "" {
 		options = append(options, client.WithCredentialFile(file))

@@ -68,8 +68,10 @@ func launchRedis(c *Cluster, appendOnly string) error {
 		return err
 	}
 	listen := []string{"--port", port}
-	if c.trust != nil {
-		listen = []string{"--port", "0", "--tls-port", port, "--tls-cert-file", c.pair, "--tls-key-file", c.pair, "--tls-ca-cert-file", c.authority, "--tls-auth-clients", "no"}
+	if c.identity.Trust != nil {
+		listen = []string{"--port", "0", "--tls-port", port,
+			"--tls-cert-file", c.identity.Certificate, "--tls-key-file", c.identity.Key,
+			"--tls-ca-cert-file", c.identity.CA, "--tls-auth-clients", "no"}
 	}
 	return c.run("redis", func(data string) ([]string, error) {
 		return append([]string{"redis-server", "--bind", "127.0.0.1", "--dir", data, "--daemonize", "no",
@@ -80,7 +82,7 @@ func launchRedis(c *Cluster, appendOnly string) error {
 func connectRedis(ctx context.Context, c *Cluster, sessions int) (*SessionGroup, error) {
 	return openSessions(sessions, sessions,
 		func(int) (*redis.Client, error) {
-			return redis.NewClient(&redis.Options{Addr: c.endpoints[0], TLSConfig: c.trust, PoolSize: 1, MaxRetries: -1}), nil
+			return redis.NewClient(&redis.Options{Addr: c.endpoints[0], TLSConfig: c.identity.Trust, PoolSize: 1, MaxRetries: -1}), nil
 		},
 		func(connection *redis.Client) (Session, error) {
 			return redisSession{connection}, connection.Ping(ctx).Err() // the first request connects, which must not be measured

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/testbed"
 	"lockd/trials"
 )
 
@@ -107,12 +108,11 @@ func (c *SessionGroup) Disconnect() { c.disconnect() }
 
 // Cluster is a running service.
 type Cluster struct {
-	identity
-
 	System    *System
 	Processes []*Process
-	endpoints []string // where clients are served, one for each process
-	web       []string // where metrics are, one for each process; nil: nowhere
+	endpoints []string         // where clients are served, one for each process
+	web       []string         // where metrics are, one for each process; nil: nowhere
+	identity  testbed.Identity // zero: no TLS
 	folder    string
 	shared    bool
 	disks     []*trials.SlowDisk
@@ -124,7 +124,7 @@ func (s *System) Start(ctx context.Context, folder string, timing Timing) (*Clus
 	c := &Cluster{System: s, folder: folder}
 	err := error(nil)
 	if s.secured {
-		c.identity, err = newIdentity(folder)
+		c.identity, err = testbed.NewIdentity(folder)
 	}
 	if err == nil {
 		err = s.launch(c, timing)

@@ -129,9 +129,9 @@ func configureZooKeeper(c *Cluster, data string, server int, members string) err
 		return err
 	}
 	listen := "clientPort=" + port + "\nclientPortAddress=" + host
-	if c.trust != nil {
+	if c.identity.Trust != nil {
 		listen = "secureClientPort=" + port + "\nsecureClientPortAddress=" + host +
-			strings.NewReplacer("PAIR", c.pair, "AUTHORITY", c.authority).Replace(zookeeperTLS)
+			strings.NewReplacer("PAIR", c.identity.Key, "AUTHORITY", c.identity.CA).Replace(zookeeperTLS)
 	}
 	config := fmt.Sprintf("dataDir=%s\n%s\ntickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\n"+
 		"4lw.commands.whitelist=srvr\n%s", data, listen, members)

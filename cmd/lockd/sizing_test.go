@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/testbed"
 )
 
@@ -31,11 +28,11 @@ func BenchmarkSizing(b *testing.B) {
 		sessions, locksEach int
 	}{{"empty", 0, 0}, {"locks", 4_000, 100}, {"sessions", 200_000, 0}} {
 		b.Run(state.name, func(b *testing.B) {
-			members, endpoints := serveWithOneGiB(b)
+			members := serveWithOneGiB(b)
 			peaks := footprint{}
 			peaks.sample(b, members)
 			for range state.sessions / sessionsAtOnce {
-				require.NoError(b, addSessions(b.Context(), endpoints, state.locksEach))
+				require.NoError(b, addSessions(b.Context(), members.Endpoints(), state.locksEach))
 				peaks.sample(b, members)
 			}
 			for unit, bytes := range peaks {
@@ -45,25 +42,21 @@ func BenchmarkSizing(b *testing.B) {
 	}
 }
 
-func serveWithOneGiB(b *testing.B) (members []testbed.Layout, endpoints []string) {
-	members, err := testbed.NewLayouts(b.TempDir(), 3)
+func serveWithOneGiB(b *testing.B) testbed.Cluster {
+	members, err := testbed.NewCluster(os.Args[0], b.TempDir(), 3, "--memory", "1GiB")
 	require.NoError(b, err)
-	peers := map[int]string{}
 	for _, m := range members {
-		peers[m.ID], endpoints = m.Peer, append(endpoints, m.Client)
+		m.Env = append(os.Environ(), asLockd)
 	}
-	for _, m := range members {
-		command := exec.Command(os.Args[0], slices.Concat(m.Serve(), testbed.Peers(peers), []string{"--memory", "1GiB"})...)
-		command.Env = append(os.Environ(), asLockd)
-		fixture.StartChild(b, command, time.Hour)
-	}
-	c, err := client.New(endpoints)
+	require.NoError(b, members.Start(b.Context()))
+	b.Cleanup(members.Stop)
+	c, err := client.New(members.Endpoints())
 	require.NoError(b, err)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(b.Context(), deadline)
 	defer cancel()
 	require.NoError(b, c.Do(ctx, "the cluster is formed", context.Context.Err))
-	return members, endpoints
+	return members
 }
 
 // addSessions leaves sessionsAtOnce sessions at the members, each with that number of locks.
@@ -95,7 +88,7 @@ func addSession(ctx context.Context, c *client.Client, locks int) error {
 // footprint has the maximum of each measurement in bytes, by the unit in which it is reported.
 type footprint map[string]float64
 
-func (f footprint) sample(b *testing.B, members []testbed.Layout) {
+func (f footprint) sample(b *testing.B, members testbed.Cluster) {
 	for _, m := range members {
 		values, err := testbed.ScrapeMetrics(b.Context(), http.DefaultClient, m.HTTP)
 		require.NoError(b, err)

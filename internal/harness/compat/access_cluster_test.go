@@ -39,7 +39,7 @@ rules:
 
 // securedCluster is three members with TLS, and their administrator, who uses the clients of this tree.
 type securedCluster struct {
-	*fixture.Cluster
+	*fixture.TLSCluster
 	t        *testing.T
 	admin    *client.Client
 	commands *cluster
@@ -47,7 +47,7 @@ type securedCluster struct {
 
 // startSecured starts a cluster with these rules, or without any if they are empty.
 func startSecured(t *testing.T, b build, rules string) *securedCluster {
-	c := &securedCluster{Cluster: fixture.NewCluster(t, 3), t: t}
+	c := &securedCluster{TLSCluster: fixture.NewTLSCluster(t, 3), t: t}
 	c.Start(b.lockd(), c.flagsFor(rules)...)
 	c.commands = c.commandsOf("admin")
 	secret := fixture.WriteFile(t, c.Folder, "admin.credential", []byte(adminSecret))
@@ -69,8 +69,7 @@ func (c *securedCluster) flagsFor(rules string) []string {
 
 // commandsOf returns the command line of this tree with the identity cert:NAME.
 func (c *securedCluster) commandsOf(name string) *cluster {
-	endpoints, _ := c.Addresses()
-	return &cluster{build: currentBuild(c.t), endpoints: endpoints, variables: c.variables(c.Certificate(name, name))}
+	return &cluster{build: currentBuild(c.t), endpoints: c.Endpoints(), variables: c.variables(c.Certificate(name, name))}
 }
 
 func (c *securedCluster) variables(certificate string) []string {
@@ -80,7 +79,7 @@ func (c *securedCluster) variables(certificate string) []string {
 // restart restarts a member with the binary of this tree, and waits until it is ready.
 func (c *securedCluster) restart(m *fixture.Member, rules string, flags ...string) {
 	m.Restart(currentBuild(c.t).lockd(), append(c.flagsFor(rules), flags...)...)
-	m.AwaitProbe("/readyz")
+	m.AwaitReady()
 }
 
 // reload replaces the rules of running members, and waits until lockd status shows that mode.

@@ -4,7 +4,6 @@ package compat
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -19,8 +18,6 @@ import (
 
 	"lockd/client"
 	"lockd/internal/harness/fixture"
-	"lockd/internal/harness/testbed"
-	"lockd/trials"
 )
 
 // releasedBinaries returns the directory that a lane has filled with build_releases, or skips the test.
@@ -42,64 +39,40 @@ func forEachBinary(t *testing.T, test func(t *testing.T, released build)) {
 
 // mixedCluster is three members, each of which can have another binary.
 type mixedCluster struct {
-	*trials.Cluster
-	t      *testing.T
-	folder string
+	*fixture.Cluster
+	t     *testing.T
+	flags []string
 }
 
-// startMixed bootstraps a cluster whose members run these builds. Package trials starts one binary for all members, so
-// that binary is a script which runs the binary of the member in "serve --id N".
-func startMixed(t *testing.T, builds ...build) mixedCluster {
-	c := mixedCluster{t: t, folder: t.TempDir()}
-	for i, b := range builds {
-		c.install(i+1, b)
+// startMixed bootstraps a cluster whose members run these builds.
+func startMixed(t *testing.T, builds []build, flags ...string) mixedCluster {
+	c := mixedCluster{fixture.NewCluster(t, len(builds)), t, flags}
+	var binaries []string
+	for _, b := range builds {
+		binaries = append(binaries, b.lockd())
 	}
-	require.NoError(t, os.Symlink(scriptPath(t, "member.sh"), filepath.Join(c.folder, "lockd")))
-	var err error
-	c.Cluster, err = trials.Start(t.Context(), filepath.Join(c.folder, "lockd"), c.folder, len(builds))
-	require.NoError(t, err)
-	t.Cleanup(c.Stop)
+	c.StartMixed(binaries, flags...)
 	return c
 }
 
-// install sets the binary that a member runs from its next start on.
-func (c mixedCluster) install(id int, b build) {
-	link := filepath.Join(c.folder, fmt.Sprint("lockd-", id))
-	require.NoError(c.t, os.RemoveAll(link))
-	require.NoError(c.t, os.Symlink(b.lockd(), link))
-}
+func threeOf(b build) []build { return []build{b, b, b} }
 
-// start starts members that have exited, and waits until they serve.
-func (c mixedCluster) start(nodes ...*trials.Node) {
-	for _, n := range nodes {
-		require.NoError(c.t, n.Start())
-	}
-	for _, n := range nodes {
-		require.NoError(c.t, n.AwaitReady(c.t.Context()))
-	}
+// start starts a member that has exited, and waits until it is ready.
+func (c mixedCluster) start(m *fixture.Member) {
+	require.NoError(c.t, m.Start())
+	m.AwaitReady()
 }
 
 // upgrade restarts a member with another binary.
-func (c mixedCluster) upgrade(n *trials.Node, b build) {
-	n.Terminate()
-	<-n.Ended()
-	c.install(n.ID, b)
-	c.start(n)
+func (c mixedCluster) upgrade(m *fixture.Member, b build) {
+	m.Restart(b.lockd(), c.flags...)
+	m.AwaitReady()
 }
 
-func (c mixedCluster) makeLeader(commands *cluster, n *trials.Node) {
-	if leaderOf(c.t, commands) != n.ID {
-		succeed(c.t, commands.client("transfer-leader", strconv.Itoa(n.ID)))
+func (c mixedCluster) makeLeader(commands *cluster, m *fixture.Member) {
+	if leaderOf(c.t, commands) != m.ID {
+		succeed(c.t, commands.client("transfer-leader", strconv.Itoa(m.ID)))
 	}
-}
-
-// reinstall bootstraps a new cluster at the same addresses.
-func (c mixedCluster) reinstall() {
-	c.Stop()
-	for _, n := range c.Nodes {
-		require.NoError(c.t, os.RemoveAll(testbed.DataDirectory(c.folder, n.ID)))
-	}
-	c.start(c.Nodes...)
 }
 
 // through returns the cluster for the client commands of a build.
@@ -150,7 +123,7 @@ func (h *holder) finish() *holder {
 func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 	forEachBinary(t, func(t *testing.T, released build) {
 		current := currentBuild(t)
-		members := startMixed(t, current, current, current)
+		members := startMixed(t, threeOf(current))
 		c := members.through(released)
 		first := startHolder(t, c, "job")
 		require.Equal(t, "1", first.token())
@@ -184,7 +157,7 @@ func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 func TestReleasedBinaryLeavesAReinstalledClusterAlone(t *testing.T) {
 	forEachBinary(t, func(t *testing.T, released build) {
 		current := currentBuild(t)
-		members := startMixed(t, current, current, current)
+		members := startMixed(t, threeOf(current))
 		c := members.through(released)
 		// After the reinstallation, one of them first renews its session, and the other first releases its lock.
 		renewing := startHolder(t, c, "renewed")
@@ -194,7 +167,7 @@ func TestReleasedBinaryLeavesAReinstalledClusterAlone(t *testing.T) {
 		renewing.Send(syscall.SIGSTOP)
 		releasing.Send(syscall.SIGSTOP)
 
-		members.reinstall()
+		members.Reinstall()
 		require.Equal(t, "1", startHolder(t, c, "renewed").token())
 		require.Equal(t, "2", startHolder(t, c, "released").token())
 		releasing.finish().Send(syscall.SIGCONT)
@@ -221,23 +194,23 @@ func TestReleasedBinaryBootstrapsWithThisOneAndIsUpgraded(t *testing.T) {
 // those members are upgraded.
 func bootstrapAndUpgrade(t *testing.T, released build, old int) {
 	current := currentBuild(t)
-	members := startMixed(t, append(slices.Repeat([]build{released}, old), slices.Repeat([]build{current}, 3-old)...)...)
+	members := startMixed(t, slices.Concat(threeOf(released)[:old], threeOf(current)[old:]))
 	c := members.through(current)
 	h := startHolder(t, members.through(released), "job")
 	token := h.token()
 	awaitAgreement(t, c)
 
-	leader := members.Node(leaderOf(t, c))
+	leader := members.Members[leaderOf(t, c)-1]
 	leader.Kill()
 	succeed(t, c.client("check", "job", token))
 	members.start(leader)
-	for _, n := range members.Nodes[:old] {
+	for _, n := range members.Members[:old] {
 		members.upgrade(n, current)
 	}
 	_, err := c.awaitNewestVersion()
 	require.NoError(t, err)
 	awaitAgreement(t, c)
-	for _, n := range members.Nodes {
+	for _, n := range members.Members {
 		members.makeLeader(c, n)
 		succeed(t, c.client("check", "job", token))
 		require.Empty(t, n.Deaths())

@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/testbed"
 	"lockd/server"
-	"lockd/trials"
 )
 
 // stoppingTime is how long work goes on after it was told that its lock is lost.
@@ -60,10 +60,11 @@ func TestRevokedWorkNeverOverlapsWithTheNext(t *testing.T) {
 	// Clients would follow the leader past their proxies, so the members advertise a server that serves nothing.
 	nowhere := httptest.NewServer(http.NotFoundHandler())
 	defer nowhere.Close()
-	t.Setenv("LOCKD_ADVERTISE", nowhere.Listener.Addr().String())
-	t.Setenv("LOCKD_ADVERTISE_HTTP", nowhere.Listener.Addr().String())
+	address := nowhere.Listener.Addr().String()
 	for _, s := range situations {
-		t.Run(s.name, func(t *testing.T) { s.try(t, startMixed(t, current, current, current), kinds) })
+		t.Run(s.name, func(t *testing.T) {
+			s.try(t, startMixed(t, threeOf(current), "--advertise", address, "--advertise-http", address), kinds)
+		})
 		kinds = slices.Concat(kinds[3:], kinds[:3]) // each kind meets another moment between two renewals
 	}
 }
@@ -80,7 +81,7 @@ func (s situation) try(t *testing.T, members mixedCluster, kinds []holderKind) {
 		spread := holderTTL / 2 / time.Duration(len(kinds))
 		require.Eventually(t, func() bool { return h.old.lasted() > spread }, time.Minute, pollInterval)
 	}
-	var killed *trials.Node
+	var killed *fixture.Member
 	if s.failovers {
 		killed = members.killLeader()
 	}
@@ -94,14 +95,20 @@ func (s situation) try(t *testing.T, members mixedCluster, kinds []holderKind) {
 	for _, h := range all {
 		s.judge(t, members, h)
 	}
-	for _, n := range members.Nodes {
+	for _, n := range members.Members {
 		require.Empty(t, n.Deaths())
 	}
 }
 
-func (c mixedCluster) killLeader() *trials.Node {
-	leader, err := c.AwaitLeader(c.t.Context(), c.connect())
-	require.NoError(c.t, err)
+func (c mixedCluster) killLeader() (leader *fixture.Member) {
+	require.Eventually(c.t, func() bool {
+		for _, m := range c.Members {
+			if m.Probe("/leaderz") == nil {
+				leader = m
+			}
+		}
+		return leader != nil
+	}, time.Minute, 5*time.Millisecond)
 	leader.Kill()
 	return leader
 }
@@ -128,7 +135,7 @@ func (s situation) prepare(t *testing.T, members mixedCluster, kind holderKind) 
 
 // proxies returns the addresses at which the holder reaches the members.
 func (h *handOver) proxies(t *testing.T, members mixedCluster, overHTTP bool) (addresses []string) {
-	for _, n := range members.Nodes {
+	for _, n := range members.Members {
 		to := n.Client
 		if overHTTP {
 			to = n.HTTP
@@ -203,7 +210,7 @@ type pastGrant struct {
 
 // pastGrant returns what the history says of the old holder's grant.
 func (h *handOver) pastGrant(t *testing.T, members mixedCluster) pastGrant {
-	address := fmt.Sprintf("http://%s/v2/history?name=%s", members.Node(1).HTTP, url.QueryEscape(h.lock))
+	address := fmt.Sprintf("http://%s/v2/history?name=%s", members.Members[0].HTTP, url.QueryEscape(h.lock))
 	status, text, err := request(http.MethodGet, address, "")
 	require.NoError(t, err)
 	require.Equal(t, http.StatusOK, status, text)

@@ -21,14 +21,14 @@ import (
 func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
 	forEachBinary(t, func(t *testing.T, released build) {
 		current := currentBuild(t)
-		members := startMixed(t, released, released, released)
+		members := startMixed(t, threeOf(released))
 		c := members.through(current)
 		holders := map[string]*holder{"old": startHolder(t, members.through(released), "old"), "new": startHolder(t, c, "new")}
 		tokens := map[string]string{"old": holders["old"].token(), "new": holders["new"].token()}
 		traffic := startTraffic(t, members)
 
-		for _, next := range members.Nodes {
-			for _, leader := range members.Nodes {
+		for _, next := range members.Members {
+			for _, leader := range members.Members {
 				members.makeLeader(c, leader)
 				traffic.awaitGrants(t)
 				requireRefusals(t, members, released, next.ID-1, tokens["old"])
@@ -47,7 +47,7 @@ func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
 		overdue := c.client("lock", "--ttl", "5s", "--at-most", "1s", "limited", "--", "sleep", "60")
 		said, _ := overdue.CombinedOutput()
 		require.Equal(t, exitLost, overdue.ProcessState.ExitCode(), "%s", said)
-		for _, n := range members.Nodes {
+		for _, n := range members.Members {
 			require.Empty(t, n.Deaths())
 		}
 	})
@@ -65,7 +65,7 @@ func requireRefusals(t *testing.T, members mixedCluster, released build, upgrade
 		assert.ErrorContains(t, err, "needs a newer binary on member")
 	}
 	oldestLeads := filepath.Base(released.directory) == "0.1.0" && leaderOf(t, c) > upgraded
-	for _, n := range members.Nodes[:upgraded] {
+	for _, n := range members.Members[:upgraded] {
 		for path, body := range map[string]string{
 			"/v2/revoke": fmt.Sprintf(`{"name": "old", "token": %q}`, token),
 			"/v2/hold":   `{"tickets": [{"name": "limited", "atMostMs": 1000}]}`,

@@ -56,12 +56,7 @@ func violated(format string, arguments ...any) error {
 // Build compiles a lockd with tiny segments and frequent snapshots into a folder, and returns its path. Its members
 // create, rename and delete files all the time. Build must be called inside of the module.
 func Build(ctx context.Context, folder string) (string, error) {
-	binary := filepath.Join(folder, "lockd-smallfiles")
-	build := testbed.Command(ctx, "go", "build", "-tags", "smallfiles", "-o", binary, "lockd/cmd/lockd")
-	if output, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building lockd/cmd/lockd: %w\n%s", err, output)
-	}
-	return binary, nil
+	return testbed.Build(ctx, filepath.Join(folder, "lockd-smallfiles"), "smallfiles")
 }
 
 // Run runs two rounds on each file system: one with a single member, whose losses no replica can hide, and one with the
