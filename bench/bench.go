@@ -132,25 +132,6 @@ func (b *bench) round(ctx context.Context, w *report.Workload, clusters []*servi
 	}
 }
 
-// takeTurns measures all rounds with workload.Alternate.
-func (b *bench) takeTurns(ctx context.Context, w *report.Workload, clients int, contenders []workload.Contender) error {
-	if _, err := workload.Alternate(ctx, contenders, time.Second); err != nil { // to warm up
-		return err
-	}
-	for round := range b.rounds {
-		figures, err := workload.Alternate(ctx, contenders, b.duration)
-		if err != nil {
-			return err
-		}
-		for i, c := range contenders {
-			b.measure(ctx, w, c.Cluster.System.Name, strconv.Itoa(clients), round, func() (workload.Figures, error) {
-				return figures[i], nil
-			})
-		}
-	}
-	return nil
-}
-
 // inTurn yields the subjects with their indexes. Each round begins with another one, because going first, right after
 // another size, can bias a result.
 func inTurn[T any](subjects []T, round int) iter.Seq2[int, T] {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -88,14 +89,17 @@ func TestAnUnexpectedAnswerFailsTheLoad(t *testing.T) {
 
 func TestTooCostlyAPairIsAnErrorUnlessTheRunIsLenient(t *testing.T) {
 	costing := func(factor float64) *bench {
-		b := twoRounds()
-		b.report.Workloads = httpWorkloads(256)
-		w := &b.report.Workloads[0]
-		for round, cost := range []float64{50, 500, 40} {
-			w.Add(goClient, "256", round, workload.Figures{workload.CPU: cost})
-			w.Add("v2-leader", "256", round, workload.Figures{workload.CPU: cost * factor})
+		b, fake := twoRounds(), httpContest
+		b.clients = 256
+		fake.measure = func(_ context.Context, _ *bench, m *measurement) error {
+			w := m.addTable()
+			for round, cost := range []float64{50, 500, 40} {
+				w.Add(goClient, "256", round, workload.Figures{workload.CPU: cost})
+				w.Add("v2-leader", "256", round, workload.Figures{workload.CPU: cost * factor})
+			}
+			return nil
 		}
-		relate(w, costOverGo, workload.CPU, "v2-leader", goClient)
+		require.NoError(t, b.runContest(t.Context(), fake, nil))
 		return b
 	}
 	require.NoError(t, costing(3).missed())

@@ -21,6 +21,7 @@ const (
 
 // Names of the metrics.
 const (
+	rateOverGo     = "pairs/s ÷ Go's"
 	rateOverPeer   = "pairs/s ÷ peer's"
 	rateOverSlower = "pairs/s ÷ the lower of its peer's and a third of Go's"
 	shareOfCore    = "% of a core"

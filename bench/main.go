@@ -41,8 +41,10 @@ func main() {
 func run(ctx context.Context, arguments []string) error {
 	commands := map[string]func(context.Context, []string) error{
 		"locks": locks, "slow": slow, "raft": raftLibraries, "growth": growing, "crowd": manyClients,
-		"http": overHTTP, "languages": languages, "watch": watching, "access": accessRules, "change": change,
-		"document": document,
+		"languages": languages, "document": document,
+	}
+	for _, c := range comparisons {
+		commands[c.name] = c.run
 	}
 	if len(arguments) > 0 {
 		if arguments[0] == floor.Command && len(arguments) == 2 {
