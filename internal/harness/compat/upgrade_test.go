@@ -31,7 +31,9 @@ func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
 			for _, leader := range members.Members {
 				members.makeLeader(c, leader)
 				traffic.awaitGrants(t)
-				requireRefusals(t, members, released, next.ID-1, tokens["old"])
+				if !canRevoke(released) {
+					requireRefusals(t, members, released, next.ID-1, tokens["old"])
+				}
 			}
 			members.upgrade(next, current)
 		}
@@ -51,6 +53,11 @@ func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
 			require.Empty(t, n.Deaths())
 		}
 	})
+}
+
+func canRevoke(released build) bool {
+	version := filepath.Base(released.directory)
+	return version != "0.1.0" && version != "0.2.0"
 }
 
 // requireRefusals checks that nobody revokes a lock or grants one with a maximum time, and that commands and upgraded
