@@ -109,7 +109,11 @@ func TestACancelledShrinkWritesTheBestSchedule(t *testing.T) {
 	defer cancel()
 	var best schedule.Schedule
 	s := shrinking{output: filepath.Join(t.TempDir(), "s.json")}
-	s.MaxRuns, s.Progress = 100, func(_ int, smaller schedule.Schedule) { best = smaller; cancel() }
+	s.MaxRuns, s.Progress = 100, func(_ int, smaller schedule.Schedule) {
+		if best = smaller; len(best.Faults) < 7 { // the first run has had seven
+			cancel()
+		}
+	}
 	s.RunWorld = func(c sim.Config) sim.Report {
 		if c.Cancel(0) {
 			return sim.Report{Verdict: sim.Unknown, Oracle: sim.Cancelled}

@@ -89,10 +89,11 @@ func (s *Shrinker) Shrink(ctx context.Context, world sim.Config) (Shrunk, error)
 	smallest := schedule.Shrink(whole, r.ending(first), schedule.Effort{
 		Runs: s.MaxRuns,
 		Enough: func() bool {
-			if s.Progress != nil {
+			ended := result.Interrupted != nil || s.CPUSpent()
+			if !ended && s.Progress != nil {
 				s.Progress(result.Runs, best)
 			}
-			return result.Interrupted != nil || s.CPUSpent()
+			return ended
 		},
 		Tell: func(_ int, smaller schedule.Schedule) { best, result.Failed = smaller, result.Failed+1 },
 	}, r.rerun)
