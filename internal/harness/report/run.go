@@ -94,7 +94,7 @@ func newRunData(run Run, budget int) runData {
 	d.Explanation = c.lines(run.Explanation)
 	var complete bool
 	if d.Spans, complete = c.spans(budget / 3); !complete {
-		d.Paragraphs = append(slices.Clip(d.Paragraphs), "This run has more grants than a page can hold: the bars farthest from its violation or its end are left out.")
+		d.Paragraphs = append(slices.Clip(d.Paragraphs), "This run has more grants and waits than a page can hold: the bars farthest from its violation or its end are left out.")
 	}
 	d.Chunks, d.Partial = c.chunks(budget - encodedSize(d.Spans))
 	d.Places, d.Locks = c.places.names, c.locks.names
@@ -165,8 +165,9 @@ func (c *encoder) spans(budget int) (data []byte, complete bool) {
 	slices.SortStableFunc(spans, func(a, b *trace.Span) int { return cmp.Compare(a.From, b.From) })
 	rows := make([][]any, len(spans))
 	for i, s := range spans {
-		lasts := max(0, min(s.To, end)-s.From)
-		rows[i] = []any{s.Kind, c.place(s.Place), s.From.Microseconds(), lasts.Microseconds(), s.Label, s.Term, c.locks.of(s.Lock)}
+		// An open span outlasts the run, which tells it from one that has ended at the instant of the violation.
+		lasts := max(0, min(s.To.Microseconds(), end.Microseconds()+1)-s.From.Microseconds())
+		rows[i] = []any{s.Kind, c.place(s.Place), s.From.Microseconds(), lasts, s.Label, s.Term, c.locks.of(s.Lock)}
 	}
 	return compress(rows), len(spans) == len(c.log.Spans())
 }

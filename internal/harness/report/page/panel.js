@@ -174,7 +174,7 @@ function logCells(state, longest) {
  * @param {number} at
  */
 function describeHoldings({ spans, data }, at) {
-  const current = spans.filter((span) => isOfLock(span) && span.from <= at && (at < span.to || span.to >= data.end));
+  const current = spans.filter((span) => isOfLock(span) && span.from <= at && at < span.to);
   current.sort((a, b) => a.lock - b.lock || a.kind - b.kind); // waiters stay in the order of their queue
   const lines = current.slice(0, MAX_HOLDINGS).map(({ kind, place, lock, label }) => {
     const who = data.places[place];

@@ -245,8 +245,7 @@ function drawWait(pen, lane, span, lock) {
   const [left, width] = pen.extent(span);
   const top = lane.middle - 6 - (lane.rows[SpanKind.grant] + lane.rows[SpanKind.wait] - span.row) * ROW_HEIGHT;
   pen.fill(pen.hue(hueOf(span.lock)), 0.8, [left, top + ROW_HEIGHT - 2, width, 1]);
-  const texts = [`waits for ${lock} with ${span.label}`, `waits for ${lock}`, lock];
-  pen.write(texts, pen.faint, left + 4, top + 5, width - 6);
+  pen.write([`waits for ${lock}`, lock], pen.faint, left + 4, top + 5, width - 6);
 }
 
 /**
