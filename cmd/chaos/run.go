@@ -51,7 +51,7 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 				}
 				defer c.Ledger.Close()
 			}
-			c.Jobs = limitResources(c.Jobs)
+			c.Jobs = limitResources(c.Jobs, c.MixesAll())
 			return cancellable(command.OutOrStdout(), func(ctx context.Context, out io.Writer) error {
 				return runCampaign(ctx, &c, files, out)
 			})

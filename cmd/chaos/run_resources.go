@@ -13,11 +13,18 @@ import (
 // worldMemory is the memory that a run of the default profile needs, including its garbage, in bytes.
 const worldMemory = 32 << 20
 
+// crowdMemory is what a run of the profile thousand needs, in bytes.
+const crowdMemory = 192 << 20
+
 // limitResources returns how many of the wanted jobs the process has resources for, and sets the garbage collector for
-// them.
-func limitResources(wanted int) int {
+// them. In the mix of all profiles, one of the jobs runs a thousand clients now and then.
+func limitResources(wanted int, mixesAll bool) int {
 	memory := min(debug.SetMemoryLimit(-1), containerMemory(os.DirFS("/sys/fs/cgroup"))/4*3)
-	jobs := jobsWithin(wanted, runtime.GOMAXPROCS(0), memory)
+	var reserve int64
+	if mixesAll {
+		reserve = crowdMemory - worldMemory
+	}
+	jobs := jobsWithin(wanted, runtime.GOMAXPROCS(0), memory-reserve)
 	debug.SetMemoryLimit(memory)
 	debug.SetGCPercent(gcPercent(jobs))
 	return jobs

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -127,10 +128,17 @@ func TestReportsNameTheBuildAndWhatWasNotRun(t *testing.T) {
 func TestJobsFollowTheQuota(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as Go sets it from a container's quota
 	require.Equal(t, "1", runCommand().Flag("jobs").Value.String())
-	require.Equal(t, 1, limitResources(64))
+	require.Equal(t, 1, limitResources(64, false))
 	memory := func(limit string) int64 { return containerMemory(fstest.MapFS{"memory.max": {Data: []byte(limit)}}) }
 	require.Equal(t, 64, jobsWithin(64, 64, memory("max\n")))
 	require.Equal(t, 8, jobsWithin(64, 64, memory("268435456\n")))
 	require.Equal(t, 1, jobsWithin(64, 64, memory("1000\n")))
 	require.LessOrEqual(t, 64*gcPercent(64), 8*gcPercent(8))
+}
+
+func TestTheMixLeavesMemoryForAThousandClients(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	require.Equal(t, 8, limitResources(8, false))
+	require.Equal(t, 3, limitResources(8, true))
 }

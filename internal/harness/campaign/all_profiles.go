@@ -11,43 +11,43 @@ import (
 const AllProfiles = "all"
 
 // mix has the share of the seeds that each profile gets. A weight is about the number of runs in a minute of CPU time,
-// as `chaos run --profile NAME --seeds 50` has shown it on one machine, so each profile gets about the same time. Only
+// as `chaos run --profile NAME` has shown it on one machine, so each profile gets about the same time. Only
 // the ratios matter. Any change of this table gives seeds other profiles.
 var mix = []struct {
 	profile string
 	weight  uint64
 }{
-	{sim.Default, 170},
+	{sim.Default, 160},
 	{sim.Swarm, 80},
 	{sim.Calm, 60},
-	{sim.Thousand, 2},
+	{sim.Thousand, 8},
 	{sim.Leases, 340},
 	{sim.BeyondClocks, 100},
 	{sim.BeyondDisks, 180},
 	{sim.Recovered, 90},
 	{sim.CatchUp, 140},
 	{sim.Slow, 100},
-	{sim.Disks, 100},
-	{sim.Far, 100},
-	{sim.Versions, 100},
-	{sim.MembersChange, 100},
-	{sim.Hold, 150},
-	{sim.Reinstalled, 100},
-	{sim.Limits, 200},
-	{sim.Rollbacks, 300},
-	{sim.Delayed, 100},
+	{sim.Disks, 75},
+	{sim.Far, 35},
+	{sim.Versions, 65},
+	{sim.MembersChange, 70},
+	{sim.Hold, 100},
+	{sim.Reinstalled, 70},
+	{sim.Limits, 110},
+	{sim.Rollbacks, 630},
+	{sim.Delayed, 90},
 	{sim.Bulk, 100},
-	{sim.Retuned, 400},
-	{sim.Orchestrated, 300},
-	{sim.Quiet, 150},
-	{sim.Crowded, 300},
-	{sim.Long, 150},
-	{sim.Repair, 600},
-	{sim.Revocations, 200},
-	{sim.Access, 300},
-	{sim.Shapes, 400},
-	{sim.Raft, 3000},
-	{objectstore.Profile.Name, 1000},
+	{sim.Retuned, 570},
+	{sim.Orchestrated, 280},
+	{sim.Quiet, 100},
+	{sim.Crowded, 240},
+	{sim.Long, 180},
+	{sim.Repair, 430},
+	{sim.Revocations, 290},
+	{sim.Access, 450},
+	{sim.Shapes, 350},
+	{sim.Raft, 4700},
+	{objectstore.Profile.Name, 6100},
 }
 
 // The steps for spread are the fractional parts of the square roots of 106 and 101, in units of 2^-64. Of the roots of

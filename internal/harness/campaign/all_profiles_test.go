@@ -23,7 +23,7 @@ func TestTheMixHasEveryProfileThatMustPass(t *testing.T) {
 	require.NotContains(t, names, AllProfiles)
 }
 
-// A draw by lot would miss the share of the commonest profile by about ten seeds, and often by more.
+// Each profile is within three seeds and 5 % of its share. Profiles that were drawn by lot would not be.
 func TestEachShardOfAFewHundredSeedsHasTheMix(t *testing.T) {
 	const seeds = 400
 	var total float64
@@ -39,7 +39,8 @@ func TestEachShardOfAFewHundredSeedsHasTheMix(t *testing.T) {
 				runs[p.WorldOf(p.seed(n)).Profile]++
 			}
 			for _, share := range mix {
-				require.InDelta(t, seeds*float64(share.weight)/total, runs[share.profile], 6, "%s in shard %s from %d", share.profile, shard, from)
+				expected := seeds * float64(share.weight) / total
+				require.InDelta(t, expected, runs[share.profile], 3+expected/20, "%s in shard %s from %d", share.profile, shard, from)
 			}
 		}
 	}

@@ -72,7 +72,7 @@ func (p *SeedPlan) seed(n uint64) uint64 { return p.From + p.first + n*p.stride 
 func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 	count := uint64(len(p.options))
 	turn := seed % count
-	if p.mixesAll() {
+	if p.MixesAll() {
 		turn = spread(seed, nodesStep, count) // so that each shard has each number of nodes
 	}
 	world, err := p.options[turn].World(seed)
@@ -82,7 +82,7 @@ func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 	return world
 }
 
-// mixesAll reports whether the list of profiles has AllProfiles.
-func (p *SeedPlan) mixesAll() bool {
+// MixesAll reports whether the list of profiles has AllProfiles.
+func (p *SeedPlan) MixesAll() bool {
 	return slices.Contains(strings.Split(p.Profiles, ","), AllProfiles)
 }
