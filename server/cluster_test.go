@@ -43,9 +43,10 @@ type member struct {
 	inbox    []Input
 	slow     bool // the disk makes nothing durable
 	snapshot *Snapshotting
-	entries  int    // entries that were written to the disk
-	written  uint64 // sequence of the last record written
-	outdated error  // why the server stopped
+	entries  int           // entries that were written to the disk
+	written  uint64        // sequence of the last record written
+	outdated error         // why the server stopped
+	observe  func(*Output) // unless it is nil, it is called after each Drain
 }
 
 func serverConfig(id raft.ID) Config {
@@ -166,6 +167,9 @@ func (c *cluster) run(m *member) {
 	}
 	if out.Snapshot != nil {
 		m.snapshot = out.Snapshot
+	}
+	if m.observe != nil {
+		m.observe(&out)
 	}
 }
 

@@ -170,6 +170,54 @@ func TestAWatcherWhoseTurnIsFarOffGetsAFewEventsInTime(t *testing.T) {
 	require.Equal(t, expected[overdueEvents:], described(c.watch(m, first.Next)))
 }
 
+// Whatever cuts an answer short, the next call goes on with the first event that was left out.
+func TestAnAnswerThatIsCutShortLosesNoEvent(t *testing.T) {
+	for name, cut := range map[string]struct {
+		limit, grants, valueBytes int
+		overdue                   bool
+	}{
+		"by its limit":           {limit: 3, grants: 10},
+		"by the size of a page":  {grants: maxPage},
+		"by its bytes":           {grants: maxWatchBytes / lockfsm.MaxValue, valueBytes: lockfsm.MaxValue},
+		"out of turn":            {grants: 2 * overdueEvents, overdue: true},
+		"out of turn, when full": {limit: 2 * overdueEvents, grants: 2 * overdueEvents, overdue: true},
+	} {
+		for _, waits := range []bool{true, false} { // the call comes before the events, or finds them in the buffer
+			t.Run(fmt.Sprint(name, ", waits: ", waits), func(t *testing.T) {
+				c := newCluster(t, 1)
+				m, session := c.leader(), c.open(time.Hour)
+				next := c.watch(m, Watch{Prefix: "a", Limit: cut.limit}).Next
+				m.server.watchers.answers.chargedUntil = c.now + watchBurst + time.Second
+				if cut.overdue {
+					m.server.watchers.answers.chargedUntil = c.now + time.Hour
+				}
+				var call CallID
+				if waits {
+					call = c.send(m, next)
+				}
+				var expected []string
+				for range cut.grants {
+					request := lockfsm.Request{Session: session}
+					token := c.result(lockfsm.Acquire{Request: request, Name: "a", Value: make([]byte, cut.valueBytes)}).Token
+					c.result(lockfsm.Release{Name: "a", Token: token})
+					expected = append(expected, fmt.Sprint("granted a ", token), fmt.Sprint("ended a ", token))
+				}
+				if !waits {
+					call = c.send(m, next)
+				}
+				c.until(func() bool { return c.answers[call] != nil })
+				answer := c.answers[call].(Watched)
+				require.Less(t, len(answer.Events), len(expected))
+				var told []string
+				for ; len(answer.Events) > 0 && len(told) <= len(expected); answer = c.watch(m, answer.Next) {
+					told = append(told, described(answer)...)
+				}
+				require.Equal(t, expected, told)
+			})
+		}
+	}
+}
+
 func TestAQuietLockIsFoundFarBackInTheBuffer(t *testing.T) {
 	c := newCluster(t, 1)
 	next := c.watch(c.leader(), Watch{Prefix: "quiet"}).Next

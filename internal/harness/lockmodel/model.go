@@ -2,8 +2,8 @@
 // as plainly as possible. It searches slices from end to end, and has no encoding and no indexes. It uses the types and
 // constants of lockfsm, and none of its logic, because two programs that share code fail together.
 //
-// Package lockdrill compares the machine with the model on random logs, and the simulator compares them on every
-// committed entry.
+// The drill in the tests of lockfsm compares the machine with the model on random logs, and the simulator compares them
+// on every committed entry.
 package lockmodel
 
 import (

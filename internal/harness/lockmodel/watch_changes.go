@@ -13,11 +13,6 @@ import (
 // Cluster is server.Config.Cluster in all simulations.
 const Cluster = 7
 
-const (
-	maxEvents   = 500 // in one answer
-	shortAnswer = 8   // events in an answer out of turn, at most
-)
-
 // Log yields the events that a cluster has had from one cursor to before another.
 type Log func(from, to server.Cursor) iter.Seq[*lockfsm.Event]
 
@@ -29,12 +24,9 @@ func IsBefore(a, b server.Cursor) bool {
 // WrongChanges compares the changes in an answer with the events between the two cursors, in a log that ends with the
 // entry revision. It returns what is wrong, or "".
 func WrongChanges(asked server.Watch, answer server.Watched, log Log, revision uint64) string {
-	from, to, room := asked.From, answer.Next.From, maxEvents
+	from, to := asked.From, answer.Next.From
 	if answer.Reset != 0 {
 		from = to
-	}
-	if asked.Limit > 0 {
-		room = min(room, asked.Limit)
 	}
 	switch {
 	case to.Cluster != Cluster || from.Cluster != Cluster || to.Revision > revision+1 || IsBefore(to, from):
@@ -43,10 +35,10 @@ func WrongChanges(asked server.Watch, answer server.Watched, log Log, revision u
 		return "the next call has another prefix or limit"
 	case answer.Synced != ((asked.Listing || answer.Reset != 0) && !answer.Next.Listing):
 		return "the end of a listing, and nothing else, is marked as synced"
-	case len(answer.Events) > room:
+	case asked.Limit > 0 && len(answer.Events) > asked.Limit:
 		return "it has too many events"
-	case answer.Next.Listing && len(answer.Events) < min(room, shortAnswer):
-		return "it has room for more of the listing"
+	case answer.Next.Listing && len(answer.Events) == 0:
+		return "the listing makes no progress"
 	}
 	return wrongEvents(asked, answer.Events, log(from, to))
 }

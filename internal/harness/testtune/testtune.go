@@ -1,5 +1,5 @@
-// Package testtune changes the defaults of go test for a package, to shorten the run on a machine with few processors.
-// Call MostlyWaits and MostlyComputes in TestMain, before m.Run.
+// Package testtune decides how much work tests do, to shorten the run on a machine with few processors. MostlyWaits and
+// MostlyComputes change the defaults of go test; call them in TestMain, before m.Run. Seeds gives a test its seeds.
 package testtune
 
 import (

@@ -1,4 +1,4 @@
-package watching
+package server_test
 
 import (
 	"cmp"
@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -25,12 +25,13 @@ type ownersDrill struct {
 // bySpecificity has patterns in the order in which their quotas count. The two in the middle are equally specific.
 var bySpecificity = [][]access.Pattern{{"cert:web-1"}, {"cert:web-*", "cert:*eb-1"}, {"cert:*b*-1"}, {"secret:*"}}
 
-// DrillOwners lets identities use each other's sessions and locks under drawn rights and quotas, and checks the answers
+// drillOwners lets identities use each other's sessions and locks under drawn rights and quotas, and checks the answers
 // and the audit log by docs/access.md.
-func DrillOwners(d draw.Draws, reached *Reached, steps *trace.Steps) error {
-	o := &ownersDrill{rightsDrill: rightsDrill{cluster: newCluster(d, steps, 1000, 1<<20), reached: reached}}
+func drillOwners(run *testtune.Run, reached *reached) {
+	d := draw.New(run.Seed, "owners")
+	o := &ownersDrill{rightsDrill: rightsDrill{drill: newDrill(run, d, 1000, 1<<20), reached: reached}}
 	o.owners = map[lockfsm.SessionID]string{o.sessions[0].Session: ""}
-	for i := 0; i < 100 && o.err == nil; i++ {
+	for i := 0; i < 100; i++ {
 		if i%20 == 0 {
 			o.shareCluster()
 		}
@@ -38,7 +39,6 @@ func DrillOwners(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 		draw.Pick(d, o.open, o.acquire, o.acquire, o.acquire, o.release, o.useSession, o.renewTwo)()
 	}
 	o.takeSetAtQuota()
-	return o.err
 }
 
 // takeSetAtQuota lets a set wait halfway for longer than its TTL. It must keep its ticket and its first lock.
@@ -52,9 +52,8 @@ func (o *ownersDrill) takeSetAtQuota() {
 			Quotas: []access.QuotaRule{{Identities: caller, Quota: access.Quota{Locks: quota}}},
 		})
 		answer, _ := o.ask(server.HoldBatch{Items: []server.BatchItem{set}}).(server.BatchAnswered)
-		if o.demand(len(answer.Items) == 1 && answer.Items[0].State == state, "a set is told %+v", answer); o.err == nil {
-			set.Ticket = answer.Items[0].Ticket
-		}
+		o.demand(len(answer.Items) == 1 && answer.Items[0].State == state, "a set is told %+v", answer)
+		set.Ticket = answer.Items[0].Ticket
 	}
 	expect(1, server.HoldWaiting) // it has a ticket
 	expect(1, server.HoldWaiting) // and its first lock
@@ -74,7 +73,7 @@ func (o *ownersDrill) shareCluster() {
 		o.limits[p] = access.Quota{Sessions: limit(), Locks: limit(), Waiters: limit()}
 		o.rules.Quotas = slices.Insert(o.rules.Quotas, o.Below(len(o.rules.Quotas)+1), access.QuotaRule{Identities: []access.Pattern{p}, Quota: o.limits[p]})
 	}
-	o.steps.Add("everybody may lock, with the quotas %v", o.rules.Quotas)
+	o.run.Note("everybody may lock, with the quotas %v", o.rules.Quotas)
 	o.settle()
 }
 
@@ -98,7 +97,7 @@ type verdict struct {
 	overrides bool // it is allowed only by the right to revoke
 }
 
-// byQuota relies on the lock machine's counts, which package lockdrill compares with the model.
+// byQuota relies on the lock machine's counts, which the drill of lockfsm compares with the model.
 func (o *ownersDrill) byQuota(command lockfsm.Command) verdict {
 	q := o.quota()
 	return map[lockfsm.Objections]verdict{
@@ -124,7 +123,7 @@ func (o *ownersDrill) byOwner(session lockfsm.SessionID, name string) verdict {
 
 // expect makes a call, and returns its answer, which is nil while it waits for a lock.
 func (o *ownersDrill) expect(request server.Request, v verdict) (answer server.Answer) {
-	o.steps.Add("%q calls %T%+[2]v", o.caller, request)
+	o.run.Note("%q calls %T%+[2]v", o.caller, request)
 	o.denied, o.overrides = nil, nil
 	proposed, counts := o.leader.Statistics().Proposed, o.leader.Machine().Counts()
 	o.send(o.leader, request, func(a server.Answer) { answer = a })
@@ -141,7 +140,7 @@ func (o *ownersDrill) checkAnswer(answer server.Answer, v verdict) (refused bool
 	refusal, refused := answer.(server.Refusal)
 	o.demand(refused == (v.cause != "" && !o.rules.ReportOnly), "the answer is %+v, and the rules say %+v", answer, v)
 	if refused {
-		o.reached.RefusedByMachine++
+		o.reached.refusedByMachine++
 		o.demand(refusal.Reason == v.reason && (refusal.Denial == server.NotOwner) == (v.reason == server.Invalid) && o.explains(refusal.Detail, v),
 			"the refusal is %+v, and the rules say %+v", refusal, v)
 	}
@@ -157,7 +156,7 @@ func (o *ownersDrill) checkAudit(v verdict) {
 	o.demand(v.cause == "" && len(o.denied) == 0 || v.cause != "" && reported, "the audit log gets %v, and the rules say %+v", o.denied, v)
 	logged := len(o.overrides) == 1 && o.overrides[0].From.Identity == o.caller && o.overrides[0].Action != ""
 	o.demand(logged == v.overrides, "the audit log gets the actions %v, and the rules say %+v", o.overrides, v)
-	o.reached.Overridden += len(o.overrides)
+	o.reached.overridden += len(o.overrides)
 }
 
 // drawSession prefers a session of the caller.

@@ -1,4 +1,4 @@
-package watching
+package server_test
 
 import (
 	"fmt"
@@ -8,53 +8,53 @@ import (
 	"time"
 
 	"lockd/internal/harness/lockmodel"
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
 )
 
-// The bytes that a lock's history and each of its grants count as, beside their texts.
+// The bytes that a lock's history and each of its grants count as beside their texts, by docs/limits.md.
 const lockOverhead, grantOverhead = 160, 80
 
 // families are how the names of a drill begin. A member shares the memory for histories fairly among such groups.
 var families = []string{"video/", "nightly-", "Zone.", "étage/"}
 
 type historyDrill struct {
-	*cluster
-	reached *Reached
+	*drill
+	reached *reached
 	ended   map[string][]server.Grant // by lock, the oldest first
 	noted   int                       // events that are in ended
 }
 
-// DrillHistories ends more grants than a member can remember, and checks which ones it forgets.
-func DrillHistories(d draw.Draws, reached *Reached, steps *trace.Steps) error {
+// drillHistories ends more grants than a member can remember, and checks which ones it forgets.
+func drillHistories(run *testtune.Run, reached *reached) {
+	d := draw.New(run.Seed, "histories")
 	h := &historyDrill{reached: reached, ended: map[string][]server.Grant{}}
-	h.cluster = newCluster(d, steps, 1000, draw.Pick(d, 1<<10, 8<<10, 32<<10, 1<<20))
-	h.cut = true
+	h.drill = newDrill(run, d, 1000, draw.Pick(d, 1<<10, 8<<10, 32<<10, 1<<20))
+	h.follower.Cut(true)
 	if d.Chance(draw.Million / 64) { // few drills, because it takes long
-		steps.Add("5,000 grants of the locks %s* are made", families[0])
+		run.Note("5,000 grants of the locks %s* are made", families[0])
 		h.flood(families[0], 5000)
 	}
-	for i := 1; i <= 12 && h.err == nil; i++ {
+	for i := 1; i <= 12; i++ {
 		h.step()
 		if i%4 == 0 {
 			h.audit()
 		}
 	}
-	return h.err
 }
 
 func (h *historyDrill) step() {
 	h.pass(time.Duration(h.Below(50)) * time.Millisecond)
 	if h.Chance(draw.Million / 4) {
 		family, count := draw.Pick(h.Draws, families[:2]...), draw.Pick(h.Draws, 5, 40, 100)
-		h.steps.Add("%d locks %s* are granted once", count, family)
+		h.run.Note("%d locks %s* are granted once", count, family)
 		h.flood(family, count)
 		return
 	}
 	name, count := fmt.Sprint(draw.Pick(h.Draws, families...), h.Below(2)), draw.Pick(h.Draws, 2, 2, 10, 90)
-	h.steps.Add("%d commands change the lock %s", count, name)
+	h.run.Note("%d commands change the lock %s", count, name)
 	for range count {
 		h.change(name, 0)
 	}
@@ -62,7 +62,7 @@ func (h *historyDrill) step() {
 
 // audit asks for the history of every lock.
 func (h *historyDrill) audit() {
-	h.steps.Add("the histories of all locks are listed")
+	h.run.Note("the histories of all locks are listed")
 	for ; h.noted < len(h.events); h.noted++ {
 		if e := &h.events[h.noted]; e.Kind == lockfsm.EventEnded {
 			h.ended[e.Name] = append(h.ended[e.Name], server.Grant{
@@ -83,10 +83,7 @@ func (h *historyDrill) audit() {
 func (h *historyDrill) list(name string) int {
 	answer, _ := h.ask(server.History{Name: name, Local: true}).(server.HistoryListed)
 	listed, past := slices.DeleteFunc(answer.Grants, func(g server.Grant) bool { return g.Cause == 0 }), h.ended[name]
-	if len(listed) > min(len(past), server.MaxHistory) {
-		h.demand(false, "the history of %q has too many grants: %d", name, len(listed))
-		return 0
-	}
+	h.demand(len(listed) <= min(len(past), server.MaxHistory), "the history of %q has too many grants: %d", name, len(listed))
 	for i := range listed {
 		h.demand(lockmodel.Same(&listed[i], &past[len(past)-1-i]), "grant %d in the history of %q is not the one that was made", i+1, name)
 	}
@@ -98,7 +95,7 @@ func (h *historyDrill) list(name string) int {
 		covered := answer.Horizon == last || answer.Horizon.Revision > last.Revision && answer.Horizon.At >= last.At
 		h.demand(covered, "the history of %q has the horizon %+v, but lacks a grant that has ended at %+v", name, answer.Horizon, last)
 		if len(listed) == server.MaxHistory {
-			h.reached.Overflowed++
+			h.reached.overflowed++
 		}
 	}
 	return len(listed)
@@ -125,7 +122,7 @@ func (a *account) add(name string, past []server.Grant, listed int) {
 		}
 	}
 	room := min(len(past), server.MaxHistory)
-	a.neededBytes += lockOverhead + len(name) + room*(largest+grantOverhead) // it grows by doubling
+	a.neededBytes += lockOverhead + len(name) + room*(largest+grantOverhead) // with spare capacity
 	if listed < room {
 		a.incomplete = name
 	}
@@ -153,9 +150,9 @@ func (h *historyDrill) checkAccounts(accounts []account) {
 		h.demand(a.incomplete == "" || needed > limit && !modest, "grants of %q were forgotten without need", a.incomplete)
 		h.demand(a.firstListed == 0 || a.lastForgotten < a.firstListed, "a lock %s* was forgotten before one that was idle for longer", families[i])
 		if a.incomplete != "" {
-			h.reached.Forgotten++
+			h.reached.forgotten++
 		} else if modest && a.neededBytes > 0 && needed > limit {
-			h.reached.Spared++
+			h.reached.spared++
 		}
 	}
 }

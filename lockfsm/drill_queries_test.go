@@ -1,4 +1,4 @@
-package lockdrill
+package lockfsm_test
 
 import (
 	"slices"
@@ -34,10 +34,10 @@ func (d *drill) compareLock(name string, limit int) {
 	m, after := d.machine, pick(d, 0, lockfsm.Place(d.recentIndex()))
 	d.same("Lock", m.Lock(name), d.LockView(name))
 	if m.Lock(name).Kept {
-		d.reached.KeptLocks++
+		d.reached.keptLocks++
 	}
 	if m.Lock(name).Revocation != nil {
-		d.reached.RevokedLocks++
+		d.reached.revokedLocks++
 	}
 	d.same("AlsoLost", m.AlsoLost(name), d.AlsoLost(name))
 	d.same("Current", m.Current(name), d.Current(name))

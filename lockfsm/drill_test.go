@@ -1,41 +1,63 @@
-// Package lockdrill compares the lock machine with its model on drawn logs, without a cluster.
-//
-// The logs of a simulated cluster hold what clients and leaders propose. A drill adds what they seldom or never do:
-// invalid commands, reused numbers, times that are exactly equal, full sessions and queues, and enough locks for deep
-// trees. It also asks every query, restores snapshots and damages bytes. The tests of lockfsm run drills with
-// rapid, which shrinks a failure, and the simulator runs one after each run that has all oracles.
-package lockdrill
+package lockfsm_test
 
 import (
 	"fmt"
 	"reflect"
 	"slices"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
+	"lockd/sim/draw"
 )
 
-// Source makes the random choices of a drill.
-type Source interface {
-	// Below draws from 0 to n-1.
-	Below(n int) int
+// For any log the machine agrees with the reference model on every answer, event and query. So do a replica that was
+// restored on the way and the machine of a recovered cluster.
+//
+// The logs of a simulated cluster hold what clients and leaders propose. The drill adds what they seldom or never do:
+// invalid commands, reused numbers, times that are exactly equal, full sessions and queues, and enough locks for deep
+// trees. It also damages the bytes of commands and snapshots.
+func TestDrillMachine(t *testing.T) {
+	testtune.Seeds(t, 30, func(run *testtune.Run) { runDrill(run, &reached{}) })
 }
 
-// Reached counts what drills have come to.
-type Reached struct {
-	Statuses     [256]int // of the answers and the renewals
-	Causes       [256]int // of the events
-	Objections   lockfsm.Objections
-	RevokedLocks int // that were compared
-	KeptLocks    int // that were compared
+// The two limits that are left out need hundreds of megabytes, and have tests of their own. Only a server answers
+// Unsupported.
+func TestDrillReachesEveryStatusAndCause(t *testing.T) {
+	testtune.Sweep(t)
+	var all reached
+	testtune.FixedSeeds(t, 100, func(run *testtune.Run) { runDrill(run, &all) })
+	for status := lockfsm.Busy; status <= lockfsm.InvalidSeats; status++ {
+		if status != lockfsm.TooManySessions && status != lockfsm.TooManyLocks && status != lockfsm.Unsupported {
+			require.NotZero(t, all.statuses[status], "status %d", status)
+		}
+	}
+	for cause := lockfsm.CauseReleased; cause.String() != "unknown"; cause++ {
+		require.NotZero(t, all.causes[cause], "cause %v", cause)
+	}
+	require.Equal(t, 2*lockfsm.Unattributed-1, all.objections)
+	require.NotZero(t, all.keptLocks)
+	require.NotZero(t, all.revokedLocks)
+	require.Greater(t, all.mostHolders, 1)
+}
 
-	MostHolders int // of one lock
+// reached counts what drills have come to.
+type reached struct {
+	statuses     [256]int // of the answers and the renewals
+	causes       [256]int // of the events
+	objections   lockfsm.Objections
+	revokedLocks int // that were compared
+	keptLocks    int // that were compared
+	mostHolders  int // of one lock
 }
 
 // drill applies one log to the machine, to a replica that is restored from a snapshot now and then, and to the model.
 type drill struct {
-	Source
+	draw.Draws
 	*lockmodel.Model
 	machine, replica *lockfsm.Machine
 	settings         lockfsm.Settings
@@ -43,29 +65,12 @@ type drill struct {
 	command          lockfsm.Command // of the last entry
 	workload         workload
 	frozen           frozen
-	reached          *Reached
-	observe          Observer
+	reached          *reached
+	run              *testtune.Run
 }
 
-// Observer, unless it is nil, is told each entry of a drill, and what the machine has reported for it. The command is
-// nil for an entry without one.
-type Observer func(index uint64, at time.Duration, command lockfsm.Command, applied *lockfsm.Applied)
-
-// difference is the panic that ends a drill.
-type difference struct{ error }
-
-// Run runs one drill, adds to reached, and returns the first difference between the machine and its specification.
-func Run(source Source, reached *Reached, observe Observer) (err error) {
-	defer func() {
-		switch cause := recover().(type) {
-		case nil:
-		case difference:
-			err = cause.error
-		default:
-			panic(cause)
-		}
-	}()
-	d := &drill{Source: source, reached: reached, observe: observe}
+func runDrill(run *testtune.Run, reached *reached) {
+	d := &drill{Draws: draw.New(run.Seed, "the lock machine"), reached: reached, run: run}
 	d.workload = d.drawWorkload()
 	d.begin(0)
 	for d.workload.left > 0 {
@@ -77,7 +82,6 @@ func Run(source Source, reached *Reached, observe Observer) (err error) {
 	if d.oneIn(10) {
 		d.fillQueue()
 	}
-	return nil
 }
 
 // begin starts a cluster, in any version. A recovered one has an epoch.
@@ -122,6 +126,7 @@ func (d *drill) step() {
 // apply executes a command, or an entry without one, a pause after the last entry.
 func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 	index, at, growth := d.Revision+pick[uint64](d, 1, 1, 2), d.Time+pause, d.expectGrowth(command)
+	d.run.Note("entry %d at cluster time %v: %T%+[3]v", index, at, command)
 	var other lockfsm.Applied
 	if d.command = command; command == nil {
 		d.machine.Advance(index, at, &d.applied)
@@ -130,9 +135,6 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 		data := d.encode(command)
 		d.must("Apply", d.machine.Apply(index, at, data, &d.applied))
 		d.must("Apply at the replica", d.replica.Apply(index, at, data, &other))
-	}
-	if d.observe != nil {
-		d.observe(index, at, command, &d.applied)
 	}
 	expected := d.Apply(index, at, command)
 	if !sameEffects(&d.applied, &expected) || !sameEffects(&other, &expected) {
@@ -149,16 +151,16 @@ func (d *drill) apply(pause time.Duration, command lockfsm.Command) {
 }
 
 func (d *drill) noteReached(expected *lockfsm.Applied) {
-	d.reached.Statuses[expected.Result.Status]++
-	d.reached.Objections |= expected.Objections
+	d.reached.statuses[expected.Result.Status]++
+	d.reached.objections |= expected.Objections
 	for _, settled := range expected.Settled {
-		d.reached.Statuses[settled.Result.Status]++
+		d.reached.statuses[settled.Result.Status]++
 	}
 	for _, renewal := range expected.Renewals {
-		d.reached.Statuses[renewal.Status]++
+		d.reached.statuses[renewal.Status]++
 	}
 	for _, event := range expected.Events {
-		d.reached.Causes[event.Cause]++
+		d.reached.causes[event.Cause]++
 	}
 }
 
@@ -197,8 +199,7 @@ func (d *drill) endSessions() {
 }
 
 func (d *drill) fail(format string, arguments ...any) {
-	entry := fmt.Sprintf("after entry %d of version %d, %.200s", d.Revision, d.Version, fmt.Sprintf("%T%+v", d.command, d.command))
-	panic(difference{fmt.Errorf("%s: %s", entry, fmt.Sprintf(format, arguments...))})
+	d.run.Fatalf("after entry %d of version %d, %s", d.Revision, d.Version, fmt.Sprintf(format, arguments...))
 }
 
 func (d *drill) must(what string, err error) {
@@ -220,4 +221,4 @@ func (d *drill) anyVersion(latest lockfsm.Version) lockfsm.Version {
 	return lockfsm.Oldest + lockfsm.Version(d.Below(int(latest-lockfsm.Oldest)+1))
 }
 
-func pick[T any](source Source, values ...T) T { return values[source.Below(len(values))] }
+func pick[T any](d *drill, values ...T) T { return draw.Pick(d.Draws, values...) }

@@ -1,4 +1,4 @@
-package lockdrill
+package lockfsm_test
 
 import (
 	"bytes"

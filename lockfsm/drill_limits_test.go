@@ -1,4 +1,4 @@
-package lockdrill
+package lockfsm_test
 
 import "lockd/lockfsm"
 
@@ -50,5 +50,5 @@ func (d *drill) fillQueue() {
 	d.same("the answer at a full queue", d.applied.Result, refusal)
 	d.same("the length of a full queue", m.Lock(acquire.Name).Waiters, lockfsm.MaxWaiters)
 	d.must("Check", m.Check())
-	d.reached.Statuses[refusal.Status]++
+	d.reached.statuses[refusal.Status]++
 }

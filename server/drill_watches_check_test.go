@@ -1,4 +1,4 @@
-package watching
+package server_test
 
 import (
 	"strings"
@@ -9,28 +9,27 @@ import (
 	"lockd/server"
 )
 
-// The pace of a member's answers to all watchers.
+// The limits of docs/limits.md.
 const (
-	answerCharge = 4 * time.Millisecond
-	eventCharge  = 10 * time.Microsecond
-	burst        = 2 * time.Second
-	tick         = 25 * time.Millisecond // waiting watchers are answered at multiples of it
-	// An answer is charged less after a long wait, or if the buffer is more than half full.
-	lateAnswerCharge, longWait = 250 * time.Microsecond, 2 * time.Second
+	answersPerSecond     = 250
+	lateAnswersPerSecond = 4000 // to watchers that have waited long, or whose events are about to leave the buffer
+	eventsPerSecond      = 90_000
+	burst                = 2 * time.Second // of these rates
+	eventOverhead        = 160             // bytes that an event counts as, beside its texts
 )
 
-const (
-	eventOverhead = 160       // bytes that an event counts as, beside its texts
-	maxBytes      = 128 << 10 // of the events of an answer, without the last one
-	drainAnswers  = 64        // in their turn, by one Drain
-	maxLag        = 4096      // entries by which a member may lag and still serve watchers
-)
+// rate follows until when the answers to watchers have used up a member's rate. The manual says "about", so there are
+// two bounds: for twice the rate, and for half of it.
+type rate struct{ atLeastUntil, atMostUntil time.Duration }
 
-// pace bounds until when a member's time for watchers is used up. It has two bounds, because how soon the buffer would
-// have dropped an answer's events can't be seen from outside.
-type pace struct{ earliest, latest time.Duration }
+func cost(answersPerSecond, events int) time.Duration {
+	return time.Second/time.Duration(answersPerSecond) + time.Duration(events)*time.Second/eventsPerSecond
+}
 
-func (p *pace) mayBeUsedUp(now time.Duration) bool { return p.latest-burst > now.Truncate(tick) }
+// hasWaitedLong reports whether a reader may be answered out of turn, or with a progress mark.
+func (w *watchDrill) hasWaitedLong(r *reader) bool {
+	return w.Now()-r.asked >= server.ProgressInterval/2
+}
 
 // answered checks the answer to a reader's call. If full is set, the member had no room for the call.
 func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
@@ -43,7 +42,7 @@ func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
 		w.demand(refusal.Reason == server.Invalid, "%s does not refuse a prefix that is too long", m.name)
 		return
 	case full && refusal.Reason == server.Overloaded:
-		w.reached.Overloaded++
+		w.reached.overloaded++
 		return
 	case full || refused && (refusal.Reason != server.NotLeader || m.isCurrent()):
 		wrong = "a watch is refused if there are too many, or if the member is not current"
@@ -59,40 +58,45 @@ func (w *watchDrill) answered(r *reader, answer server.Answer, full bool) {
 	}
 }
 
-func (m *member) isCurrent() bool { return m.Node().Leader() != 0 && m.Behind() <= maxLag }
+func (m *member) isCurrent() bool {
+	return m.Node().Leader() != 0 && m.Behind() <= server.MaxCurrentLag
+}
 
+// charge checks the time of an answer.
 func (w *watchDrill) charge(r *reader, events int) {
-	w.demand(w.now <= r.due, "watcher %d is answered %v too late", r.number, w.now-r.due)
-	p, least, most := w.paces[r.member], answerCharge, answerCharge
-	switch {
-	case r.due-w.now <= server.ProgressInterval-longWait:
-		least, most = lateAnswerCharge, lateAnswerCharge
-	case w.bytes > w.config.EventBytes/2:
-		least = lateAnswerCharge
+	m, used, now := r.member, w.rates[r.member], w.Now()
+	w.demand(now-r.asked <= server.ProgressInterval, "watcher %d is answered after %v", r.number, now-r.asked)
+	used.atMostUntil = max(used.atMostUntil, now) + 2*cost(answersPerSecond, events)
+	if w.hasWaitedLong(r) {
+		if events > 0 {
+			w.reached.late++
+		}
+		return
 	}
-	if w.now < r.due {
-		w.demand(p.earliest-burst <= w.now, "%s answers watchers faster than its pace allows", r.member.name)
-		r.member.inTurn++
-		w.demand(r.member.inTurn <= drainAnswers, "%s answers too many watchers in one Drain", r.member.name)
-		p.earliest = max(p.earliest, w.now) + least + time.Duration(events)*eventCharge
-	} else if events > 0 {
-		w.reached.OutOfTurn++
-		w.demand(events <= shortAnswer || p.earliest-burst <= w.now, "%s gives a long answer out of turn", r.member.name)
+	w.demand(used.atLeastUntil <= now+burst, "%s answers watchers faster than its rate allows", m.name)
+	least := cost(answersPerSecond, events)
+	if w.bytes > w.config.EventBytes/2 {
+		least = cost(lateAnswersPerSecond, events)
 	}
-	p.latest = max(p.latest, w.now) + most + time.Duration(events)*eventCharge
+	used.atLeastUntil = max(used.atLeastUntil, now) + least/2
+	m.inTurn++
+	w.demand(m.inTurn <= server.DrainAnswers, "%s answers too many watchers in one Drain", m.name)
 }
 
 func (w *watchDrill) wrongAnswer(r *reader, answer server.Watched) string {
 	if wrong := lockmodel.WrongChanges(r.next, answer, w.between, w.leader.Machine().Revision()); wrong != "" {
 		return wrong
 	}
+	if len(answer.Events) > server.MaxPage {
+		return "it has more events than a page"
+	}
 	bytes := 0
 	for i := range answer.Events {
-		if bytes >= maxBytes {
+		if bytes >= server.MaxWatchBytes {
 			return "it has too many bytes"
 		}
-		if bytes += eventBytes(&answer.Events[i]); bytes >= maxBytes {
-			w.reached.Large++
+		if bytes += eventBytes(&answer.Events[i]); bytes >= server.MaxWatchBytes {
+			w.reached.large++
 		}
 	}
 	if !w.hasReason(r, answer) {
@@ -119,19 +123,19 @@ func (w *watchDrill) hasReason(r *reader, answer server.Watched) bool {
 	case answer.Reset == server.ResetStart:
 		return from == server.Cursor{}
 	case answer.Reset == server.ResetUnknownCursor:
-		return r.next.Listing && r.early || ahead && w.now >= r.due
+		return r.next.Listing && r.early || ahead && w.hasWaitedLong(r)
 	case answer.Reset == server.ResetBehind && from.Revision <= m.restoredAt:
-		w.reached.Relocated++
+		w.reached.relocated++
 		return true
 	case answer.Reset == server.ResetBehind:
-		w.reached.Behind++
-		return w.bytesBetween(from, m.end()) > w.config.EventBytes-w.config.EventBytes/512
+		w.reached.behind++
+		return w.bytesBetween(from, m.end()) > w.config.EventBytes*9/10
 	}
-	return w.now >= r.due && !ahead
+	return w.hasWaitedLong(r) && !ahead
 }
 
-func (c *cluster) bytesBetween(from, to server.Cursor) (bytes int) {
-	for e := range c.between(from, to) {
+func (d *drill) bytesBetween(from, to server.Cursor) (bytes int) {
+	for e := range d.between(from, to) {
 		bytes += eventBytes(e)
 	}
 	return bytes
@@ -154,10 +158,10 @@ func (w *watchDrill) checkWaits() {
 		if r.call == 0 {
 			continue
 		}
-		w.demand(w.now < r.due, "%s leaves watcher %d without a progress mark", r.member.name, r.number)
+		w.demand(w.Now()-r.asked < server.ProgressInterval, "%s leaves watcher %d without a progress mark", r.member.name, r.number)
 		if w.hasNews(r) {
-			w.reached.Paced++
-			w.demand(w.paces[r.member].mayBeUsedUp(w.now), "%s has news for watcher %d, and the time to tell it", r.member.name, r.number)
+			w.reached.paced++
+			w.demand(w.rates[r.member].atMostUntil > w.Now()+burst, "%s has news for watcher %d, and the time to tell it", r.member.name, r.number)
 		}
 	}
 }
@@ -173,8 +177,3 @@ func (w *watchDrill) hasNews(r *reader) bool {
 	}
 	return false
 }
-
-const (
-	maxEvents   = 500 // in one answer
-	shortAnswer = 8   // events in an answer out of turn, at most
-)

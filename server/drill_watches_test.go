@@ -1,4 +1,4 @@
-package watching
+package server_test
 
 import (
 	"fmt"
@@ -6,33 +6,23 @@ import (
 	"time"
 
 	"lockd/internal/harness/lockmodel"
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
 )
 
-// Reached counts the rare situations that drills have come to.
-type Reached struct {
-	Paced, OutOfTurn, Overloaded, Behind, FarBack, Relocated, Large int // watches
-	Overflowed, Forgotten, Spared                                   int // histories
-	Denied, Hidden, RepeatedWithoutRight                            int // rights
-	RefusedByMachine, Overridden                                    int // owners
-}
-
-// farBack is more events than a member looks through in one step.
-const farBack = 9216
-
 var longestName = strings.Repeat("x", lockfsm.MaxName)
 
 type watchDrill struct {
-	*cluster
-	reached    *Reached
+	*drill
+	reached    *reached
 	readers    []*reader
-	strangers  []*reader // who call only once
-	paces      map[*member]*pace
+	strangers  []*reader // who call only once, and have had to wait
+	rates      map[*member]*rate
 	valueBytes int // of each lock
 	rushed     bool
+	cut        bool  // the follower is cut off, so that it falls behind
 	floods     []int // the sizes of those that are still to come
 }
 
@@ -41,44 +31,44 @@ type reader struct {
 	number int
 	member *member
 	next   server.Watch
-	copied Copy
+	copied lockmodel.Copy
 	whole  bool // it has had all events since a reset, so that copied can be compared
 
 	call   server.CallID // zero: none is in flight
-	due    time.Duration // from when on the call is answered out of turn
+	asked  time.Duration // when the call was made
 	early  bool          // the member had yet to come to the cursor
 	looked int           // the events before this number are no news to the call
 }
 
-// DrillWatches lets a crowd watch a small cluster, and checks each answer and how long it takes.
-func DrillWatches(d draw.Draws, reached *Reached, steps *trace.Steps) error {
+// drillWatches lets a crowd watch a small cluster, and checks each answer and how long it takes.
+func drillWatches(run *testtune.Run, reached *reached) {
+	d := draw.New(run.Seed, "watches")
 	w := &watchDrill{reached: reached, valueBytes: draw.Pick(d, 0, 0, 10, lockfsm.MaxValue)}
 	if d.Chance(draw.Million / 4) {
-		w.cluster, w.floods = newCluster(d, steps, 1000, draw.Pick(d, 1<<20, 16<<20, 16<<20)), []int{750}
+		w.drill, w.floods = newDrill(run, d, 1000, draw.Pick(d, 1<<20, 16<<20, 16<<20)), []int{750}
 		if d.Chance(draw.Million / 8) { // few drills, because these take long
 			w.floods = []int{5000, 5000}
 		}
 	} else {
-		w.cluster = newCluster(d, steps, draw.Pick(d, 8, 1000), draw.Pick(d, 2<<10, 16<<10, 1<<20))
+		w.drill = newDrill(run, d, draw.Pick(d, 8, 1000), draw.Pick(d, 2<<10, 16<<10, 1<<20))
 	}
-	w.paces = map[*member]*pace{w.leader: {}, w.follower: {}}
+	w.rates = map[*member]*rate{w.leader: {}, w.follower: {}}
 	for number := range draw.Pick(d, 3, 10, 30) {
 		w.readers = append(w.readers, &reader{number: number + 1})
 		w.begin(w.readers[number])
 	}
-	for i := 0; i < 40 && w.err == nil; i++ {
+	for i := 0; i < 40; i++ {
 		w.step()
 		w.settle()
 		w.checkWaits()
 	}
-	return w.err
 }
 
 func (w *watchDrill) step() {
 	r := draw.Pick(w.Draws, w.readers...)
 	switch what := w.Below(100); {
 	case what < 12 && len(w.floods) > 0:
-		w.steps.Add("%d grants of other locks are made", w.floods[0])
+		w.run.Note("%d grants of other locks are made", w.floods[0])
 		w.flood("flood/", w.floods[0])
 		w.floods = w.floods[1:]
 	case what < 30:
@@ -87,7 +77,7 @@ func (w *watchDrill) step() {
 		w.callAll()
 	case what < 75:
 		d := draw.Pick(w.Draws, time.Millisecond, 25*time.Millisecond, 400*time.Millisecond, server.ProgressInterval)
-		w.steps.Add("%v pass", d)
+		w.run.Note("%v pass", d)
 		w.pass(d)
 	case what < 80:
 		w.begin(r)
@@ -95,7 +85,8 @@ func (w *watchDrill) step() {
 		w.jump(r)
 	case what < 94:
 		w.cut = !w.cut
-		w.steps.Add("the follower is cut off: %v", w.cut)
+		w.follower.Cut(w.cut)
+		w.run.Note("the follower is cut off: %v", w.cut)
 	case what < 97 && !w.rushed:
 		w.rushed = true
 		w.rush(r.member)
@@ -104,7 +95,7 @@ func (w *watchDrill) step() {
 
 func (w *watchDrill) changeLocks() {
 	count := draw.Pick(w.Draws, 1, 1, 4, 20, 60)
-	w.steps.Add("%d commands change locks", count)
+	w.run.Note("%d commands change locks", count)
 	for range count {
 		w.change(draw.Pick(w.Draws, "a", "a/1", "a/2", "ab", "b", longestName, fmt.Sprint("c/", w.Below(40))), w.valueBytes)
 	}
@@ -142,21 +133,24 @@ func (w *watchDrill) callAll() {
 	}
 }
 
-// rush uses up the pace of a member with new watchers, shortly before the progress marks of the readers are due. So
+// rush uses up the rate of a member with new watchers, shortly before the progress marks of the readers are due. So
 // these have to be answered out of turn.
 func (w *watchDrill) rush(m *member) {
+	const moment = 25 * time.Millisecond
 	w.callAll()
-	w.pass(server.ProgressInterval - w.Between(tick, 10*tick))
-	w.steps.Add("at %v a crowd of new watchers comes to %s", w.now, m.name)
-	for !w.paces[m].mayBeUsedUp(w.now) && w.err == nil && w.inFlight(m) < w.config.MaxCalls {
+	w.pass(server.ProgressInterval - w.Between(moment, 10*moment))
+	w.run.Note("at %v a crowd of new watchers comes to %s", w.Now(), m.name)
+	for len(w.strangers) == 0 && w.inFlight(m) < w.config.MaxCalls {
 		w.callAsStranger(m)
 	}
 	for range draw.Pick(w.Draws, 0, 0, 10, 100, 700) {
 		w.callAsStranger(m)
 	}
 	for range 10 {
-		w.change("a/1", w.valueBytes)
-		w.pass(draw.Pick(w.Draws, tick, tick, 20*tick))
+		for range draw.Pick(w.Draws, 1, 1, 12) {
+			w.change("a/1", w.valueBytes)
+		}
+		w.pass(draw.Pick(w.Draws, moment, moment, 20*moment))
 		w.checkWaits()
 		w.callAll()
 	}
@@ -172,13 +166,13 @@ func (w *watchDrill) callAsStranger(m *member) {
 func (w *watchDrill) call(r *reader) {
 	w.settle()
 	full := w.inFlight(r.member) >= w.config.MaxCalls
-	r.due, r.looked = (w.now + server.ProgressInterval).Truncate(tick), w.number(r.next.From)
+	r.asked, r.looked = w.Now(), w.number(r.next.From)
 	r.early = lockmodel.IsBefore(r.member.end(), r.next.From)
-	if behind := w.number(r.member.end()) - r.looked; r.next.From != (server.Cursor{}) && behind > farBack {
-		w.reached.FarBack++
+	if behind := w.number(r.member.end()) - r.looked; r.next.From != (server.Cursor{}) && behind > server.ScannedAtOnce {
+		w.reached.farBack++
 	}
 	if r.number != 0 {
-		w.steps.AddAt(trace.Detail, "at %v watcher %d asks %s for %+v", w.now, r.number, r.member.name, r.next)
+		w.run.Note("at %v watcher %d asks %s for %+v", w.Now(), r.number, r.member.name, r.next)
 	}
 	r.call = w.send(r.member, r.next, func(answer server.Answer) { w.answered(r, answer, full) })
 	w.settle()

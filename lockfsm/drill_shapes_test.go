@@ -1,4 +1,4 @@
-package lockdrill
+package lockfsm_test
 
 import "lockd/lockfsm"
 
@@ -58,5 +58,5 @@ func (d *drill) compareHolders(name string, limit int) {
 	d.same("Available", m.Available(name, shape), d.Available(name, shape))
 	d.same("Grant", both(m.Grant(name, token, place)), both(d.GrantView(name, token, place)))
 	d.same("Holders", m.Holders(name, place, limit), d.HolderViews(name, place, limit))
-	d.reached.MostHolders = max(d.reached.MostHolders, m.Lock(name).Holders)
+	d.reached.mostHolders = max(d.reached.mostHolders, m.Lock(name).Holders)
 }

@@ -1,10 +1,10 @@
-package watching
+package server_test
 
 import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -16,22 +16,22 @@ const administrator = "cert:admin"
 
 // requirementDrill gives access rules only to the leader.
 type requirementDrill struct {
-	*cluster
+	*drill
 	rules    *access.Rules
 	required bool
 }
 
-// DrillRequirement lets a leader enforce its rules, only report, and be asked to disable them, in a drawn order. The
+// drillRequirement lets a leader enforce its rules, only report, and be asked to disable them, in a drawn order. The
 // other members have no rules. While rules are required, they must serve nobody and pass leadership on.
-func DrillRequirement(d draw.Draws, steps *trace.Steps) error {
-	r := &requirementDrill{cluster: newCluster(d, steps, 1000, 1<<20)}
-	for i := 0; i < 10 && r.err == nil; i++ {
+func drillRequirement(run *testtune.Run) {
+	d := draw.New(run.Seed, "requirement")
+	r := &requirementDrill{drill: newDrill(run, d, 1000, 1<<20)}
+	for i := 0; i < 10; i++ {
 		r.caller = administrator
 		draw.Pick(d, r.changeRules, r.changeRules, r.disable, r.disable, r.handOver)()
 		r.pass(time.Second)
 		r.checkFollower()
 	}
-	return r.err
 }
 
 func (r *requirementDrill) changeRules() {
@@ -40,8 +40,9 @@ func (r *requirementDrill) changeRules() {
 	r.rules = &access.Rules{
 		List: []access.Rule{{Identities: []access.Pattern{administrator}, Rights: access.Manage}}, ReportOnly: r.Chance(2 * draw.Million / 3),
 	}
-	r.steps.Add("the leader gets rules; they only report: %v", r.rules.ReportOnly)
-	r.leader.inbox, r.required = append(r.leader.inbox, r.rules), r.required || !r.rules.ReportOnly
+	r.run.Note("the leader gets rules; they only report: %v", r.rules.ReportOnly)
+	r.leader.Give(r.rules)
+	r.required = r.required || !r.rules.ReportOnly
 	r.pass(time.Second)
 	r.demand(isTurnedAway(watched) == r.required, "rules are required: %v, and a watcher of the follower gets %+v", r.required, watched)
 	r.hangUp(r.follower, watch)
@@ -49,7 +50,7 @@ func (r *requirementDrill) changeRules() {
 
 func (r *requirementDrill) disable() {
 	r.caller = draw.Pick(r.Draws, administrator, administrator, "cert:web", "")
-	r.steps.Add("%q asks to disable the rules", r.caller)
+	r.run.Note("%q asks to disable the rules", r.caller)
 	answer := r.ask(server.DisableRules{})
 	result, _ := answer.(lockfsm.Result)
 	refusal, _ := answer.(server.Refusal)
@@ -68,7 +69,7 @@ func (r *requirementDrill) handOver() {
 	r.pass(r.config.Raft.ElectionTimeout)
 	term, id := r.leader.Node().Term(), r.leader.Node().Leader()
 	to := (id+draw.Pick[raft.ID](r.Draws, 0, 1))%3 + 1
-	r.steps.Add("the leader hands over to member %d", to)
+	r.run.Note("the leader hands over to member %d", to)
 	r.ask(server.Transfer{To: to})
 	r.pass(2 * r.config.Raft.ElectionTimeout)
 	terms := r.leader.Node().Term() - term

@@ -1,4 +1,4 @@
-package watching
+package server_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -30,21 +30,22 @@ var (
 )
 
 type rightsDrill struct {
-	*cluster
-	reached *Reached
+	*drill
+	reached *reached
 	rules   *access.Rules
 }
 
-// DrillRights gives the members drawn access rules, and checks which calls they deny and which locks they show. The
+// drillRights gives the members drawn access rules, and checks which calls they deny and which locks they show. The
 // rights of the calls are those of docs/access.md.
-func DrillRights(d draw.Draws, reached *Reached, steps *trace.Steps) error {
-	r := &rightsDrill{cluster: newCluster(d, steps, 1000, 1<<20), reached: reached}
+func drillRights(run *testtune.Run, reached *reached) {
+	d := draw.New(run.Seed, "rights")
+	r := &rightsDrill{drill: newDrill(run, d, 1000, 1<<20), reached: reached}
 	for range 10 {
 		r.change(draw.Pick(d, ruledNames...), 0)
 	}
 	unruled, answered := r.ask(server.WhoAmI{}).(server.Caller)
 	r.demand(answered && !unruled.HasRules && !unruled.Enforced, "without rules, a caller is told %+v", unruled)
-	for i := 0; i < 4 && r.err == nil; i++ {
+	for i := 0; i < 4; i++ {
 		r.changeRules()
 		for range 6 {
 			r.caller = draw.Pick(d, identities...)
@@ -52,7 +53,6 @@ func DrillRights(d draw.Draws, reached *Reached, steps *trace.Steps) error {
 		}
 		r.whoAmI()
 	}
-	return r.err
 }
 
 func (r *rightsDrill) changeRules() {
@@ -70,9 +70,9 @@ func (r *rightsDrill) changeRules() {
 
 func (r *rightsDrill) setRules(rules *access.Rules) {
 	r.rules = rules
-	r.steps.Add("the access rules become %v", *r.rules)
+	r.run.Note("the access rules become %v", *r.rules)
 	for _, m := range r.members {
-		m.inbox = append(m.inbox, r.rules)
+		m.Give(r.rules)
 	}
 }
 
@@ -91,7 +91,7 @@ func (r *rightsDrill) hasUnder(right access.Right, prefix string) bool {
 
 // call makes a call at the leader, and checks that it is denied unless it is allowed. It returns nil if it was refused.
 func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.Answer) {
-	r.steps.Add("%q calls %T%+[2]v", r.caller, request)
+	r.run.Note("%q calls %T%+[2]v", r.caller, request)
 	r.settle() // new rules may lead to an entry
 	proposed := r.leader.Statistics().Proposed
 	r.denied, r.administrative = nil, nil
@@ -103,7 +103,7 @@ func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.
 	refusal, _ := answer.(server.Refusal)
 	if allowed || r.rules.ReportOnly {
 		r.demand(refusal.Denial == 0, "a call is denied that is to be served: %s", refusal.Detail)
-		for end := r.now + server.ProgressInterval; answer == nil && r.now <= end && r.err == nil; {
+		for end := r.Now() + server.ProgressInterval; answer == nil && r.Now() <= end; {
 			r.pass(250 * time.Millisecond)
 		}
 		r.demand(answer != nil, "a call that is to be served gets no answer")
@@ -113,7 +113,7 @@ func (r *rightsDrill) call(request server.Request, allowed bool) (answer server.
 	if r.caller == "" {
 		want = server.Unauthenticated
 	}
-	r.reached.Denied++
+	r.reached.denied++
 	r.demand(refusal.Reason == server.Invalid && refusal.Denial == want, "a call that is to be denied gets %+v", answer)
 	r.demand(strings.Contains(refusal.Detail, r.caller) && refusal.Detail != "", "a denial does not name its caller: %q", refusal.Detail)
 	r.demand(r.leader.Statistics().Proposed == proposed, "a call that is denied has led to an entry")
@@ -139,7 +139,7 @@ func (r *rightsDrill) acquire() {
 	}
 	r.changeRules()
 	if r.caller != "" && !r.has(access.Lock, request.Name) {
-		r.reached.RepeatedWithoutRight++
+		r.reached.repeatedWithoutRight++
 	}
 	again, answered := r.call(request, r.caller != "").(lockfsm.Result)
 	r.demand(!answered || again.Status == first.Status && again.Token == first.Token, "a retry gets %+v after %+v", again, first)
@@ -162,7 +162,7 @@ func (r *rightsDrill) verify(request lockfsm.Acquire) {
 
 // open opens a session, and repeats the request after the rules have changed.
 func (r *rightsDrill) open() {
-	request := lockfsm.Open{Nonce: uint64(r.lastCall), TTL: lockfsm.MaxTTL}
+	request := lockfsm.Open{Nonce: r.Uint64() | 1, TTL: lockfsm.MaxTTL}
 	if first := r.call(request, r.hasUnder(access.Lock, "")); first != nil {
 		r.changeRules()
 		again := r.call(request, r.caller != "")
@@ -237,7 +237,7 @@ func (r *rightsDrill) visible(prefix string) (names []string) {
 		if r.sees(prefix, name) {
 			names = append(names, name)
 		} else if strings.HasPrefix(name, prefix) {
-			r.reached.Hidden++
+			r.reached.hidden++
 		}
 	}
 	return names
@@ -249,7 +249,7 @@ func (r *rightsDrill) sees(prefix, name string) bool {
 
 func (r *rightsDrill) list() {
 	request, names := server.List{Prefix: draw.Pick(r.Draws, ruledPrefixes...), Limit: 1 + r.Below(3)}, []string(nil)
-	for more := true; more && r.err == nil; {
+	for more := true; more; {
 		page, served := r.call(request, r.hasUnder(access.See, request.Prefix)).(server.Listed)
 		if !served {
 			return
@@ -295,7 +295,7 @@ func (r *rightsDrill) sight(prefix string) string {
 // listing demands that a watch begins with the present state of the visible locks, and returns the call that follows.
 func (r *rightsDrill) listing(request server.Watch) (next server.Watch, served bool) {
 	var names []string
-	for calls, synced := 0, false; !synced && r.err == nil; calls++ {
+	for calls, synced := 0, false; !synced; calls++ {
 		answer, served := r.call(request, r.hasUnder(access.See, request.Prefix)).(server.Watched)
 		if !served {
 			return request, false

@@ -1,9 +1,4 @@
-// Package codec drills the encodings that members exchange: envelopes, hellos and memberships.
-//
-// All members of a simulated cluster run one program, so they would agree on a wrong format as well, while a real
-// cluster with an older release would not. A drill therefore draws values, and compares their bytes with those of a
-// second encoder, which is written from the description of the formats (format.go).
-package codec
+package wire_test
 
 import (
 	"bytes"
@@ -11,28 +6,58 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/sim/draw"
 	"lockd/wire"
 )
 
-// Drill checks a value of each kind, and returns the first mistake.
-func Drill(d draw.Draws) error {
-	errs := []error{checkHello(d)}
-	for _, m := range messages {
-		errs = append(errs, checkEnvelope(d, m), checkMembership(d))
-	}
-	return firstOf(errs...)
+// The members of a simulated cluster run one binary, so they would agree on a wrong format, while a member of an older
+// release would not. So the drill draws envelopes, hellos and memberships, and compares their bytes with those of a
+// second encoder, which is written from the description of the formats (drill_format_test.go).
+func TestDrillEncodings(t *testing.T) {
+	testtune.Seeds(t, 200, func(run *testtune.Run) {
+		d := draw.New(run.Seed, "the encodings")
+		require.NoError(t, checkHello(d))
+		for _, m := range messages {
+			require.NoError(t, checkEnvelope(d, m))
+			require.NoError(t, checkMembership(d))
+		}
+	})
 }
 
-func firstOf(errs ...error) error {
-	if at := slices.IndexFunc(errs, func(err error) bool { return err != nil }); at >= 0 {
-		return errs[at]
+func TestDrillHasEveryKindOfMessage(t *testing.T) {
+	drilled := map[byte]bool{}
+	for _, m := range messages {
+		for _, kind := range m.kinds {
+			drilled[kind] = kind != 0
+		}
 	}
-	return nil
+	for kind := range 256 {
+		_, err := wire.DecodeEnvelope([]byte{byte(kind)}, 0)
+		_, unknown := errors.AsType[*wire.Malformed](err)
+		require.Equal(t, !unknown, drilled[byte(kind)], "kind %d", kind)
+	}
+}
+
+func TestDrillNoticesAWrongCodec(t *testing.T) {
+	m := raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 2}}}
+	check := func(change func(*codec[raft.Membership])) error {
+		c := codec[raft.Membership]{encode: membershipBytes, decode: raft.DecodeMembership}
+		change(&c)
+		return c.check(draw.New(1, "test"), "it", m, membershipBytes(m))
+	}
+	require.NoError(t, check(func(*codec[raft.Membership]) {}))
+	require.ErrorContains(t, check(func(c *codec[raft.Membership]) { c.encode = fullMembershipBytes }), "it is encoded as")
+	require.ErrorContains(t, check(func(c *codec[raft.Membership]) {
+		c.decode = func([]byte) (raft.Membership, error) { return m, nil }
+	}), "one byte too many")
 }
 
 func checkEnvelope(d draw.Draws, m message) error {

@@ -1,31 +1,34 @@
-package watching
+package server_test
 
 import (
 	"fmt"
 	"slices"
 
-	"lockd/internal/harness/trace"
+	"lockd/internal/harness/testtune"
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/sim/draw"
 )
 
+// maxSet is the maximum number of names in a set, by docs/shapes.md.
+const maxSet = 16
+
 type shapesDrill struct {
-	*cluster
+	*drill
 	sets int // so far; each has names of its own
 }
 
-// DrillShapes takes sets of each size through each of their outcomes, call by call, and asks about a lock that has
+// drillShapes takes sets of each size through each of their outcomes, call by call, and asks about a lock that has
 // more holders than a history lists.
-func DrillShapes(d draw.Draws, steps *trace.Steps) error {
-	s := &shapesDrill{cluster: newCluster(d, steps, 1000, 1<<20)}
-	for _, part := range [...]func(){s.crowd, s.busySet, s.lostSet, s.misusedSet, s.deniedSet} {
-		if s.err == nil {
-			part()
-		}
-	}
-	return s.err
+func drillShapes(run *testtune.Run) {
+	d := draw.New(run.Seed, "shapes")
+	s := &shapesDrill{drill: newDrill(run, d, 1000, 1<<20)}
+	s.crowd()
+	s.busySet()
+	s.lostSet()
+	s.misusedSet()
+	s.deniedSet()
 }
 
 func (s *shapesDrill) acquire(name string, shape lockfsm.Shape) lockfsm.Result {
@@ -36,9 +39,9 @@ func (s *shapesDrill) acquire(name string, shape lockfsm.Shape) lockfsm.Result {
 
 // crowd gives a semaphore many holders, and revokes one of them.
 func (s *shapesDrill) crowd() {
-	const name, listed = "crowd", 32
+	const name, listed = "crowd", server.MaxHistory
 	holders := draw.Pick(s.Draws, 2, listed, listed+1, 70)
-	s.steps.Add("%d seats of lock %s are taken", holders, name)
+	s.run.Note("%d seats of lock %s are taken", holders, name)
 	var tokens []lockfsm.Token
 	for i := range holders {
 		granted := s.acquire(name, lockfsm.Seats(holders))
@@ -69,12 +72,12 @@ func (s *shapesDrill) call(item server.BatchItem, state server.HoldState) (answe
 // newSet returns an item with a ticket, and its names in byte order.
 func (s *shapesDrill) newSet() (item server.BatchItem, sorted []string) {
 	s.sets++
-	for i := range draw.Pick(s.Draws, 1, 2, 3, 16) {
+	for i := range draw.Pick(s.Draws, 1, 2, 3, maxSet) {
 		item.Names = slices.Insert(item.Names, s.Below(i+1), fmt.Sprint("set/", s.sets, "/", i))
 	}
 	item.NoWait = true
 	item.Ticket = s.call(item, server.HoldWaiting).Ticket
-	s.steps.Add("ticket %d tries the set %v", item.Ticket, item.Names)
+	s.run.Note("ticket %d tries the set %v", item.Ticket, item.Names)
 	return item, slices.Sorted(slices.Values(item.Names))
 }
 
@@ -107,7 +110,7 @@ func (s *shapesDrill) heldSet() server.BatchItem {
 func (s *shapesDrill) busySet() {
 	item, sorted := s.newSet()
 	busy := s.Below(len(sorted))
-	s.steps.Add("a session takes lock %s", sorted[busy])
+	s.run.Note("a session takes lock %s", sorted[busy])
 	s.acquire(sorted[busy], draw.Pick(s.Draws, lockfsm.Exclusive, lockfsm.Shared, lockfsm.Seats(2)))
 	s.advance(item, sorted[:busy])
 	s.call(item, server.HoldBusy)
@@ -120,7 +123,7 @@ func (s *shapesDrill) busySet() {
 func (s *shapesDrill) lostSet() {
 	item := s.heldSet()
 	name := draw.Pick(s.Draws, item.Names...)
-	s.steps.Add("lock %s is revoked", name)
+	s.run.Note("lock %s is revoked", name)
 	s.ask(lockfsm.Revoke{Name: name, Token: s.tokenOf(name)})
 	lost := s.call(item, server.HoldLost)
 	s.demand(lost.Revocation != nil && lost.Revocation.Name == name, "the set is not told which lock was revoked: %+v", lost)
@@ -138,7 +141,7 @@ func (s *shapesDrill) misusedSet() {
 	s.demand(s.call(otherToken, server.HoldLost).Ticket == item.Ticket, "a call with a wrong token is not told its ticket")
 	renamed.Names = slices.Concat(item.Names[1:], []string{"other"})
 	s.demand(s.call(renamed, server.HoldInvalid).Code == "TICKET_REUSED", "a ticket that is used for another set is not told so")
-	if longer.Names = append(slices.Clone(item.Names), "z"); len(longer.Names) <= 16 {
+	if longer.Names = append(slices.Clone(item.Names), "z"); len(longer.Names) <= maxSet {
 		s.call(longer, server.HoldInvalid)
 		longer.Names = append(slices.Clone(item.Names), "a") // this one would be taken first, under a new number
 		s.call(longer, server.HoldLost)
@@ -159,10 +162,10 @@ func (s *shapesDrill) deniedSet() {
 }
 
 func (s *shapesDrill) allow(prefix string) {
-	s.steps.Add("%s may lock only %s", s.caller, prefix)
+	s.run.Note("%s may lock only %s", s.caller, prefix)
 	rules := &access.Rules{List: []access.Rule{{Identities: []access.Pattern{"cert:*"}, Rights: access.Lock, Prefixes: []string{prefix}}}}
 	for _, m := range s.members {
-		m.inbox = append(m.inbox, rules)
+		m.Give(rules)
 	}
 	s.settle()
 }
