@@ -64,7 +64,7 @@ func (s *scenario) logStatus(handle session.Handle) {
 	}
 	s.logf("%s", describe("status", "session", s.session.State(), "dismissed", s.session.Dismissed(),
 		"gives-back", s.session.GivesBack(), "room", s.session.Room(),
-		"lock-held", s.session.Held(s.now, handle), "refused", refused, "as", reasons[why.Reason]))
+		"lock-held", s.session.Held(s.now, handle), "refused", refused, "reason", reasons[why.Reason]))
 }
 
 func (s *scenario) logReply(input session.Input) {

@@ -25,7 +25,8 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew;
 // lease lasts 6 s, and each pause is the shortest that may be drawn.
 //
 //	> new 3                  a new session with three endpoints, and new servers, at time 0
-//	> open 3                 the same, and its Open is answered at once, without a log
+//	> new 3 1                the same, and the first guess is endpoint 1 instead of 0
+//	> open 3                 new, and the Open is answered at once, without a log
 //	> acquire 1 a wait min=1000 max=2000 seats=2   handle 1 asks for lock a; "shared" is an option, too
 //	> release 1              the application's other calls are cancel, return and close
 //	> status 1               what the session says of itself and of handle 1
@@ -93,16 +94,24 @@ type scenario struct {
 	log      []string
 }
 
-// zeros makes endpoint 0 the first guess, and each pause as short as possible.
-type zeros struct{}
+// draws is a random source whose first number decides the session's first guess. All others are zero, so that each
+// pause is as short as possible.
+type draws struct{ next uint64 }
 
-func (zeros) Uint64() uint64 { return 0 }
+func (d *draws) Uint64() (number uint64) {
+	number, d.next = d.next, 0
+	return number
+}
 
-func (s *scenario) begin(endpoints int) {
+func (s *scenario) begin(arguments []string) {
+	endpoints, random := s.number(arguments[0]), &draws{}
+	if len(arguments) > 1 {
+		random.next = uint64(s.number(arguments[1]))
+	}
 	*s = scenario{t: s.t, servers: newServers(s.t), revoked: map[session.Handle]*lockfsm.Revocation{}}
 	s.session = session.New(session.Config{
 		Endpoints: endpoints, TTL: 10 * time.Second, Owner: "me", Nonce: 7, Drift: session.Million / 4,
-		Resend: 500 * time.Millisecond, Pause: 20 * time.Millisecond, LongestPause: time.Second, Random: zeros{},
+		Resend: 500 * time.Millisecond, Pause: 20 * time.Millisecond, LongestPause: time.Second, Random: random,
 	}, 0)
 	s.drain()
 }
@@ -111,9 +120,9 @@ func (s *scenario) do(words []string) {
 	command, arguments := words[0], words[1:]
 	switch command {
 	case "new":
-		s.begin(s.number(arguments[0]))
+		s.begin(arguments)
 	case "open":
-		s.begin(s.number(arguments[0]))
+		s.begin(arguments)
 		s.serveAll()
 		s.log = nil
 	case "acquire":
