@@ -118,7 +118,7 @@ func (d *drill) use() {
 	handle := d.last - session.Handle(d.Below(int(min(d.last, 6))+1))
 	switch kind := d.Below(64); {
 	case kind == 0:
-		d.step(session.Close{})
+		d.closeDuringAcquires()
 	case kind == 1 && d.last < 64: // more locks than one renewal tells of
 		for range lockfsm.MaxNotices + 6 {
 			d.acquire(fmt.Sprint("lock ", d.last))
@@ -173,6 +173,16 @@ func (d *drill) overtake() {
 	d.step(session.Timeout{})
 	d.executeAll()
 	slices.Reverse(d.replies)
+}
+
+// closeDuringAcquires closes the session while grants are on their way, and reverses the order of what it then sends.
+func (d *drill) closeDuringAcquires() {
+	for range d.Below(4) {
+		d.acquire(fmt.Sprint("unused ", d.last))
+	}
+	d.executeAll()
+	d.step(session.Close{})
+	slices.Reverse(d.requests)
 }
 
 func (d *drill) revoke(held lockfsm.LockView) {
@@ -262,11 +272,17 @@ func (d *drill) drawRefusal() func(session.Send) session.Input {
 func (d *drill) refuseEverything() {
 	refuse := d.drawRefusal()
 	for round := 0; len(d.requests) > 0; round++ {
-		d.demand(round < 20, "the session repeats a request in a busy loop")
+		d.checkRound(round)
 		for _, request := range takeAll(&d.requests) {
 			d.step(refuse(request))
 		}
 	}
+}
+
+// checkRound bounds the round trips within one instant. A session may follow a few hints, and it may verify or give
+// back its locks one after the other.
+func (d *drill) checkRound(round int) {
+	d.demand(round < 20+2*len(d.handles), "the session sends requests in a busy loop")
 }
 
 func (d *drill) executeAll() {
@@ -301,7 +317,7 @@ func (d *drill) checkNoUnusedLockIsKept() {
 func (d *drill) serveFor(duration time.Duration) {
 	for end := d.now + duration; ; d.step(session.Timeout{}) {
 		for round := 0; len(d.requests)+len(d.replies) > 0; round++ {
-			d.demand(round < 20, "the session sends requests in a busy loop")
+			d.checkRound(round)
 			d.executeAll()
 			for _, reply := range takeAll(&d.replies) {
 				d.step(reply)
