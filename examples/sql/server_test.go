@@ -17,14 +17,14 @@ type server struct {
 
 var (
 	postgres = &server{
-		Server:      fixture.PostgreSQL,
+		Database:    fixture.PostgreSQL,
 		waiting:     "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'",
 		timeout:     "idle_in_transaction_session_timeout=300",
 		sendTimeout: "tcp_user_timeout=1000",
 		large:       "SELECT repeat('x', 1000000) FROM generate_series(1, 200)",
 	}
 	mariadb = &server{
-		Server:      fixture.MariaDB,
+		Database:    fixture.MariaDB,
 		waiting:     "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
 		timeout:     "idle_transaction_timeout=1",
 		sendTimeout: "net_write_timeout=1",
