@@ -9,7 +9,7 @@ import (
 	"lockd/lockfsm"
 )
 
-// A session is not lost, and no request is slow, while everything works.
+// No session is in jeopardy, and no request is slow, while everything works.
 
 // sessionWatch is what the judge has seen of a client's present session.
 type sessionWatch struct {
@@ -20,7 +20,7 @@ type sessionWatch struct {
 
 	open     []*sentRequest   // that have no final answer yet
 	sequence lockfsm.Sequence // of its last Acquire
-	usable   bool             // after the last step
+	state    session.State    // after the last step
 	// disturbedAt is when the session last had a reason to change its route or to pause: a refusal, a broken
 	// connection or a timeout.
 	disturbedAt     time.Duration
@@ -58,10 +58,10 @@ func (j *Judge) SessionStepped(c *Client, input session.Input, output *session.O
 	if pause := c.config.LongestPause; c.disturbedAt != 0 && c.Now() <= c.disturbedAt+pause {
 		c.lastDisturbance = j.env.Now() + j.Monitor.Slowest(pause)
 	}
-	if c.usable && c.session.State() == session.Gone {
-		j.checkLoss(c)
+	if state := c.session.State(); state != c.state {
+		j.checkStateChange(c, state)
+		c.state = state
 	}
-	c.usable = c.session.Until() != 0
 }
 
 // noteLease notes the clock totals from which a lease counts: those at the first sending of its renewal.
@@ -168,14 +168,18 @@ func isSameRequest(a, b lockfsm.Command) bool {
 	return reflect.TypeOf(a) == reflect.TypeOf(b)
 }
 
-// checkLoss checks a session that has just been lost.
-func (j *Judge) checkLoss(c *Client) {
-	switch id, dismissed := c.session.ID(), c.session.Dismissed(); {
-	case dismissed && c.Old && j.sessions[id].revoked: // it can't be told of a revocation in another way
-	case dismissed && j.model.Sessions[id] != nil:
+// checkStateChange checks that a session gets into jeopardy, or is lost, only for a reason.
+func (j *Judge) checkStateChange(c *Client, to session.State) {
+	switch id := c.session.ID(); {
+	case c.state != session.Safe && c.state != session.Jeopardy, to != session.Jeopardy && to != session.Gone:
+	case !c.session.Dismissed():
+		if c.renewedBy != nil && j.isServedBy(c, c.renewedBy, c.renewedAt, min(c.config.Resend, c.config.TTL/8)) {
+			j.fail(Reason, "client %d is about to lose its session or has lost it, and nothing was wrong with it, its link or server %d",
+				c.number, c.renewedBy.id)
+		}
+	case c.Old && j.sessions[id].revoked: // it can't be told of a revocation in another way
+	case j.model.Sessions[id] != nil:
 		j.fail(Reason, "client %d gives its session up with some of its lease left, and the servers still have it", c.number)
-	case !dismissed && c.renewedBy != nil && j.isServedBy(c, c.renewedBy, c.renewedAt, min(c.config.Resend, c.config.TTL/5)):
-		j.fail(Reason, "client %d loses its session, and nothing was wrong with it, its link or server %d", c.number, c.renewedBy.id)
 	}
 }
 
