@@ -13,7 +13,8 @@ const systemRow = "wal/os*.go"
 
 // leftOut names the classes of statements that don't count.
 var leftOut = map[source.Class]string{
-	source.AssertionFailure: "assertion", source.BrokenInvariant: "invariant", source.Text: "text", source.Unreachable: "unreachable",
+	source.AssertionFailure: "assertion", source.BrokenInvariant: "invariant",
+	source.Text: "text", source.Unreachable: "unreachable",
 }
 
 // statements counts statements, and those that were reached.

@@ -46,6 +46,7 @@ func nextTurn(allotments []*allotment) *allotment {
 	return slices.MinFunc(allotments, func(a, b *allotment) int { return cmp.Compare(load(a), load(b)) })
 }
 
+// nextBlock begins with a single seed, so that even a short plan has most profiles, and its first stretch several.
 func (a *allotment) nextBlock(from uint64) seedBlock {
 	switch {
 	case a.profile.crowd:
@@ -53,7 +54,7 @@ func (a *allotment) nextBlock(from uint64) seedBlock {
 	case a.profile.part:
 		return a.profile.block(from+a.seeds, partBlockSeeds)
 	}
-	return a.profile.block(from+a.seeds, blockSeeds)
+	return a.profile.block(from+a.seeds, min(a.seeds+1, blockSeeds))
 }
 
 // makePlan builds chaos, and runs blocks without a mutant until the budget is spent.

@@ -207,6 +207,15 @@ func TestThePlanSharesTimeByWeight(t *testing.T) {
 	require.Equal(t, 10*time.Second, costly.cpu)
 }
 
+func TestTheBlocksOfAProfileGrow(t *testing.T) {
+	var a allotment
+	for _, want := range []uint64{1, 2, blockSeeds, blockSeeds} {
+		block := a.nextBlock(1)
+		require.Equal(t, a.profile.block(1+a.seeds, want), block)
+		a.seeds += block.seeds
+	}
+}
+
 func TestOnlySurvivorsCanBeEquivalent(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "equivalent")
 	require.NoError(t, os.WriteFile(file, []byte("# judged\n\nf:g:o:h:1 wrongly\nf:g:o:h:3 sets the same value\n"), 0o644))
