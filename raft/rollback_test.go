@@ -57,3 +57,24 @@ func TestARollbackIsProbedWhereverTheFollowersLogEnds(t *testing.T) {
 	sent := append(s.hear(2, &conflict), s.wait(s.config.Heartbeat)...)
 	require.Equal(t, last-1, only[*Append](sent, 2)[0].PrevIndex)
 }
+
+// If the mark went earlier, a restart could end the abstention while entries are still missing on the disk.
+func TestTheMarkOfARollbackGoesWhenTheRepairedLogIsDurable(t *testing.T) {
+	s := following(t)
+	nonce := one[*TermQuery](t, s.hear(2, &RolledBack{Term: 2, Index: 3}), 2).Nonce
+	for _, from := range []ID{2, 3} {
+		s.hear(from, &TermReply{Term: 2, Nonce: nonce, Since: 1, Settled: true, Membership: *s.members()})
+	}
+	s.saved()
+	term := s.Term() + 1
+	s.hear(2, &Append{Term: term, PrevIndex: 2, PrevTerm: 2})
+	s.hear(2, &Append{Term: term, PrevIndex: 2, PrevTerm: 2, Entries: entriesOf(3, term)})
+	require.Zero(t, s.Hole())
+	s.step(Persisted{s.writing[0].Sequence})
+	require.Len(t, s.writing, 2, "only the term is durable")
+	s.step(Persisted{s.writing[1].Sequence})
+	require.Len(t, s.writing, 3)
+	require.True(t, s.writing[1].RolledBack)
+	require.False(t, s.writing[2].RolledBack)
+	require.True(t, s.Status().RolledBack)
+}

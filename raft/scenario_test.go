@@ -38,6 +38,7 @@ type host struct {
 	node        *Node // nil if the host is down
 	draws       draws
 	durable     Stored
+	copied      Stored // an earlier state of its disk
 	writing     []Record
 	delay       time.Duration // the time that its disk needs for a record
 	busy        time.Duration // until then, its disk is busy

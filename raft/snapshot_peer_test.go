@@ -170,3 +170,14 @@ func TestSnapshotPartsOfOtherSizes(t *testing.T) {
 	require.NotEmpty(t, asked, "what fails its checksum is asked for from its beginning")
 	require.Empty(t, s.hear(2, &SnapshotPart{Term: 2, Index: 9, IndexTerm: 2, Total: 9, Membership: foundation(3).Snapshot.Membership}), "an empty part is no progress")
 }
+
+func TestASnapshotOfALaterTermRaisesTheTerm(t *testing.T) {
+	s := newSolo(t, withoutSnapshot())
+	term, data := s.Term()+1, []byte("state")
+	s.hear(2, &SnapshotPart{
+		Term: term, Index: 9, IndexTerm: term, Membership: foundation(3).Snapshot.Membership,
+		Total: uint64(len(data)), Sum: checksum(data), Data: data,
+	})
+	require.Equal(t, Index(9), s.Status().Snapshot)
+	require.Equal(t, term, s.writing[0].Term)
+}

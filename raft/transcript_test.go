@@ -42,6 +42,8 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew;
 //	> crash 1                member 1 loses power; restart starts it again
 //	> damage 1 5 6           the disk of 1, which is down, loses entries 5 to 6 and keeps those after them
 //	> lapse 1 2              the disk of 1, which is down, loses its last records; what is left has term 2 and no vote
+//	> blank 1                the disk of 1, which is down, loses its snapshot and keeps its entries
+//	> copy 1                 a copy is made of the disk of 1; rollback puts it back, while 1 is down
 //	> logs                   the terms of every member's log
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -145,6 +147,12 @@ func (s *scenario) execute(t *testing.T, words []string) *scenario {
 	case "lapse":
 		d := &s.host(id(0)).durable
 		d.Term, d.Vote, d.Damage = Term(number(1)), 0, &Damage{Doubt: true}
+	case "blank":
+		s.host(id(0)).durable.loseSnapshot()
+	case "copy":
+		s.host(id(0)).copied = s.host(id(0)).durable
+	case "rollback":
+		s.host(id(0)).durable = s.host(id(0)).copied
 	case "logs":
 		s.logLogs()
 	default:
