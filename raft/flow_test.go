@@ -174,3 +174,11 @@ func TestOnlyTheAnswerToAProbeEndsTheProbing(t *testing.T) {
 	require.Empty(t, only[*Append](s.appended(2, probe.PrevIndex-1), 2))
 	require.NotEmpty(t, one[*Append](t, s.appended(2, probe.PrevIndex), 2).Entries)
 }
+
+// Over a long link an answer may take half as long again as the fastest one, even if that is more than a heartbeat.
+func TestALongLinkMayVaryMore(t *testing.T) {
+	c := testConfig(1, 1)
+	f := flow{fastest: time.Second}
+	require.False(t, f.late(1500*time.Millisecond, &c))
+	require.True(t, f.late(1500*time.Millisecond+1, &c))
+}

@@ -100,3 +100,12 @@ func TestMembersWithHugeIDs(t *testing.T) {
 	stored.Snapshot.Membership.Members = append(stored.Snapshot.Membership.Members, Member{ID: 1<<64 - 1})
 	New(testConfig(1, 1), stored, 0).Check()
 }
+
+func TestAMembershipThatIsCutShortIsRefused(t *testing.T) {
+	learner := Member{ID: 3, Incarnation: 3, Address: "node.example:7401"}
+	encoded := AppendMembership(nil, Membership{Members: membersOf(1, 2), Former: membersOf(1), Learners: []Member{learner}})
+	for length := 1; length < len(encoded); length++ {
+		_, err := DecodeMembership(encoded[:length:length])
+		require.Error(t, err, "%d of %d bytes", length, len(encoded))
+	}
+}

@@ -154,3 +154,13 @@ func TestAnOldNoticeDatedByASnapshot(t *testing.T) {
 	s.hear(2, removalNotice(6))
 	require.Equal(t, Index(6), s.Status().Removed, "the log does not reach so far")
 }
+
+// The log has a change at the notice's index that was never committed. It differs only in the disk of one member.
+func TestANoticeIsComparedWithTheLogByIncarnationsToo(t *testing.T) {
+	other := Membership{Members: []Member{{ID: 2, Incarnation: 2}, {ID: 3, Incarnation: 99}}}
+	stored := withLog(3, 2, 2)
+	stored.Entries = []Entry{membersEntry(2, 2, other), membersEntry(3, 2, Membership{Members: membersOf(1, 2)})}
+	s := withoutLeader(t, stored)
+	s.hear(2, removalNotice(2))
+	require.Equal(t, Index(2), s.Status().Removed)
+}
