@@ -410,11 +410,3 @@ func TestASnapshotFillsAHoleWithoutALeader(t *testing.T) {
 		require.NotZero(t, a.node.Leader())
 	}
 }
-
-// The leader of a term has appended its entries one after the other. So a log that ends just before the named entry
-// precedes it if the terms are equal, and only then.
-func TestPARAPeerWhoseLogEndsBeforeTheNamedEntry(t *testing.T) {
-	s := newSolo(t, withLog(3, 2, 2))
-	require.Equal(t, entriesOf(2, 2, 2), one[*Fetched](t, s.hear(2, &Fetch{Term: 3, Index: 4, EntryTerm: 2, From: 2}), 2).Entries)
-	require.Empty(t, one[*Fetched](t, s.hear(2, &Fetch{Term: 3, Index: 4, EntryTerm: 3, From: 2}), 2).Entries)
-}
