@@ -19,18 +19,17 @@ import (
 const promptly = 250 * time.Millisecond
 
 // fewElections returns how long a member may wait for a leader, for the other members or for a caller to come back.
-func (j *Judge) fewElections() time.Duration {
-	config := &j.settings.Server.Raft
-	return 5 * max(config.ElectionTimeout, config.MaxElectionTimeout)
-}
+func (j *Judge) fewElections() time.Duration { return 5 * j.longestElection }
 
 // checkCallsWait checks that each unanswered call has a reason to wait until the member's next Timeout.
 func (j *Judge) checkCallsWait(m *process) {
-	var late, slow *call // the first of each, so that the verdict does not depend on the order of the map
 	for _, c := range m.calls {
-		if m.idle && c.idleAt == 0 {
+		if m.idle && (c.idleAt == 0 || m.awaitsVersion(c)) { // its own waits begin when the version is in force
 			c.idleAt = m.Now()
 		}
+	}
+	var late, slow *call // the first of each, so that the verdict does not depend on the order of the map
+	for _, c := range m.calls {
 		if m.Deadline()-promptly > j.waitsUntil(m, c) && (late == nil || c.id < late.id) {
 			late = c
 		}
@@ -85,12 +84,10 @@ const never = environment.Never / 2
 
 // commandWaitsUntil is waitsUntil for a command at a leader.
 func (j *Judge) commandWaitsUntil(m *process, c *call) time.Duration {
-	machine := m.server.Machine()
-	if !m.idle || machine.Revision() != j.model.Revision || !j.calmSince(m, c) || m.Status().Transfer != 0 {
+	if !m.idle || m.server.Machine().Revision() != j.model.Revision || !j.calmSince(m, c) || m.Status().Transfer != 0 {
 		return never
 	}
-	if machine.Version() < versionFor(c) {
-		c.idleAt = m.Now() // its own waits begin when the version is in force
+	if m.awaitsVersion(c) {
 		return max(m.electedAt+j.fewElections(), c.at.own+j.settings.Server.RenewalDelay+j.longestPoll(c))
 	}
 	switch r := c.Request.(type) {
@@ -106,6 +103,11 @@ func (j *Judge) commandWaitsUntil(m *process, c *call) time.Duration {
 		return c.dueUnless(j.model.IsClearing(), m.Now()) // the steps are bounded by checkNothingOverdue
 	}
 	return c.idleAt
+}
+
+func (m *process) awaitsVersion(c *call) bool {
+	inForce := m.server.Machine().Version()
+	return inForce < lockfsm.Newest && inForce < versionFor(c)
 }
 
 // longestPoll returns how long a call of tickets may wait for a lock: its clients give up after half of their TTL.
@@ -137,7 +139,7 @@ func (j *Judge) checkNothingOverdue(m *process) {
 
 // dueBefore says which entry a leader owes before a cluster time. Empty: none.
 func (j *Judge) dueBefore(m *process, at time.Duration) string {
-	if at <= j.model.Time { // it may have more to do than fits into one entry
+	if at <= j.tendedAt { // it may have more to do than fits into one entry
 		return ""
 	}
 	if due := j.model.Due(at - 1); len(due) > 0 {

@@ -46,9 +46,9 @@ func (j *Judge) wrongLease(c *call, hold server.Hold, answer server.ItemAnswer) 
 	case answer.Lease > safe || answer.Lease < safe*3/4:
 		return "the lease is too long or too short for the TTL"
 	case g.maximum != 0:
-		return unless(answer.Next <= min(longestPause(hold.TTL), g.maximum+time.Second), "the next call would come too late")
+		return unless(answer.Next <= min(hold.TTL/2, g.maximum+time.Second), "the next call would come too late")
 	}
-	return unless(answer.Next >= shortestPoll(hold.TTL) && answer.Next <= longestPause(hold.TTL), "the next call would come too soon or too late")
+	return unless(answer.Next >= shortestPoll(hold.TTL) && answer.Next <= hold.TTL/2, "the next call would come too soon or too late")
 }
 
 // wrongWait demands that a ticket in a queue waits at the server, unless that has a reason to send it away.

@@ -42,15 +42,16 @@ type Judge struct {
 	former   Predecessor
 
 	committed
-	clusterAhead time.Duration // cluster time that leaders have counted too much (clocks.go)
-	highestTold  lockfsm.Token // the highest token that any client was told
-	tickets      tickets
-	unnumbered   unnumbered
-	dismissing   map[lockfsm.SessionID]bool // an operator has asked to close them
-	settledAt    time.Duration              // before then no leader need hand over for speed
-	drains       uint64
-	encoded      uint64 // counts messages and commands
-	damageDraws  draw.Draws
+	clusterAhead    time.Duration // cluster time that leaders have counted too much (clocks.go)
+	highestTold     lockfsm.Token // the highest token that any client was told
+	tickets         tickets
+	unnumbered      unnumbered
+	dismissing      map[lockfsm.SessionID]bool // an operator has asked to close them
+	longestElection time.Duration              // of the times that members have given an election
+	settledAt       time.Duration              // before then no leader need hand over for speed
+	drains          uint64
+	encoded         uint64 // counts messages and commands
+	damageDraws     draw.Draws
 }
 
 // New returns the judge of a run whose log begins with an empty lock machine.

@@ -1,8 +1,6 @@
 package oracle
 
 import (
-	"unsafe"
-
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -13,17 +11,20 @@ import (
 // choice, so the judge demands only this: it refuses nothing while most of a limit is free, and it keeps some room for
 // renewals and releases.
 
-// sizeOf returns the memory that an entry takes.
-func sizeOf(e *raft.Entry) int { return int(unsafe.Sizeof(*e)) + len(e.Data) }
+// A limit in bytes counts at least the data of each entry or event, and for the rest at most this much.
+const (
+	maxEntryOverhead = 128
+	maxEventOverhead = 256
+)
 
 // isBusy reports whether a member has used more than a quarter of its calls, or of the bytes that it may propose,
 // since the last drain.
 func (j *Judge) isBusy(m *process) bool {
 	config, bytes := &j.settings.Server, 0
-	if m.leader == m.id || m.idle {
+	if m.led {
 		unsettled := m.server.Node().Entries(m.unsettled)
 		for i := range unsettled {
-			bytes += sizeOf(&unsettled[i])
+			bytes += len(unsettled[i].Data) + maxEntryOverhead
 		}
 	}
 	return 4*(m.weight+m.abandoned) > config.MaxCalls || 4*bytes > config.Raft.MaxUncommittedBytes
@@ -85,9 +86,9 @@ func (j *Judge) checkUncommitted(m *process) {
 		return
 	}
 	bytes, entries := 0, m.server.Node().Entries(settled+1)
-	for i := range entries[min(1, len(entries)):] { // one entry may exceed the limit
-		if e := &entries[i+1]; e.Kind == raft.KindCommand {
-			bytes += sizeOf(e)
+	for i := 1; i < len(entries); i++ { // one entry may exceed the limit
+		if entries[i].Kind == raft.KindCommand {
+			bytes += len(entries[i].Data)
 		}
 	}
 	if limit := j.settings.Server.Raft.MaxUncommittedBytes; bytes > limit {
@@ -107,8 +108,9 @@ func (j *Judge) checkSnapshotTaken(m *process) {
 	}
 	grown := func(to raft.Index) int { return j.stateAt(to).logBytes - j.stateAt(c.snapshotAt).logBytes }
 	if ordered := m.output.Snapshot; ordered != nil {
-		if bytes := grown(ordered.Snapshot.Index); 2*bytes < about && !c.replacesFiles {
-			j.fail(Reason, "server %d takes a snapshot after %d bytes of log, and should wait for about %d", m.id, bytes, about)
+		bytes := grown(ordered.Snapshot.Index) + maxEntryOverhead*int(ordered.Snapshot.Index-c.snapshotAt)
+		if 2*bytes < about && !c.replacesFiles {
+			j.fail(Reason, "server %d takes a snapshot after at most %d bytes of log, and should wait for about %d", m.id, bytes, about)
 		}
 		c.snapshotAt = ordered.Snapshot.Index
 		return

@@ -33,6 +33,7 @@ type committed struct {
 	pastGrants map[string][]pastGrant // by lock, the oldest first; only in runs with watchers
 
 	erraticHas  lockfsm.Quota
+	tendedAt    time.Duration // the cluster time of the last entry that a leader has proposed because time had passed
 	upgradedAt  time.Duration // when the version in force last rose
 	grantsBegan time.Duration // when a recovered cluster stopped holding its grants back
 }
@@ -45,7 +46,7 @@ type machineState struct {
 	time     time.Duration
 	counts   lockfsm.Counts
 	bytes    int64           // that the state takes
-	logBytes int             // that all entries so far take
+	logBytes int             // of the data of all entries so far
 	applied  lockfsm.Applied // what the entry has done
 }
 
@@ -112,7 +113,7 @@ func (j *Judge) Committed(e *raft.Entry) {
 	if state.digest == before.digest {
 		j.fail(StateMachine, "the digest does not cover entry %d, so members that differ there would not notice", e.Index)
 	}
-	state.term, state.logBytes = e.Term, before.logBytes+sizeOf(e)
+	state.term, state.logBytes = e.Term, before.logBytes+len(e.Data)
 	j.states = append(j.states, state)
 	if j.settings.Watchers {
 		j.notePastGrants(state.applied.Events)
@@ -163,8 +164,11 @@ func (j *Judge) applyCommand(e *raft.Entry) lockfsm.Applied {
 	j.checkWork(step)
 	j.checkMemory(command, bytesBefore)
 	j.checkQuota()
-	if withdraw, is := command.(lockfsm.Withdraw); is {
-		j.checkWithdrawal(withdraw, e.Term)
+	switch c := command.(type) {
+	case lockfsm.Withdraw:
+		j.checkWithdrawal(c, e.Term)
+	case lockfsm.Expire, lockfsm.Clock:
+		j.tendedAt = e.Time
 	}
 	return expected
 }

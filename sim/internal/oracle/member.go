@@ -41,6 +41,7 @@ type serving struct {
 	term            raft.Term
 	leaderLostAt    time.Duration
 	holdsUntil      time.Duration // commands must wait for a leader until then
+	led             bool          // at any time since the last drain
 	stopping        bool
 
 	hungUp      []server.CallID // since the last drain
@@ -63,7 +64,7 @@ type leadership struct {
 	firstEntry        raft.Index
 	upgradesCheckedTo raft.Index
 	resumed           []lockfsm.Place
-	waiterHungUpAt    time.Duration
+	waiterHungUpAt    time.Duration // the last one without a sequence number
 	retriesAt         time.Duration // a proposal of its own may have been refused, and it waits until then
 	idleFrom          time.Duration // when it had first applied its whole log
 	idle              bool          // it had applied its whole log at the last drain
@@ -138,6 +139,8 @@ func (j *Judge) BeforeInput(member Member, input any) {
 func (j *Judge) AfterInput(member Member, input any) {
 	m := j.process(member)
 	j.noteLeader(m)
+	m.led = m.led || m.leader == m.id
+	j.longestElection = max(j.longestElection, m.Node().ElectionTime())
 	j.noteTimeOfDay(m, input)
 	led, _ := j.Consensus.LastLed(member)
 	leads, config := m.leader == m.id && led == m.term, &j.settings.Server.Raft
@@ -221,7 +224,7 @@ func (j *Judge) HangsUp(member Member, id server.CallID) {
 	if is[server.Resume](c.Request) || c.traits.Path == operation.Read {
 		m.abandoned++
 	}
-	if c.mayWaitForLock() {
+	if acquire, acquires := c.Request.(lockfsm.Acquire); acquires && acquire.Sequence == 0 || is[server.Resume](c.Request) {
 		m.waiterHungUpAt = m.Now()
 	}
 }
@@ -292,6 +295,7 @@ func (j *Judge) Replied(member Member) {
 	if m.server.Depths().Reading == 0 {
 		m.abandoned = 0
 	}
+	m.led = m.leader == m.id
 	m.weight, m.hungUpItems, m.hungUp = m.weight-m.hungUpItems, 0, m.hungUp[:0]
 	m.since, m.revision, m.unsettled = status.Since, revision, min(raft.Index(revision), status.Stable)+1
 }

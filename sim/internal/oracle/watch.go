@@ -3,7 +3,6 @@ package oracle
 import (
 	"iter"
 	"strings"
-	"unsafe"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
@@ -97,11 +96,11 @@ func (j *Judge) wrongWithoutEvents(m *process, asked server.Watch, answer server
 }
 
 // mayHaveDropped reports whether a member may lack an event from a cursor on: it has started from a later snapshot, or
-// the events take more than half of its memory for them.
+// the events may fill its memory for them.
 func (j *Judge) mayHaveDropped(m *process, from server.Cursor) bool {
 	bytes := 0
 	for e := range j.eventsBetween(from, server.Cursor{Revision: m.server.Machine().Revision() + 1}) {
-		bytes += int(unsafe.Sizeof(*e)) + len(e.Owner) + len(e.Name) + len(e.Value)
+		bytes += maxEventOverhead + len(e.Owner) + len(e.Name) + len(e.Value)
 	}
-	return from.Revision <= uint64(m.restoredAt) || j.settings.Server.EventBytes != 0 && 2*bytes > j.settings.Server.EventBytes
+	return from.Revision <= uint64(m.restoredAt) || j.settings.Server.EventBytes != 0 && bytes > j.settings.Server.EventBytes
 }
