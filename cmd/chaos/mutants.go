@@ -152,7 +152,7 @@ func (x *mutantSearch) patches(ctx context.Context) ([]mutation.Mutant, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.selection.Pick(ctx, mutants)
+	return x.selection.Pick(ctx, inTurn(mutants, x.turn))
 }
 
 func (x *mutantSearch) run(ctx context.Context, out io.Writer) error {
@@ -170,7 +170,7 @@ func (x *mutantSearch) run(ctx context.Context, out io.Writer) error {
 		}
 	}
 	x.Report = countingSearches(len(mutants))
-	results, left, err := x.Search(ctx, ".", inTurn(mutants, x.turn))
+	results, left, err := x.Search(ctx, ".", mutants)
 	if err != nil {
 		return measurementError(ctx, err)
 	}
@@ -181,9 +181,9 @@ func (x *mutantSearch) run(ctx context.Context, out io.Writer) error {
 		for _, r := range results {
 			fmt.Fprintln(out, r)
 		}
-		return concludeMutants(out, results, "correct change", "accepted")
+		return concludeMutants(out, results, len(left), "correct change", "accepted")
 	}
-	return x.reportBugs(out, results)
+	return x.reportBugs(out, results, len(left))
 }
 
 // countingSearches returns a function that prints a result, and shows how many of the total searches are over.
@@ -196,14 +196,14 @@ func countingSearches(total int) func(mutation.Result) {
 	}
 }
 
-func (x *mutantSearch) reportBugs(out io.Writer, results []mutation.Result) error {
+func (x *mutantSearch) reportBugs(out io.Writer, results []mutation.Result, left int) error {
 	mutation.PrintResults(out, results, x.BaseSeeds)
 	if x.markdown != "" {
 		if err := mutation.Publish(x.markdown, results, x.only != "" || x.selection != mutation.Selection{}); err != nil {
 			return harnessError{err}
 		}
 	}
-	if err := concludeMutants(out, results, "mutant", "caught"); err != nil || x.pace == "" {
+	if err := concludeMutants(out, results, left, "mutant", "caught"); err != nil || x.pace == "" {
 		return err
 	}
 	return concludeRegression(out, mutation.Compare(x.Published, results))
@@ -220,7 +220,7 @@ func inTurn(mutants []mutation.Mutant, turn uint64) []mutation.Mutant {
 
 // concludeMutants fails if a bug has escaped, or if a correct change was convicted. A patch that could not be run is
 // worse: nothing is known of it. Noun says what the patches are, and expected what should have happened to them.
-func concludeMutants(out io.Writer, results []mutation.Result, noun, expected string) error {
+func concludeMutants(out io.Writer, results []mutation.Result, left int, noun, expected string) error {
 	wrong, failed := 0, 0
 	for _, r := range results {
 		switch {
@@ -231,7 +231,11 @@ func concludeMutants(out io.Writer, results []mutation.Result, noun, expected st
 		}
 	}
 	all := counted(len(results), noun)
-	verdict.explain("%d of %s %s", len(results)-wrong-failed, all, expected)
+	summary := fmt.Sprintf("%d of %s %s", len(results)-wrong-failed, all, expected)
+	if left > 0 {
+		summary += fmt.Sprintf("; %d more not searched", left)
+	}
+	verdict.explain("%s", summary)
 	if wrong > 0 {
 		fmt.Fprintf(out, "%d of %s were not %s\n", wrong, all, expected)
 	}

@@ -32,12 +32,12 @@ func TestMutantsFailTheCommand(t *testing.T) {
 	escaped := mutation.Result{Mutant: sketch, Detections: []mutation.Detection{{}}}
 	failed := mutation.Result{Mutant: sketch, Err: errors.New("it does not build")}
 	var out bytes.Buffer
-	require.NoError(t, concludeMutants(&out, []mutation.Result{caught, caught}, "mutant", "caught"))
+	require.NoError(t, concludeMutants(&out, []mutation.Result{caught, caught}, 0, "mutant", "caught"))
 	require.Empty(t, out.String())
-	require.Equal(t, exit(campaign.ExitUnknown), concludeMutants(&out, []mutation.Result{caught, escaped}, "mutant", "caught"))
+	require.Equal(t, exit(campaign.ExitUnknown), concludeMutants(&out, []mutation.Result{caught, escaped}, 0, "mutant", "caught"))
 	require.Contains(t, out.String(), "1 of 2 mutants were not caught")
 	var broken harnessError
-	require.ErrorAs(t, concludeMutants(&out, []mutation.Result{escaped, failed}, "mutant", "caught"), &broken)
+	require.ErrorAs(t, concludeMutants(&out, []mutation.Result{escaped, failed}, 0, "mutant", "caught"), &broken)
 	out.Reset()
 	mutation.PrintResults(&out, []mutation.Result{escaped, failed}, 1)
 	require.Regexp(t, `(?s)sketch +raft +NOT CAUGHT.*sketch +raft +FAILED`, out.String())

@@ -53,8 +53,8 @@ func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (resu
 		return nil, nil, err
 	}
 	defer os.RemoveAll(scratch)
-	began := time.Now()
 	shared := buildShared(ctx, root, scratch, mutants, r.Progress)
+	began := time.Now() // a build with empty caches must not use up the time
 	searched := make([]*Result, len(mutants))
 	err = inParallel(ctx, r.Jobs, len(mutants), func(ctx context.Context, i int) error {
 		if i > 0 && r.TimeLimit > 0 && time.Since(began) >= r.TimeLimit {
@@ -147,6 +147,9 @@ func (s search) hunt(ctx context.Context, mutated program, from uint64) (Detecti
 		arguments = []string{"explore", "--time-limit", s.CPULimit.String()} // from every seed the same
 	}
 	run, err := mutated.simulate(ctx, s.hangLimit(), append(arguments, s.mutant.flags...)...)
+	if f := run.failedSeed(); err == nil && f != nil && f.Oracle == "crash" {
+		err = fmt.Errorf("chaos has crashed: %s", f.Message)
+	}
 	return s.mutant.judge(run.summary), err
 }
 

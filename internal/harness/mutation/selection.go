@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,7 +21,7 @@ type Selection struct {
 	Changed string // a commit: the patches that have changed since, or that change a file which has
 }
 
-// Pick returns the selected mutants, in their order.
+// Pick returns the selected mutants in their order, but first those that a change affects.
 func (s Selection) Pick(ctx context.Context, mutants []Mutant) ([]Mutant, error) {
 	if s == (Selection{}) {
 		return mutants, nil
@@ -33,7 +34,15 @@ func (s Selection) Pick(ctx context.Context, mutants []Mutant) ([]Mutant, error)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(mutants), func(m Mutant) bool { return !inPart(m) && !affected(m) }), nil
+	var first, rest []Mutant
+	for _, m := range mutants {
+		if affected(m) {
+			first = append(first, m)
+		} else if inPart(m) {
+			rest = append(rest, m)
+		}
+	}
+	return append(first, rest...), nil
 }
 
 func none(Mutant) bool { return false }
@@ -84,14 +93,20 @@ func changedFiles(ctx context.Context, root, commit string) (names []string, err
 	return names, nil
 }
 
-// affectedBy reports whether the patch, or a file that it is applied to, is among changed. A patch that no longer
-// applies is affected too, so that its search reports it.
+// affectedBy reports whether the patch, a file that it is applied to, or the tests that must catch it are among
+// changed. A patch that no longer applies is affected too, so that its search reports it.
 func (m Mutant) affectedBy(root string, changed []string) bool {
 	sources, err := m.Apply(root)
 	return err != nil || slices.ContainsFunc(changed, func(name string) bool {
 		_, patched := sources[name]
-		return patched || filepath.Base(name) == filepath.Base(m.file) && sameFile(filepath.Join(root, name), m.file)
+		return patched || m.isTestedBy(name) || filepath.Base(name) == filepath.Base(m.file) && sameFile(filepath.Join(root, name), m.file)
 	})
+}
+
+// isTestedBy reports whether a test must catch the mutant, and a file belongs to the tests of that package.
+func (m Mutant) isTestedBy(name string) bool {
+	inPackage := path.Dir(name) == m.Package() && strings.HasSuffix(name, "_test.go")
+	return m.command == "test" && (inPackage || strings.HasPrefix(name, m.Package()+"/testdata/"))
 }
 
 func sameFile(a, b string) bool {

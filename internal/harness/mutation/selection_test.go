@@ -67,3 +67,14 @@ func TestAChangeSelectsThePatchesThatItAffects(t *testing.T) {
 	_, err = Selection{Changed: "nowhere"}.Pick(t.Context(), mutants)
 	require.ErrorContains(t, err, "--changed nowhere")
 }
+
+func TestAMutantIsAffectedByTheTestsThatMustCatchIt(t *testing.T) {
+	mutants, err := ReadAll("../../../mutants", "overdue-watcher-loses-events,full-leader-stays")
+	require.NoError(t, err)
+	for _, m := range mutants {
+		byTest := m.Name == "overdue-watcher-loses-events"
+		require.Equal(t, byTest, m.affectedBy("../../..", []string{"server/any_test.go"}), m.Name)
+		require.Equal(t, byTest, m.affectedBy("../../..", []string{"server/testdata/any.txt"}), m.Name)
+		require.False(t, m.affectedBy("../../..", []string{"raft/any_test.go"}), m.Name)
+	}
+}

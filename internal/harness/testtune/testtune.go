@@ -38,8 +38,8 @@ func MostlyComputes() {
 	}
 }
 
-// Sweep marks a test that goes through thousands of seeds or inputs. It runs if LONG_TESTS is set, as it is in CI, or
-// if -run selects it.
+// Sweep marks a test that goes through thousands of seeds or inputs. It runs if LONG_TESTS is set, as it is in the
+// nightly CI, or if -run selects it.
 func Sweep(t *testing.T) {
 	t.Helper()
 	if os.Getenv("LONG_TESTS") == "" && flag.Lookup("test.run").Value.String() == "" {

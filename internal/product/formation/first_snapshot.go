@@ -34,7 +34,7 @@ func RecoveredSnapshot(epoch lockfsm.Epoch, version lockfsm.Version, settings lo
 	machine := lockfsm.NewIn(epoch)
 	upgrade := lockfsm.Oldest.Encode(nil, lockfsm.Upgrade{To: version})
 	if err := machine.Apply(uint64(epoch)+1, 0, upgrade, new(lockfsm.Applied)); err != nil {
-		panic(fmt.Sprintf("firstsnapshot: %v", err))
+		panic(fmt.Sprintf("formation: %v", err))
 	}
 	machine.Configure(settings)
 	return snapshotOf(machine)

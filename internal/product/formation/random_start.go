@@ -9,8 +9,8 @@ import (
 	"lockd/wal"
 )
 
-// The log of a fresh cluster begins at a random index, so that it repeats no session of an earlier cluster (package
-// firstsnapshot). Releases up to 0.2.0 begin at index 1, and would compute another first snapshot.
+// The log of a fresh cluster begins at a random index, so that it repeats no session of an earlier cluster (see
+// FreshSnapshot). Releases up to 0.2.0 begin at index 1, and would compute another first snapshot.
 //
 // So the initial members begin at a random index only if all of them offer it in their hellos. A hello may be outdated:
 // its sender may have been restarted with another binary. Therefore such a cluster also has an ID of its own kind,
