@@ -87,8 +87,10 @@ type view struct {
 	ballot     ballot
 	requests   requests
 	fetch      *raft.Fetch // the last one that it has sent
-	measured   measurements
-	lead       *leadership // nil: it does not lead
+	// helplessSince is since when it has needed a repair without asking for one; zero: it needs none.
+	helplessSince time.Duration
+	measured      measurements
+	lead          *leadership // nil: it does not lead
 }
 
 // step is an input, and the state of the node before it.
@@ -219,6 +221,7 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 	}
 	c.checkAnswered(v)
 	c.checkRepair(v, &before, send)
+	c.checkAsksForHelp(v, send)
 	c.checkRemovalTold(v, send)
 	c.checkPings(v, send)
 	c.checkStatus(v)

@@ -26,9 +26,18 @@ func (c *Monitor) checkRepair(v *view, before *raft.Status, send []raft.Envelope
 			c.fail(TimeBound, "server %d is given %d of the entries %v that it lacks, and still lacks all", v.ID(), len(m.Entries), before.Hole)
 		}
 	}
-	waited := v.step.timedOut() && v.step.damaged && before.Leader == 0
-	if waited && before.Removed == 0 && v.votesIn(&before.Membership) && len(before.Membership.Members) > 1 &&
-		!sends[*raft.Fetch](send) && !sends[*raft.SnapshotRequest](send) && !sends[*raft.TermQuery](send) {
+}
+
+// checkAsksForHelp checks after a drain that a damaged voter which hears no leader asks the others again and again.
+func (c *Monitor) checkAsksForHelp(v *view, send []raft.Envelope) {
+	s := &v.status
+	needsHelp := s.Hole.First != 0 && s.Leader == 0 && s.Removed == 0 && v.votesIn(&s.Membership) && len(s.Membership.Members) > 1
+	switch {
+	case !needsHelp:
+		v.helplessSince = 0
+	case v.helplessSince == 0, sends[*raft.Fetch](send), sends[*raft.SnapshotRequest](send), sends[*raft.TermQuery](send):
+		v.helplessSince = v.Now()
+	case v.step.timedOut() && v.step.damaged && v.step.leader == 0 && v.Now() > v.helplessSince+2*s.ElectionTime:
 		c.fail(TimeBound, "server %d has a damaged log and hears no leader, and asks nobody for help", v.ID())
 	}
 }

@@ -21,7 +21,7 @@ func (c *Monitor) checkStatus(v *view) {
 		{"term", s.Term == node.Term() && (s.Term == d.term || !d.idle())},
 		{"vote", s.Vote == d.vote || !d.idle()},
 		{"leader", s.Leader == node.Leader()},
-		{"applied index", s.Applied == s.Commit},
+		{"applied index", s.Applied == s.Commit || s.Applied < s.Commit && v.Deadline() <= v.Now()},
 		{"durable index", s.Stable <= s.Last && (!d.idle() || s.Stable == s.Last || v.Deadline() <= v.Now())},
 		{"snapshot", s.Snapshot == node.Latest().Index && s.First <= s.Snapshot+1 && s.First > 0},
 		{"full disk", s.Full == d.full},

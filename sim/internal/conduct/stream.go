@@ -27,6 +27,7 @@ type stream struct {
 type sentEntries struct {
 	last  raft.Index
 	bytes int
+	at    time.Duration
 }
 
 // sentChunk is the last part of a snapshot that has left.
@@ -66,12 +67,15 @@ func (c *Monitor) checkAppend(v *view, f *follower, m *raft.Append) {
 		return
 	}
 	if f.flowing && !f.resumes && m.PrevIndex < f.sent {
-		c.fail(Reason, "server %d sends entry %d to server %d again, and nothing was lost", v.ID(), m.PrevIndex+1, f.id)
+		if len(f.inFlight) == 0 || v.Now() < f.inFlight[0].at+v.ElectionTimeout() { // else they may have been lost
+			c.fail(Reason, "server %d sends entry %d to server %d again, and nothing was lost", v.ID(), m.PrevIndex+1, f.id)
+		}
+		f.inFlight = f.inFlight[:0]
 	}
 	f.sent = m.PrevIndex + raft.Index(len(m.Entries))
 	if f.flowing {
 		c.checkWindow(v, f)
-		f.inFlight, f.resumes = append(f.inFlight, sentEntries{f.sent, dataBytes(m.Entries)}), false
+		f.inFlight, f.resumes = append(f.inFlight, sentEntries{f.sent, dataBytes(m.Entries), v.Now()}), false
 	}
 }
 
