@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -144,6 +145,7 @@ func (c *lockCall) judge(order string) {
 
 // A Lock holds the lock, or fails and leaves nothing at the servers.
 func TestALockHoldsOrLeavesNothingInEveryOrder(t *testing.T) {
+	testtune.Sweep(t)
 	for name, test := range map[string]struct {
 		held  bool
 		first []step

@@ -45,17 +45,26 @@ func TestLeadershipPassesOn(t *testing.T) {
 			}
 		})
 	}
-	first := <-leaders
+	nextLeader := func() *client.Client {
+		select {
+		case leader := <-leaders:
+			return leader
+		case <-ctx.Done():
+			require.FailNow(t, "no copy has become the leader")
+			return nil
+		}
+	}
+	first := nextLeader()
 	server.Cut(first)
-	second := <-leaders
+	second := nextLeader()
 	require.NotSame(t, first, second)
 	server.Cut(second)
-	third := <-leaders
+	third := nextLeader()
 	server.Reconnect(first)
 	server.Cut(third)
-	require.Same(t, first, <-leaders)
+	require.Same(t, first, nextLeader())
 	lockdtest.Outage(t, server, time.Second)
-	require.Same(t, first, <-leaders)
+	require.Same(t, first, nextLeader())
 }
 
 // TestAShortJobRunsOnOneCopy has a job that is over before the second copy begins.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/raft"
 )
 
@@ -73,6 +74,7 @@ func states(s *search) (found []world) {
 
 // Symmetry reduction loses no state. A search without it finds the same states, if they are reduced afterwards.
 func TestFoldingLosesNothing(t *testing.T) {
+	testtune.Sweep(t)
 	moreTimeouts, slow := rough, rough
 	moreTimeouts.Timeouts = 2 // a reply to a third pre-vote may wait for a disk, and its number would keep two equal states apart
 	slow.Crashes, slow.Depth = 0, 7

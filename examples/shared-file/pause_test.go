@@ -24,7 +24,7 @@ const testTimeout = 60 * time.Second
 // build builds the program like a user.
 func build(t *testing.T) string {
 	program := filepath.Join(t.TempDir(), "shared-file")
-	built, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()
+	built, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, ".").CombinedOutput()
 	require.NoError(t, err, string(built))
 	return program
 }

@@ -101,7 +101,7 @@ func TestOne(t *testing.T) { if one() != 1 { t.Fail() } }
 
 func TestNever(t *testing.T) { t.Fail() }
 
-func TestSlow(t *testing.T) { time.Sleep(time.Hour) }
+func TestSlow(t *testing.T) { <-time.After(time.Hour) }
 `
 
 func TestOnlyATestThatFailsBecauseOfAMutantCatchesIt(t *testing.T) {

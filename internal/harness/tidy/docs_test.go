@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -84,7 +85,7 @@ var (
 	filename = regexp.MustCompile(`^[\w./-]+$`)
 	testname = regexp.MustCompile(`\bTest[A-Z]\w*\*?`)
 	pagename = regexp.MustCompile(`\bdocs/[\w-]+\.md\b`)
-	testfunc = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	testfunc = regexp.MustCompile(`\nfunc (Test\w+)\(`)
 	lists    = regexp.MustCompile(`- (Mutants|Transcripts): ([^.]*)\.`)
 	links    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	patched  = regexp.MustCompile(`(?m)^(?:---|\+\+\+) [ab]/(\S+)$`)
@@ -95,8 +96,15 @@ var (
 // listed says which file each name in such a list stands for.
 var listed = map[string]string{"Mutants": "mutants/*.patch", "Transcripts": "raft/testdata/*.txt"}
 
-func readTree(t *testing.T) (found tree) {
-	require.NoError(t, filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {
+func readTree(t *testing.T) tree {
+	found, err := walkOnce()
+	require.NoError(t, err)
+	require.NotEmpty(t, found.pages())
+	return found
+}
+
+var walkOnce = sync.OnceValues(func() (found tree, err error) {
+	err = filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -105,16 +113,17 @@ func readTree(t *testing.T) (found tree) {
 		}
 		name, err := filepath.Rel(root, file)
 		found.files = append(found.files, filepath.ToSlash(name))
-		if strings.HasSuffix(name, "_test.go") {
-			for _, f := range testfunc.FindAllStringSubmatch(found.text(t, name), -1) {
-				found.tests = append(found.tests, f[1])
-			}
+		if err != nil || !strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+		source, err := os.ReadFile(file)
+		for _, f := range testfunc.FindAllSubmatch(source, -1) {
+			found.tests = append(found.tests, string(f[1]))
 		}
 		return err
-	}))
-	require.NotEmpty(t, found.pages())
-	return found
-}
+	})
+	return found, err
+})
 
 func (tree) text(t *testing.T, name string) string {
 	content, err := os.ReadFile(filepath.Join(root, name))
