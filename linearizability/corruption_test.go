@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testtune"
 )
 
 // corruptor adds an operation to a correct history that contradicts it. newCorruptor spreads events and tokens out to
@@ -148,6 +150,7 @@ func checkViolation(t *testing.T, h *History, v *Violation, added int, context s
 // Of ten thousand random histories every other one is broken. Both checkers agree on each. The correct ones pass. For
 // the broken ones they name the added operation and another one that contradicts it.
 func TestTenThousandHistories(t *testing.T) {
+	testtune.Sweep(t)
 	broken := map[string]int{}
 	for seed := range uint64(10_000) {
 		pick := seeded(seed)

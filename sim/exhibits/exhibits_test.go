@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/testtune"
 )
 
 // each runs a test for every exhibit.
@@ -39,6 +41,7 @@ func TestDesignBreaks(t *testing.T) {
 // Without the fault the design works for all of the first thousand seeds: the fault breaks it, not a mistake in its
 // code.
 func TestDesignWorksWithoutTheFault(t *testing.T) {
+	testtune.Sweep(t)
 	each(t, func(t *testing.T, e Exhibit) {
 		for seed := range uint64(1000) {
 			outcome := e.Play(seed, false, nil)
@@ -50,6 +53,7 @@ func TestDesignWorksWithoutTheFault(t *testing.T) {
 
 // Of the first thousand seeds as many end in the harm as the exhibit says, and none in another harm.
 func TestHowOftenDesignsBreak(t *testing.T) {
+	testtune.Sweep(t)
 	each(t, func(t *testing.T, e Exhibit) {
 		harms := map[Harm]int{}
 		for seed := range uint64(1000) {
