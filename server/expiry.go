@@ -20,8 +20,9 @@ type expiry struct {
 	clockDue time.Duration // when the log needs an entry that carries the time
 	// notBefore is when to try again after a proposal was refused, because leadership is being handed over or too much
 	// is in flight. Without it, the deadline would stay in the past, and the shell would do nothing but step timeouts.
-	notBefore time.Duration
-	due       []lockfsm.Expiry
+	notBefore  time.Duration
+	handOverAt time.Duration // when a leader whose disk is full may try again to hand over
+	due        []lockfsm.Expiry
 }
 
 func (e *expiry) applied(index raft.Index) {
@@ -61,7 +62,7 @@ func (s *Server) expire() {
 func (s *Server) noteRoom(r raft.Room) {
 	s.diskFull = r.Full
 	if r.Full && s.leads() {
-		s.expiry.clockDue = s.now
+		s.expiry.clockDue, s.expiry.handOverAt = s.now, s.now
 		s.transferFromFullDisk()
 	}
 }
@@ -71,9 +72,9 @@ func (s *Server) noteRoom(r raft.Room) {
 // any, it stays leader.
 func (s *Server) transferFromFullDisk() {
 	s.expiry.notBefore = s.now + s.config.Raft.Heartbeat
-	if s.now >= s.expiry.clockDue && s.roomElsewhere() {
+	if s.now >= s.expiry.handOverAt && s.roomElsewhere() {
 		_ = s.handOver(0) // refused when no member can take over, or when a transfer is under way
-		s.expiry.clockDue = s.now + s.config.ClockInterval
+		s.expiry.handOverAt = s.now + s.config.ClockInterval
 	}
 }
 

@@ -306,6 +306,32 @@ func TestLeadershipGoesToAMemberWhoseDiskHasRoom(t *testing.T) {
 	c.grant(ann, 2, "gate")
 }
 
+// The withdrawals that a full leader still proposes must not put off its next try.
+func TestAFullLeaderHandsOverWhileCallersHangUp(t *testing.T) {
+	c := newCluster(t, 3)
+	ann := c.open(time.Minute)
+	c.grant(ann, 1, "door")
+	full := c.leader()
+	var waiters []CallID
+	for range 6 {
+		waiters = append(waiters, c.send(full, acquire(c.open(time.Minute), 0, "door")))
+	}
+	for _, m := range c.followers() {
+		m.inbox = append(m.inbox, raft.Room{Full: true})
+	}
+	c.pass(2 * heartbeat)
+	full.inbox = append(full.inbox, raft.Room{Full: true})
+	roomy := c.followers()[0]
+	for i, id := range waiters {
+		if i == 1 {
+			roomy.inbox = append(roomy.inbox, raft.Room{})
+		}
+		full.inbox = append(full.inbox, Hangup{ID: id})
+		c.pass(300 * time.Millisecond)
+	}
+	require.Equal(t, roomy.id, c.leader().id)
+}
+
 // An Acquire without a sequence number can't be repeated. When its caller is gone, it is withdrawn: by the same leader
 // as soon as the log has room, or by the next one.
 func TestNoGhostWaits(t *testing.T) {
