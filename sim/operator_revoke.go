@@ -73,7 +73,9 @@ func (r *revoker) revokeAll(name string) {
 			w.hit(probe.AllRevoked)
 		}
 		for _, h := range shown.Holders {
-			w.after(0, func() { r.revoke(oracle.Claim{Name: name, Shape: h.Shape, Token: h.Token, Seat: h.Seat, Place: h.Place}, revoke) })
+			w.after(0, func() {
+				r.revoke(oracle.Claim{Name: name, Shape: h.Shape, Token: h.Token, Seat: h.Seat, Place: h.Place}, revoke)
+			})
 		}
 	}})
 }

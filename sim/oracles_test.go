@@ -5,11 +5,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"runtime/debug"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/trace"
 	"lockd/sim/internal/cluster"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
@@ -59,4 +61,14 @@ func TestEachReleasedOracleStatesItsPromise(t *testing.T) {
 		}
 	}
 	require.Subset(t, oracles, []Oracle{Election, Harness})
+}
+
+// An explanation names the check that has fired, and not the functions that only pass its finding on.
+func TestTheStackOfAViolationBeginsAtItsCheck(t *testing.T) {
+	defer func() {
+		require.IsType(t, oracle.Violation{}, recover())
+		require.Contains(t, trace.Functions(string(debug.Stack()))[0], "Judge.CheckWrite")
+	}()
+	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: second}, nil)
+	w.judge.CheckWrite(oracle.Write{Token: 1, Mark: 2})
 }

@@ -67,8 +67,8 @@ jobs:
           pattern: chaos-*
       # No two shards have a seed in common, so their counts can be added.
       - run: |
-          jq --slurp --raw-output '"\(map(.distinct_seeds) | add) distinct seeds in \(length) ledgers, " +
-            "\(map(.campaigns[].failed, .older.failed) | add) failed"' chaos-*/ledger.json >>"$GITHUB_STEP_SUMMARY"
+          find . -name ledger.json -exec cat {} + | jq --slurp --raw-output '"\(map(.distinct_seeds) | add) distinct seeds in \(length) ledgers, " +
+            "\(map(.campaigns[].failed, .older.failed) | add) failed"' >>"$GITHUB_STEP_SUMMARY"
 
   queue:
     if: github.event_name != 'push'

@@ -48,7 +48,11 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26" # any patch release; go.mod names the oldest that works
-          cache-dependency-path: "**/go.sum"
+          # The lane's scripts are in the key, or the first lane to finish would decide what all others find in the cache.
+          cache-dependency-path: |
+            **/go.sum
+            .ci/${{ matrix.lane }}/*
+            .ci/slow/${{ matrix.lane }}/*
       - uses: actions/setup-node@v6
         with:
           node-version: 20 # the oldest that the client supports
@@ -71,6 +75,9 @@ jobs:
             sudo env "PATH=$PATH" "HOME=$HOME" "FIRST_SEED=$FIRST_SEED" CI=true GITHUB_ACTIONS=true .ci/run "${parts[@]}" ;;
           *) .ci/run "${parts[@]}" ;;
           esac
+      # setup-go saves the caches as this user, and root may have written into them.
+      - if: always() && contains(fromJSON('["artifacts", "storage"]'), matrix.lane)
+        run: sudo chown -R "$USER" "$(go env GOCACHE)" "$(go env GOMODCACHE)" || true
 
   govulncheck:
     runs-on: ubuntu-latest

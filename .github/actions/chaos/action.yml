@@ -64,6 +64,7 @@ runs:
     - uses: actions/setup-go@v6
       with:
         go-version-file: ${{ steps.place.outputs.go-mod }}
+        cache: ${{ inputs.directory != '' }} # it can't hash a file outside the workspace
         cache-dependency-path: ${{ steps.place.outputs.directory }}/go.sum
     - id: run
       shell: bash
