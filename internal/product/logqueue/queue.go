@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"sync"
 	"time"
-
 )
 
 // Capacity is the maximum number of records that wait to be written.
