@@ -3,6 +3,8 @@ package linearizability
 import (
 	"testing"
 
+	"lockd/internal/harness/testtune"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,6 +37,7 @@ func TestForgottenMinimumTimesFail(t *testing.T) {
 
 // On small histories with altered answers, both checkers agree with a brute-force search.
 func TestAgainstBruteForce(t *testing.T) {
+	testtune.Sweep(t)
 	fails := 0
 	const seeds = 20000
 	for seed := range uint64(seeds) {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/internal/harness/testtune"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -217,6 +219,7 @@ func chance(in uint64, atLeast int) func(Schedule) bool {
 
 // Each failing run removes a good part of the faults. Going through them in order would remove one or two each time.
 func TestCoincidenceShrinks(t *testing.T) {
+	testtune.Sweep(t)
 	var left []int
 	for seed := range uint64(9) {
 		s := storm(1000)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 	"lockd/sim/internal/probe"
 )
@@ -17,6 +18,7 @@ func leaseWorld(seed uint64, profile string) Config {
 // With clocks at the limit of the allowed drift, leaders that hear no other member, and voters that restart, no read by
 // lease is stale, and there are many.
 func TestLeasesHoldWithinTheBound(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	var hits probe.Hits
 	for seed := range uint64(30) {
@@ -32,6 +34,7 @@ func TestLeasesHoldWithinTheBound(t *testing.T) {
 
 // With clocks beyond the limit reads by lease are stale, and the oracle of the history notices.
 func TestLeasesBreakBeyondTheBound(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	config := leaseWorld(0, BeyondLeases)
 	config.Judge = Sweep

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/internal/harness/testtune"
 	"lockd/sim/internal/probe"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 // Runs with changes of the membership reach every situation that a change may lead to, and every client is served in
 // the end.
 func TestMembershipChanges(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	var hits probe.Hits
 	for seed := range uint64(25) {

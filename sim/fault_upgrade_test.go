@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -16,6 +17,7 @@ import (
 
 // Runs with upgrades reach every situation that an upgrade may lead to, and every client is served in the end.
 func TestAClusterIsUpgradedWhileItWorks(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	var hits probe.Hits
 	for seed := range uint64(40) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 	"lockd/sim/internal/consensus"
 )
@@ -26,6 +27,7 @@ func uniformWorld(seed uint64, oneWay, flush time.Duration) *world {
 
 // However slow the disks are, a leader stays if the others' disks are no faster.
 func TestALeaderStaysWhereAllDisksAreSlow(t *testing.T) {
+	testtune.Sweep(t)
 	for _, flush := range []time.Duration{50 * millisecond, 75 * millisecond, 100 * millisecond, 200 * millisecond} {
 		w := uniformWorld(1, 0, flush)
 		w.begin()

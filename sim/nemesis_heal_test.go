@@ -5,11 +5,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/raft"
 )
 
 // However the other members stay broken, the majority serves every client.
 func TestTheMajorityServesEverybody(t *testing.T) {
+	testtune.Sweep(t)
 	broken := map[permanentFault]bool{}
 	for seed := range uint64(40) {
 		config := small(seed)

@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 )
 
 // If the attacks never rest, about one of these runs in five has no grant before the healing.
 func TestAlmostEveryRunHasAGrantWhileThereAreFaults(t *testing.T) {
+	testtune.Sweep(t)
 	const runs = 200
 	starved := 0
 	for seed := range uint64(runs) {

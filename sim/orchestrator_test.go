@@ -3,12 +3,14 @@ package sim
 import (
 	"testing"
 
+	"lockd/internal/harness/testtune"
 	"lockd/sim/internal/probe"
 
 	"github.com/stretchr/testify/require"
 )
 
 func TestOrchestratedRunsReplaceMembersAndRepeatFromTheirSchedules(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	hits := map[probe.Probe]uint64{probe.ReplacedItself: 0, probe.RestartedInBootstrap: 0, probe.TwinApplied: 0}
 	for seed := range uint64(12) {

@@ -175,6 +175,7 @@ func newWorld(config Config, log *trace.Log) *world {
 // begin bootstraps the cluster and starts all members and clients.
 func (w *world) begin() {
 	w.StartLog()
+	w.judge.Configure(w.knobs.settings())
 	w.nemesis = newNemesis(w)
 	if w.knobs.Enabled[schedule.Drift] {
 		w.CountInjected(schedule.Drift)

@@ -20,19 +20,22 @@ import (
 
 // newJudge returns the oracles of the lock service for a run.
 func newJudge(w *world) *oracle.Judge {
-	k := &w.knobs
 	return oracle.New(oracle.Config{
 		Environment: w.Environment, Seed: w.config.Seed, Only: oracle.Name(w.config.Judge),
 		Observer: observer{w}, Hits: &w.probes, Describe: describe, HasFasterLeader: w.hasFasterLeader,
-		Settings: oracle.Settings{
-			Scrutiny: k.Scrutiny, Server: k.server(k.raft(1, 0, k.election, draw.Draws{}), lockfsm.Newest),
-			LargestBudget: k.budgetOf(2), ClusterDrift: k.maxDrift, LongestTTL: k.ttlHigh,
-			Quota: lockfsm.Quota(k.quota), EnforcedFrom: k.enforcesAt,
-			Rules: k.hasRules(), Shapes: k.hasShapes(), Watchers: k.watchers > 0, Overseen: k.isOverseen(),
-			StrayReleases: k.Enabled[schedule.Stray], MixedVersions: k.Enabled[schedule.Upgrade], ServerClockFaults: k.serverClocksFail(),
-			TinyLimits: k.hasTinyLimits(), LargeSessions: k.step != 0 || k.bulk,
-		},
 	})
+}
+
+// settings returns the knobs on which promises depend.
+func (k *knobs) settings() oracle.Settings {
+	return oracle.Settings{
+		Scrutiny: k.Scrutiny, Server: k.server(k.raft(1, 0, k.election, draw.Draws{}), lockfsm.Newest),
+		LargestBudget: k.budgetOf(2), ClusterDrift: k.maxDrift, LongestTTL: k.ttlHigh,
+		Quota: lockfsm.Quota(k.quota), EnforcedFrom: k.enforcesAt,
+		Rules: k.hasRules(), Shapes: k.hasShapes(), Watchers: k.watchers > 0, Overseen: k.isOverseen(),
+		StrayReleases: k.Enabled[schedule.Stray], MixedVersions: k.Enabled[schedule.Upgrade], ServerClockFaults: k.serverClocksFail(),
+		TinyLimits: k.hasTinyLimits(), LargeSessions: k.step != 0 || k.bulk,
+	}
 }
 
 // fail ends the run with a violation that a workload or a fault has found by itself, if its oracle is selected.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/lockfsm"
 	"lockd/schedule"
 	"lockd/sim/internal/probe"
@@ -19,6 +20,7 @@ func recoveredWorld(seed uint64) Config {
 // A majority is lost, the recovered cluster has faults of its own, and the old holders return: the resource still sees
 // only rising tokens.
 func TestRecoveredClustersPass(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	for seed := range uint64(60) {
 		report := Run(recoveredWorld(seed))

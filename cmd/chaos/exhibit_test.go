@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/sim/exhibits"
 )
 
@@ -32,6 +33,7 @@ func TestExhibitsAreListed(t *testing.T) {
 
 // Each exhibit shows both runs, ends as expected, and fits a terminal.
 func TestExhibitsArePrinted(t *testing.T) {
+	testtune.Sweep(t)
 	for _, e := range exhibits.All() {
 		told, err := exhibit(e.Name)
 		require.NoError(t, err)

@@ -19,7 +19,6 @@ type Config struct {
 	Environment *environment.Environment
 	Seed        uint64
 	Only        Name // the oracles that may fail the run; empty: all
-	Settings    Settings
 	Observer    LogObserver
 	Hits        *probe.Hits
 	Describe    func(any) string // an answer, for people
@@ -35,7 +34,7 @@ type Judge struct {
 
 	config   Config
 	env      *environment.Environment
-	settings *Settings
+	settings Settings
 	members  []*process
 	clients  []*Client
 	workers  int // of all clients
@@ -57,13 +56,16 @@ type Judge struct {
 // New returns the judge of a run whose log begins with an empty lock machine.
 func New(config Config) *Judge {
 	j := &Judge{
-		config: config, env: config.Environment, settings: &config.Settings,
+		config: config, env: config.Environment,
 		dismissing: map[lockfsm.SessionID]bool{},
 		tickets:    newTickets(), unnumbered: newUnnumbered(), damageDraws: draw.New(config.Seed, "damage"),
 	}
 	j.BeginLog(1, 0, lockfsm.New())
 	return j
 }
+
+// Configure tells the judge the settings of the run, before its members start.
+func (j *Judge) Configure(settings Settings) { j.settings = settings }
 
 // AddMember adds the member with the next ID.
 func (j *Judge) AddMember(m Member) {
