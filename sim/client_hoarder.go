@@ -26,10 +26,6 @@ const (
 	fillBatch    = 16
 )
 
-// maxStateBytes returns how large the state may become. A leader may know only its own budget, which is an eighth
-// larger. Releases and cancels pass up to half as much again, and beyond that those that give something back.
-func maxStateBytes(budget int64) int64 { return budget*9/8*3/2 + 64<<10 }
-
 // reachLimits makes the steps of the lock machine and of a drain small, and adds a hoarder. In half of the runs memory
 // is so short that the hoarder fills it.
 func (k *knobs) reachLimits(d draw.Draws) {

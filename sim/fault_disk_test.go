@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
@@ -286,6 +287,7 @@ func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 // A failed write or fsync stops the process. What the next process reads is on the disk before it sends a message, so a
 // power loss then takes nothing.
 func TestDiskFailureEndsTheProcess(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	for fault, fail := range map[schedule.Fault]func(*member, draw.Draws) bool{
 		schedule.WriteError: (*member).FailWrite, schedule.FailedSync: (*member).FailSync,

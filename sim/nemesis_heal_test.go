@@ -60,6 +60,7 @@ func (w *world) faultOf(m *member) permanentFault {
 // If an fsync takes 15 ms and a message 10 ms, a thousand clients need about a minute and a half for the lock that they
 // queued for and the probe lock.
 func TestTimeoutCoversAThousandClients(t *testing.T) {
+	testtune.Sweep(t)
 	slow := Config{Seed: 272062296128843, Profile: Thousand, Members: 5, Clients: 1000, Duration: 20 * second}
 	report := Run(slow)
 	require.Equal(t, Pass, report.Verdict, report.Message)

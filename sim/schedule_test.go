@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/schedule"
 )
 
@@ -20,6 +21,7 @@ func asSchedule(config Config, strikes []schedule.Strike) Config {
 
 // A run that follows the schedule recorded of another run is the same run.
 func TestRecordedScheduleGivesTheSameRun(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	strikes := 0
 	for seed := range uint64(30) {
@@ -39,6 +41,7 @@ func TestRecordedScheduleGivesTheSameRun(t *testing.T) {
 
 // Removing faults from a schedule leaves the others where they were.
 func TestRemovingAFaultMovesNoOther(t *testing.T) {
+	testtune.Sweep(t)
 	t.Parallel()
 	attacks := func(strikes []schedule.Strike) (kept []schedule.Strike) {
 		for _, s := range strikes {

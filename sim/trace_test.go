@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/testtune"
 	"lockd/internal/harness/trace"
 	"lockd/schedule"
 )
@@ -75,6 +76,7 @@ func isOfServers(e *trace.Event) bool {
 
 // Clients with tickets repeat a call under its ID, so several answers to one ID may be on their way.
 func TestEachAnswerToARepeatedCallHasItsOwnCause(t *testing.T) {
+	testtune.Sweep(t)
 	for seed := range uint64(12) {
 		checkCauses(t, recorded(Config{Seed: seed, Profile: "hold", Members: 5, Clients: 8, Duration: 6 * time.Second}).Trace)
 	}

@@ -145,7 +145,7 @@ func (m Mutant) check() error {
 	case len(m.Why) == 0 || len(m.Files) == 0:
 		return errors.New("a patch begins with # lines that say what it does, and then changes a file")
 	case m.correct && (len(m.oracles) > 0 || m.command != "run"):
-		return errors.New("a correct change must pass all oracles, so it has no line oracle:, test: or explore:")
+		return errors.New("a correct change must pass all oracles, so its header names no oracle, test or flags of the explorer")
 	case !m.correct && len(m.oracles) == 0:
 		return errors.New("a bug needs a line oracle: or test: that says what finds it")
 	}
