@@ -179,4 +179,5 @@ func TestABatchFailsAsAWholeWithItsLeader(t *testing.T) {
 	require.Equal(t, Unknown, c.answers[waiting].(Refusal).Reason)
 	require.Equal(t, Unknown, c.answers[renewing].(Refusal).Reason)
 	require.Empty(t, cut.server.batches.parts)
+	require.Empty(t, cut.server.batches.calls)
 }

@@ -114,3 +114,14 @@ func TestAHeldRenewalComesBeforeTheEndOfItsSession(t *testing.T) {
 	c.settle()
 	require.Equal(t, lockfsm.OK, c.answers[c.next].(lockfsm.Result).Status)
 }
+
+func TestACommandBeyondTheLimitIsNotHeldForTheNextLeader(t *testing.T) {
+	c, session, left := withoutLeader(t, leaderWait)
+	s := left[0].server
+	s.config.MaxCalls = 1
+	held, refused := c.send(left[0], renew(session)), c.send(left[0], renew(session))
+	c.settle()
+	require.Equal(t, Overloaded, c.answers[refused].(Refusal).Reason)
+	require.Contains(t, s.leaderless.held, held)
+	require.NotContains(t, s.leaderless.held, refused, "a call that was refused must not be executed later")
+}

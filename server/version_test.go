@@ -231,6 +231,9 @@ func TestALearnerThatIsTooOldIsNotPromoted(t *testing.T) {
 	refusal := c.ask(leader, ChangeMembers{raft.Change{Promote: []raft.ID{4}}}).(Refusal)
 	require.Equal(t, Invalid, refusal.Reason)
 	require.Contains(t, refusal.Detail, fmt.Sprintf("member 4: version %d is needed, and the binary supports no more than version 1", lockfsm.Newest))
+	s.Step(c.now, raft.Receive{Envelope: raft.Envelope{From: 4, To: leader.id, Incarnation: 4,
+		Message: &raft.Appended{Term: s.node.Term(), Match: 1, Version: uint8(lockfsm.Newest)}}})
+	require.Empty(t, s.tooOld([]raft.ID{4}), "its binary was replaced")
 }
 
 func TestAProgramKnowsWhatItSupports(t *testing.T) {
