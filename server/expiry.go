@@ -78,8 +78,10 @@ func (s *Server) transferFromFullDisk() {
 	}
 }
 
+// roomElsewhere counts only followers that have answered this leader. The others look active and not full at first.
 func (s *Server) roomElsewhere() bool {
-	return slices.ContainsFunc(s.node.Followers(), func(f raft.FollowerStatus) bool { return f.Active && !f.Full })
+	hasRoom := func(f raft.FollowerStatus) bool { return f.Match > 0 && f.Active && !f.Full }
+	return slices.ContainsFunc(s.node.Followers(), hasRoom)
 }
 
 func (s *Server) proposeTimeEntry(command lockfsm.Command) {

@@ -306,6 +306,25 @@ func TestLeadershipGoesToAMemberWhoseDiskHasRoom(t *testing.T) {
 	c.grant(ann, 2, "gate")
 }
 
+// A follower that has not answered a new leader yet has not said that it has free space.
+func TestANewFullLeaderHandsOverToNoSilentFollower(t *testing.T) {
+	c := newCluster(t, 3)
+	c.open(time.Minute)
+	old, next, silent := c.leader(), c.followers()[0], c.followers()[1]
+	for _, m := range []*member{next, silent} {
+		m.inbox = append(m.inbox, raft.Room{Full: true})
+	}
+	c.pass(2 * heartbeat)
+	old.inbox = append(old.inbox, raft.Room{Full: true})
+	silent.cut = true
+	c.send(old, Transfer{To: next.id})
+	c.until(func() bool { return c.leader() == next })
+	for range 10 {
+		c.pass(heartbeat)
+		require.Zero(t, next.server.node.Status().Transfer)
+	}
+}
+
 // The withdrawals that a full leader still proposes must not put off its next try.
 func TestAFullLeaderHandsOverWhileCallersHangUp(t *testing.T) {
 	c := newCluster(t, 3)

@@ -102,7 +102,7 @@ func (j *Judge) checkFullLeader(m *process) {
 func (m *process) hasFollowerWithRoom() bool {
 	node := m.server.Node()
 	return node.Role() == raft.Leader && slices.ContainsFunc(node.Followers(), func(f raft.FollowerStatus) bool {
-		return f.Active && !f.Full && has(node.Status().Membership.Members, f.ID)
+		return f.Match > 0 && f.Active && !f.Full && has(node.Status().Membership.Members, f.ID)
 	})
 }
 
