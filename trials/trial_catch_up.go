@@ -125,7 +125,11 @@ func (c *Cluster) catchUp(ctx context.Context, load *throughputLoad, watcher *cl
 	}
 	laggard := c.Nodes[leader.ID%len(c.Nodes)]
 	laggard.Kill()
-	if err := c.awaitLag(ctx, watcher, laggard, progress, func(lag uint64) bool { report.Behind = lag; return lag >= entries }); err != nil {
+	farBehind := func(lag uint64, term raft.Term) bool {
+		report.Behind = lag
+		return lag >= entries || term != elected.Node.Term // a later leader does not know how far the member has come
+	}
+	if err := c.awaitLag(ctx, watcher, laggard, progress, farBehind); err != nil {
 		return report, err
 	}
 	longestGap := load.watchGaps(ctx)
@@ -154,12 +158,14 @@ func (c *Cluster) restartAndCatchUp(ctx context.Context, watcher *client.Client,
 	if err := laggard.Start(); err != nil {
 		return 0, err
 	}
-	err := c.awaitLag(ctx, watcher, laggard, progress, func(lag uint64) bool { return lag <= caughtUpLag })
+	err := c.awaitLag(ctx, watcher, laggard, progress, hasCaughtUp)
 	return time.Since(start), err
 }
 
-// awaitLag waits until the leader sees a member lag far enough behind.
-func (c *Cluster) awaitLag(ctx context.Context, watcher *client.Client, laggard *Node, progress io.Writer, enough func(lag uint64) bool) error {
+func hasCaughtUp(lag uint64, _ raft.Term) bool { return lag <= caughtUpLag }
+
+// awaitLag waits until the lag of a member, as the leader of a term sees it, is enough.
+func (c *Cluster) awaitLag(ctx context.Context, watcher *client.Client, laggard *Node, progress io.Writer, enough func(uint64, raft.Term) bool) error {
 	for {
 		leader, err := c.AwaitLeader(ctx, watcher)
 		if err != nil {
@@ -171,7 +177,7 @@ func (c *Cluster) awaitLag(ctx context.Context, watcher *client.Client, laggard 
 		}
 		lag := lagOf(seen, laggard)
 		fmt.Fprintf(progress, "\rmember %d is %d entries behind    ", laggard.ID, lag)
-		if seen.Node.Role == raft.Leader && enough(lag) {
+		if seen.Node.Role == raft.Leader && enough(lag, seen.Node.Term) {
 			fmt.Fprintln(progress)
 			return nil
 		}

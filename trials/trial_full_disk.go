@@ -128,7 +128,7 @@ func (t *fullDisks) fillOne(ctx context.Context, n *Node) (time.Duration, error)
 	if err := n.awaitFull(ctx, false); err != nil {
 		return 0, err
 	}
-	return gap, t.cluster.awaitLag(ctx, t.watcher, n, t.progress, func(lag uint64) bool { return lag <= caughtUpLag })
+	return gap, t.cluster.awaitLag(ctx, t.watcher, n, t.progress, hasCaughtUp)
 }
 
 // fillMost fills the disks of all members but one. No client can be served then. When there is free space again, the
