@@ -94,6 +94,11 @@
 // grant is identified by its place: in its Release, in the Acquire that is repeated to verify it, and in the report of
 // its revocation. In the sum of tokens, too, a shared grant counts by its place.
 //
+// # Cost
+//
+// A step takes time in proportion to what it sends and reports, times the logarithm of the requests in flight. Only the
+// answer to a renewal and the end of the session look at every lock.
+//
 // # What is left out
 //
 // Reentrancy, and a mutex between the goroutines of one process: two Acquires of one name queue behind each other.

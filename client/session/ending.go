@@ -36,7 +36,9 @@ func (s *Session) endedByServers(r *request, result lockfsm.Result) {
 // lease pass. Nothing was requested in it yet.
 func (s *Session) reopen() {
 	s.id = 0
-	s.requests = slices.DeleteFunc(s.requests, (*request).renews)
+	if renewal := s.agenda.renewal; renewal != nil {
+		s.agenda.remove(renewal)
+	}
 	s.config.Nonce = max(1, s.config.Random.Uint64())
 	s.open()
 }
@@ -73,12 +75,12 @@ func (s *Session) close() {
 // The servers keep a lock with a minimum time when its session ends, also if its grant has not arrived and nobody has
 // used it. If there may be such a lock, the Close waits until every unanswered Acquire is canceled.
 func (s *Session) beginClosing(giveUp time.Duration) {
-	mayBeKept := slices.ContainsFunc(s.requests, func(r *request) bool { return r.lock != nil && r.lock.minimum })
-	s.requests = slices.DeleteFunc(s.requests, func(r *request) bool {
-		return !mayBeKept || r.lock == nil || r.verifiedSequence != 0 || r.lock.stage == requested && r.attempt == 0
-	})
-	for _, r := range s.requests {
-		if r.lock.stage == requested {
+	requests := s.agenda.all()
+	mayBeKept := slices.ContainsFunc(requests, func(r *request) bool { return r.lock != nil && r.lock.minimum })
+	for _, r := range requests {
+		if !mayBeKept || r.lock == nil || r.verifiedSequence != 0 || r.lock.stage == requested && r.attempt == 0 {
+			s.agenda.remove(r)
+		} else if r.lock.stage == requested {
 			s.cancel(r.lock)
 		}
 	}
@@ -96,7 +98,9 @@ func (s *Session) closed(result lockfsm.Result) {
 // end is called when there is nothing left to send. Locks that remain were closed without an answer.
 func (s *Session) end() {
 	s.reportAll(ErrLost)
-	s.requests = nil
+	for _, r := range s.agenda.all() {
+		s.agenda.remove(r)
+	}
 	s.closeDeadline = Never
 	s.ended = true
 	s.emit(Ended{})

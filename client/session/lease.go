@@ -66,7 +66,7 @@ func (s *Session) open() {
 // renewal comes first.
 func (s *Session) opened(r *request, result lockfsm.Result) {
 	assert(s.id == 0, "a session is opened once")
-	s.removeRequest(r)
+	s.agenda.remove(r)
 	if result.Status != lockfsm.OK {
 		s.fail(&StatusError{Status: result.Status})
 		return
@@ -86,13 +86,8 @@ func (s *Session) renewed(first time.Duration) {
 
 // renewalDue is when the next renewal is due, or Never while one is unanswered.
 func (s *Session) renewalDue() time.Duration {
-	if s.id == 0 || !s.usable() && s.state != Opening {
+	if s.id == 0 || !s.usable() && s.state != Opening || s.agenda.renewal != nil {
 		return Never
-	}
-	for _, r := range s.requests {
-		if r.renews() {
-			return Never
-		}
 	}
 	return min(s.lease.renewal(), s.earlyRenewal)
 }

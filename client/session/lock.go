@@ -30,6 +30,7 @@ type lock struct {
 	token       lockfsm.Token // of the grant; zero before
 	place       lockfsm.Place // of the grant, unless it is exclusive: servers of earlier versions refuse a place
 	request     *request      // the unanswered Acquire, Release or Cancel; nil while granted
+	latest      *request      // of all its unanswered requests, which request.earlier links
 	serverGrant serverGrant   // also set if the Acquire is being canceled
 	// refusal is the outcome to report when a Cancel is answered that the session has sent by itself; nil: Canceled.
 	refusal *lockfsm.Result
@@ -79,7 +80,7 @@ func (s *Session) acquireAnswered(r *request, result lockfsm.Result) {
 		s.finish(l, l.lostEarly(result)) // another client has revoked it, or released it by its token
 	case result.Status == lockfsm.OK:
 		assert(result.Token != 0, "a grant has a token")
-		s.removeRequest(r)
+		s.agenda.remove(r)
 		l.request = nil
 		l.stage = granted
 		l.token, l.place = result.Token, l.placeIn(result)
@@ -139,6 +140,7 @@ func (s *Session) releaseOrCancel(handle Handle, unused bool) {
 func (s *Session) cancel(l *lock) {
 	l.stage = releasing
 	l.request.superseded = true
+	l.request.leaveTimetable()
 	l.request = s.addNumbered(&request{command: lockfsm.Cancel{Target: l.request.sequence}, lock: l})
 }
 
@@ -189,7 +191,9 @@ func (s *Session) byHandle() []*lock {
 
 // finish removes a handle and its requests, and reports the outcome.
 func (s *Session) finish(l *lock, outcome Event) {
-	s.requests = slices.DeleteFunc(s.requests, func(r *request) bool { return r.lock == l })
+	for l.latest != nil {
+		s.agenda.remove(l.latest)
+	}
 	s.report(l, outcome)
 }
 

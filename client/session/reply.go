@@ -27,7 +27,7 @@ func (s *Session) answer(a Answer) {
 	case lockfsm.Open:
 		s.opened(r, a.Result)
 	case lockfsm.Renew:
-		s.removeRequest(r)
+		s.agenda.remove(r)
 		s.noteRevocations(a.Result)
 		if a.Result.Status != lockfsm.NotRenewed { // otherwise the next renewal is due at once
 			s.renewed(r.firstSent)
@@ -55,7 +55,7 @@ func (s *Session) refusal(refusal Refusal) {
 	if r == nil || !r.inFlight || r.correlation() != refusal.Correlation {
 		return
 	}
-	r.resendAt(s.now, refusal.Reason == FateUnknown)
+	s.resendAt(r, s.now, refusal.Reason == FateUnknown)
 	switch refusal.Reason {
 	case NotLeader, Stopping, FateUnknown:
 		s.redirect(r.endpoint, refusal.Leader)
@@ -77,15 +77,17 @@ func (s *Session) refusal(refusal Refusal) {
 // could never renew the session: each attempt would time out, another server would refuse the next one, and the late
 // answer would find no renewal.
 func (s *Session) restartRenewal(r *request) {
+	delete(s.agenda.byNumber, r.number)
 	s.numbers++
 	r.number = s.numbers
+	s.agenda.byNumber[r.number] = r
 	r.attempt = 0
 	r.maybeExecuted = false
 }
 
 // retryLater sends a request again after a backoff that increases with each refusal.
 func (s *Session) retryLater(r *request) {
-	r.resendAt(s.now+s.pause(r.refusals), false)
+	s.resendAt(r, s.now+s.pause(r.refusals), false)
 	r.refusals++
 }
 
@@ -93,7 +95,7 @@ func (s *Session) retryLater(r *request) {
 // with other limits, the outcome is unknown.
 func (s *Session) invalid(r *request, err *InvalidError) {
 	if r.verifiedSequence != 0 {
-		s.removeRequest(r) // the holder stays unknown, which changes nothing
+		s.agenda.remove(r) // the holder stays unknown, which changes nothing
 		return
 	}
 	switch r.command.(type) {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"container/heap"
 	"slices"
 	"time"
 
@@ -31,6 +32,13 @@ type request struct {
 	superseded bool
 	// unnumbered means that a Release or Cancel gave up its sequence number before it was sent: see bypassWindow.
 	unnumbered bool
+
+	// These belong to the agenda.
+	order     uint64
+	earlier   *request // of the same lock
+	timetable *timetable
+	index     int // in the timetable
+	removed   bool
 }
 
 // attemptBits is the size of the attempt in a correlation. A refusal that is 2^16 attempts late would count for the
@@ -59,17 +67,25 @@ func (r *request) renews() bool {
 
 // resendAt gives the latest attempt up and schedules the next one. maybeExecuted tells whether that attempt may have
 // been executed.
-func (r *request) resendAt(due time.Duration, maybeExecuted bool) {
+func (s *Session) resendAt(r *request, due time.Duration, maybeExecuted bool) {
 	r.inFlight = false
 	r.maybeExecuted = r.maybeExecuted || maybeExecuted
 	r.due = due
+	if !r.superseded {
+		s.agenda.unsent.put(r)
+	}
 }
 
 func (s *Session) add(r *request) *request {
 	s.numbers++
 	r.number = s.numbers
 	r.due = s.now
-	s.requests = append(s.requests, r)
+	s.agenda.add(r)
+	if s.agenda.firstHeld() != nil && r.sequence != 0 || !s.ready(r) { // it must not overtake a lower number
+		s.agenda.held = append(s.agenda.held, r)
+	} else {
+		s.agenda.unsent.put(r)
+	}
 	return r
 }
 
@@ -80,27 +96,15 @@ func (s *Session) addNumbered(r *request) *request {
 	return s.add(r)
 }
 
-func (s *Session) removeRequest(r *request) {
-	at := slices.Index(s.requests, r)
-	s.requests = slices.Delete(s.requests, at, at+1)
-}
-
 // find returns the request of a correlation, or nil if it has its final answer.
 func (s *Session) find(correlation Correlation) *request {
-	for _, r := range s.requests {
-		if r.number == uint64(correlation)>>attemptBits {
-			return r
-		}
-	}
-	return nil
+	return s.agenda.byNumber[uint64(correlation)>>attemptBits]
 }
 
 // acknowledged is the low-water mark: the session has received all answers up to it.
 func (s *Session) acknowledged() lockfsm.Sequence {
-	for _, r := range s.requests {
-		if r.sequence != 0 {
-			return r.sequence - 1
-		}
+	if r := s.agenda.oldestNumbered(); r != nil {
+		return r.sequence - 1
 	}
 	return s.sequence
 }
@@ -108,41 +112,39 @@ func (s *Session) acknowledged() lockfsm.Sequence {
 // Room is how many further Acquires the session accepts before its oldest unanswered request is answered.
 func (s *Session) Room() int { return MaxRequests - int(s.sequence-s.acknowledged()) }
 
-// ready reports whether the session's state allows the request to be sent.
+// ready reports whether the session's state allows the request to be sent. A request that is ready stays so.
 func (s *Session) ready(r *request) bool {
 	switch r.command.(type) {
 	case lockfsm.Open, lockfsm.Renew:
 		return true
 	case lockfsm.Close:
-		return r == s.requests[0] // what is given back before it was answered
+		return len(s.agenda.byNumber) == 1 // what is given back before it was answered
 	}
-	return (s.usable() || s.closeDeadline != Never) && !r.superseded && r.sequence <= s.windowEnd()
+	return (s.usable() || s.closeDeadline != Never) && r.sequence <= s.windowEnd()
 }
 
-// due is when the session has to act on the request.
-func (s *Session) due(r *request) time.Duration {
-	if !s.ready(r) {
-		return Never
-	}
-	if r.inFlight {
-		return r.due
-	}
-	return max(r.due, s.route.pause)
-}
-
-// sendDue gives up on attempts that have timed out, and sends the requests that are due.
+// sendDue gives up on attempts that have timed out, and sends the requests that are due, in their order.
 func (s *Session) sendDue() {
-	for _, r := range s.requests {
-		if r.inFlight && s.due(r) <= s.now {
-			s.timedOut(r)
-		}
+	a := &s.agenda
+	for r := a.firstHeld(); r != nil && s.ready(r); r = a.firstHeld() {
+		a.unsent.put(r)
 	}
-	for _, r := range s.requests {
-		if !r.inFlight && s.due(r) <= s.now {
-			s.send(r)
-		}
+	for a.inFlight.next() <= s.now {
+		s.timedOut(a.inFlight[0])
 	}
+	due := s.due[:0]
+	for s.nextSend() <= s.now {
+		due = append(due, heap.Pop(&a.unsent).(*request))
+	}
+	slices.SortFunc(due, byOrder)
+	for _, r := range due {
+		s.send(r)
+	}
+	clear(due)
+	s.due = due
 }
+
+func (s *Session) nextSend() time.Duration { return max(s.agenda.unsent.next(), s.route.pause) }
 
 func (s *Session) send(r *request) {
 	if r.attempt == 0 {
@@ -156,6 +158,7 @@ func (s *Session) send(r *request) {
 	if r.waits() {
 		r.due = Never
 	}
+	s.agenda.inFlight.put(r)
 	s.output.Sends = append(s.output.Sends, Send{
 		Endpoint:    r.endpoint,
 		Correlation: r.correlation(),

@@ -75,17 +75,22 @@ func (s *Session) pauseRoute() {
 // setLeader changes the guess. Requests in flight to other endpoints are sent to the new one, because an Acquire that
 // waits at a former leader might wait for ever.
 func (s *Session) setLeader(leader Endpoint) {
-	s.route.leader = leader
-	for _, r := range s.requests {
-		if r.inFlight && r.endpoint != leader {
-			r.resendAt(s.now, true)
-		}
+	if s.route.leader != leader {
+		s.route.leader = leader
+		s.resendAll()
+	}
+}
+
+// resendAll gives up on all attempts in flight. They have gone to the endpoint that was taken for the leader.
+func (s *Session) resendAll() {
+	for len(s.agenda.inFlight) > 0 {
+		s.resendAt(s.agenda.inFlight[0], s.now, true)
 	}
 }
 
 // timedOut gives up on an attempt.
 func (s *Session) timedOut(r *request) {
-	r.resendAt(s.now, true)
+	s.resendAt(r, s.now, true)
 	if r.endpoint == s.route.leader {
 		s.tryNextEndpoint()
 	}
@@ -101,12 +106,8 @@ func (s *Session) lengthenTimeout() {
 // disconnected sends all requests again that were in flight to the endpoint.
 func (s *Session) disconnected(endpoint Endpoint) {
 	assert(0 <= endpoint, "only an endpoint disconnects")
-	for _, r := range s.requests {
-		if r.inFlight && r.endpoint == endpoint {
-			r.resendAt(s.now, true)
-		}
-	}
 	if endpoint == s.route.leader {
+		s.resendAll()
 		s.tryNextEndpoint()
 	}
 	s.route.disconnected = endpoint

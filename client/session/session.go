@@ -2,7 +2,6 @@ package session
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"lockd/lockfsm"
@@ -21,8 +20,8 @@ type Session struct {
 	route  route
 	resend time.Duration // how long the first attempt of a request may stay unanswered
 
-	// requests have no final answer yet. Those with a sequence number are in its order.
-	requests []*request
+	agenda   agenda
+	due      []*request       // a buffer for sendDue
 	numbers  uint64           // of requests so far
 	sequence lockfsm.Sequence // the last one used
 
@@ -48,6 +47,7 @@ func New(config Config, now time.Duration) *Session {
 		state:         Opening,
 		resend:        config.Resend,
 		lease:         lease{length: config.safeLease(config.TTL)},
+		agenda:        agenda{byNumber: make(map[uint64]*request)},
 		locks:         make(map[Handle]*lock),
 		closeDeadline: Never,
 		earlyRenewal:  Never,
@@ -104,11 +104,7 @@ func (s *Session) Drain(output *Output) {
 // Deadline is when a Timeout must be stepped if no other input comes first, or Never. It is never later than the start
 // of jeopardy or the end of the lease.
 func (s *Session) Deadline() time.Duration {
-	deadline := min(s.lease.next(s.state), s.renewalDue(), s.closeDeadline)
-	for _, r := range s.requests {
-		deadline = min(deadline, s.due(r))
-	}
-	return deadline
+	return min(s.lease.next(s.state), s.renewalDue(), s.closeDeadline, s.agenda.inFlight.next(), s.nextSend())
 }
 
 // State is the state as of the latest step. Unlike Held, it does not look at the clock.
@@ -129,15 +125,7 @@ func (s *Session) Held(now time.Duration, handle Handle) bool {
 }
 
 // GivesBack reports whether a Release, a Cancel or a Close has no answer yet.
-func (s *Session) GivesBack() bool {
-	return slices.ContainsFunc(s.requests, func(r *request) bool {
-		switch r.command.(type) {
-		case lockfsm.Release, lockfsm.Cancel, lockfsm.Close:
-			return true
-		}
-		return false
-	})
-}
+func (s *Session) GivesBack() bool { return s.agenda.givingBack > 0 }
 
 // Until is when Held becomes false for every handle if no renewal is acknowledged before. It is zero while the session
 // is being opened, and when it is lost or closed.

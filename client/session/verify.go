@@ -38,21 +38,11 @@ func (l *lock) summand(grant lockfsm.Result) uint64 {
 
 // verify repeats the Acquires of locks to verify, as many as are allowed at one time.
 func (s *Session) verify() {
-	if len(s.toVerify) == 0 {
-		return
-	}
-	room := maxVerifying
-	for _, r := range s.requests {
-		if r.verifiedSequence != 0 {
-			room--
-		}
-	}
-	for ; room > 0 && len(s.toVerify) > 0; s.toVerify = s.toVerify[1:] {
+	for ; s.agenda.verifying < maxVerifying && len(s.toVerify) > 0; s.toVerify = s.toVerify[1:] {
 		if l := s.toVerify[0]; l.stage == granted && s.locks[l.handle] == l {
 			repeated := l.serverGrant.acquire.command.(lockfsm.Acquire)
 			repeated.Place = l.place
 			s.add(&request{command: repeated, lock: l, verifiedSequence: l.serverGrant.acquire.sequence})
-			room--
 		}
 	}
 }
@@ -60,7 +50,7 @@ func (s *Session) verify() {
 // verified handles the answer to a repeated Acquire. Whatever its status, its current token is the grant's only if
 // that is still held.
 func (s *Session) verified(r *request, result lockfsm.Result) {
-	s.removeRequest(r)
+	s.agenda.remove(r)
 	if l := r.lock; l.stage == granted && result.Current != l.token {
 		s.finish(l, Lost{Handle: l.handle})
 	}

@@ -16,33 +16,23 @@ func (s *Session) windowEnd() lockfsm.Sequence { return s.acknowledged() + lockf
 // Moving the mark past the Acquire instead would let the servers delete its grant. If that answer were then lost,
 // neither a repeated Acquire nor a Cancel would find the lock.
 func (s *Session) bypassWindow() {
-	end := s.windowEnd()
+	a, end := &s.agenda, s.windowEnd()
 	if s.sequence <= end || !s.oldestIsAcquire() {
 		return
 	}
-	room := maxUnnumbered
-	for _, r := range s.requests {
+	for r := a.firstHeld(); r != nil && r.sequence != 0 && a.unnumbered < maxUnnumbered; r = a.firstHeld() {
 		if r.sequence > end {
 			r.sequence, r.unnumbered = 0, true
+			a.unnumbered++
 		}
-		if r.unnumbered {
-			room--
-		}
-		if room == 0 {
-			return
-		}
+		a.unsent.put(r)
 	}
 }
 
 // oldestIsAcquire reports whether the unanswered request with the lowest sequence number is an Acquire.
 func (s *Session) oldestIsAcquire() bool {
-	for _, r := range s.requests {
-		if r.sequence != 0 {
-			_, is := r.command.(lockfsm.Acquire)
-			return is
-		}
-	}
-	return false
+	_, is := s.agenda.oldestNumbered().command.(lockfsm.Acquire)
+	return is
 }
 
 // mayBeExecutedTwice reports whether an answer may be that of a second execution, because the servers did not store the
