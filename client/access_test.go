@@ -103,7 +103,8 @@ func (g *guarded) connect(secret string, options ...client.Option) (*client.Clie
 func (g *guarded) connectTo(endpoints []string, secret string, options ...client.Option) (*client.Client, string) {
 	file := filepath.Join(g.t.TempDir(), "credential")
 	replaceFile(g.t, file, secret+"\n")
-	c, err := client.New(endpoints, append(append(options, g.options...), client.WithCredentialFile(file))...)
+	options = append([]client.Option{client.WithDenialPatience(0), client.WithCredentialFile(file)}, options...)
+	c, err := client.New(endpoints, append(options, g.options...)...)
 	require.NoError(g.t, err)
 	g.t.Cleanup(func() { _ = c.Close() })
 	return c, file

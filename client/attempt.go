@@ -22,6 +22,9 @@ type attempt struct {
 	revoked *RevokedError
 	// provisional means that the lock belongs to a set that is not complete yet. The session's mutex guards it.
 	provisional bool
+	asker       *Mutex
+	// limit is set by the step in which the caller yields, and explains the event that follows.
+	limit *RefusedError
 
 	releasing time.Duration // since when the caller waits for the answer to the Release, by the client's clock
 }
@@ -32,7 +35,7 @@ func (s *Session) newAttempt() *attempt {
 
 func (s *Session) attempt(m *Mutex, wait time.Duration) *attempt {
 	a := s.newAttempt()
-	a.provisional = m.inSet
+	a.asker, a.provisional = m, m.inSet
 	s.begin(a, session.Acquire{
 		Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape,
 	})

@@ -64,7 +64,7 @@ func (l *link) preface(connection net.Conn) ([]byte, error) {
 	case settings.tlsNow() == nil && !staysLocal(l.address, connection.RemoteAddr()):
 		return nil, errNeedsTLS
 	}
-	return wire.AppendFrame(preface, wire.EncodeCredential(nil, settings.credential.cached())), nil
+	return wire.AppendFrame(preface, wire.EncodeCredential(nil, settings.credential.shownAt(l.address))), nil
 }
 
 // bearer adds the credential to each call and stream of gRPC at an address.
@@ -80,7 +80,7 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 	if !known || !isEncrypted(to.AuthInfo) && !staysLocal(b.address, to.Addr) {
 		return nil, status.Error(codes.Unavailable, errNeedsTLS.Error())
 	}
-	return map[string]string{"authorization": "Bearer " + b.file.present()}, nil
+	return map[string]string{"authorization": "Bearer " + b.file.present(b.address)}, nil
 }
 
 // RequireTransportSecurity leaves the decision to GetRequestMetadata, which allows loopback addresses.

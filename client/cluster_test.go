@@ -37,7 +37,7 @@ type cluster struct {
 	machine *lockfsm.Machine
 	index   uint64
 	now     time.Duration
-	waiting map[lockfsm.Place]func(server.Answer)
+	waiting map[lockfsm.Place][]func(server.Answer)
 	members []*member
 	leader  int
 	// lose decides about a command that was carried out whether its answer is lost.
@@ -67,7 +67,7 @@ func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{
 		t:             t,
 		machine:       lockfsm.New(),
-		waiting:       make(map[lockfsm.Place]func(server.Answer)),
+		waiting:       make(map[lockfsm.Place][]func(server.Answer)),
 		lose:          func(server.Request) bool { return false },
 		name:          rand.Uint64(),
 		leaderChanged: make(chan struct{}),
@@ -185,7 +185,7 @@ func (c *cluster) apply(command lockfsm.Command, reply func(server.Answer)) {
 	c.index++
 	require.NoError(c.t, c.machine.Apply(c.index, c.now, c.machine.Version().Encode(nil, command), &applied))
 	for _, settled := range applied.Settled {
-		if waiter := c.waiting[settled.Place]; waiter != nil {
+		for _, waiter := range c.waiting[settled.Place] {
 			waiter(settled.Result)
 		}
 		delete(c.waiting, settled.Place)
@@ -199,7 +199,7 @@ func (c *cluster) apply(command lockfsm.Command, reply func(server.Answer)) {
 			Notices: c.machine.Notices(renewal.Session),
 		})
 	case applied.Result.Status == lockfsm.Waiting:
-		c.waiting[applied.Result.Place] = reply
+		c.waiting[applied.Result.Place] = append(c.waiting[applied.Result.Place], reply) // an old copy may come last
 	default:
 		reply(applied.Result)
 	}

@@ -22,7 +22,8 @@ const maxCredentialFile = 8 << 10
 //
 // Each new connection and each call without a session uses the present content, so the file may be replaced while locks
 // are held. While it is missing or unusable, the client keeps the last credential and logs the problem (see
-// WithLogger). Without TLS, the credential is sent only to loopback addresses and Unix sockets.
+// WithLogger). A server that refuses a new credential is shown the one before it, for as long as it accepts that, so
+// the file may change before the servers' keys or secrets do. Without TLS, the credential is sent only to loopback addresses and Unix sockets.
 func WithCredentialFile(path string) Option {
 	return func(s *settings) { s.credentialPath = &path }
 }
@@ -30,9 +31,10 @@ func WithCredentialFile(path string) Option {
 // credentialFile holds the last usable content of a file. It is nil for a client without a credential, and its methods
 // then return the empty string.
 type credentialFile struct {
-	path   string
-	logger *slog.Logger
-	latest atomic.Pointer[credentialVersion]
+	path     string
+	logger   *slog.Logger
+	latest   atomic.Pointer[credentialVersion]
+	fallback fallback
 
 	mutex   sync.Mutex // held while reading, so that an older content never replaces a newer one
 	failing bool       // the latest read has failed, and that was logged
@@ -73,33 +75,40 @@ func (f *credentialFile) cached() string {
 	return f.latest.Load().credential
 }
 
-// present returns the credential, and reads the file only if it seems to have changed. Stat follows symbolic links, by
-// which Kubernetes replaces files.
-func (f *credentialFile) present() string {
-	known := f.latest.Load()
-	now, err := os.Stat(f.path)
-	if err == nil && os.SameFile(now, known.file) && now.Size() == known.file.Size() && now.ModTime().Equal(known.file.ModTime()) {
-		return known.credential
+// present returns the credential for an address, after a look at the file.
+func (f *credentialFile) present(address string) string {
+	if f != nil {
+		f.refresh()
 	}
-	return f.reread()
+	return f.shownAt(address)
 }
 
-// reread returns the credential after reading the file, because two writes may have the same modification time. A pipe
-// is read only once: opening it again could block for ever.
-func (f *credentialFile) reread() string {
+// refresh reads the file if it seems to have changed. Stat follows symbolic links, by which Kubernetes replaces files.
+func (f *credentialFile) refresh() {
+	known := f.latest.Load()
+	now, err := os.Stat(f.path)
+	if err != nil || !os.SameFile(now, known.file) || now.Size() != known.file.Size() || !now.ModTime().Equal(known.file.ModTime()) {
+		f.reread()
+	}
+}
+
+// reread reads the file in any case, because two writes may have the same modification time. A pipe is read only once:
+// opening it again could block for ever.
+func (f *credentialFile) reread() {
 	if f == nil || !f.latest.Load().file.Mode().IsRegular() {
-		return f.cached()
+		return
 	}
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	version, err := readCredential(f.path)
 	if err == nil {
-		f.latest.Store(version)
+		if before := f.latest.Swap(version); before.credential != version.credential {
+			f.fallback.replaced(before.credential)
+		}
 	} else if !f.failing {
 		f.logger.Warn("the credential file can't be used, keeping the last credential", "error", err)
 	}
 	f.failing = err != nil
-	return f.cached()
 }
 
 // readCredential returns an *fs.PathError if the file can't be used.

@@ -43,7 +43,7 @@ func TestARelativeCredentialFileOutlastsAChangeOfDirectory(t *testing.T) {
 	require.NoError(t, s.openCredential())
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile(path, []byte("second"), 0o600))
-	require.Equal(t, "second", s.credential.present())
+	require.Equal(t, "second", s.credential.present(""))
 }
 
 func TestTheCredentialFollowsALinkAndOutlastsAGap(t *testing.T) {
@@ -52,15 +52,15 @@ func TestTheCredentialFollowsALinkAndOutlastsAGap(t *testing.T) {
 	s := newSettings([]Option{WithCredentialFile(link)})
 	require.NoError(t, s.openCredential())
 	first := s.credential.latest.Load()
-	require.Equal(t, "one", s.credential.present())
+	require.Equal(t, "one", s.credential.present(""))
 	require.Same(t, first, s.credential.latest.Load(), "an unchanged file is not read")
 
 	require.NoError(t, os.Remove(link))
-	require.Equal(t, "one", s.credential.present())
+	require.Equal(t, "one", s.credential.present(""))
 	require.NoError(t, os.Symlink(writeCredential(t, ""), link))
-	require.Equal(t, "one", s.credential.present())
+	require.Equal(t, "one", s.credential.present(""))
 	require.NoError(t, os.WriteFile(link, []byte("two"), 0o600))
-	require.Equal(t, "two", s.credential.present())
+	require.Equal(t, "two", s.credential.present(""))
 }
 
 // New does not connect.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/client/session"
+	"lockd/internal/product/backoff"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -14,13 +15,49 @@ import (
 
 // A denial is of one of three kinds:
 //
-//   - Forbidden is about one request, and is final.
+//   - Forbidden is about one request.
 //   - Unauthenticated is about a connection, which will never be served. So the stream ends, and live sessions repeat
 //     their requests as after any broken connection.
 //   - NotOwner is about a session, which the client has opened under an earlier identity. It takes no more locks.
 //
 // After the last two, a Release or a Cancel is repeated until the lease ends. If it ended as rejected and the identity
 // came back, the session would go on renewing a lock of which nobody knows.
+
+// denialPatience is for how long a caller tries again after a denial of the first two kinds. Members read new rules and
+// keys at different moments, and the one that has denied the call may be behind.
+const denialPatience = 2 * time.Second
+
+var denialBackoff = backoff.Exponential{First: 100 * time.Millisecond, Max: time.Second}
+
+// denials counts the denials of one call.
+type denials struct {
+	first time.Time
+	count int
+}
+
+// awaitRetry pauses after a denial, and returns false if the denial is final.
+func (d *denials) awaitRetry(ctx context.Context, c *Client) bool {
+	if d.count++; d.count == 1 {
+		d.first = time.Now()
+	}
+	left := c.settings.denialPatience - time.Since(d.first)
+	if left <= 0 {
+		return false
+	}
+	rounds := (d.count - 1) / len(c.endpoints)
+	select {
+	case <-time.After(min(left, denialBackoff.Delay(backoff.From(ctx), 2*rounds))):
+		return true
+	case <-ctx.Done():
+	case <-c.closing:
+	}
+	return false
+}
+
+func isForbidden(err error) bool {
+	refusal, is := errors.AsType[*RefusedError](err)
+	return is && refusal.denial == server.Forbidden
+}
 
 // deniedPause is the minimum time from a stream that was not authenticated to the next one with the same credential.
 // Each session has a backoff of its own, but a thousand of them would still connect without a break.
@@ -52,8 +89,10 @@ func authenticationError(replies ...wire.Reply) error {
 // shown. It reports whether the next one may fare better.
 func (l *link) refreshIdentity(shown string) bool {
 	settings := &l.client.settings
-	if settings.credential != nil {
-		return settings.credential.reread() != shown
+	if file := settings.credential; file != nil {
+		file.reread()
+		file.noteRefused(shown, l.address)
+		return file.shownAt(l.address) != shown
 	}
 	config := settings.tlsNow()
 	if config == nil || len(config.Certificates) == 0 && config.GetClientCertificate == nil {
@@ -63,13 +102,19 @@ func (l *link) refreshIdentity(shown string) bool {
 	return true
 }
 
-// retriesDenial reports whether a call is tried again after a denial, which happens once at most.
-func (u *unaryCall) retriesDenial(at *link, refusal server.Refusal) bool {
-	if refusal.Denial != server.Unauthenticated || u.reauthenticated {
+// retriesDenial reports whether a call is tried again after a denial: at the same server if there is another identity
+// to show, and otherwise at the next one, for a short time.
+func (u *unaryCall) retriesDenial(ctx context.Context, at *link, refusal server.Refusal) bool {
+	switch {
+	case refusal.Denial != server.Unauthenticated && refusal.Denial != server.Forbidden:
 		return false
+	case refusal.Denial == server.Unauthenticated && at.refreshIdentity(u.shown) && !u.reauthenticated:
+		u.reauthenticated = true
+		return true
 	}
-	u.reauthenticated = at.refreshIdentity(u.shown)
-	return u.reauthenticated
+	u.tryNextEndpoint(at)
+	u.misses = 0 // awaitRetry pauses
+	return u.denials.awaitRetry(ctx, u.client)
 }
 
 // deniedStream describes a stream that was not authenticated.
@@ -81,7 +126,8 @@ type deniedStream struct {
 // chooseCredential reads the credential for a new stream, and pauses if the server has just refused it.
 func (s *stream) chooseCredential(ctx context.Context) error {
 	file := s.link.client.settings.credential
-	s.shown = file.reread()
+	file.reread()
+	s.shown = file.shownAt(s.link.address)
 	last := s.link.denied.Load()
 	if last == nil || last.credential != s.shown || time.Since(last.at) >= deniedPause {
 		return nil
@@ -91,7 +137,8 @@ func (s *stream) chooseCredential(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	s.shown, s.begun = file.reread(), time.Now()
+	file.reread()
+	s.shown, s.begun = file.shownAt(s.link.address), time.Now()
 	return nil
 }
 
@@ -107,19 +154,25 @@ func (s *stream) reportDenial(denial *RefusedError, concerned map[*Session]bool)
 	}
 }
 
-// unauthenticated records a denial. If that is decisive, it ends a session that is being opened, except for the first
-// time that the identity was refreshed. It reports whether the session is open, and so goes on trying.
+// unauthenticated records a denial. A decisive one ends a session that is being opened, once its patience is over and
+// no other identity is left to try. It reports whether the session is open, and so goes on trying.
 func (s *Session) unauthenticated(denial *RefusedError, refreshed, decisive bool) (retries bool) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.denial.Store(denial)
-	switch {
-	case s.logic.State() != session.Opening:
+	if s.logic.State() != session.Opening {
 		return !s.over
-	case !decisive:
-	case refreshed && !s.reauthenticated:
+	}
+	if !decisive {
+		return false
+	}
+	s.client.noteRefusedOpen(denial)
+	if s.deniedSince.IsZero() {
+		s.deniedSince = time.Now()
+	}
+	if refreshed && !s.reauthenticated {
 		s.reauthenticated = true
-	default:
+	} else if time.Since(s.deniedSince) >= s.client.settings.denialPatience {
 		s.failOpening(denial)
 	}
 	return false
@@ -165,6 +218,7 @@ func (s *Session) forbid(refusal session.Input, denial *RefusedError) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.logic.State() == session.Opening {
+		s.client.noteRefusedOpen(denial)
 		s.failOpening(denial)
 		return
 	}

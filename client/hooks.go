@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,10 @@ func init() {
 	clienthook.WithClock = func(clock func() time.Duration) any { return Option(func(s *settings) { s.clock = clock }) }
 	clienthook.WithCredentialOf = func(c any) any {
 		return Option(func(s *settings) { s.credential = c.(*Client).settings.credential })
+	}
+	clienthook.YieldAtLimits = MutexOption(func(m *Mutex) { m.yieldsAlways = true })
+	clienthook.AwaitRoomForSet = func(ctx context.Context, c any, size int, err error, retry int) error {
+		return c.(*Client).awaitRoomForSet(ctx, size, err, retry)
 	}
 	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
 	clienthook.Denial = func(s any) error {

@@ -100,7 +100,11 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	}
 	s := l.streamFor(pending)
 	s.calls++
-	s.queue = append(s.queue, wire.Call{ID: s.calls, Request: sending.Command})
+	queue := &s.queue
+	if _, renews := sending.Command.(lockfsm.Renew); renews && len(s.queue) >= maxFrameCalls {
+		queue = &s.renewals
+	}
+	*queue = append(*queue, wire.Call{ID: s.calls, Request: sending.Command})
 	s.pending[s.calls] = pending
 	if pending.waits {
 		s.waits++

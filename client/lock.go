@@ -18,7 +18,7 @@ type Lock struct {
 	grant *grant
 	outer *Lock                  // whose context this one was taken under
 	set   *LockSet               // that it is a part of, or nil
-	done  atomic.Pointer[func()] // lets the next caller of this process ask for the name; nil: it was called
+	done  atomic.Pointer[func()] // ends its use of sessions; nil: it was unlocked
 }
 
 func newLock(ctx context.Context, locks *Locks, mutex *Mutex, done func()) *Lock {
@@ -53,8 +53,7 @@ func (l *Lock) Context() context.Context { return context.WithValue(l.grant.cont
 // process can acquire the same name. If the lock was already lost, the error matches ErrLost. Call it only when
 // the work has stopped, because a revoked lock passes on then.
 func (l *Lock) Unlock(ctx context.Context) error {
-	if done := l.done.Swap(nil); done != nil { // first, or LockAgain could take over a turn whose work has ended
-		l.mutex.caller.endWork()
+	if done := l.endTurn(); done != nil {
 		defer (*done)()
 	}
 	return l.explainStale(l.mutex.Unlock(ctx))
@@ -68,10 +67,14 @@ func (l *Lock) explainStale(err error) error {
 	return err
 }
 
-func (l *Lock) endTurn() {
-	if done := l.done.Swap(nil); done != nil {
-		(*done)()
+// endTurn lets other callers of this process work under the name. That comes before the release is sent, because the
+// next grant may arrive before the answer. It returns done, or nil if it was called before.
+func (l *Lock) endTurn() *func() {
+	done := l.done.Swap(nil)
+	if done != nil {
+		l.mutex.caller.leave()
 	}
+	return done
 }
 
 func (l *Lock) ended() error { return l.grant.ended() }
@@ -80,7 +83,7 @@ func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
 // new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over. No
-// other goroutine in this process can take the caller's turn meanwhile. LockAgain does not give a revoked grant back,
+// other goroutine in this process can work in the caller's place meanwhile. LockAgain does not give a revoked grant back,
 // which counts as a holder until its lease has run out. The new grant of a semaphore may have another seat.
 //
 // If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. After Unlock it returns
@@ -93,17 +96,16 @@ func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 		return l, nil
 	}
 	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast), AtMost(l.mutex.atMost), withShape(l.mutex.shape)}
-	again, err := l.locks.acquire(ctx, l.mutex.caller, lockfsm.Forever, options, func() {})
+	again, err := l.locks.acquire(ctx, l.mutex.caller, lockfsm.Forever, options)
 	if err != nil {
 		return nil, err
 	}
-	turn := l.done.Swap(nil)
-	if turn == nil { // l was unlocked meanwhile
+	before, leave := l.done.Swap(nil), *again.done.Load()
+	if before == nil { // l was unlocked meanwhile
 		_ = again.Unlock(ctx) // it is given back in the background otherwise
 		return nil, about("lock", l.Name(), ErrNotHeld)
 	}
-	leave := *again.done.Load()
-	both := func() { leave(); (*turn)() }
+	both := func() { leave(); (*before)() }
 	again.done.Store(&both)
 	again.outer = l.outer
 	return again, nil

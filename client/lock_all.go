@@ -45,7 +45,8 @@ func (l *Locks) TryDoAll(ctx context.Context, names []string, work func(context.
 //
 // The locks are taken in one session, in the byte order of their names, so sets never deadlock with each other. Earlier
 // names are held while later ones are awaited. If one of them is lost meanwhile, LockAll releases the others and starts
-// again. If it fails, it releases them as Unlock does, which may take up to a second after ctx is done.
+// again. It does the same, after a backoff, if it meets a limit or a quota, and fails if it is larger than the quota of
+// locks. If it fails, it releases them as Unlock does, which may take up to a second after ctx is done.
 //
 // After the last grant, the servers confirm the earlier ones. LockAll fails if that takes longer than the limit of
 // WithServerTimeout.
@@ -64,7 +65,7 @@ func (l *Locks) lockAll(ctx context.Context, names []string, wait time.Duration,
 	if err := l.refuseSet(ctx, names, wait, options); err != nil {
 		return nil, err
 	}
-	for before := error(nil); ; {
+	for before, retries := error(nil), 0; ; {
 		set := &LockSet{parts: make([]*Lock, len(names)), progress: lockset.Begin(names)}
 		set.ctx, set.cancel = context.WithCancelCause(context.Background())
 		err := l.fill(ctx, set, names, wait, options)
@@ -72,8 +73,16 @@ func (l *Locks) lockAll(ctx context.Context, names []string, wait time.Duration,
 			return set, nil
 		}
 		_ = set.giveBack(ctx) // it goes on in the background, or the locks end with their session
-		if set.session == nil || !needsOtherSession(err, before) || ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil && limitIn(err) == nil && limitIn(before) != nil:
+			return nil, outOfTimeAt(ctx, limitIn(before))
+		case set.session == nil:
 			return nil, err
+		case !needsOtherSession(err, before) || ctx.Err() != nil:
+			if err := l.client.awaitRoomForSet(ctx, len(names), err, retries); err != nil {
+				return nil, err
+			}
+			retries++
 		}
 		before = err
 	}
@@ -146,25 +155,24 @@ func (l *Locks) confirm(ctx context.Context, set *LockSet) error {
 
 var errPartLost error = lossError("the lock was released or revoked while the rest of its set was awaited")
 
-// takePart takes the turn of a name, and then its lock. A set that took all its turns first would hold up a goroutine
-// that wants only a later name, for as long as it waits for an earlier one.
+// takePart takes the lock of one name.
 func (l *Locks) takePart(ctx context.Context, set *LockSet, mutex *Mutex, wait time.Duration) (*Lock, error) {
-	turn, err := l.takeTurn(ctx, mutex, wait)
+	turn, err := l.takeTurn(mutex, wait)
 	if err != nil {
 		return nil, err
 	}
-	if set.session == nil {
+	if err = turn.awaitPlace(ctx, l.client.closing); err == nil && set.session == nil {
 		set.session, err = l.pool.enter(ctx)
 	}
 	if err == nil {
-		mutex.session, mutex.inSet = set.session.Session, true
+		mutex.session, mutex.inSet, mutex.yieldsAlways = set.session.Session, true, true
 		err = turn.acquire(ctx, mutex, wait)
 	}
 	if err != nil {
 		turn.leave()
 		return nil, err
 	}
-	return newLock(ctx, l, mutex, turn.leave), nil
+	return newLock(ctx, l, mutex, func() {}), nil
 }
 
 // claim says that work may run under the locks from now on, so that closing the client no longer gives them back.

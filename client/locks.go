@@ -14,13 +14,11 @@ const DefaultTTL = 10 * time.Second
 // Locks acquires locks and manages the sessions that they need. It opens a session for the first lock, and a new one
 // whenever a session is lost, so a long-running program works again after an outage. It is safe for concurrent use.
 //
-// Goroutines that ask the same Client for the same name take turns: only one at a time holds the lock or waits in the
-// servers' queue. The next goroutine proceeds after the previous one has called Unlock, even if the lock was lost. So
-// two of them never work under the same name at the same time, and each process has one place in the queue. With
-// Seats or Shared, as many goroutines have their turn together as may hold the lock together. An exclusive caller joins
-// the servers' queue without waiting for them, but proceeds only when those that hold the lock have called Unlock.
-// Later callers wait behind it. Turns don't protect a seat: one that was lost may be granted to another goroutine
-// before its holder has called Unlock.
+// Goroutines that share a Client are served as fairly as separate clients: up to 1,000 callers of one name each have a
+// place in the servers' queue. Further ones, and those that a limit or a quota keeps out, wait in the process for a
+// place. A caller counts as a holder until it calls Unlock, even if its lock was lost. So no two of them work under an
+// exclusive name at the same time, no writer works beside a reader, and no more work than a semaphore has seats. That
+// does not protect a seat: one that was lost may be granted to another goroutine before its holder has called Unlock.
 type Locks struct {
 	client *Client
 	pool   *sessionPool
@@ -90,33 +88,32 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 //
 // Call Unlock when the work is done, even if the lock was lost.
 func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {
-	turn, err := l.begin(ctx, name, lockfsm.Forever, options)
-	if err != nil {
-		return nil, err
-	}
-	return l.acquire(ctx, turn, lockfsm.Forever, options, turn.leave)
+	return l.lock(ctx, name, lockfsm.Forever, options)
 }
 
 // TryLock is like Lock, but does not wait. If the lock has another holder, or another goroutine is waiting for it, the
 // error matches ErrBusy. If the servers do not answer within the timeout of WithServerTimeout, the error is an
 // *OutOfTimeError.
 func (l *Locks) TryLock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {
-	turn, err := l.begin(ctx, name, lockfsm.NoWait, options)
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, l.client.serverTimeout())
 	defer cancel()
-	return l.acquire(ctx, turn, lockfsm.NoWait, options, turn.leave)
+	return l.lock(ctx, name, lockfsm.NoWait, options)
 }
 
-// begin checks a request, and takes its turn.
-func (l *Locks) begin(ctx context.Context, name string, wait time.Duration, options []MutexOption) (*turnTaker, error) {
+func (l *Locks) lock(ctx context.Context, name string, wait time.Duration, options []MutexOption) (*Lock, error) {
 	asked := newMutex(nil, name, options)
 	if err := l.refuse(ctx, asked, wait); err != nil {
 		return nil, err
 	}
-	return l.takeTurn(ctx, asked, wait)
+	turn, err := l.takeTurn(asked, wait)
+	if err != nil {
+		return nil, err
+	}
+	lock, err := l.acquire(ctx, turn, wait, options)
+	if err != nil {
+		turn.leave()
+	}
+	return lock, err
 }
 
 // refuse returns the error of a request that is invalid, or whose caller holds the name already.
@@ -130,37 +127,59 @@ func (l *Locks) refuse(ctx context.Context, asked *Mutex, wait time.Duration) er
 	return about("lock", asked.name, errNested)
 }
 
-// takeTurn returns when it is the caller's turn to ask the servers.
-func (l *Locks) takeTurn(ctx context.Context, asked *Mutex, wait time.Duration) (*turnTaker, error) {
-	if wait == lockfsm.NoWait {
-		if turn := l.client.turns.try(asked.name, asked.shape); turn != nil {
-			return turn, nil
-		}
-		return nil, &RefusedError{Operation: "lock", Subject: asked.name, Status: lockfsm.Busy}
+// takeTurn adds the caller to those of its name.
+func (l *Locks) takeTurn(asked *Mutex, wait time.Duration) (*turnTaker, error) {
+	if wait != lockfsm.NoWait {
+		return l.client.turns.join(asked.name, asked.shape), nil
 	}
-	turn, err := l.client.turns.wait(ctx, asked.name, asked.shape, l.client.closing)
-	if err != nil {
-		return nil, about("lock", asked.name, err)
+	if turn := l.client.turns.try(asked.name, asked.shape); turn != nil {
+		return turn, nil
 	}
-	return turn, nil
+	return nil, &RefusedError{Operation: "lock", Subject: asked.name, Status: lockfsm.Busy}
 }
 
-// acquire takes the lock for a caller whose turn it is. done ends the turn.
-func (l *Locks) acquire(ctx context.Context, turn *turnTaker, wait time.Duration, options []MutexOption, done func()) (*Lock, error) {
+// acquire asks until the lock is granted. A caller that has met a limit waits for the place of another one. If there is
+// none, it retries a full queue for the server timeout, while the other clients step back.
+func (l *Locks) acquire(ctx context.Context, turn *turnTaker, wait time.Duration, options []MutexOption) (*Lock, error) {
+	var refusedSince time.Time
+	for retry := 0; ; {
+		lock, err := l.acquireInAnySession(ctx, turn, wait, options)
+		limit := limitIn(err)
+		switch {
+		case limit == nil || wait == lockfsm.NoWait || ctx.Err() != nil:
+			return lock, err
+		case err == error(limit) && limit.Status == 0, turn.stepBack(): // the former has stepped back when it yielded
+			if err = turn.awaitPlace(ctx, l.client.closing); err != nil && ctx.Err() != nil {
+				return nil, outOfTimeAt(ctx, limit)
+			}
+		case limit.Status == lockfsm.TooManyWaiters && (retry == 0 || time.Since(refusedSince) < l.client.serverTimeout()):
+			if retry++; retry == 1 {
+				refusedSince = time.Now()
+			}
+			err = l.client.backOff(ctx, limit, retry)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (l *Locks) acquireInAnySession(ctx context.Context, turn *turnTaker, wait time.Duration, options []MutexOption) (*Lock, error) {
+	if err := turn.awaitPlace(ctx, l.client.closing); err != nil {
+		return nil, err
+	}
 	for before := error(nil); ; {
 		session, err := l.pool.enter(ctx)
 		if err != nil {
-			done()
 			return nil, err
 		}
 		mutex := session.Mutex(turn.name, options...)
-		err = turn.acquire(ctx, mutex, wait)
-		if err == nil {
-			return newLock(ctx, l, mutex, func() { session.leave(); done() }), nil
+		mutex.mayStepBack = wait != lockfsm.NoWait
+		if err = turn.acquire(ctx, mutex, wait); err == nil {
+			return newLock(ctx, l, mutex, session.leave), nil
 		}
 		session.leave()
 		if !needsOtherSession(err, before) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
-			done()
 			return nil, err
 		}
 		before = err

@@ -32,6 +32,8 @@ type Mutex struct {
 	shape   lockfsm.Shape
 	inSet   bool
 	asking  atomic.Bool // a call is acquiring a seat or a shared grant
+
+	yieldsAlways, mayStepBack bool // at a limit: see limit.go
 }
 
 // MutexOption configures a Mutex.
@@ -94,15 +96,25 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	}
 	m.session.client.checkUnit("AtLeast", m.atLeast)
 	m.session.client.checkUnit("AtMost", m.atMost)
-	a := m.session.attempt(m, wait)
-	if m.caller != nil {
-		m.caller.sent()
+	for denials := (denials{}); ; {
+		if err := m.ask(ctx, wait); !isForbidden(err) || !denials.awaitRetry(ctx, m.session.client) {
+			return err
+		}
 	}
+}
+
+// ask makes one attempt.
+func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
+	const operation = "lock"
+	a := m.session.attempt(m, wait)
 	event, err := a.granted(ctx)
 	if err != nil {
 		err = m.waitError(ctx, a, wait, err)
 		a.cancel()
 		return err
+	}
+	if a.limit != nil {
+		return a.limit
 	}
 	if _, granted := event.(session.Granted); !granted {
 		return m.explainOptions(ctx, m.outcome(operation, event))

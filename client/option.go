@@ -42,19 +42,21 @@ type settings struct {
 	credentialPath *string
 	credential     *credentialFile // at that path
 
-	clock         func() time.Duration
-	timerInterval time.Duration
-	statusTimeout time.Duration
+	clock          func() time.Duration
+	timerInterval  time.Duration
+	statusTimeout  time.Duration
+	denialPatience time.Duration
 }
 
 func newSettings(options []Option) settings {
 	s := settings{
-		owner:         clienthook.DefaultOwner(os.Args[0]),
-		drift:         session.DefaultDrift,
-		logger:        slog.New(slog.DiscardHandler),
-		clock:         boottime.Now,
-		timerInterval: maxTimerInterval,
-		statusTimeout: defaultStatusTimeout,
+		owner:          clienthook.DefaultOwner(os.Args[0]),
+		drift:          session.DefaultDrift,
+		logger:         slog.New(slog.DiscardHandler),
+		clock:          boottime.Now,
+		timerInterval:  maxTimerInterval,
+		statusTimeout:  defaultStatusTimeout,
+		denialPatience: denialPatience,
 	}
 	for _, option := range options {
 		option(&s)

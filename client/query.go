@@ -128,10 +128,11 @@ func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected,
 	if at < 0 {
 		return server.Inspected{}, fmt.Errorf("client: %s is not among the endpoints", endpoint)
 	}
-	u := &unaryCall{try: invoking(&lockdv1.StatusRequest{}), shown: c.settings.credential.cached()}
-	answer, _, _, err := u.try(ctx, c.links[at])
-	if refusal, refused := answer.(server.Refusal); refused && u.retriesDenial(c.links[at], refusal) {
-		if again, _, _, _ := u.try(ctx, c.links[at]); again != nil {
+	try, l := invoking(&lockdv1.StatusRequest{}), c.links[at]
+	shown := c.settings.credential.present(l.address)
+	answer, _, _, err := try(ctx, l)
+	if refusal, _ := answer.(server.Refusal); refusal.Denial == server.Unauthenticated && l.refreshIdentity(shown) {
+		if again, _, _, _ := try(ctx, l); again != nil {
 			answer = again
 		}
 	}

@@ -205,8 +205,11 @@ func TestSimultaneousCallsShareFrames(t *testing.T) {
 	l := &link{}
 	l.streams = []*stream{{link: l, wake: make(chan struct{}, 1), pending: make(map[uint64]pendingCall)}}
 	for i := range maxFrameCalls + 1 {
-		l.send(1, nil, session.Send{Correlation: session.Correlation(i), Command: lockfsm.Renew{Sessions: []lockfsm.SessionID{1}}})
+		l.send(1, nil, session.Send{Correlation: session.Correlation(i), Command: lockfsm.Release{Name: "a", Token: 1}})
 	}
+	renewal := lockfsm.Renew{Sessions: []lockfsm.SessionID{1}}
+	l.send(1, nil, session.Send{Command: renewal})
+	require.Equal(t, renewal, l.streams[0].take()[0].Request, "a renewal overtakes the others")
 	require.Len(t, l.streams[0].take(), maxFrameCalls)
 	require.Len(t, l.streams[0].take(), 1)
 	require.Empty(t, l.streams[0].take())

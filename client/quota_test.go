@@ -97,3 +97,44 @@ func TestAWaitAtAQuotaGoesOnWhenThereIsRoom(t *testing.T) {
 		})
 	}
 }
+
+// inParallel requires that count calls succeed.
+func inParallel(t *testing.T, count int, call func(i int) error) {
+	outcomes := make(chan error)
+	for i := range count {
+		go func() { outcomes <- call(i) }()
+	}
+	for range count {
+		require.NoError(t, <-outcomes)
+	}
+}
+
+func TestSetsTakeTurnsAtAQuota(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("locks: 4")
+		c, _ := g.connect(oldSecret)
+		inParallel(t, 12, func(i int) error {
+			return c.DoAll(within(t), []string{fmt.Sprint("app/from/", i), fmt.Sprint("app/to/", i)}, noWork)
+		})
+		err := c.DoAll(within(t), []string{"app/1", "app/2", "app/3", "app/4", "app/5"}, noWork)
+		require.ErrorContains(t, err, "a set of 5 locks can never fit into the quota of secret:app (locks: 4)")
+		require.NoError(t, c.TryDoAll(within(t), []string{"app/1", "app/2", "app/3", "app/4"}, noWork))
+	})
+}
+
+func TestASetThatGivesUpAtAQuotaNamesIt(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("locks: 2")
+		c, _ := g.connect(oldSecret, client.WithServerTimeout(time.Second))
+		g.hold(c, time.Hour)
+		requireQuota(t, "locks: 2", func(ctx context.Context) error { return c.TryDoAll(ctx, []string{"app/a", "app/b"}, noWork) })
+	})
+}
+
+func TestMoreCallersShareAClientThanItsQuotasHaveRoomFor(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("waiters: 3, sessions: 1")
+		c, _ := g.connect(oldSecret)
+		inParallel(t, 300, func(int) error { return c.Do(within(t), "app/film", noWork) })
+	})
+}

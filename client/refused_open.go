@@ -3,11 +3,9 @@ package client
 import (
 	"context"
 	"time"
-
-	"lockd/server"
 )
 
-// refusedOpen is the latest refusal of a new session at a limit. A quota may stay reached while the client's other
+// refusedOpen is the latest refusal of a new session at a limit, or its denial. A quota may stay reached while the client's other
 // requests succeed, so recentErrors can't tell of it.
 type refusedOpen struct {
 	refusal *RefusedError
@@ -15,17 +13,19 @@ type refusedOpen struct {
 }
 
 // refusedOpenAge is how long a refusal explains a timeout. While a limit lasts, refusals come far more often.
-const refusedOpenAge = time.Second
+const refusedOpenAge = denialPatience
 
-func (c *Client) noteRefusedOpen(refusal server.Refusal) {
-	if refusal.Reason == server.Overloaded {
-		c.refusedOpen.Store(&refusedOpen{refusedCommand(refusal), time.Now()})
-	}
+func (c *Client) noteRefusedOpen(refusal *RefusedError) {
+	c.refusedOpen.Store(&refusedOpen{refusal, time.Now()})
 }
 
 // notOpenedError is the error of a caller whose time for opening a session is up.
 func (c *Client) notOpenedError(ctx context.Context) error {
-	if last := c.refusedOpen.Load(); last != nil && time.Since(last.at) < refusedOpenAge {
+	switch last := c.refusedOpen.Load(); {
+	case last == nil || time.Since(last.at) >= refusedOpenAge:
+	case last.refusal.denial != 0:
+		return last.refusal.about(opening, "")
+	default:
 		return &OutOfTimeError{Operation: opening, Cause: context.Cause(ctx), Trouble: last.refusal}
 	}
 	return c.outOfTimeError(ctx, opening)

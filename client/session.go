@@ -53,6 +53,7 @@ type Session struct {
 	timerAt       time.Duration // when the timer fires, by the client's clock, or session.Never
 
 	forbidden       *RefusedError // the denial that the present step delivers, or nil
+	deniedSince     time.Time     // the first denial of the Open
 	reauthenticated bool          // the Open was repeated after a denial
 }
 
@@ -80,6 +81,14 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration) (*Session, e
 		defer cancel()
 		ctx = limited
 	}
+	for denials := (denials{}); ; {
+		if s, err := c.openSession(ctx, ttl); !isForbidden(err) || !denials.awaitRetry(ctx, c) {
+			return s, err
+		}
+	}
+}
+
+func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*Session, error) {
 	s := newSession(c, ttl)
 	if !c.addSession(s) {
 		return nil, about(opening, "", ErrClosed)

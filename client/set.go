@@ -81,14 +81,13 @@ func (s *LockSet) giveBack(ctx context.Context) error {
 	granted := progress.GiveBack()
 	var unsent [lockset.Max]error
 	for _, i := range granted {
-		s.parts[i].mutex.caller.endWork()
+		s.parts[i].endTurn()
 		unsent[i] = s.parts[i].grant.attempt.release()
 	}
 	var taken, loss, other error
 	for _, i := range granted {
 		part := s.parts[i]
 		err := part.explainStale(part.mutex.finishUnlock(ctx, part.grant, unsent[i]))
-		part.endTurn()
 		switch {
 		case errors.Is(err, ErrRevoked), errors.Is(err, ErrReleasedByOthers):
 			taken = err

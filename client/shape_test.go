@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -55,7 +54,7 @@ func TestGoroutinesTakeSeatsUpToTheLowestLimit(t *testing.T) {
 		require.Equal(t, []int{1, 2, 0}, []int{first.Seat(), Seat(second.Context()), Seat(ctx)})
 		require.Greater(t, second.Token(), first.Token())
 		third, fourth := asking(ctx, c, "gpu", Seats(3)), asking(ctx, c, "gpu", Seats(3))
-		require.Equal(t, 2, count[lockfsm.Acquire](n.cluster), "the others wait in this process")
+		require.Empty(t, third)
 		require.NoError(t, first.Unlock(ctx))
 		require.ElementsMatch(t, []int{1, 3}, []int{(<-third).Seat(), (<-fourth).Seat()})
 	})
@@ -91,10 +90,10 @@ func TestAWriterBehindItsOwnProcessIsNotOvertakenByOtherClients(t *testing.T) {
 		flowing(t, func(t *testing.T, n *heldBack) {
 			c, ctx := n.client(), t.Context()
 			holder := mustLock(t, c, "a", shape)
-			second := asking(ctx, c, "a", Seats(1)) // it waits in the process
+			second := asking(ctx, c, "a", Seats(1))
 			writer, later := asking(ctx, c, "a"), asking(ctx, n.client(), "a", shape)
 			require.NoError(t, holder.Unlock(ctx))
-			for _, next := range []<-chan *Lock{writer, later, second} {
+			for _, next := range []<-chan *Lock{second, writer, later} {
 				synctest.Wait()
 				require.Len(t, next, 1)
 				require.NoError(t, (<-next).Unlock(ctx))
@@ -134,37 +133,6 @@ func TestASetTakesItsTurnBetweenReadersOfItsProcess(t *testing.T) {
 		require.Len(t, second, 1)
 		require.Equal(t, first.Token()+2, (<-second).Token())
 	})
-}
-
-// lateContext calls a function when it is asked why it has ended.
-type lateContext struct {
-	context.Context
-	meanwhile func()
-}
-
-func (c lateContext) Err() error { c.meanwhile(); return c.Context.Err() }
-
-func (c lateContext) Value(key any) any { c.meanwhile(); return c.Context.Value(key) }
-
-func TestATurnThatComesAsTheWaitEndsIsPassedOn(t *testing.T) {
-	var all turns
-	done := all.try("a", lockfsm.Exclusive).leave
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	_, err := all.wait(lateContext{ended, sync.OnceFunc(done)}, "a", lockfsm.Shared, nil)
-	require.ErrorIs(t, err, context.Canceled)
-	require.Empty(t, all.byName)
-}
-
-// All names share one mutex, so the cost must not grow with the length of the queue.
-func BenchmarkGivingUpBehindManyWaiters(b *testing.B) {
-	var all turns
-	for range 100_000 {
-		all.join("a", lockfsm.Exclusive)
-	}
-	for b.Loop() {
-		all.join("a", lockfsm.Exclusive).withdraw()
-	}
 }
 
 func TestMoreReadersWaitThanASessionHasRoomFor(t *testing.T) {

@@ -39,6 +39,7 @@ type stream struct {
 	calls            uint64
 	callsAtLastCheck uint64 // value of calls at the latest check for use
 	queue            []wire.Call
+	renewals         []wire.Call            // which overtake the queue
 	pending          map[uint64]pendingCall // by the number of the call
 	waits            int                    // pending calls that may wait for a lock
 	delivering       bool                   // answers are being delivered; calls queued meanwhile are sent afterwards
@@ -61,7 +62,7 @@ func (s *stream) run(ctx context.Context) {
 	if denied {
 		s.link.denied.Store(&deniedStream{s.shown, time.Now()})
 	}
-	s.link.streamFailed(greeted || denied && s.link.kind == throughRelay)
+	s.link.streamFailed(greeted && !denied || denied && s.link.kind == throughRelay) // a leader that denies is relayed to
 	if cause := context.Cause(ctx); cause == errNoAnswer {
 		err = cause
 	}
@@ -92,7 +93,9 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.link.streamOpened()
+	if s.link.kind != toEndpoint || s.link.denied.Load() == nil {
+		s.link.streamOpened()
+	}
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -134,7 +137,7 @@ func (s *stream) gather() {
 func (s *stream) queued() int {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
-	return len(s.queue)
+	return len(s.queue) + len(s.renewals)
 }
 
 // open opens the channel and greets the server. Unless it is an endpoint, the server must identify itself before
@@ -164,6 +167,7 @@ func (s *stream) open(ctx context.Context) (channel, error) {
 		return nil, err
 	}
 	s.begun = time.Time{}
+	l.client.settings.credential.noteAccepted(s.shown)
 	return to, l.checkIdentity(ctx, replies)
 }
 
@@ -202,9 +206,13 @@ func (s *stream) flush(to channel) error {
 func (s *stream) take() []wire.Call {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
-	n := min(len(s.queue), maxFrameCalls)
-	calls := s.queue[:n:n]
-	s.queue = s.queue[n:]
+	from := &s.queue
+	if len(s.renewals) > 0 {
+		from = &s.renewals
+	}
+	n := min(len(*from), maxFrameCalls)
+	calls := (*from)[:n:n]
+	*from = (*from)[n:]
 	return calls
 }
 
@@ -226,7 +234,7 @@ func (s *stream) setDelivering(delivering bool) {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
 	s.delivering, s.askedSince = delivering, 0
-	if !delivering && len(s.queue) > 0 {
+	if !delivering && len(s.queue)+len(s.renewals) > 0 {
 		wakeUp(s.wake)
 	}
 }
@@ -239,6 +247,10 @@ func (s *stream) deliver(replies []wire.Reply) error {
 		}
 		if reply.ID == greeting.ID {
 			s.measureLatency()
+			s.link.client.settings.credential.noteAccepted(s.shown)
+			if s.link.denied.Swap(nil) != nil {
+				s.link.streamOpened()
+			}
 			s.link.client.updateMembers(reply.Answer)
 			continue
 		}
@@ -255,10 +267,14 @@ func (s *stream) deliver(replies []wire.Reply) error {
 			s.deny(pending, input.(session.Refusal), refusedCommand(refusal))
 			continue
 		}
-		if _, opens := pending.command.(lockfsm.Open); opens {
-			s.link.client.noteRefusedOpen(refusal)
+		if _, opens := pending.command.(lockfsm.Open); opens && refusal.Reason == server.Overloaded {
+			s.link.client.noteRefusedOpen(refusedCommand(refusal))
 		}
-		pending.session.step(input)
+		if refusal.Reason == server.Overloaded {
+			pending.session.refusedAtLimit(input.(session.Refusal))
+		} else {
+			pending.session.step(input)
+		}
 		// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.
 		if refused {
 			s.link.client.logRefusal(s.link.address, refusal)

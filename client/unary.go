@@ -38,7 +38,8 @@ type unaryCall struct {
 	maybeExecuted bool          // an attempt may have been executed, or may still be
 
 	shown           string // the credential when the latest attempt began
-	reauthenticated bool   // the call was repeated after a denial
+	reauthenticated bool   // the call was repeated with another identity
+	denials         denials
 }
 
 // ask makes a unary call, at any endpoint that answers it.
@@ -66,7 +67,7 @@ func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, done bool, err error) {
 	attempt, cancel := context.WithTimeout(ctx, u.timeout)
 	defer cancel()
-	u.shown = u.client.settings.credential.cached()
+	u.shown = u.client.settings.credential.present(at.address)
 	answer, leader, sent, err := u.try(attempt, at)
 	if answer == nil {
 		if !hasEnded(ctx) {
@@ -83,7 +84,7 @@ func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, d
 	}
 	switch a := answer.(type) {
 	case server.Refusal:
-		return nil, false, u.refused(at, a, leader)
+		return nil, false, u.refused(ctx, at, a, leader)
 	case lockfsm.Result:
 		if notices := a.Notices.All(); len(notices) > 0 {
 			return nil, false, about(u.operation, u.subject, newRevokedError(&notices[0]))
@@ -93,6 +94,7 @@ func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, d
 		}
 	}
 	u.client.recentErrors.clear()
+	u.client.settings.credential.noteAccepted(u.shown)
 	at.connections.leaderAnswered()
 	return answer, true, nil
 }
@@ -104,9 +106,9 @@ func hasEnded(ctx context.Context) bool {
 }
 
 // refused chooses the next endpoint after a refusal. It returns an error if the refusal is final.
-func (u *unaryCall) refused(at *link, refusal server.Refusal, leader wire.Address) error {
+func (u *unaryCall) refused(ctx context.Context, at *link, refusal server.Refusal, leader wire.Address) error {
 	why := refusedBy(u.operation, u.subject, refusal)
-	if u.retriesDenial(at, refusal) {
+	if u.retriesDenial(ctx, at, refusal) {
 		return nil
 	}
 	if refusal.Denial != 0 {

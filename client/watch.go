@@ -67,7 +67,7 @@ func (w *watch) run(ctx context.Context) error {
 	}
 	for {
 		at := c.links[c.guess.Load()]
-		w.call.shown = c.settings.credential.cached()
+		w.call.shown = c.settings.credential.present(at.address)
 		err := w.receive(ctx, at)
 		if err == errLoopEnded {
 			return err
@@ -107,7 +107,8 @@ func (w *watch) receive(ctx context.Context, at *link) error {
 }
 
 func (w *watch) deliver(events []*lockdv1.Event) error {
-	w.call.misses, w.unknown, w.call.reauthenticated = 0, 0, false
+	w.call.misses, w.unknown, w.call.reauthenticated, w.call.denials = 0, 0, false, denials{}
+	w.call.client.settings.credential.noteAccepted(w.call.shown)
 	w.call.client.recentErrors.clear()
 	for _, m := range events {
 		w.cursor = m.GetCursor()
@@ -125,7 +126,7 @@ func (w *watch) failed(ctx context.Context, at *link, err error) error {
 	refusal, refused := answer.(server.Refusal)
 	switch {
 	case refusal.Denial != 0:
-		return w.call.refused(at, refusal, wire.Address{})
+		return w.call.refused(ctx, at, refusal, wire.Address{})
 	case status.Code(err) == codes.InvalidArgument:
 		return w.call.refusal(0, server.Invalid, status.Convert(err).Message())
 	case status.Code(err) == codes.Unimplemented:

@@ -8,17 +8,27 @@ import (
 	"lockd/transport"
 )
 
-// maxInbox is how many events may wait before post blocks. Each item of a batch counts as one.
+// maxInbox is how many events of one lane may wait before post blocks. Each item of a batch counts as one.
 const maxInbox = 16 << 10
+
+// lane is a kind of event that has room of its own in the inbox, so that no other kind can keep it out.
+type lane int
+
+const (
+	otherLane   lane = iota
+	memberLane       // messages of other members
+	renewalLane      // calls among which one is a renewal
+	lanes
+)
 
 // inbox holds the events that the server has not been told yet.
 type inbox struct {
 	wake chan struct{} // signals that the inbox is not empty
 
 	mutex  sync.Mutex
-	room   sync.Cond
+	room   [lanes]sync.Cond
 	events []event
-	weight int // of the events
+	weight [lanes]int // of the events
 	// durable is the sequence of the newest durable record, and stands for all earlier ones. So the disk needs no room
 	// in the inbox, and never waits for it. If it did, the disk and the loop could wait for each other.
 	durable   uint64
@@ -31,16 +41,20 @@ type event any
 
 func newInbox() *inbox {
 	i := &inbox{wake: make(chan struct{}, 1)}
-	i.room.L = &i.mutex
+	for l := range lanes {
+		i.room[l].L = &i.mutex
+	}
 	return i
 }
 
-// post adds events, and blocks while the inbox is full. False: the inbox is closed, and nothing was added.
+// post adds events, and blocks while their lane is full. False: the inbox is closed, and nothing was added.
 func (i *inbox) post(events ...event) bool {
+	l, weight := classify(events)
 	i.mutex.Lock()
-	for i.weight >= maxInbox && !i.closed {
-		i.room.Wait()
+	for i.weight[l] >= maxInbox && !i.closed {
+		i.room[l].Wait()
 	}
+	i.weight[l] += weight
 	return i.add(events)
 }
 
@@ -58,18 +72,25 @@ func (i *inbox) add(events []event) bool {
 		return false
 	}
 	i.events = append(i.events, events...)
-	for _, e := range events {
-		i.weight += weightOf(e)
-	}
 	i.signal()
 	return true
 }
 
-func weightOf(e event) int {
-	if call, is := e.(transport.Call); is {
-		return operation.Of(call.Request).Weight()
+func classify(events []event) (l lane, weight int) {
+	for _, e := range events {
+		switch e := e.(type) {
+		case transport.Call:
+			traits := operation.Of(e.Request)
+			if weight += traits.Weight(); traits.Renews {
+				l = renewalLane
+			}
+		case raft.Receive:
+			l, weight = memberLane, weight+1
+		default:
+			weight++
+		}
 	}
-	return 1
+	return l, weight
 }
 
 // persisted records up to which record the disk is durable.
@@ -97,10 +118,12 @@ func (i *inbox) take(empty []event) ([]event, bool) {
 		i.delivered = i.durable
 		taken = append(taken, raft.Persisted{Sequence: i.durable})
 	}
-	if i.weight >= maxInbox {
-		i.room.Broadcast()
+	for l := range lanes {
+		if i.weight[l] >= maxInbox {
+			i.room[l].Broadcast()
+		}
+		i.weight[l] = 0
 	}
-	i.weight = 0
 	return taken, !i.closed
 }
 
@@ -116,6 +139,8 @@ func (i *inbox) close() {
 	i.mutex.Lock()
 	defer i.mutex.Unlock()
 	i.closed = true
-	i.room.Broadcast()
+	for l := range lanes {
+		i.room[l].Broadcast()
+	}
 	i.signal()
 }

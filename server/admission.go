@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -32,6 +33,49 @@ func (s *Server) obstacle(command lockfsm.Command, by asker) limitRefusal {
 		return limitRefusal{codeTooManyCalls, crowded}
 	}
 	return limitRefusal{codeMemoryLimit, s.lackOfMemory(command, by)}
+}
+
+// hasRoomFor tells whether the calls in flight leave room for a request. The last eighth of MaxCalls is a reserve, half
+// of it for renewals and half for giving back, so that neither can use up what the other needs.
+func (s *Server) hasRoomFor(request Request) bool {
+	calls, limit := s.inFlight(), s.config.MaxCalls
+	if 2*calls < limit || calls >= limit {
+		return calls < limit
+	}
+	switch r := request.(type) {
+	case lockfsm.Renew:
+		return len(r.Sessions) != 1 || s.admitRenewal(r.Sessions[0])
+	case Hold:
+		return r.Ticket == 0 || s.admitRenewal(r.Ticket)
+	}
+	if givesBack(request) {
+		return 16*(calls-len(s.renewals.preferred)) < 15*limit
+	}
+	return operation.Of(request).Path != operation.Read || !s.onlyReserveIsLeft() // see also crowdsOut
+}
+
+// admitRenewal is for a member that has half of its calls in flight. It admits one renewal for each live session until
+// the log has moved on. So a flood of renewals takes no room from other calls, nor from other sessions.
+func (s *Server) admitRenewal(session lockfsm.SessionID) bool {
+	r := &s.renewals
+	_, lives := s.machine.Session(session)
+	if !lives || r.preferred[session] || s.onlyReserveIsLeft() && 16*len(r.preferred) >= s.config.MaxCalls {
+		return false
+	}
+	if r.preferred == nil {
+		r.preferred = map[lockfsm.SessionID]bool{}
+	}
+	r.preferred[session] = true
+	return true
+}
+
+// givesBack tells whether a request ends a grant, a wait or a session.
+func givesBack(request Request) bool {
+	switch request.(type) {
+	case lockfsm.Release, lockfsm.Cancel, lockfsm.Close, lockfsm.Revoke, Unhold:
+		return true
+	}
+	return false
 }
 
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:

@@ -89,7 +89,7 @@ func (s *Server) applyEntry(e *raft.Entry) {
 	if err := applyToMachine(s.machine, e, &s.applied); err != nil {
 		panic(fmt.Sprintf("server: entry %d can't be applied: %v", e.Index, err))
 	}
-	s.appliedTerm = e.Term
+	s.appliedTerm, s.renewals.preferred = e.Term, nil
 	s.publishEvents()
 	if e.Kind == raft.KindEmpty && e.Term == s.leaderTerm {
 		s.collectOrphans()

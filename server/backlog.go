@@ -2,28 +2,46 @@ package server
 
 import "lockd/lockfsm"
 
-// backlogDivisor says when requests for sessions and locks begin to wait: when those that are proposed and not applied
-// have Raft.MaxUncommittedBytes divided by this.
+// backlogDivisor says when commands begin to wait: when those that are proposed and not applied have
+// Raft.MaxUncommittedBytes divided by this.
 const backlogDivisor = 64
 
-// backlog holds requests for sessions and locks while the log has enough of them in flight. A renewal can't overtake
+// backlog holds commands other than renewals while the log has enough of them in flight. A renewal can't overtake
 // anything in the log, and megabytes ahead of it may take longer to replicate than its lease lasts. Here it can.
+//
+// Calls that give something back overtake the requests for sessions and locks. No request overtakes them, because it
+// may ask for what its client has just given back.
 type backlog struct {
-	order []CallID // also of callers that have hung up
-	calls map[CallID]Call
+	requests, returns []waitingCall // also of callers that have hung up
+	calls             map[CallID]Call
+	arrivals          uint64
+}
+
+type waitingCall struct {
+	id      CallID
+	arrival uint64
 }
 
 func (b *backlog) add(c Call) {
 	if b.calls == nil {
 		b.calls = map[CallID]Call{}
 	}
-	b.order, b.calls[c.ID] = append(b.order, c.ID), c
+	queue := &b.requests
+	if givesBack(c.Request) {
+		queue = &b.returns
+	}
+	b.arrivals++
+	*queue, b.calls[c.ID] = append(*queue, waitingCall{c.ID, b.arrivals}), c
 }
 
-// mustWaitItsTurn tells whether a request goes into the backlog. One for which there is no room is refused at once.
+// mustWaitItsTurn tells whether a call goes into the backlog. A request for which there is no room is refused at once.
 func (s *Server) mustWaitItsTurn(c Call) bool {
 	if len(s.backlog.calls) == 0 && s.logHasRoom() {
 		return false
+	}
+	if givesBack(c.Request) {
+		batch := s.batches.parts[c.ID]
+		return batch == nil || !batch.renews // whose answers would wait for it
 	}
 	switch r := c.Request.(type) {
 	case lockfsm.Command:
@@ -40,29 +58,41 @@ func (s *Server) logHasRoom() bool {
 }
 
 // backlogDue tells whether submitBacklog has something to do.
-func (s *Server) backlogDue() bool { return len(s.backlog.order) > 0 && s.logHasRoom() }
+func (s *Server) backlogDue() bool {
+	return len(s.backlog.requests)+len(s.backlog.returns) > 0 && s.logHasRoom()
+}
 
-// submitBacklog handles the oldest requests, as far as the log has room.
+// submitBacklog handles the oldest calls of both kinds, as far as the log has room.
 func (s *Server) submitBacklog() {
-	for b := &s.backlog; s.backlogDue(); b.order = b.order[1:] {
-		id := b.order[0]
-		call, waits := b.calls[id]
-		delete(b.calls, id)
-		switch {
-		case !waits:
-		case s.handover.stopping:
-			s.refuse(id, Stopping, "")
-		default:
-			s.start(call)
+	for b := &s.backlog; s.backlogDue(); {
+		if len(b.returns) > 0 {
+			s.submitFirst(&b.returns)
+		}
+		if len(b.requests) > 0 && (len(b.returns) == 0 || b.requests[0].arrival < b.returns[0].arrival) {
+			s.submitFirst(&b.requests)
 		}
 	}
 }
 
-// failBacklog refuses the requests when leadership is lost. None of them was proposed.
+func (s *Server) submitFirst(queue *[]waitingCall) {
+	id := (*queue)[0].id
+	*queue = (*queue)[1:]
+	call, waits := s.backlog.calls[id]
+	delete(s.backlog.calls, id)
+	switch {
+	case !waits:
+	case s.handover.stopping:
+		s.refuse(id, Stopping, "")
+	default:
+		s.start(call)
+	}
+}
+
+// failBacklog refuses the calls when leadership is lost. None of them was proposed.
 func (s *Server) failBacklog() {
-	for _, id := range s.backlog.order {
-		if _, waits := s.backlog.calls[id]; waits {
-			s.refuse(id, NotLeader, "")
+	for _, c := range append(s.backlog.returns, s.backlog.requests...) {
+		if _, waits := s.backlog.calls[c.id]; waits {
+			s.refuse(c.id, NotLeader, "")
 		}
 	}
 	s.backlog = backlog{}

@@ -34,6 +34,7 @@ type batchCall struct {
 	answers   []ItemAnswer // the state is zero until the log has decided; that of a part in a queue may change again
 	undecided int          // how many states are zero
 	refusals  []Reason     // of parts, for the statistics
+	renews    bool         // an item renews a grant
 	hasNews   bool         // a part has its final answer
 	failure   string       // why the leader can't decide a part; empty: it can
 	due       time.Duration
@@ -68,7 +69,7 @@ func (s *Server) handleBatch(call Call, request HoldBatch) {
 
 // startParts starts renewals and releases first, so that it is the new requests that meet a limit.
 func (s *Server) startParts(b *batchCall, from Origin) {
-	renews := slices.ContainsFunc(b.Items, BatchItem.renews)
+	b.renews = slices.ContainsFunc(b.Items, BatchItem.renews)
 	s.refuseMalformed(b)
 	for _, urgent := range [...]bool{true, false} {
 		for i := range b.Items {
@@ -78,7 +79,7 @@ func (s *Server) startParts(b *batchCall, from Origin) {
 			}
 			s.batches.parts[id] = b
 			part := Call{ID: id, Request: item.request(), From: from}
-			if renews && s.mustWaitItsTurn(part) { // which would hold up the renewals
+			if b.renews && s.mustWaitItsTurn(part) { // which would hold up the renewals
 				s.refuse(id, Overloaded, crowded)
 			} else {
 				s.dispatch(part)

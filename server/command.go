@@ -57,7 +57,7 @@ func (s *Server) refusalReason(request Request) Reason {
 		return Stopping
 	case !s.leads() && needsLog(request):
 		return NotLeader
-	case s.inFlight() >= s.config.MaxCalls:
+	case !s.hasRoomFor(request):
 		return Overloaded
 	}
 	return 0
@@ -160,7 +160,10 @@ func (s *Server) appendCommand(command lockfsm.Command, p proposal) error {
 	}
 	p.index = index
 	if addsToState(command) {
-		p.growth, p.bytes = fixedGrowth+int64(len(s.encoded)), entryOverhead+len(s.encoded)
+		p.growth = fixedGrowth + int64(len(s.encoded))
+	}
+	if p.command != nil {
+		p.bytes = entryOverhead + len(s.encoded)
 	}
 	s.calls.addProposal(p)
 	s.statistics.Proposed++

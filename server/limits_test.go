@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -173,6 +174,60 @@ func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
 			require.IsType(t, lockfsm.Result{}, c.answers[id])
 		}
 	}
+}
+
+func TestNoFloodTakesTheRoomOfRenewalsAndReleases(t *testing.T) {
+	for name, floods := range map[string][]string{
+		"releases": {"release"}, "renewals": {"renewal"}, "unknown sessions": {"unknown"}, "checks": {"check"},
+		"renewals, then requests": {"renewal", "acquire"}, "all": {"renewal", "acquire", "check", "release"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 256 << 10 })
+			ann, bob, leader := c.open(time.Hour), c.open(time.Hour), c.leader()
+			release := lockfsm.Release{Name: "a", Token: c.grant(ann, 1, "a")}
+			for _, flood := range floods {
+				for i := range 2 * leader.server.config.MaxCalls {
+					c.send(leader, map[string]Request{
+						"release": lockfsm.Release{Name: "b", Token: 1}, "acquire": acquire(bob, 0, fmt.Sprint(i)),
+						"renewal": renew(bob), "unknown": renew(lockfsm.SessionID(1e6 + i)), "check": Check{Name: "b", Token: 1},
+					}[flood])
+				}
+			}
+			before := leader.server.machine.Revision()
+			spared := []CallID{c.send(leader, renew(ann))}
+			if !slices.Contains(floods, "release") {
+				spared = append(spared, c.send(leader, release))
+			}
+			if len(floods) == 1 && floods[0] != "release" && floods[0] != "check" {
+				spared = append(spared, c.send(leader, acquire(ann, 2, "c")))
+			}
+			c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+			for _, id := range spared {
+				require.IsType(t, lockfsm.Result{}, c.answers[id])
+			}
+			require.Less(t, c.answers[spared[0]].(lockfsm.Result).Revision-before, uint64(100), "the renewal overtakes the flood")
+		})
+	}
+}
+
+func TestTheBacklogLetsNoRequestOvertakeAReleaseAndStarvesNone(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 8 << 10 })
+	ann, leader := c.open(time.Hour), c.leader()
+	release := lockfsm.Release{Name: "a", Token: c.grant(ann, 1, "a")}
+	flood := func() (last CallID) {
+		for range 50 {
+			last = c.send(leader, lockfsm.Release{Name: "b", Token: 1})
+		}
+		return last
+	}
+	flood()
+	c.send(leader, release)
+	again := acquire(ann, 2, "a")
+	again.Wait = lockfsm.NoWait
+	try, last := c.send(leader, again), flood()
+	c.until(func() bool { return c.answers[last] != nil })
+	require.Equal(t, lockfsm.OK, c.answers[try].(lockfsm.Result).Status)
+	require.Less(t, c.answers[try].(lockfsm.Result).Revision, c.answers[last].(lockfsm.Result).Revision)
 }
 
 func TestARenewalOvertakesLargeRequests(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"lockd/internal/product/access"
 	"lockd/internal/product/operation"
@@ -32,7 +33,7 @@ func defineCommands() {
 	command(func(o lockfsm.Open) traits {
 		return traits{Retry: deduplicatedIf(o.Nonce != 0), Needs: access.Under("", access.Lock)}
 	})
-	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent, Needs: toKeep} })
+	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent, Needs: toKeep, Renews: true} })
 	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe, Needs: toKeep} })
 	command(func(a lockfsm.Acquire) traits {
 		return traits{
@@ -55,7 +56,8 @@ func defineTickets() {
 	define((*Server).handleHold, func(h Hold) traits {
 		return traits{
 			Path: operation.Log, Retry: operation.Idempotent, Needs: h.needs(), MayWait: h.mayWait(), Bytes: len(h.Value),
-			Since: lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
+			Renews: h.Ticket != 0 && h.Token != 0,
+			Since:  lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
 		}
 	})
 	define((*Server).handleUnhold, func(Unhold) traits {
@@ -64,7 +66,7 @@ func defineTickets() {
 	define((*Server).handleBatch, func(b HoldBatch) traits {
 		return traits{
 			Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Items: len(b.Items),
-			Since: batchVersion,
+			Since: batchVersion, Renews: slices.ContainsFunc(b.Items, BatchItem.renews),
 			Needs: access.Identified(), // each item has the need of its Hold or Unhold
 		}
 	})

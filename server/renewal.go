@@ -24,6 +24,8 @@ type renewals struct {
 	due          time.Duration // when they must be proposed at the latest
 	batchUntil   time.Duration // renewals that come in before this time wait for others
 	entryPending bool          // another entry goes out with the next Drain
+	// preferred has the sessions that admitRenewal has let in since the last entry was applied.
+	preferred map[lockfsm.SessionID]bool
 }
 
 // renewal is a call for one session's renewal.

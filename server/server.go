@@ -21,8 +21,9 @@ type Config struct {
 	// that, its size counts instead.
 	SnapshotBytes int
 	// MaxCalls bounds the calls in flight. Acquires of held locks take at most half of it, and all Acquires that may
-	// wait three quarters. Listings take at most an eighth, and new sessions and locks leave an eighth. However many
-	// clients queue for a lock, its holder can still release it, and all sessions can renew.
+	// wait three quarters. Listings take at most an eighth, and a flood of renewals half. The last eighth is shared
+	// evenly by renewals and by calls that give something back. However many clients queue for a lock, its holder can
+	// still release it, and all sessions can renew.
 	MaxCalls int
 	// ClockInterval is how often an idle leader writes the time into the log while sessions live. Without these
 	// entries, leaders that change again and again would never reach the deadline of a dead session.

@@ -31,7 +31,7 @@ type table struct {
 	blocking int
 	// growth bounds what the proposed commands add to the lock machine's bytes.
 	growth int64
-	// bytes is the size in the log of the proposed requests for sessions and locks.
+	// bytes is the size in the log of the commands that are proposed for clients, without renewals.
 	bytes int
 }
 
@@ -68,10 +68,9 @@ func newTable() table {
 func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.closing) }
 
 // check panics if a counter contradicts the calls. A wrong one would refuse calls for ever, or admit too many.
-// An entry's growth is more than its size in the log.
 func (t *table) check() {
 	counted := len(t.waiting) <= t.blocking && t.blocking <= len(t.placeOf) && 0 <= t.pages && t.pages <= len(t.reading)
-	if !counted || t.bytes < 0 || t.growth < int64(t.bytes) || len(t.proposed) == 0 && t.growth != 0 {
+	if !counted || t.bytes < 0 || t.growth < 0 || len(t.proposed) == 0 && (t.growth != 0 || t.bytes != 0) {
 		panic("server: the counters of the calls in flight are wrong")
 	}
 }

@@ -91,6 +91,8 @@ type callCost struct {
 	waits int // the same if it may wait for a lock. Half of the calls may, which leaves room for renewals
 	pages int // 1: asks for a page of locks, waiters or sessions. At most maxPages may
 	bytes int // of its value
+	// renewals is the same as calls if it renews. Renewals have a bound of their own, which other calls can't use up.
+	renewals int
 }
 
 func costOf(request server.Request) callCost {
@@ -98,6 +100,9 @@ func costOf(request server.Request) callCost {
 	cost := callCost{calls: traits.Weight(), bytes: traits.Bytes}
 	if traits.MayWait {
 		cost.waits = cost.calls
+	}
+	if traits.Renews {
+		cost.renewals = cost.calls
 	}
 	if traits.Page {
 		cost.pages = 1
@@ -155,6 +160,7 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 		t.open[id] = claim
 		t.countWaits(claim.waits)
 		t.used.calls += claim.calls
+		t.used.renewals += claim.renewals
 		t.used.pages += claim.pages
 		t.used.bytes += claim.bytes
 		call := Call{ID: id, Request: r.Request, From: t.from, Caller: &streamCall{t, id, r.ID}}
@@ -192,7 +198,10 @@ func (t *conversation) countWaits(change int) {
 
 func (t *conversation) roomFor(c callCost) bool {
 	bound := t.clients.config.MaxStreamCalls
-	return t.used.calls < bound &&
+	if c.renewals > 0 {
+		return t.used.renewals < bound
+	}
+	return t.used.calls-t.used.renewals < bound &&
 		(c.waits == 0 || 2*t.used.waits < bound) &&
 		(c.pages == 0 || t.used.pages < maxPages)
 }
@@ -211,6 +220,7 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	delete(t.open, s.id)
 	t.countWaits(-claim.waits)
 	t.used.calls -= claim.calls
+	t.used.renewals -= claim.renewals
 	t.used.pages -= claim.pages
 	t.used.bytes -= claim.bytes
 	switch reply := (wire.Reply{ID: s.clientID, Answer: answer, Leader: leader}); {
@@ -222,6 +232,9 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	}
 	t.chargeMemory()
 	t.mutex.Unlock()
+	if _, refused := answer.(server.Refusal); claim.renewals > 0 && !refused {
+		t.slot.Renewed()
+	}
 }
 
 func (s *streamCall) Wake() { s.conversation.wake() }
@@ -296,9 +309,9 @@ func (t *conversation) releaseUnsent() {
 	clear(t.unsentGrants)
 }
 
-// reply queues refusals. The replies are bounded even if the client reads none: MaxStreamCalls for the calls in flight,
-// MaxStreamCalls that were queued when awaitReader let the last frame in, and MaxFrameCalls refusals for that frame.
-// Likewise there are at most twice maxPages pages.
+// reply queues refusals. The replies are bounded even if the client reads none: twice MaxStreamCalls for the calls in
+// flight, MaxStreamCalls that were queued when awaitReader let the last frame in, and MaxFrameCalls refusals for that
+// frame. Likewise there are at most twice maxPages pages.
 func (t *conversation) reply(replies ...wire.Reply) {
 	if len(replies) == 0 {
 		return

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
+	"lockd/internal/product/operation"
 	"lockd/raft"
 	"lockd/wire"
 )
@@ -36,10 +37,10 @@ const (
 type relay struct {
 	peers   *Peers
 	closing <-chan struct{}
-	limit   int64 // calls at one time. At most half of them may wait for locks, so that there is always room for renewals
+	limit   int64 // renewals at one time, and again other calls. At most half of those may wait for locks
 
-	calls, waits  atomic.Int64
-	leaderTimeout atomic.Int64 // in nanoseconds: see ClientsConfig.LeaderTimeout
+	calls, waits, renewals atomic.Int64
+	leaderTimeout          atomic.Int64 // in nanoseconds: see ClientsConfig.LeaderTimeout
 
 	mutex   sync.Mutex
 	current *leadership
@@ -100,23 +101,23 @@ func (r *relay) awaitLeader(ctx context.Context) *leadership {
 }
 
 // admit counts a call towards the limits, until finish. It returns false if a limit is reached.
-func (r *relay) admit(weight int64, waits bool) bool {
-	calls, waiting := r.calls.Add(weight), int64(0)
-	if waits {
-		waiting = r.waits.Add(weight)
-	}
-	if calls <= r.limit && 2*waiting <= r.limit {
+func (r *relay) admit(call operation.Traits) bool {
+	if r.count(call, int64(call.Weight())) {
 		return true
 	}
-	r.finish(weight, waits)
+	r.finish(call)
 	return false
 }
 
-func (r *relay) finish(weight int64, waits bool) {
-	r.calls.Add(-weight)
-	if waits {
-		r.waits.Add(-weight)
+func (r *relay) finish(call operation.Traits) { r.count(call, -int64(call.Weight())) }
+
+// count returns whether the calls of this kind are within their limits afterwards.
+func (r *relay) count(call operation.Traits, change int64) bool {
+	if call.Renews {
+		return r.renewals.Add(change) <= r.limit
 	}
+	fits := r.calls.Add(change) <= r.limit
+	return (!call.MayWait || 2*r.waits.Add(change) <= r.limit) && fits
 }
 
 // isSelf returns whether this node is the leader.

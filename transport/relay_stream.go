@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"lockd/internal/product/operation"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
@@ -54,10 +55,11 @@ func (c *Clients) connectToLeader(stream grpc.ServerStream) error {
 // relayStream passes frames on unchanged, in both directions. Each direction has gRPC's flow control, so a client that
 // does not read its replies delays no other.
 func (c *Clients) relayStream(stream grpc.ServerStream, to *relayConnection) error {
-	if !c.relay.admit(1, true) {
+	endless := operation.Traits{MayWait: true}
+	if !c.relay.admit(endless) {
 		return errTooManyRelayed
 	}
-	defer c.relay.finish(1, true)
+	defer c.relay.finish(endless)
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	leader, err := lockdv1.NewLockdClient(to).Connect(metadata.NewOutgoingContext(ctx, relayMetadata(ctx)))

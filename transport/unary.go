@@ -52,6 +52,15 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 		slot.BeginWait()
 		defer slot.EndWait()
 	}
+	response, err := answerOrRelay[Response](ctx, c, call)
+	if err == nil && call.traits.Renews {
+		slot.Renewed()
+	}
+	return response, err
+}
+
+func answerOrRelay[Response proto.Message](ctx context.Context, c *Clients, call unaryCall) (Response, error) {
+	request := call.request
 	if to := c.knownLeader(ctx, call); to != nil {
 		response, err := remote[Response](ctx, c.relay, to, call)
 		if search := (leaderSearch{Search: leadersearch.New(request)}); !search.shouldRetry(err) {
@@ -106,11 +115,10 @@ func local[Response proto.Message](ctx context.Context, c *Clients, request serv
 
 // remote lets the leader answer. The call there ends when the client disconnects, and has the same deadline.
 func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConnection, call unaryCall) (response Response, err error) {
-	weight, waits := int64(call.traits.Weight()), call.traits.MayWait
-	if !r.admit(weight, waits) {
+	if !r.admit(call.traits) {
 		return response, refuse(server.Overloaded, "too many calls are relayed by this member")
 	}
-	defer r.finish(weight, waits)
+	defer r.finish(call.traits)
 	var reached peer.Peer
 	outgoing, header, acquire := relayMetadata(ctx), metadata.MD{}, unsequencedIn(ctx)
 	if acquire != nil && acquire.place != 0 {

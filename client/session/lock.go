@@ -144,6 +144,14 @@ func (s *Session) cancel(l *lock) {
 	l.request = s.addNumbered(&request{command: lockfsm.Cancel{Target: l.request.sequence}, lock: l})
 }
 
+// Awaits returns the handle of the Acquire that a correlation belongs to, if the application still waits for its grant.
+func (s *Session) Awaits(correlation Correlation) (handle Handle, waits bool) {
+	if r := s.find(correlation); r != nil && r.lock != nil && r.lock.stage == requested {
+		return r.lock.handle, true
+	}
+	return 0, false
+}
+
 // Refused reports why the servers have not accepted a handle's request so far, if they keep refusing it for lack of
 // capacity.
 func (s *Session) Refused(now time.Duration, handle Handle) (why Refusal, refused bool) {

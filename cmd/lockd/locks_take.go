@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/product/clienthook"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/lockset"
 )
@@ -26,16 +27,37 @@ var errWaitOver = fmt.Errorf("the wait is over: %w", context.DeadlineExceeded)
 // errPartLost ends an attempt to take a set.
 var errPartLost = errors.New("a lock was released or revoked while the others were awaited")
 
-// takeLocks waits for the locks. A set starts again, with the rest of its wait, if one of its locks is taken from it.
+// takeLocks waits for the locks. A set starts again, with the rest of its wait, if one of its locks is taken from it,
+// or if it meets a limit or a quota.
 func takeLocks(servers *serverFlags, request *lockRequest, reached *client.Client, notes io.Writer, names ...string) (*heldLocks, error) {
 	defer servers.refusals.print(notes)()
 	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
-	for began := time.Now(); ; {
-		if held, err := takeOnce(ctx, servers, request, reached, began, names); !errors.Is(err, errPartLost) {
+	began := time.Now()
+	waiting, cancel := untilWaitIsOver(ctx, servers, request)
+	defer cancel()
+	for retry := 0; ; retry++ {
+		held, err := takeOnce(ctx, servers, request, reached, began, names)
+		if err == nil || len(names) == 1 {
 			return held, err
 		}
+		if !errors.Is(err, errPartLost) {
+			if err := clienthook.AwaitRoomForSet(waiting, reached, len(names), err, retry); err != nil {
+				return nil, err
+			}
+		}
 	}
+}
+
+// untilWaitIsOver limits the time for which a set starts again at a limit, as wait does for one request.
+func untilWaitIsOver(ctx context.Context, servers *serverFlags, request *lockRequest) (context.Context, context.CancelFunc) {
+	switch request.waitTimeout() {
+	case client.Forever:
+		return ctx, func() {}
+	case 0:
+		return servers.within(ctx)
+	}
+	return context.WithTimeoutCause(ctx, request.waitTimeout(), errWaitOver)
 }
 
 // takeOnce opens a session and waits for the locks. If that fails or a signal ends the wait, the session is closed.
@@ -44,9 +66,12 @@ func takeOnce(ctx context.Context, servers *serverFlags, request *lockRequest, r
 	if err != nil {
 		return nil, err
 	}
-	held := &heldLocks{session: session}
+	held, options := &heldLocks{session: session}, request.options()
+	if len(names) > 1 {
+		options = append(options, clienthook.YieldAtLimits.(client.MutexOption))
+	}
 	for _, name := range names {
-		held.mutexes = append(held.mutexes, session.Mutex(name, request.options()...))
+		held.mutexes = append(held.mutexes, session.Mutex(name, options...))
 	}
 	progress := lockset.Begin(names)
 	err = held.take(ctx, &progress, func(ctx context.Context, mutex *client.Mutex) error {

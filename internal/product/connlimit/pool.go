@@ -99,25 +99,32 @@ func (p *Pool) remove(s *Slot) {
 
 // victim returns the least recently used connection of a sample. It prefers connections that were used once at most,
 // which is what a leak looks like, unless they are few: then they are new ones that need time for their first call.
-// It returns nil if all are exempt.
+// Holders are spared in the same way, unless the others are few. It returns nil if all are exempt.
 func (p *Pool) victim() *Slot {
-	var oldest, oldestUnproven *Slot
-	sampled, unproven := 0, 0
+	var oldest, oldestOther, oldestUnproven *Slot
+	sampled, others, unproven := 0, 0, 0
 	for s := range p.open {
 		if s.protected {
 			continue
 		}
 		oldest = older(oldest, s)
-		if s.uses.Load() < provenUses {
-			oldestUnproven = older(oldestUnproven, s)
-			unproven++
+		if !s.holder.Load() {
+			oldestOther = older(oldestOther, s)
+			others++
+			if s.uses.Load() < provenUses {
+				oldestUnproven = older(oldestUnproven, s)
+				unproven++
+			}
 		}
 		if sampled++; sampled == sampleSize {
 			break
 		}
 	}
-	if 4*unproven > sampled {
+	switch {
+	case 4*unproven > sampled:
 		return oldestUnproven
+	case 4*others > sampled:
+		return oldestOther
 	}
 	return oldest
 }

@@ -11,6 +11,7 @@ type Slot struct {
 	pool    *Pool
 	lastUse atomic.Uint64 // by the pool's clock
 	uses    atomic.Uint32 // stops counting at provenUses
+	holder  atomic.Bool   // see Renewed
 
 	received, unsent atomic.Int64 // parts of bytes: see Received and Queue
 
@@ -29,6 +30,13 @@ func (s *Slot) Use() {
 	s.lastUse.Store(s.pool.clock.Load())
 	if s.uses.Load() < provenUses {
 		s.uses.Add(1)
+	}
+}
+
+// Renewed records that a session or a ticket was renewed over the connection. Such connections are evicted last.
+func (s *Slot) Renewed() {
+	if s != nil && !s.holder.Load() {
+		s.holder.Store(true)
 	}
 }
 

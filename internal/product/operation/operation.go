@@ -25,6 +25,9 @@ type Traits struct {
 	// MayWait says that the request may wait for a lock, perhaps for hours. Such calls have limits of their own, so
 	// that they leave room for renewals and releases.
 	MayWait bool
+	// Renews says that the request keeps a session or a ticket alive. The shell has room for such calls that no other
+	// kind can use up.
+	Renews bool
 	// ByLease says that the leader's lease is enough to confirm the answer of a Read.
 	ByLease bool
 	// HasLock says that a Read is about the lock with the name Lock, and is refused if that name is invalid.

@@ -32,6 +32,7 @@ const (
 	idleLoad      = 0.1                    // of one processor
 	busyLoad      = 0.75                   // of one processor: more would help
 	quietLoad     = 0.5                    // of one processor: there is room for peaks
+	longWait      = 20 * time.Millisecond  // of a goroutine for a processor
 	quietChecks   = 10                     // in a row, until a busy program is limited again
 )
 
@@ -51,7 +52,7 @@ func (l *Limiter) Start() (stop func()) {
 func (l *Limiter) watch(ended <-chan struct{}) {
 	next := time.NewTimer(checkInterval)
 	defer next.Stop()
-	used, at := processorTime(), time.Now()
+	used, at, waits := processorTime(), time.Now(), newLongWaits()
 	for {
 		select {
 		case <-ended:
@@ -61,6 +62,9 @@ func (l *Limiter) watch(ended <-chan struct{}) {
 		usedNow, now := processorTime(), time.Now()
 		busy := float64(usedNow-used) / float64(now.Sub(at))
 		used, at = usedNow, now
+		if waits.occurred() { // a program that the machine gives half a processor is busy, and uses little time
+			busy = max(busy, 1)
+		}
 		next.Reset(pause(l.check(busy), busy))
 	}
 }

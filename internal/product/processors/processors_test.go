@@ -2,7 +2,9 @@ package processors
 
 import (
 	"runtime"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -77,4 +79,18 @@ func TestStopGivesAllProcessors(t *testing.T) {
 	require.Equal(t, 1, runtime.GOMAXPROCS(0))
 	stop()
 	require.Equal(t, all, runtime.GOMAXPROCS(0))
+}
+
+func TestGoroutinesThatWaitForTheProcessorAreNoticed(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	waits := newLongWaits()
+	var running sync.WaitGroup
+	for range 200 {
+		running.Go(func() {
+			for began := time.Now(); time.Since(began) < longWait/20; {
+			}
+		})
+	}
+	running.Wait()
+	require.True(t, waits.occurred())
 }
