@@ -1,6 +1,11 @@
 package server
 
-import "lockd/internal/product/operation"
+import (
+	"time"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+)
 
 const (
 	// maxPage bounds the number of items in one answer. A page of the longest names, owners and values fits into a gRPC
@@ -10,6 +15,34 @@ const (
 	// calls, and must not delay their answers.
 	drainItems = 4 * maxPage
 )
+
+// Pages are paced, so that any number of listings take a bounded share of the member. Encoding the largest pages as
+// fast as clients can ask for them would leave no processor time for heartbeats and renewals. The charges allow for
+// 200,000 items or 20 MB a second.
+const (
+	itemCharge = 5 * time.Microsecond
+	byteCharge = 50 * time.Nanosecond
+	// smallPage is how many items a page may have that does not wait for the pace.
+	smallPage = 16
+)
+
+// pages has the listings that are confirmed and applied.
+type pages struct {
+	due   []CallID // left to the next Drain
+	paced []CallID // large ones that wait for the pace
+	pace  pace
+}
+
+// next returns when there is a page to answer, or else later.
+func (p *pages) next(now, later time.Duration) time.Duration {
+	switch {
+	case len(p.due) > 0:
+		return now
+	case len(p.paced) > 0:
+		return min(later, max(now, p.pace.next()))
+	}
+	return later
+}
 
 // page returns the size of the page that a limit asks for.
 func page(limit int) int {
@@ -33,23 +66,62 @@ func (s *Server) tooManyPages() bool { return 8*s.calls.pages >= s.config.MaxCal
 
 // answerPages answers listings until the work of one Drain is done.
 func (s *Server) answerPages() {
-	for left := drainItems; len(s.duePages) > 0 && left > 0; s.duePages = s.duePages[1:] {
-		if call := s.calls.takeQuery(s.duePages[0]); call.Request != nil {
-			answer := s.readMachine(call)
-			left -= 1 + itemsIn(answer)
-			s.reply(s.duePages[0], answer)
+	p, left := &s.pages, drainItems
+	for ; len(p.due) > 0 && left > 0; p.due = p.due[1:] {
+		if id := p.due[0]; (len(p.paced) > 0 || s.now < p.pace.next()) && s.isLarge(s.calls.reading[id].Request) {
+			p.paced, left = append(p.paced, id), left-smallPage
+		} else {
+			left -= s.answerPage(id)
 		}
+	}
+	for ; len(p.paced) > 0 && left > 0 && s.now >= p.pace.next(); p.paced = p.paced[1:] {
+		left -= s.answerPage(p.paced[0])
 	}
 }
 
-func itemsIn(answer Answer) int {
+// answerPage returns the work that it has done, in items.
+func (s *Server) answerPage(id CallID) int {
+	call := s.calls.takeQuery(id)
+	if call.Request == nil { // the caller has hung up
+		return 0
+	}
+	answer := s.readMachine(call)
+	items, bytes := sizeOf(answer)
+	if items > smallPage {
+		s.pages.pace.charge(s.now, time.Duration(items)*itemCharge+time.Duration(bytes)*byteCharge)
+	}
+	s.reply(id, answer)
+	return 1 + items
+}
+
+// isLarge tells whether the page for a request may have more than smallPage items.
+func (s *Server) isLarge(request Request) bool {
+	switch q := request.(type) {
+	case Show:
+		lock := s.machine.Lock(q.Name)
+		return page(q.Limit) > smallPage && lock.Waiters+lock.Holders > smallPage
+	case List:
+		_, more := s.machine.Locks(q.Prefix, q.After, smallPage)
+		return page(q.Limit) > smallPage && more
+	case Sessions:
+		return page(q.Limit) > smallPage && s.machine.Counts().Sessions > smallPage
+	}
+	return false
+}
+
+// sizeOf returns the number of items in a page, and the bytes of the locks' values, which dwarf all other texts.
+func sizeOf(answer Answer) (items, bytes int) {
+	var locks []lockfsm.LockView
 	switch a := answer.(type) {
 	case Shown:
-		return len(a.Waiters) + len(a.Holders)
+		items, locks = len(a.Waiters), a.Holders
 	case Listed:
-		return len(a.Locks)
+		locks = a.Locks
 	case SessionsListed:
-		return len(a.Sessions)
+		items = len(a.Sessions)
 	}
-	return 0
+	for i := range locks {
+		bytes += len(locks[i].Value)
+	}
+	return items + len(locks), bytes
 }

@@ -53,7 +53,7 @@ func (s *Server) answerQueries() {
 			continue
 		}
 		if pageCount(s.calls.reading[CallID(r.ID)].Request) > 0 {
-			s.duePages = append(s.duePages, CallID(r.ID))
+			s.pages.due = append(s.pages.due, CallID(r.ID))
 			continue
 		}
 		call := s.calls.takeQuery(CallID(r.ID))

@@ -89,7 +89,7 @@ type Server struct {
 	unapplied []raft.Entry // committed, and left to the next Drain
 	confirmed []raft.Read  // reads that wait for those entries
 	followsUp bool         // the last Drain has proposed or withdrawn something after it had drained the node
-	duePages  []CallID     // listings that are confirmed and applied, and left to the next Drain
+	pages     pages
 
 	replies []Reply
 	queued  []Queued
@@ -251,10 +251,10 @@ func (s *Server) Drain(out *Output) {
 
 // Deadline is when the next raft.Timeout is due.
 func (s *Server) Deadline() time.Duration {
-	if len(s.unapplied) > 0 || len(s.duePages) > 0 || s.followsUp || s.backlogDue() {
+	if len(s.unapplied) > 0 || s.followsUp || s.backlogDue() {
 		return s.now
 	}
-	due := s.node.Deadline()
+	due := s.pages.next(s.now, s.node.Deadline())
 	if s.leads() {
 		due = min(due, s.nextExpiry(), s.nextUnsupported())
 		if len(s.renewals.waiting) > 0 {

@@ -142,18 +142,21 @@ func TestCallsBeyondTheLimitOfAStreamAreRefused(t *testing.T) {
 		calls = append(calls, wire.Call{ID: id, Request: lockfsm.Acquire{Name: "a", Wait: lockfsm.Forever}})
 	}
 	for id := uint64(4); id <= 6; id++ {
+		calls = append(calls, wire.Call{ID: id, Request: lockfsm.Release{Name: "a", Token: 1}})
+	}
+	for id := uint64(7); id <= 11; id++ { // they have room of their own
 		calls = append(calls, wire.Call{ID: id, Request: lockfsm.Renew{Sessions: []lockfsm.SessionID{1}}})
 	}
 	require.NoError(t, stream.Send(frame(t, calls...)))
 	got, err := stream.Recv()
 	require.NoError(t, err)
 	refused := replies(t, got)
-	require.Len(t, refused, 2)
-	for i, id := range []uint64{3, 6} {
+	require.Len(t, refused, 3)
+	for i, id := range []uint64{3, 6, 11} {
 		require.Equal(t, id, refused[i].ID)
 		require.Equal(t, server.Overloaded, refused[i].Answer.(server.Refusal).Reason)
 	}
-	await(t, func() bool { return n.waiting() == 4 })
+	await(t, func() bool { return n.waiting() == 8 })
 	n.answer(granted, wire.Address{})
 	got, err = stream.Recv()
 	require.NoError(t, err)

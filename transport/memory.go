@@ -35,11 +35,13 @@ func chargeCall(ctx context.Context, call *tap.Info) (context.Context, error) {
 		}
 	}
 	slot.Decoded(header)
-	if !slot.Hold(grpcCallBytes + header) {
-		return ctx, errEvicted
+	// The call of an evicted connection is not refused here, and ends with the connection. gRPC never cancels the context
+	// of a call that is refused here, so thousands of their timers would stay, and fire at the same deadline.
+	open := slot.Hold(grpcCallBytes + header)
+	if open {
+		context.AfterFunc(ctx, func() { slot.Hold(-grpcCallBytes - header) })
 	}
-	context.AfterFunc(ctx, func() { slot.Hold(-grpcCallBytes - header) })
-	if slot.Straining() {
+	if !open || slot.Straining() {
 		// gRPC starts a goroutine for each call as fast as it can read them, and Go would run thousands of those before
 		// the node's loop. This lets the connection start one call in each round of the scheduler.
 		runtime.Gosched()
