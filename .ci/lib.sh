@@ -92,6 +92,14 @@ install_databases() {
   installed initdb mariadbd || skip "the tests that need a server of PostgreSQL or MariaDB (Debian: postgresql, mariadb-server)"
 }
 
+install_mysql() {
+  if [ -z "${MYSQLD:-}" ] && installed micromamba; then # Debian has no MySQL
+    micromamba create --quiet --yes --prefix "$scratch/mysql" --channel conda-forge mysql-server=9.6.0 >/dev/null
+    export MYSQLD=$scratch/mysql/bin/mysqld
+  fi
+  [ -n "${MYSQLD:-}" ] || skip "the tests that need a server of MySQL (micromamba, or the variable MYSQLD)"
+}
+
 install_ruff() {
   if ! command -v ruff >/dev/null && installed micromamba; then
     micromamba create --quiet --yes --prefix "$scratch/ruff" --channel conda-forge ruff=0.16.9 >/dev/null

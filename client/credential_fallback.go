@@ -51,6 +51,9 @@ func (f *credentialFile) noteRefused(credential, address string) {
 		b.earlier = ""
 	case credential == f.cached() && b.refusers == nil:
 		b.refusers = map[string]bool{address: true}
+		if b.earlier != "" {
+			f.logger.Warn("a server refuses the new credential, trying the earlier one", "server", address)
+		}
 	case credential == f.cached():
 		b.refusers[address] = true
 	}

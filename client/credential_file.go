@@ -23,7 +23,8 @@ const maxCredentialFile = 8 << 10
 // Each new connection and each call without a session uses the present content, so the file may be replaced while locks
 // are held. While it is missing or unusable, the client keeps the last credential and logs the problem (see
 // WithLogger). A server that refuses a new credential is shown the one before it, for as long as it accepts that, so
-// the file may change before the servers' keys or secrets do. Without TLS, the credential is sent only to loopback addresses and Unix sockets.
+// the file may change before the servers' keys or secrets do. Without TLS, the credential is sent only to loopback
+// addresses and Unix sockets.
 func WithCredentialFile(path string) Option {
 	return func(s *settings) { s.credentialPath = &path }
 }

@@ -6,12 +6,14 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"lockd/internal/product/addresslist"
 )
 
 // parseEndpoints returns the endpoints as they are dialled, without the blanks and empty items that lists from
 // templates and variables may contain. With a dialer of the caller, hosts and ports may have any names.
 func parseEndpoints(given []string, ownDialer bool) ([]string, error) {
-	given = slices.DeleteFunc(slices.Clone(given), func(text string) bool { return strings.TrimSpace(text) == "" })
+	given = splitEndpoints(given, ownDialer)
 	if len(given) == 0 {
 		return nil, errors.New("client: no endpoint is given")
 	}
@@ -31,6 +33,19 @@ func parseEndpoints(given []string, ownDialer bool) ([]string, error) {
 		}
 	}
 	return addresses, nil
+}
+
+// splitEndpoints takes apart what a program that splits a variable at its commas leaves in one piece.
+func splitEndpoints(given []string, ownDialer bool) (endpoints []string) {
+	for _, text := range given {
+		_, _, err := net.SplitHostPort(text)
+		if items := addresslist.Split(text); len(items) == 1 || ownDialer && err == nil || strings.HasPrefix(text, "unix:") {
+			endpoints = append(endpoints, text)
+		} else {
+			endpoints = append(endpoints, items...)
+		}
+	}
+	return endpoints
 }
 
 // faultOf says what is wrong with an address and how to write it, or returns an empty string. isAddress tells whether

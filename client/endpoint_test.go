@@ -17,6 +17,13 @@ func TestBlanksAroundEndpointsAreIgnored(t *testing.T) {
 	require.Equal(t, []string{"a:1", "b:2", "unix:/run/lockd.sock"}, c.Endpoints())
 }
 
+func TestAnEndpointMayBeAList(t *testing.T) {
+	c, err := New([]string{"a:1\r\nb:2\n", "c:3, d:4 e:5", "unix:/run/with blank.sock"})
+	require.NoError(t, err)
+	defer c.Close()
+	require.Equal(t, []string{"a:1", "b:2", "c:3", "d:4", "e:5", "unix:/run/with blank.sock"}, c.Endpoints())
+}
+
 func TestEmptyEndpointsAreIgnored(t *testing.T) {
 	c, err := New([]string{"", "a:1", "", "b:2", " \n"})
 	require.NoError(t, err)
@@ -38,8 +45,7 @@ func TestInvalidEndpointsAreRefusedAtOnce(t *testing.T) {
 		"10.0.0.1:99999":        `"99999" is none from 1 to 65535`,
 		"10.0.0.1:0":            `"0" is none from 1 to 65535`,
 		"10.0.0.1:lokcd":        `"lokcd" is none from 1 to 65535`,
-		"a:1,b:2":               "give each one as an endpoint of its own",
-		"a:1 b:2":               "give each one as an endpoint of its own",
+		"a:1;b:2":               "give each one as an endpoint of its own",
 		"a:b:c":                 "is not host:port",
 	} {
 		_, err := New([]string{"other:1", endpoint})

@@ -83,8 +83,8 @@ func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
 // new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over. No
-// other goroutine in this process can work in the caller's place meanwhile. LockAgain does not give a revoked grant back,
-// which counts as a holder until its lease has run out. The new grant of a semaphore may have another seat.
+// other goroutine in this process can work in the caller's place meanwhile. LockAgain does not give a revoked grant
+// back, which counts as a holder until its lease has run out. The new grant of a semaphore may have another seat.
 //
 // If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. After Unlock it returns
 // ErrNotHeld. It must not be called concurrently.

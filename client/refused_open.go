@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// refusedOpen is the latest refusal of a new session at a limit, or its denial. A quota may stay reached while the client's other
-// requests succeed, so recentErrors can't tell of it.
+// refusedOpen is the latest refusal of a new session at a limit, or its denial. A quota may stay reached while the
+// client's other requests succeed, so recentErrors can't tell of it.
 type refusedOpen struct {
 	refusal *RefusedError
 	at      time.Time

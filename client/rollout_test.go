@@ -100,6 +100,7 @@ func TestAHolderReconnectsWithItsEarlierCredential(t *testing.T) {
 
 		g.changeRules(newSecret, "app/")
 		require.NoError(t, c.Do(within(t), "app/a", noWork), "the present one is shown again when the earlier one has ended")
+		require.Contains(t, log.String(), "trying the earlier one")
 		require.NotContains(t, log.String(), "hidden-")
 	})
 }

@@ -24,7 +24,7 @@ type turn struct {
 	callers  int
 	arrivals uint64
 	asking   int       // callers that have a place
-	places   int       // how many may have one: halved at a limit of the servers, and one more after each grant
+	places   int       // how many may have one: halved at a limit of the servers, and one more after each wait that had one
 	waiters  list.List // of the *turnTaker without a place, the oldest first; a list, because thousands may give up at once
 	work     turnWork
 }
@@ -141,7 +141,7 @@ func (c *turnTaker) leave() {
 	if c.amongWaiters != nil {
 		c.turn.waiters.Remove(c.amongWaiters)
 	}
-	c.leavePlace()
+	c.endWait()
 	c.stopWorking()
 	if c.turn.callers--; c.turn.callers == 0 {
 		delete(c.turns.byName, c.name)
@@ -151,6 +151,15 @@ func (c *turnTaker) leave() {
 func (c *turnTaker) takePlace() {
 	c.asking = true
 	c.turn.asking++
+}
+
+// endWait adds a place also after a wait that was given up. Callers with deadlines that shared too few places would
+// never be granted the lock.
+func (c *turnTaker) endWait() {
+	if c.asking {
+		c.turn.places = min(c.turn.places+1, maxPlaces)
+	}
+	c.leavePlace()
 }
 
 // leavePlace passes the caller's place on, if it has one.

@@ -19,7 +19,7 @@ func TestCallersWithDeadlinesThatShareAClientAreServed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			flowing(t, func(t *testing.T, n *heldBack) {
 				work := func(d time.Duration) func(context.Context) error {
-					return func(context.Context) error { time.Sleep(d); return nil }
+					return func(context.Context) error { n.advance(d); return nil }
 				}
 				running, stop := context.WithCancel(t.Context())
 				var workers, requests sync.WaitGroup
@@ -34,7 +34,7 @@ func TestCallersWithDeadlinesThatShareAClientAreServed(t *testing.T) {
 				var served atomic.Int64
 				shared := n.client()
 				for range count {
-					time.Sleep(10 * time.Millisecond)
+					n.advance(10 * time.Millisecond)
 					requests.Go(func() {
 						ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 						defer cancel()
@@ -91,7 +91,9 @@ func TestCallersStepBackAtALimitAndReturnInTheirOrder(t *testing.T) {
 	}
 	require.False(t, callers[0].stepBack(), "nobody would call it back")
 	for i, want := range [][]int{{1, 2}, {2, 3, 4}} {
-		require.Nil(t, callers[i].beginWork())
+		if granted := i == 0; granted {
+			require.Nil(t, callers[i].beginWork())
+		}
 		callers[i].leave()
 		require.Equal(t, want, placesOf(callers))
 	}

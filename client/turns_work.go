@@ -72,9 +72,9 @@ func (c *turnTaker) beginWork() <-chan struct{} {
 	switch own := c.turn; {
 	case c.working, c.left: // it has called LockAgain
 	case own.work.fits(c.shape):
-		c.working, own.places = true, min(own.places+1, maxPlaces)
+		c.working = true
 		own.work.count(c.shape, 1)
-		c.leavePlace()
+		c.endWait()
 	default:
 		if own.work.stopped == nil {
 			own.work.stopped = make(chan struct{})

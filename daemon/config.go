@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockd/internal/product/addresslist"
 	"lockd/internal/product/formation"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -232,12 +233,16 @@ func validateAddress(name, address string) error {
 
 func (c *Config) ids() []raft.ID { return slices.Sorted(maps.Keys(c.Members)) }
 
-// ParseMembers parses a list of members and their peer addresses, such as "1=10.0.0.1:7401,2=10.0.0.2:7401".
+// ParseMembers parses a list of members and their peer addresses, such as "1=10.0.0.1:7401,2=10.0.0.2:7401". Blanks
+// and line ends separate members too.
 func ParseMembers(list string) (map[raft.ID]string, error) {
 	members := map[raft.ID]string{}
-	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(list), ","), ",") {
+	items := addresslist.Split(list)
+	if len(items) == 0 {
+		items = []string{""} // which is refused
+	}
+	for _, item := range items {
 		number, address, found := strings.Cut(item, "=")
-		number, address = strings.TrimSpace(number), strings.TrimSpace(address)
 		id, err := strconv.ParseUint(number, 10, 64)
 		if !found || err != nil || id == 0 {
 			return nil, fmt.Errorf("%q is not a member of the form number=host:port", item)

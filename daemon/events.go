@@ -92,5 +92,5 @@ func (d *Daemon) hangup(ids []server.CallID) {
 	for i, id := range ids {
 		events[i] = server.Hangup{ID: id}
 	}
-	d.inbox.post(events...)
+	d.inbox.postUrgent(events...)
 }

@@ -18,6 +18,7 @@ const (
 	otherLane   lane = iota
 	memberLane       // messages of other members
 	renewalLane      // calls among which one is a renewal
+	framedLane       // calls of framed connections: one goroutine reads them all, and so their next renewals, too
 	lanes
 )
 
@@ -60,7 +61,7 @@ func (i *inbox) post(events ...event) bool {
 
 // postUrgent adds events without blocking, even to a full inbox. It is for the node's own goroutines, each of which has
 // only a few events at a time, and for probes, which must get through when calls are held up. A probe waits for its
-// answer, so that there is at most one such event for each open probe.
+// answer, so that there is at most one such event for each open probe. Likewise, each call is hung up only once.
 func (i *inbox) postUrgent(events ...event) bool {
 	i.mutex.Lock()
 	return i.add(events)
@@ -81,7 +82,10 @@ func classify(events []event) (l lane, weight int) {
 		switch e := e.(type) {
 		case transport.Call:
 			traits := operation.Of(e.Request)
-			if weight += traits.Weight(); traits.Renews {
+			weight += traits.Weight()
+			if caller, is := e.Caller.(interface{ Framed() bool }); is && caller.Framed() {
+				l = framedLane
+			} else if traits.Renews {
 				l = renewalLane
 			}
 		case raft.Receive:

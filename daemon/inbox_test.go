@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -26,6 +27,29 @@ func TestAFullInboxBlocksPosts(t *testing.T) {
 		require.Len(t, taken, maxInbox)
 		require.True(t, <-posted)
 		require.Equal(t, 1, i.depth())
+	})
+}
+
+type framedCaller struct{ transport.Caller }
+
+func (framedCaller) Framed() bool { return true }
+
+func TestNoKindOfEventKeepsAnotherOutOfTheInbox(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := newInbox()
+		for _, kind := range []event{
+			transport.Call{Request: server.List{}}, transport.Call{Request: lockfsm.Renew{}},
+			transport.Call{Request: server.List{}, Caller: framedCaller{}}, raft.Receive{},
+		} {
+			before := i.depth()
+			go func() {
+				for i.post(kind) {
+				}
+			}()
+			synctest.Wait()
+			require.Equal(t, before+maxInbox, i.depth())
+		}
+		i.close()
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"lockd/internal/product/formation"
@@ -22,8 +23,8 @@ type Recovery struct {
 	Members []raft.ID
 	// Addresses are the members' peer addresses, as host:port. A missing address is taken from the old cluster's log.
 	Addresses map[raft.ID]string
-	// Directory is the directory that the recovery creates, with a subdirectory for each member, named after its ID. It
-	// must not exist yet.
+	// Directory is the directory in which the recovery creates a subdirectory for each member, named after its ID. If
+	// it exists, it must be empty but for lost+found.
 	Directory string
 	// Above is a token of another cluster that was recovered from the same old cluster, or zero if there is none.
 	Above lockfsm.Token
@@ -51,8 +52,8 @@ const initialSegmentSize = 64 << 10
 // The members need not exchange promises over the network to bootstrap, because one process writes all
 // directories. Members of the old cluster have a different cluster ID and are refused.
 //
-// The new directory is created atomically. Errors wrap fs.ErrExist, lockfsm.ErrNoMoreEpochs, wal.ErrDiskFull, or an
-// error of the operating system.
+// No member starts on what an interrupted recovery has left. Errors wrap fs.ErrExist, lockfsm.ErrNoMoreEpochs,
+// wal.ErrDiskFull, or an error of the operating system.
 func (r *Salvage) Recover(recovery Recovery) (Recovered, error) {
 	recovery.Directory = filepath.Clean(recovery.Directory)
 	if err := r.Check(recovery); err != nil {
@@ -104,24 +105,50 @@ func (r *Salvage) highestToken(recovery Recovery) lockfsm.Token {
 	return max(r.Machine.Last(), recovery.Above, lockfsm.Token(r.Successor.Index))
 }
 
-// writeCluster writes everything under a temporary name first. The old directory is retired when all is written, and
-// before the new cluster can be started. So a full disk does no harm, and the next recovery knows of this one.
+// writeCluster writes everything into a subdirectory first, because the directory itself may be a mount point, which
+// can't be renamed. The old directory is retired when all is written, and before the new cluster can be started. So a
+// full disk does no harm, and the next recovery knows of this one.
 func (r *Salvage) writeCluster(directory string, cluster wal.ClusterID, first raft.Snapshot) error {
-	unfinished := directory + ".unfinished"
+	unfinished := filepath.Join(directory, unfinishedRecovery)
+	created := os.Mkdir(directory, 0o700) == nil
 	if err := os.Mkdir(unfinished, 0o700); err != nil {
 		return fmt.Errorf("recovery: %w", err)
 	}
-	err := writeDirectories(unfinished, cluster, first)
+	err := errors.Join(syncDirectory(directory), syncDirectory(filepath.Dir(directory)))
+	if err == nil {
+		err = writeDirectories(unfinished, cluster, first)
+	}
 	if err == nil {
 		err = r.retire(wal.Successor{Cluster: cluster, Index: first.Index})
 	}
-	if err == nil {
-		err = os.Rename(unfinished, directory)
-	}
 	if err != nil {
+		if created {
+			unfinished = directory
+		}
 		return errors.Join(fmt.Errorf("recovery: %w", err), os.RemoveAll(unfinished))
 	}
-	return syncDirectory(filepath.Dir(directory))
+	if err := finishRecovery(directory, first.Membership); err != nil {
+		return fmt.Errorf("recovery: %w", err)
+	}
+	return nil
+}
+
+// finishRecovery moves the members' directories into place, and then lets them be started.
+func finishRecovery(directory string, membership raft.Membership) error {
+	unfinished := filepath.Join(directory, unfinishedRecovery)
+	for _, member := range membership.Members {
+		name := strconv.FormatUint(uint64(member.ID), 10)
+		if err := os.Rename(filepath.Join(unfinished, name), filepath.Join(directory, name)); err != nil {
+			return err
+		}
+	}
+	if err := syncDirectory(directory); err != nil {
+		return err
+	}
+	if err := os.Remove(unfinished); err != nil {
+		return err
+	}
+	return syncDirectory(directory)
 }
 
 // writeDirectories makes a formed data directory for each member.
@@ -156,12 +183,21 @@ func (r *Recovery) validate() error {
 	if err := r.validateAddresses(); err != nil {
 		return err
 	}
-	_, err := os.Lstat(r.Directory)
+	return checkEmpty(r.Directory)
+}
+
+func checkEmpty(directory string) error {
+	entries, err := os.ReadDir(directory)
 	switch {
-	case err == nil:
-		return fmt.Errorf("%s: %w", r.Directory, fs.ErrExist)
-	case !errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, syscall.ENOTDIR):
+		return fmt.Errorf("%s is no directory: %w", directory, fs.ErrExist)
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
+	}
+	for _, e := range entries {
+		if e.Name() != lostAndFound {
+			return fmt.Errorf("%s is not empty: %s: %w", directory, e.Name(), fs.ErrExist)
+		}
 	}
 	return nil
 }

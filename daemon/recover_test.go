@@ -219,12 +219,24 @@ func TestADamagedDirectoryIsRecoveredAllTheSame(t *testing.T) {
 	require.Greater(t, uint64(recovered(t, salvage, 0, 1).Epoch), token)
 }
 
+func TestARecoveryIntoAMountPoint(t *testing.T) {
+	t.Parallel()
+	directory, _ := single(t)
+	mount := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(mount, "lost+found"), 0o700))
+	_, err := examine(t, directory).Recover(daemon.Recovery{Members: []raft.ID{1, 2}, Directory: mount})
+	require.NoError(t, err)
+	names, err := fs.Glob(os.DirFS(mount), "*")
+	require.NoError(t, err)
+	require.Equal(t, []string{"1", "2", "lost+found"}, names)
+}
+
 func TestARecoveryThatCanNotBeDoneChangesNothing(t *testing.T) {
 	t.Parallel()
 	directory, _ := single(t)
 	there, half := filepath.Join(t.TempDir(), "there"), filepath.Join(t.TempDir(), "half")
-	require.NoError(t, os.Mkdir(there, 0o700))
-	require.NoError(t, os.Mkdir(half+".unfinished", 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(there, "1"), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(half, "recovery.unfinished"), 0o700))
 	salvage := examine(t, directory)
 	for _, recovery := range []daemon.Recovery{
 		{Members: []raft.ID{1}, Directory: there},

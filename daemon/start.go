@@ -72,6 +72,9 @@ func (c *Config) checkDirectory(recovered wal.Recovered) error {
 func (d *Daemon) openLog() (wal.Recovered, error) {
 	files := d.config.Files
 	if files == nil {
+		if err := d.config.checkPlacement(); err != nil {
+			return wal.Recovered{}, fmt.Errorf("data directory %s: %w", d.config.Directory, err)
+		}
 		if err := makeDirectory(d.config.Directory, syncDirectory); err != nil {
 			return wal.Recovered{}, fmt.Errorf("data directory: %w", err)
 		}

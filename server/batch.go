@@ -60,7 +60,7 @@ type ItemAnswer struct {
 
 	// These come with HoldHeld.
 	Seat   lockfsm.Seat    // of a semaphore
-	Place  lockfsm.Place   // of a grant that is not exclusive
+	Place  lockfsm.Place   // of a grant that is not exclusive; also with HoldWaiting, in a queue and without Wait
 	Tokens []lockfsm.Token // of a set, in the order of its Names; Token is the first
 }
 

@@ -73,8 +73,8 @@
 // The calls in flight and the bytes proposed are bounded. Beyond the bounds, calls are refused as Overloaded. So are
 // new sessions and locks when the state would outgrow the memory of a voter (admission.go). While the disk is full,
 // commands are refused as DiskFull. The work of one Drain is bounded too (apply.go, pages.go), except that a follower
-// which is sent a snapshot restores it in one piece. Requests for sessions and locks wait outside the log while it has
-// many of them in flight, so that renewals overtake them (backlog.go).
+// which is sent a snapshot restores it in one piece. Other commands wait outside the log while it has many in flight,
+// so that renewals overtake them (backlog.go).
 //
 // # What is left out
 //

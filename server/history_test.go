@@ -78,13 +78,36 @@ func TestBusyLocksDoNotCrowdOutAQuietOne(t *testing.T) {
 		c.cycle(fmt.Sprint("video/", i))
 	}
 	nightly := c.history("nightly")
-	require.LessOrEqual(t, c.leader().server.pastGrants.bytes, 16<<10)
+	require.LessOrEqual(t, c.leader().server.pastGrants.root.bytes, 16<<10)
 	require.Len(t, nightly.Grants, 1)
 	require.Zero(t, nightly.Horizon)
 	require.Len(t, c.history("video/999").Grants, 1)
 	require.Empty(t, c.history("video/0").Grants)
 	c.cycle("video/0")
 	require.Greater(t, c.history("video/0").Horizon.Revision, busy.Revision, "it says that it has forgotten the first grant")
+}
+
+func TestOneTeamsLocksDoNotEraseTheHistoryOfAnother(t *testing.T) {
+	for flood, quiet := range map[string]string{
+		"team-video/%d": "team-billing/nightly", "prod/video/%d": "prod/billing/1", "app1/%d": "app2/7",
+		"tenant/1/%d": "tenant/2/7", "prod:video:%d/chunk/3": "prod:billing:nightly", "%08x/lock": "billing/nightly",
+	} {
+		past := pastGrants{maxBytes: 256 << 10}
+		past.skipTo(lockfsm.New())
+		past.add(&lockfsm.Event{Kind: lockfsm.EventEnded, Name: quiet, Revision: 1})
+		const count = 20_000
+		for i := range uint64(count) {
+			past.add(&lockfsm.Event{Kind: lockfsm.EventEnded, Name: fmt.Sprintf(flood, i), Revision: i + 2})
+		}
+		grants, horizon := past.of(quiet, nil)
+		require.Len(t, grants, 1, flood)
+		require.Zero(t, horizon)
+		require.LessOrEqual(t, past.groups, maxGroups)
+		for i := range uint64(count) {
+			grants, horizon := past.of(fmt.Sprintf(flood, i), nil)
+			require.True(t, len(grants) == 1 || i < count-100 && horizon.Revision >= i+2, "%s with %d", flood, i)
+		}
+	}
 }
 
 func TestGrantsAreFiledWithoutAQuery(t *testing.T) {
@@ -95,7 +118,7 @@ func TestGrantsAreFiledWithoutAQuery(t *testing.T) {
 	}
 	require.Len(t, past.unfiled, 1)
 	require.Len(t, past.byName["a"].grants, MaxHistory)
-	require.Equal(t, historyOverhead+len("a")+cap(past.byName["a"].grants)*grantOverhead, past.bytes)
+	require.Equal(t, historyOverhead+len("a")+cap(past.byName["a"].grants)*grantOverhead, past.root.bytes)
 }
 
 func TestAHistoryIsNotCompleteAfterARecovery(t *testing.T) {

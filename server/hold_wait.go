@@ -25,7 +25,10 @@ func (s *Server) awaitGrant(id CallID, h *holdCall, place lockfsm.Place, ttl tim
 	if batch != nil && batch.Wait {
 		s.supersede(place)
 	}
-	if 2*s.calls.blocking >= s.config.MaxCalls || batch != nil && !batch.Wait {
+	if batch != nil && !batch.Wait {
+		return ItemAnswer{Holding: Holding{State: HoldWaiting, Ticket: h.Ticket, Next: wait}, Place: place}
+	}
+	if 2*s.calls.blocking >= s.config.MaxCalls {
 		return Holding{State: HoldWaiting, Ticket: h.Ticket, Next: wait}
 	}
 	s.addWaiter(place, waiter{id, h.acquire()})

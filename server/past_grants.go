@@ -8,20 +8,17 @@ const (
 	historyOverhead = 160
 )
 
-// families is the number of groups into which the histories are divided.
-const families = 64
-
 // filingBatch is how many ended grants are filed together. A lock's history is seldom in the processor's cache when its
 // grant ends, and in a batch the waits for memory overlap.
 const filingBatch = 4096
 
 // pastGrants remembers ended grants in bounded memory. A busy lock only replaces its own oldest grants. When memory is
-// full, the family that takes the most loses the lock that was idle for longest. So a million locks that are each used
+// full, the group that takes the most loses the lock that was idle for longest. So a million locks that are each used
 // once, such as video/1 to video/1000000, don't push out the lock of a nightly job either.
 type pastGrants struct {
 	byName   map[string]*lockHistory
-	families [families]family
-	bytes    int
+	root     group
+	groups   int // below the root
 	maxBytes int
 	unfiled  []endedGrant
 }
@@ -31,29 +28,14 @@ type endedGrant struct {
 	Grant
 }
 
-// family is the histories of the locks whose names have the same familyOf, in a list by their last use.
-type family struct {
-	oldest, newest *lockHistory
-	bytes          int
-	horizon        Horizon // of the locks that have no history
-}
-
 type lockHistory struct {
 	name         string
+	group        *group
 	grants       []Grant // a ring once it is full
 	oldest       int     // the index of the oldest grant
 	horizon      Horizon
 	bytes        int
 	older, newer *lockHistory
-}
-
-// familyOf hashes the letters with which a name begins.
-func familyOf(name string) int {
-	sum := 0
-	for i := 0; i < len(name) && ('a' <= name[i]|0x20 && name[i]|0x20 <= 'z' || name[i] >= 0x80); i++ {
-		sum = (sum*31 + int(name[i])) % 65521
-	}
-	return sum % families
 }
 
 func grantTextBytes(g *Grant) int {
@@ -69,9 +51,7 @@ func (p *pastGrants) skipTo(m *lockfsm.Machine) {
 	if m.Last() == 0 { // not Counts: a recovered cluster counts from zero, and its locks have a past
 		return
 	}
-	for i := range p.families {
-		p.families[i].horizon = Horizon{m.Revision(), m.TimeOfDay()}
-	}
+	p.root.horizon = Horizon{m.Revision(), m.TimeOfDay()}
 }
 
 // add remembers the grant of an EventEnded.
@@ -92,26 +72,25 @@ func (p *pastGrants) fileAll() {
 
 // check panics if the account of the memory is wrong, by which the histories are bounded.
 func (p *pastGrants) check() {
-	bytes := 0
-	for i := range p.families {
-		bytes += p.families[i].bytes
-	}
-	if bytes != p.bytes || bytes > p.maxBytes || bytes < len(p.byName)*historyOverhead {
+	if bytes := p.root.bytes; bytes > p.maxBytes || bytes < len(p.byName)*historyOverhead {
 		panic("server: the size of the histories is wrong")
 	}
 }
 
 func (p *pastGrants) file(e *endedGrant) {
-	f, h := &p.families[familyOf(e.name)], p.byName[e.name]
+	h := p.byName[e.name]
 	if h == nil {
-		h = &lockHistory{name: e.name, horizon: f.horizon}
+		g := p.groupOf(e.name, true)
+		h = &lockHistory{name: e.name, group: g, horizon: g.forgottenUntil()}
 		p.byName[e.name] = h
 	} else {
-		p.unlink(f, h)
+		h.group.unlink(h)
 	}
+	before := h.bytes
 	h.add(&e.Grant)
-	p.link(f, h)
-	for p.bytes > p.maxBytes {
+	h.group.link(h)
+	h.group.charge(h.bytes - before)
+	for p.root.bytes > p.maxBytes {
 		p.evict()
 	}
 }
@@ -141,42 +120,14 @@ func (h *lockHistory) newestFirst(i int) *Grant {
 }
 
 func (p *pastGrants) evict() {
-	largest := &p.families[0]
-	for i := range p.families {
-		if f := &p.families[i]; f.bytes > largest.bytes {
-			largest = f
-		}
-	}
+	largest := p.root.largest()
 	h := largest.oldest
-	p.unlink(largest, h)
+	largest.unlink(h)
+	largest.charge(-h.bytes)
 	delete(p.byName, h.name)
 	last := h.newestFirst(0)
-	largest.horizon = Horizon{last.EndedRevision, last.EndedAt}
-}
-
-func (p *pastGrants) link(f *family, h *lockHistory) {
-	if h.older = f.newest; f.newest == nil {
-		f.oldest = h
-	} else {
-		f.newest.newer = h
-	}
-	f.newest = h
-	f.bytes, p.bytes = f.bytes+h.bytes, p.bytes+h.bytes
-}
-
-func (p *pastGrants) unlink(f *family, h *lockHistory) {
-	if h.older == nil {
-		f.oldest = h.newer
-	} else {
-		h.older.newer = h.newer
-	}
-	if h.newer == nil {
-		f.newest = h.older
-	} else {
-		h.newer.older = h.older
-	}
-	h.older, h.newer = nil, nil
-	f.bytes, p.bytes = f.bytes-h.bytes, p.bytes-h.bytes
+	largest.horizon = later(largest.horizon, Horizon{last.EndedRevision, last.EndedAt})
+	p.prune(largest)
 }
 
 // of appends the ended grants of a lock, the newest first, and returns which ones may be missing.
@@ -184,7 +135,7 @@ func (p *pastGrants) of(name string, grants []Grant) ([]Grant, Horizon) {
 	p.fileAll()
 	h := p.byName[name]
 	if h == nil {
-		return grants, p.families[familyOf(name)].horizon
+		return grants, p.groupOf(name, false).forgottenUntil()
 	}
 	bytes := historyOverhead + len(name) + cap(h.grants)*grantOverhead
 	for i := range h.grants {

@@ -32,11 +32,21 @@ func (c *cluster) holderOf(name string) lockfsm.SessionID {
 	return c.leader().server.machine.Lock(name).Session
 }
 
+func TestQueuedTicketsLearnTheirOrder(t *testing.T) {
+	c := newCluster(t, 1)
+	c.holder("a")
+	first, second := BatchItem{Names: []string{"a"}}, BatchItem{Names: []string{"a"}}
+	place := c.pursue(&first).Place
+	require.NotZero(t, place)
+	require.Greater(t, c.pursue(&second).Place, place)
+	require.Equal(t, place, c.once(&first).Place)
+}
+
 func TestASetIsTakenInByteOrderAndHeldOnlyAsAWhole(t *testing.T) {
 	c := newCluster(t, 3)
 	other, set := c.holder("b"), BatchItem{Names: []string{"c", "a", "b"}}
 	waiting := c.pursue(&set)
-	require.Equal(t, ItemAnswer{Holding: Holding{State: HoldWaiting, Ticket: set.Ticket, Next: DefaultHoldTTL / 3}}, waiting)
+	require.Equal(t, Holding{State: HoldWaiting, Ticket: set.Ticket, Next: DefaultHoldTTL / 3}, waiting.Holding)
 	require.Equal(t, set.Ticket, c.holderOf("a"))
 	require.Zero(t, c.holderOf("c"))
 

@@ -33,6 +33,7 @@ type conversation struct {
 	slot    *connlimit.Slot // of the connection
 	from    server.Origin
 	proof   *proof
+	framed  bool
 	wake    func() // called when there are replies to send; must not block
 
 	mutex        sync.Mutex
@@ -238,6 +239,9 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 }
 
 func (s *streamCall) Wake() { s.conversation.wake() }
+
+// Framed tells the node's inbox which calls come from the goroutine that reads all framed connections.
+func (s *streamCall) Framed() bool { return s.conversation.framed }
 
 // unsequencedCall is an Acquire without a sequence number. The client can't ask for its grant again, so a grant that
 // can't be sent must be released.

@@ -59,6 +59,7 @@ func (s *framedService) serve(connection net.Conn, client *clientConn, slot *con
 	f := &framedConnection{service: s, connection: connection, socket: client, frames: wire.Splitter{Most: MaxRequest}}
 	from := server.Origin{Address: client.RemoteAddr().String()}
 	f.conversation = s.clients.newConversation(slot, from, func() { s.outbox.add(f) })
+	f.framed = true
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.ending {

@@ -69,7 +69,7 @@ func (p *Peers) serveIncoming(connection net.Conn, slot *connlimit.Slot, arrival
 		return
 	}
 	in.member, in.incarnation = hello.From, hello.Incarnation
-	if !p.replaceInbound(in.member, connection, arrival) {
+	if !p.replaceInbound(hello, connection, arrival) {
 		return
 	}
 	p.logState(in.member, "incoming", nil)
@@ -91,24 +91,29 @@ func (p *Peers) removeInbound(member raft.ID, connection net.Conn) bool {
 	if last.connection != connection {
 		return false
 	}
-	p.inbound[member] = inbound{arrival: last.arrival}
+	p.inbound[member] = inbound{arrival: last.arrival, twins: last.twins}
 	return true
 }
 
 // replaceInbound makes this the connection on which the member sends, and closes the previous one: the member dialled
 // again, so that one is dead. It returns false if the other connection is the newer one, and this one's handshake took
 // longer.
-func (p *Peers) replaceInbound(member raft.ID, connection net.Conn, arrival uint64) bool {
+func (p *Peers) replaceInbound(hello wire.Hello, connection net.Conn, arrival uint64) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	before := p.inbound[member]
+	before := p.inbound[hello.From]
 	if arrival < before.arrival {
 		return false
 	}
 	if before.connection != nil {
 		_ = before.connection.Close() // its reader returns
 	}
-	p.inbound[member] = inbound{connection, arrival}
+	process := processOf(hello, connection)
+	if other := before.twins.note(process, before.connection != nil, time.Now()); other != "" {
+		p.config.Logger.Error("two processes are the same member, and disconnect each other: stop the one that runs on a copy of the data directory",
+			"peer", uint64(hello.From), "one", other, "other", process)
+	}
+	p.inbound[hello.From] = inbound{connection, arrival, before.twins}
 	return true
 }
 
@@ -116,6 +121,7 @@ func (p *Peers) replaceInbound(member raft.ID, connection net.Conn, arrival uint
 type inbound struct {
 	connection net.Conn // nil: closed
 	arrival    uint64
+	twins      twins
 }
 
 // incoming is the receiving half of a connection.

@@ -35,8 +35,8 @@ func chargeCall(ctx context.Context, call *tap.Info) (context.Context, error) {
 		}
 	}
 	slot.Decoded(header)
-	// The call of an evicted connection is not refused here, and ends with the connection. gRPC never cancels the context
-	// of a call that is refused here, so thousands of their timers would stay, and fire at the same deadline.
+	// The call of an evicted connection is not refused here, and ends with the connection. gRPC never cancels the
+	// context of a call that is refused here, so thousands of their timers would stay, and fire at the same deadline.
 	open := slot.Hold(grpcCallBytes + header)
 	if open {
 		context.AfterFunc(ctx, func() { slot.Hold(-grpcCallBytes - header) })

@@ -331,6 +331,23 @@ func TestAReconnectionIsNotReportedAsClosed(t *testing.T) {
 	await(t, func() bool { b.mutex.Lock(); defer b.mutex.Unlock(); return b.closed == before+1 })
 }
 
+func TestTwoProcessesThatAreOneMemberAreNamed(t *testing.T) {
+	all := newMembers(t, 2, func(_ *member, c *transport.PeersConfig) { c.Addresses = nil })
+	for i, address := range []string{"10.0.0.2:7401", "10.0.0.9:7401", "10.0.0.2:7401"} {
+		require.False(t, all[0].logged("two processes"), "a member may move")
+		connection, err := net.Dial("tcp", all[0].listener.Addr().String())
+		require.NoError(t, err)
+		defer connection.Close()
+		hello := wire.Hello{From: 2, To: 1, Incarnation: 7}
+		hello.Membership.Members = []raft.Member{{ID: 2, Incarnation: 7, Address: address}}
+		message := wire.AppendEnvelope(nil, lockfsm.Newest, raft.Envelope{From: 2, To: 1, Message: entries(1)})
+		_, err = connection.Write(wire.AppendFrame(wire.AppendFrame(wire.AppendFrame(nil, wire.AppendHello(nil, hello)), nil), message))
+		require.NoError(t, err)
+		await(t, func() bool { return all[0].received() == i+1 })
+	}
+	require.True(t, all[0].logged(`one="10.0.0.9:7401 (connected from 127.0.0.1)" other="10.0.0.2:7401 (connected from 127.0.0.1)"`))
+}
+
 // A slow handshake may be overtaken by a newer connection of the same member.
 func TestTheNewestConnectionIsUsed(t *testing.T) {
 	judging, verdict := make(chan struct{}, 1), make(chan struct{})

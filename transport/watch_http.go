@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -27,7 +28,8 @@ const watchPath = "/v2/watch"
 // Last-Event-ID, and the stream would go on from the cursor in the URL although the client has forgotten its state.
 const startID = "start"
 
-// serveWatch answers an error before the first event with its HTTP status. A later one ends the stream with a comment.
+// serveWatch answers an error before the first event with its HTTP status. A later one ends the stream with a comment,
+// and so does a temporary one for an EventSource.
 func (b bodyLimiter) serveWatch(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet {
 		b.refuseRoute(w, r, []string{http.MethodGet})
@@ -40,12 +42,28 @@ func (b bodyLimiter) serveWatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = b.clients.watch(b.clients.httpContext(r), request, stream.send)
 	}
+	if !stream.begun && isTemporary(err) && isEventSource(r) {
+		stream.begin()
+		_, _ = stream.response.Write([]byte(retryField)) // the client may be gone
+	}
 	if stream.begun {
 		_, _ = stream.response.Write([]byte(": " + quoteASCII(status.Convert(err).Message()) + "\n\n")) // the client may be gone
 		return
 	}
 	_, marshaler := runtime.MarshalerForRequest(b.gateway, r)
 	runtime.HTTPError(r.Context(), b.gateway, marshaler, stream.response, r, err)
+}
+
+// retryField tells an EventSource after how many milliseconds to connect again.
+const retryField = "retry: 1000\n"
+
+// isEventSource recognizes a browser's EventSource, which never connects again after a status other than 200.
+func isEventSource(r *http.Request) bool {
+	return strings.Contains(strings.ToLower(strings.Join(r.Header.Values("Accept"), ",")), "text/event-stream")
+}
+
+func isTemporary(err error) bool {
+	return status.Code(err) == codes.Unavailable || status.Code(err) == codes.ResourceExhausted
 }
 
 // watchRequest refuses unknown parameters: with a misspelt prefix, the client would watch all locks. A browser's
@@ -73,13 +91,17 @@ type eventStream struct {
 	begun    bool
 }
 
+func (s *eventStream) begin() {
+	s.begun = true
+	header := s.response.Header()
+	header.Set("Content-Type", "text/event-stream")
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
+}
+
 func (s *eventStream) send(answer server.Watched) error {
 	if !s.begun {
-		s.begun = true
-		header := s.response.Header()
-		header.Set("Content-Type", "text/event-stream")
-		header.Set("Cache-Control", "no-store")
-		header.Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
+		s.begin()
 	}
 	events := wire.WatchEvents(answer).GetEvents()
 	text := make([]byte, 0, 384*len(events))

@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -86,6 +87,30 @@ func TestAnEventSourceThatReconnectsDuringAListingIgnoresTheCursorInItsURL(t *te
 	<-requests
 	<-requests
 	require.Equal(t, server.Watch{}, <-requests)
+}
+
+func TestOnlyAnEventSourceIsToldToRetryInPlaceOfATemporaryError(t *testing.T) {
+	n, clients, _ := serve(t)
+	n.always = func(server.Request) server.Answer { return server.Refusal{Reason: server.Stopping, Detail: "it stops"} }
+	url := "http://" + front(t, clients) + "/v2/watch"
+	for _, c := range []struct {
+		accept, query, says string
+		code                int
+	}{
+		{"text/event-stream", "", "retry: 1000\n: \"it stops\"\n\n", http.StatusOK},
+		{"text/event-stream", "?cursor=17", "is not a cursor", http.StatusBadRequest},
+		{"*/*", "", "it stops", http.StatusServiceUnavailable},
+	} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+c.query, nil)
+		require.NoError(t, err)
+		request.Header.Set("Accept", c.accept)
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, errors.Join(err, response.Body.Close()))
+		require.Equal(t, c.code, response.StatusCode, c)
+		require.Contains(t, string(body), c.says)
+	}
 }
 
 func TestAWrongWatchIsRefusedWithItsCause(t *testing.T) {

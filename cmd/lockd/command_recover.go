@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,9 +28,9 @@ First stop the other members of the old cluster permanently: if they are a major
 holder may consider its lease valid for up to one TTL after that. Set --grant-delay to the longest TTL that clients use,
 or wait that long before you start the new cluster.
 
-Without --confirm, the command only prints what will be lost. With --confirm, it creates the directory --into, with one
-subdirectory for each member in --members. Move each subdirectory to its member's machine, and start lockd serve on it.
-Never start two copies of the same subdirectory.
+Without --confirm, the command only prints what will be lost. With --confirm, it creates one subdirectory of --into for
+each member in --members, and prints the commands that put its files into that member's data directory. Never start two
+copies of the same subdirectory.
 
 Members find each other through --peers, and through the addresses that the new cluster stores: those given in
 --members, as in 1=10.0.0.1:7401, and those in %[1]s.
@@ -69,7 +71,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	var s newClusterFlags
 	flags := command.Flags()
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
-	flags.StringVar(&s.into, "into", "", "`directory` to create, with a subdirectory for each member; required")
+	flags.StringVar(&s.into, "into", "", "new or empty `directory`, which gets a subdirectory for each member; required")
 	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the old cluster was already recovered from other data, or restored from a backup")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
 	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
@@ -239,12 +241,23 @@ If the old cluster was already recovered once from other data, pass a token of t
 	fmt.Fprintf(out, `Lost: %s, and everything that was committed after that entry.
 The new cluster is %s. Its tokens are above %d.
 %s
-Move each directory to its member's machine, and start it there, once:
-`, r.losses(), r.New.Cluster, r.New.Above, r.leaseWarning())
-	for _, directory := range r.New.Directories {
-		fmt.Fprintf(out, "  %s\n", directory)
+The new data directories are %s.
+Copy the files in each, and not the directory itself, into the empty data directory of its member, and start it once.
+With the package's data directory, %s:
+`, r.losses(), r.New.Cluster, r.New.Above, r.leaseWarning(), strings.Join(r.New.Directories, ", "), packageData)
+	for _, m := range r.Members {
+		host, _, err := net.SplitHostPort(m.Address)
+		if err != nil {
+			host = fmt.Sprint("HOST-", m.Member)
+		}
+		directory := filepath.Join(filepath.Dir(r.New.Directories[0]), fmt.Sprint(m.Member))
+		fmt.Fprintf(out, "  scp -p %s/* %s\n", shellWord(directory), remotePath(host, packageData+"/"))
+		fmt.Fprintf(out, "  ssh root@%s 'chown -R lockd: %s && systemctl start lockd'\n", host, packageData)
 	}
 }
+
+// packageData is the data directory of the package's service.
+const packageData = "/var/lib/lockd"
 
 // leaseWarning says for how long old holders may believe in locks that the new cluster grants again.
 func (r recoveryReport) leaseWarning() string {

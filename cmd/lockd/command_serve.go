@@ -117,7 +117,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 }
 
 func addHTTPHostsFlag(command *cobra.Command) *[]string {
-	return command.Flags().StringSlice("http-hosts", nil,
+	return addAddressListFlag(command.Flags(), "http-hosts", nil,
 		"host `names` to accept when HTTP is served on a loopback address without TLS; other names that contain a dot are refused")
 }
 

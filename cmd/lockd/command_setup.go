@@ -24,6 +24,7 @@ type clusterPlan struct {
 	extraHosts []string
 	basePort   int
 	lifetime   time.Duration
+	awaitInit  bool
 }
 
 func newSetup() *cobra.Command {
@@ -41,9 +42,10 @@ only what the members' access.yaml allows. The command contacts no machine, and 
 	flags, days := command.Flags(), addDaysFlag(command)
 	into := flags.String("into", "lockd-cluster", "`directory` to write to")
 	base := flags.Uint16("base-port", devBasePort, "gRPC `port` of each member; the next two are for the other members and for HTTP")
-	extra := flags.StringSlice("extra-hosts", nil, "further `hosts` for every member's certificate, such as that of a load balancer")
+	extra := addAddressListFlag(flags, "extra-hosts", nil, "further `hosts` for every member's certificate, such as that of a load balancer")
+	awaitInit := flags.Bool("await-init", false, "make empty members wait for lockd init, so that lost or misplaced data never restarts the tokens; recommended")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
-		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime()}
+		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime(), awaitInit: *awaitInit}
 		if plan.hosts, err = parseHosts(arguments); err != nil {
 			return err
 		}
@@ -134,12 +136,11 @@ func (p clusterPlan) files() (pki.Files, error) {
 func (p clusterPlan) nextSteps() string {
 	var copies, starts strings.Builder
 	for i, host := range p.hosts {
-		target := host
-		if strings.Contains(host, ":") {
-			target = "[" + host + "]"
-		}
-		fmt.Fprintf(&copies, "  scp %s/* %s\n", shellWord(p.memberDirectory(i+1)), shellWord("root@"+target+":/etc/lockd/"))
+		fmt.Fprintf(&copies, "  scp %s/* %s\n", shellWord(p.memberDirectory(i+1)), remotePath(host, "/etc/lockd/"))
 		fmt.Fprintf(&starts, "  ssh root@%s systemctl enable --now lockd\n", host)
+	}
+	if p.awaitInit {
+		fmt.Fprintf(&starts, "\nBootstrap the cluster, this one time:\n\n  lockd init --config %s\n", shellWord(p.clientConfigPath(administrator)))
 	}
 	return fmt.Sprintf(`Copy each member's files to its machine, on which the package lockd is installed:
 
@@ -157,6 +158,14 @@ needs a certificate from lockd cert client, and a rule in /etc/lockd/%s on every
 Keep %s secret and off these machines. You need it to renew the certificates, which expire on %s.
 `, &copies, &starts, shellWord(p.clientConfigPath(exampleApplication)), p.clientConfigPath(administrator), rulesName,
 		p.authorityDirectory(), time.Now().Add(p.lifetime).Format(time.DateOnly))
+}
+
+// remotePath returns the argument of scp for a path on a member's machine.
+func remotePath(host, path string) string {
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return shellWord("root@" + host + ":" + path)
 }
 
 var plainWord = regexp.MustCompile(`^[\w@:./-]+$`)

@@ -40,6 +40,9 @@ func (p clusterPlan) memberConfig(id int) string {
 	for i, host := range p.hosts {
 		fmt.Fprintf(&peers, "  - \"%d=%s\"\n", i+1, p.address(host, peerPortOffset))
 	}
+	if p.awaitInit {
+		peers.WriteString("await-init: true\n")
+	}
 	return fmt.Sprintf(`# Member %[1]d. lockd serve --help describes the settings.
 id: %[1]d
 data: /var/lib/lockd

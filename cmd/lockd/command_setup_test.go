@@ -85,6 +85,19 @@ func TestSetupConfiguresNamesAndAddressesInDirectoriesThatCanMove(t *testing.T) 
 	}
 }
 
+func TestSetupMakesMembersAwaitInitOnlyOnRequest(t *testing.T) {
+	for flag, awaits := range map[string]bool{"--await-init": true, "--await-init=false": false} {
+		t.Chdir(t.TempDir())
+		got := lockd(nil, "setup", "a", "b", "c", flag)
+		require.Equal(t, awaits, strings.Contains(got.out, "lockd init --config"), got)
+		s, err := served(t, nil, "--config", filepath.Join("lockd-cluster", "member-1", configName))
+		require.NoError(t, err)
+		c, err := s.config(slog.New(slog.DiscardHandler))
+		require.NoError(t, err)
+		require.Equal(t, awaits, c.AwaitInit)
+	}
+}
+
 func TestSetupPrintsCommandsThatAShellAccepts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	got := lockd(nil, "setup", "fd00::1", "b", "--into", "it's here")

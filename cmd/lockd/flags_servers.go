@@ -36,7 +36,7 @@ type serverFlags struct {
 func newServerFlags(command *cobra.Command) *serverFlags {
 	flags := command.Flags()
 	f := &serverFlags{
-		endpoints: flags.StringSlice("endpoints", defaultEndpoints, "gRPC `addresses` of the servers, as host:port,...; one reachable server is enough"),
+		endpoints: addAddressListFlag(flags, "endpoints", defaultEndpoints, "gRPC `addresses` of the servers, as host:port,...; one reachable server is enough"),
 		timeout:   addDurationFlag(flags, "timeout", 10*time.Second, "how long to look for a server that answers"),
 		secure:    flags.Bool("tls", false, "use TLS; implied by the other TLS flags"),
 		files:     certificates.Files{Prefix: "--tls-"},

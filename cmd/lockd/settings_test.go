@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -202,4 +203,11 @@ func TestLogEventsReachesTheDaemon(t *testing.T) {
 	}
 	_, err := served(t, []string{"LOCKD_LOG_EVENTS=some"}, required...)
 	require.ErrorContains(t, err, "abnormal")
+}
+
+func TestEndpointsMayStandOnSeveralLines(t *testing.T) {
+	t.Parallel()
+	lines := "127.0.0.1:1\n" + strings.Join(sharedCluster(t), " \r\n") + "\n"
+	got := lockd([]string{"LOCKD_ENDPOINTS=" + lines}, "show", "lines/a")
+	require.Zero(t, got.code, got.errors)
 }

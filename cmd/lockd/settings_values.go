@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockd/client"
+	"lockd/internal/product/addresslist"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -102,6 +103,29 @@ func addAboveFlag(flags *pflag.FlagSet) *lockfsm.Token {
 	return &token
 }
 
+// addressList is a flag's list of addresses or host names. The value of pflag that it wraps would keep only the first
+// line of a text.
+type addressList struct{ sliceValue }
+
+type sliceValue interface {
+	pflag.Value
+	pflag.SliceValue
+}
+
+func (a addressList) Set(text string) error {
+	return a.sliceValue.Set(strings.Join(addresslist.Split(text), ","))
+}
+
+func addAddressListFlag(flags *pflag.FlagSet, name string, standard []string, usage string) *[]string {
+	list := flags.StringSlice(name, standard, usage)
+	flag := flags.Lookup(name)
+	flag.Value = addressList{flag.Value.(sliceValue)}
+	if len(standard) == 0 {
+		flag.DefValue = "" // pflag would print "[]" for a type that it does not know
+	}
+	return list
+}
+
 // memberAddresses is a flag's list of members, some of them with addresses.
 type memberAddresses struct {
 	ids       []raft.ID
@@ -123,9 +147,9 @@ func (m *memberAddresses) String() string {
 
 func (m *memberAddresses) Set(text string) error {
 	*m = memberAddresses{addresses: map[raft.ID]string{}}
-	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(text), ","), ",") {
+	for _, item := range addresslist.Split(text) {
 		var id memberNumber
-		number, address, hasAddress := strings.Cut(strings.TrimSpace(item), "=")
+		number, address, hasAddress := strings.Cut(item, "=")
 		if err := id.Set(number); err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ func TestPythonTests(t *testing.T) {
 	command.Stderr = os.Stderr // it says which drivers are skipped
 	command.Env = append(command.Env,
 		"LOCKD_TEST_POSTGRES="+fixture.PostgreSQL.Address(t), "LOCKD_TEST_MARIADB="+fixture.MariaDB.Address(t),
+		"LOCKD_TEST_MYSQL="+fixture.MySQL.Address(t),
 		"LOCKD_TEST_S3="+strings.Join([]string{s.s3.URL, s.s3.Key, s.s3.Secret}, " "))
 	code, _ := fixture.StartChild(t, command, 10*time.Minute).Finish()
 	require.Zero(t, code)

@@ -34,6 +34,7 @@ var (
 		{"MariaDB", sqlfence.MySQL, mariadb, "", allLevels}, // counts changed rows
 		{"MariaDB,found", sqlfence.MySQL, mariadb, "clientFoundRows=true&interpolateParams=true", allLevels},
 		{"MariaDB,snapshot", sqlfence.MySQL, mariadb, "innodb_snapshot_isolation=1", allLevels},
+		{"MySQL", sqlfence.MySQL, mysql, "", allLevels},
 		{"SQLite", sqlfence.SQLite, nil, "_pragma=synchronous(off)", oneLevel},
 		{"SQLite,WAL", sqlfence.SQLite, nil, "_pragma=synchronous(off)&_pragma=journal_mode(WAL)&_pragma=busy_timeout(5000)", oneLevel},
 	}

@@ -105,6 +105,9 @@ func TestNoMarkIsCreatedInAnEngineWithoutTransactions(t *testing.T) {
 		guard := sqlfence.Guard{DB: d.open(t, ""), Dialect: d.dialect}
 		d.fill(t, guard.DB)
 		for _, engine := range []string{"MyISAM", "Aria", "MEMORY"} {
+			if engine == "Aria" && d.server != mariadb {
+				continue
+			}
 			_, err := guard.DB.Exec("ALTER TABLE fence ENGINE=" + engine)
 			require.NoError(t, err)
 			require.ErrorContains(t, execute(t, guard, 35), "has the engine "+engine)

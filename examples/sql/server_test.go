@@ -30,6 +30,13 @@ var (
 		sendTimeout: "net_write_timeout=1",
 		large:       "SELECT repeat('x', 1000000) FROM seq_1_to_200",
 	}
+	mysql = &server{
+		Database:    fixture.MySQL,
+		waiting:     "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Innodb_row_lock_current_waits'",
+		timeout:     "wait_timeout=1",
+		sendTimeout: "net_write_timeout=1",
+		large:       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) SELECT repeat('x', 1000000) FROM n",
+	}
 )
 
 func TestMain(m *testing.M) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"lockd/fence/objectfence"
 )
@@ -86,8 +87,13 @@ func (b Bucket) setCondition(input *s3.PutObjectInput, version string) {
 	}
 }
 
-// putInput returns a request to write the rest of body, with its Content-MD5.
+// putInput returns a request to write the rest of body, with its Content-MD5 unless the bucket refuses that.
 func (b Bucket) putInput(fullKey string, body io.ReadSeeker) (*s3.PutObjectInput, error) {
+	input := &s3.PutObjectInput{Bucket: &b.Name, Key: &fullKey, Body: body}
+	if b.isDirectoryBucket() {
+		input.ChecksumAlgorithm = types.ChecksumAlgorithmCrc32
+		return input, nil
+	}
 	digest := md5.New()
 	size, err := io.Copy(digest, body)
 	if err != nil {
@@ -96,11 +102,17 @@ func (b Bucket) putInput(fullKey string, body io.ReadSeeker) (*s3.PutObjectInput
 	if _, err := body.Seek(-size, io.SeekCurrent); err != nil {
 		return nil, err
 	}
-	sum := base64.StdEncoding.EncodeToString(digest.Sum(nil))
-	return &s3.PutObjectInput{Bucket: &b.Name, Key: &fullKey, Body: body, ContentMD5: &sum}, nil
+	input.ContentMD5 = aws.String(base64.StdEncoding.EncodeToString(digest.Sum(nil)))
+	return input, nil
 }
 
-// withoutChecksums turns off the SDK's own checksums, which not every server knows. All know Content-MD5.
+// isDirectoryBucket recognizes a bucket of S3 Express One Zone, or an access point of one, by the suffix that S3
+// reserves for them.
+func (b Bucket) isDirectoryBucket() bool {
+	return strings.HasSuffix(b.Name, "--x-s3") || strings.HasSuffix(b.Name, "--xa-s3")
+}
+
+// withoutChecksums turns off the SDK's own checksums, which not every server knows.
 func withoutChecksums(o *s3.Options) {
 	o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 }

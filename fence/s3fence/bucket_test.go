@@ -2,10 +2,13 @@ package s3fence_test
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence/objectfence"
@@ -62,6 +65,26 @@ func TestBodyIsSentInOnePiece(t *testing.T) {
 		require.Empty(t, r.Header.Get("X-Amz-Checksum-Crc32"))
 		require.NotEmpty(t, r.Header.Get("Content-Md5"), "buckets with an object lock need it")
 		return success(`"1"`)
+	})
+	_, err := bucket.Put(t.Context(), "report.doc", []byte("body"), "")
+	require.NoError(t, err)
+	require.NoError(t, bucket.PutBlob(t.Context(), "report.doc", "34-A", strings.NewReader("body")))
+	require.Equal(t, 2, observed)
+}
+
+func TestADirectoryBucketGetsAnotherChecksum(t *testing.T) {
+	observed := 0
+	bucket := mock(func(r *http.Request) *http.Response {
+		observed++
+		_, err := io.Copy(io.Discard, r.Body) // the SDK computes the checksum while it sends
+		require.NoError(t, err)
+		require.Empty(t, r.Header.Get("Content-Md5"), "it would answer 501")
+		require.NotEmpty(t, r.Header.Get("X-Amz-Checksum-Crc32")+r.Header.Get("X-Amz-Trailer"))
+		return success(`"1"`)
+	})
+	bucket.Name = "documents--use1-az4--x-s3"
+	bucket.Client = s3.New(bucket.Client.Options(), func(o *s3.Options) {
+		o.DisableS3ExpressSessionAuth, o.UsePathStyle = aws.Bool(true), false
 	})
 	_, err := bucket.Put(t.Context(), "report.doc", []byte("body"), "")
 	require.NoError(t, err)

@@ -2318,7 +2318,8 @@ type TicketResponse struct {
 	Revocation *Revocation `protobuf:"bytes,8,opt,name=revocation,proto3,oneof" json:"revocation,omitempty"`
 	// With HELD, for a semaphore: the seat, from 1.
 	Seat *uint32 `protobuf:"varint,9,opt,name=seat,proto3,oneof" json:"seat,omitempty"`
-	// With HELD, for a semaphore or a shared lock: the place that identifies the grant.
+	// With HELD, for a semaphore or a shared lock: the place that identifies the grant. With WAITING, in a call without
+	// `wait`: the ticket's place in the queue. Lower places are granted first.
 	Place *uint64 `protobuf:"varint,10,opt,name=place,proto3,oneof" json:"place,omitempty"`
 	// With HELD, for a set: the tokens in the order of `names`. `token` is the first of them.
 	Tokens        []uint64 `protobuf:"varint,11,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`

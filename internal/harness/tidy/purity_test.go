@@ -22,8 +22,8 @@ var pure = []string{
 
 // harmless is what pure packages may import beside each other; permitted limits some of these.
 var harmless = []string{
-	"bytes", "cmp", "encoding/binary", "errors", "fmt", "hash/crc32", "iter", "maps", "math", "math/bits", "math/rand/v2",
-	"reflect", "slices", "sort", "strconv", "strings", "time", "unicode", "unicode/utf8",
+	"bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "hash/crc32", "iter", "maps", "math", "math/bits",
+	"math/rand/v2", "reflect", "slices", "sort", "strconv", "strings", "time", "unicode", "unicode/utf8",
 }
 
 // allowed is what one pure package may import in addition. The checkers of histories read them from a stream that they

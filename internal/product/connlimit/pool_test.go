@@ -40,6 +40,20 @@ func TestLeakedConnectionsAreEvictedBeforeThoseThatAreReusedOrWait(t *testing.T)
 	require.EqualValues(t, 2002-200, p.Evictions())
 }
 
+func TestAnIdleHolderOutlastsBusierConnections(t *testing.T) {
+	p := NewPool(200)
+	holder := connect(p, 2)
+	holder.Renewed()
+	for range 2000 {
+		connect(p, 2)
+	}
+	require.False(t, holder.closed)
+	for range 2000 {
+		connect(p, 2).Renewed()
+	}
+	require.Len(t, p.open, 200, "holders are bounded too")
+}
+
 func TestANewConnectionHasTimeForItsFirstCall(t *testing.T) {
 	for name, leak := range map[string]func(*Pool){
 		"reused":  func(p *Pool) { connect(p, 2) },

@@ -1,0 +1,38 @@
+package daemon
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+	"lockd/wal"
+)
+
+func TestAMemberDoesNotBootstrapAboveAnotherMembersData(t *testing.T) {
+	write := func(directory string) string {
+		first := raft.Snapshot{Index: 1, Term: 1, Membership: raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 7}}}}
+		require.NoError(t, writeDirectories(directory, wal.ClusterID{1}, first))
+		return filepath.Join(directory, "1")
+	}
+	for _, below := range []string{".", "new", "backup/new"} {
+		data := t.TempDir()
+		misplaced := write(filepath.Join(data, below))
+		require.ErrorContains(t, (&Config{Directory: data}).checkPlacement(), "its subdirectory "+misplaced+" holds a member's data")
+		require.NoError(t, (&Config{Directory: data, Join: true}).checkPlacement(), "one that joins bootstraps nothing")
+		require.NoError(t, (&Config{Directory: filepath.Join(data, below, "2")}).checkPlacement(), "a sibling does not matter")
+		write(misplaced)
+		require.NoError(t, (&Config{Directory: misplaced}).checkPlacement(), "it has data of its own")
+	}
+}
+
+func TestNothingStartsInAnUnfinishedRecovery(t *testing.T) {
+	into := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(into, unfinishedRecovery), 0o700))
+	for _, data := range []string{".", "1", unfinishedRecovery + "/1"} {
+		_, err := Start(Config{Member: 1, Directory: filepath.Join(into, data), Members: map[raft.ID]string{1: "127.0.0.1:0"}, ClientAddress: "127.0.0.1:0"})
+		require.ErrorContains(t, err, "a recovery into "+into+" has not finished")
+	}
+}
