@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import lockd
-from lockd import _credential, _http, _network, _spares
+from lockd import _credential, _feed, _http, _network, _queries, _reactor, _scheduler, _spares
 from test_support import HANG, MockHandler, MockMember, items
 
 OLD, NEW, OTHER = "old-4f1c9a", "new-77be02", "other-90d3aa"
@@ -43,6 +43,9 @@ class Server:
 
     def expire_old(self):
         self._reload([NEW])
+
+    def replace_old(self, secret):
+        self._reload([secret])
 
     def limit_app(self, **quota):
         self._reload([OLD, NEW], quotas=[{"identities": ["secret:app"], **quota}])
@@ -118,7 +121,9 @@ def test_the_variable_serves_locks_queries_and_watches(server, file, monkeypatch
 
 
 @pytest.mark.parametrize(("content", "says"), [(OLD, "secret:app"), ("unknown-5521", "credential")])
-def test_a_denial_is_final_and_has_the_sentence(app, file, content, says, caplog):
+def test_a_lasting_denial_has_the_sentence(app, file, content, says, caplog, monkeypatch):
+    for module in _feed, _queries, _scheduler:
+        monkeypatch.setattr(module, "DENIAL_PATIENCE", 0.2)
     caplog.set_level("DEBUG")
     rotate(file, content)
     for call in (
@@ -183,6 +188,27 @@ def test_a_holder_outlasts_a_late_credential(server, app, other, file):
         assert lock.held
 
 
+def test_the_earlier_credential_serves_until_the_member_knows_the_new_one(server, app, other, file, caplog):
+    with app.lock("app/a", ttl=3) as lock:
+        rotate(file, "not-rolled-out-yet")
+        with pytest.raises(lockd.Busy):
+            other.lock("app/a", wait=3.5).acquire()
+        assert lock.held and app.holder("app/a") and next(app.watch("app/"))
+        server.replace_old("not-rolled-out-yet")
+        app.lock("app/b").acquire().release()
+    assert caplog.text.count("tries the earlier one") == 1
+
+
+def test_a_query_and_a_watch_outlast_a_credential_that_the_member_learns_a_moment_late(server, file):
+    for call in lambda client: client.holder("app/a"), lambda client: next(client.watch("app/")):
+        secret = os.urandom(8).hex()
+        with ThreadPoolExecutor() as pool, lockd.Client(server.url, credential_file=rotate(file, secret)) as client:
+            outcome = pool.submit(call, client)
+            server.expect("access denied")
+            server.replace_old(secret)
+            assert not outcome.exception(HANG)
+
+
 def test_a_holder_without_a_valid_credential_loses_its_lock(server, app):
     lost = threading.Event()
     with (
@@ -213,6 +239,7 @@ def test_a_release_for_an_earlier_identity_is_given_up_with_a_warning(app, file,
     with app.lock("app/a", ttl=3600):
         rotate(file, OTHER)
         app.holder("app/a")  # it reads the file
+    _reactor.current_reactor().drain()  # another thread logs
     assert "'app/a' could not be released (secret:other may not close" in caplog.text
 
 
@@ -267,14 +294,24 @@ def test_a_wait_that_ends_at_a_quota_names_it_while_held_locks_are_renewed(serve
                 app.lock("app/b", **options).acquire()
 
 
-def test_a_set_that_reaches_the_quota_halfway_gives_up(server, app):
-    with app.lock("app/a") as lock:
-        before = lock.token
+def test_a_set_that_can_never_fit_gives_up_and_keeps_no_name(server, app, other):
     server.limit_app(locks=1)
     with pytest.raises(lockd.Unavailable, match=r"quota \(locks: 1"):
         app.lock_all(["app/a", "app/b"], ttl=3, wait=HANG).acquire()
-    with app.lock("app/a", wait=HANG) as lock:
-        assert lock.token == before + 2, "the set has taken its first name only once"
+    assert not other.holder("app/a")
+
+
+def test_more_sets_than_fit_into_a_quota_all_get_their_turn(server, app):
+    server.limit_app(locks=10)
+
+    async def use(number):
+        async with app.lock_all([f"app/from/{number}", f"app/to/{number}"], ttl=45):
+            return number
+
+    async def use_all():
+        return await asyncio.gather(*map(use, range(30)))
+
+    assert asyncio.run(use_all()) == list(range(30))
 
 
 def test_a_refused_release_is_retried_for_the_whole_ttl(bench):

@@ -14,6 +14,7 @@ from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
 
 from lockd import fence
+from lockd.fence import _bucket
 from test_fence import BAD_TOKENS, VECTORS, library, run_shapes, server
 
 Request = collections.namedtuple("Request", "method key query headers body")
@@ -651,6 +652,12 @@ class UsersClient(OnFakeStore):
         self.client.meta.events.register(event, lambda params, **_: {**params, "ContentType": "text/html"})
         found.write(b"new")
         self.assertEqual(self.store.objects["doc"].headers["content-type"], "text/html")
+
+    def test_directory_bucket_gets_another_checksum(self):
+        with mock.patch.object(self.client, "put_object", return_value={"ETag": '"1"'}) as put_object:
+            _bucket.Bucket(self.client, "documents--use1-az4--x-s3", "", False).put("doc", b"123456789", None)
+        self.assertNotIn("ContentMD5", put_object.call_args.kwargs)
+        self.assertEqual(base64.b64decode(put_object.call_args.kwargs["ChecksumCRC32"]).hex(), "cbf43926")
 
     def test_body_is_sent_in_one_piece_over_tls(self):
         def without_tls(request, **_):

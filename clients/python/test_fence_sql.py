@@ -377,6 +377,7 @@ class Psycopg2(AnyPostgreSQL, unittest.TestCase):
 class AnyMariaDB(AnyServer):
     variable = "LOCKD_TEST_MARIADB"
     name_type = "VARBINARY(255)"
+    engines_without_transactions = ("MyISAM", "Aria", "MEMORY")
 
     def connect(self, autocommit, port=None, impatient=False, **options):
         address = {"host": self.host, "port": port or self.port, "user": "root", "database": "test"}
@@ -386,7 +387,7 @@ class AnyMariaDB(AnyServer):
         return self.open(self.autocommit, cursorclass=library(self.library + ".cursors").SSDictCursor)
 
     def test_engine_without_transactions_is_refused(self):
-        for engine in ("MyISAM", "Aria", "MEMORY"):
+        for engine in self.engines_without_transactions:
             self.query(f"ALTER TABLE fence ENGINE={engine}")
             for guard in (self.guard, fence.SQLGuard(self.dictionaries())):
                 self.assertRaisesRegex(RuntimeError, f"fence has the engine {engine},", guard.run, "a", 34, self.fail)
@@ -395,7 +396,7 @@ class AnyMariaDB(AnyServer):
         self.assertEqual(self.guard.run("a", 34, read), "old")
 
     def test_engine_is_found_under_any_spelling_of_the_table(self):
-        self.query("CREATE OR REPLACE TABLE `a.b ``c` ENGINE=MyISAM SELECT * FROM document")
+        self.query("CREATE TABLE `a.b ``c` ENGINE=MyISAM SELECT * FROM document")
         self.addCleanup(self.query, "DROP TABLE `a.b ``c`")
         self.query("ALTER TABLE document ENGINE=MyISAM")
         self.guard.run("a", 34, lambda cursor: cursor.execute("SET sql_mode = 'ANSI'"))
@@ -444,6 +445,12 @@ class MySQLConnector(AnyMariaDB, unittest.TestCase):
 
     def dictionaries(self):
         return self.open(self.autocommit, raw=True)
+
+
+class PyMySQLOnMySQL(PyMySQL):
+    variable = "LOCKD_TEST_MYSQL"
+    engines_without_transactions = ("MyISAM", "MEMORY")
+    test_changed_record_is_retried = None  # only MariaDB has innodb_snapshot_isolation
 
 
 class SQLite(AnyDatabase, unittest.TestCase):

@@ -1,9 +1,13 @@
 """Signals, forks, exits and patched interpreters, each in a process of its own."""
 
+import pickle
+import re
+import ssl
 import sys
 
 import pytest
 
+import lockd
 from test_support import run_program
 
 
@@ -151,7 +155,8 @@ def test_many_locks_need_one_thread_and_few_descriptors(client, name):
         async def main():
             locks = await asyncio.gather(*(lockd.lock(f"{name}{{n}}").acquire_async() for n in range(2000)))
             print(len(os.listdir("/proc/self/task")), all(lock.held for lock in locks))
-        asyncio.run(main())
+            return locks
+        locks = asyncio.run(main())
     """)
     assert output == "2 True\n"
 
@@ -167,7 +172,8 @@ def test_descriptors_may_be_above_1023(client, name):
 
 
 def test_select_serves_where_there_is_no_poll(client, name):
-    assert run_program(f"import select; del select.poll; print(lockd.lock({name!r}).acquire().held)") == "True\n"
+    source = f"import select; del select.poll; lock = lockd.lock({name!r}).acquire(); print(lock.held)"
+    assert run_program(source) == "True\n"
 
 
 def test_an_idle_client_has_no_thread_and_starts_one_again(member):
@@ -222,3 +228,32 @@ def test_under_gevent_a_lock_is_renewed_during_a_call_that_blocks_the_hub(client
             print(lock.held)
     """)
     assert output.endswith("True\n")
+
+
+def test_a_lock_that_is_dropped_while_held_is_renewed_with_a_warning_that_says_where_it_was_taken(member):
+    output = run_program("""
+        import logging, queue, logging.handlers
+        records = queue.Queue()
+        logging.getLogger("lockd").addHandler(logging.handlers.QueueHandler(records))
+        lockd.lock("released").acquire().release()
+        with lockd.lock("in-a-block"):
+            gc.collect()
+        kept = lockd.lock("kept").acquire()
+        lockd.lock("dropped").acquire(); print("line", sys._getframe().f_lineno)
+        print(records.get(timeout=HANG).getMessage(), records.qsize())
+    """)
+    line = output.split()[1]
+    assert f"'dropped' with token 9, taken at <string>:{line}, was dropped without a release" in re.sub(
+        r"token \d+", "token 9", output
+    )
+    assert output.endswith(" 0\n")
+
+
+def test_a_used_client_is_pickled_as_its_settings(member):
+    with lockd.Client(owner="ana") as client, client.lock("a") as held:
+        with pickle.loads(pickle.dumps(client)) as copy:
+            assert repr(copy) == repr(client) and copy._owner == "ana"
+            copy.lock("b").acquire().release()
+        assert held.held
+    with pytest.raises(TypeError, match="lockd.Client with an ssl.SSLContext"):
+        pickle.dumps(lockd.Client(tls=ssl.create_default_context()))

@@ -11,13 +11,6 @@ from lockd._queries import Query
 from lockd._timers import Timers
 from test_support import Bench, host, items, names, waits
 
-
-def fail_until(bench, condition, status=503, body=""):
-    while not condition():
-        for call in bench.next_calls():
-            bench.respond(call, status, body)
-
-
 # Calls.
 
 
@@ -173,7 +166,7 @@ def test_a_lasting_deferral_is_reported_with_its_message(bench):
 
 def test_a_lasting_429_is_reported_as_a_limit(bench):
     ticket = bench.acquire()
-    fail_until(bench, lambda: ticket.error, 429, {"message": "too many"})
+    bench.fail_until(lambda: ticket.error, 429, {"message": "too many"})
     assert str(ticket.error) == "lockd refuses the lock 'a' for now: too many"
 
 
@@ -189,68 +182,12 @@ def test_a_grant_that_has_reached_its_caller_keeps_its_minimum_time(bench):
     assert items(bench.call())[0]["action"] == "RELEASE"
 
 
-# Turns.
-
-
-def test_callers_of_one_name_take_turns_in_order(bench):
-    tickets = [bench.acquire() for _ in range(4)]
-    for granted in range(4):
-        assert [ticket.accepted for ticket in tickets] == [number < granted for number in range(4)]
-        for _ in "open", "ask":
-            call = bench.call()
-            assert len(items(call)) == 1
-            bench.answer(call)
-
-
-def test_limited_waits_have_places_of_their_own_up_to_a_bound(bench):
-    bench.enqueue()
-    tickets = [bench.acquire(wait=5) for _ in range(100)]
-    opening = bench.call()
-    assert len(items(opening)) == 64
-    bench.answer(opening)
-    bench.answer(bench.call(), "HELD")
-    assert [ticket.accepted for ticket in tickets] == [True] * 64 + [False] * 36
-    newcomers = [bench.acquire(wait=5) for _ in range(64)]
-    bench.answer(bench.call())
-    bench.answer(bench.call(), "HELD")
-    assert all(ticket.accepted for ticket in tickets)
-    assert [ticket.accepted for ticket in newcomers] == [True] * 28 + [False] * 36
-
-
-def test_trying_once_skips_the_turn(bench):
+def test_trying_once_asks_beside_a_waiter(bench):
     bench.enqueue()
     ticket = bench.acquire(wait=0)
     bench.answer(bench.call())
     bench.answer(bench.call(), "BUSY")
     assert ticket.caller.woken and isinstance(ticket.error, lockd.Busy)
-
-
-def test_the_turn_passes_when_the_first_gives_up(bench):
-    first, _ = bench.enqueue()
-    second = bench.acquire()
-    bench.release(first)
-    bench.settle()
-    assert second.accepted
-
-
-def test_a_wait_that_ends_in_the_process_says_why(bench):
-    for _ in range(64):
-        bench.acquire(wait=60)
-    bench.answer(bench.call())
-    bench.answer(bench.call(), "WAITING")
-    call = bench.call()
-    busy, unavailable = bench.acquire(wait=1), bench.acquire(wait=3)
-    bench.now = 1
-    bench.respond(call, 503)
-    fail_until(bench, lambda: unavailable.error)
-    assert (type(busy.error), type(unavailable.error)) == (lockd.Busy, lockd.Unavailable)
-
-
-def test_an_outage_fails_all_callers_of_a_name_together(bench):
-    tickets = [bench.acquire() for _ in range(100)]
-    while not tickets[0].error:
-        bench.time_out(bench.next_call())
-    assert all(isinstance(ticket.error, lockd.Unavailable) for ticket in tickets)
 
 
 # Spares.
@@ -400,7 +337,7 @@ def test_a_minimum_time_never_falls_back(bench):
 
 def test_a_lease_that_runs_out_is_reported_once_with_the_errors(bench):
     ticket = bench.hold()
-    fail_until(bench, lambda: ticket.lost, 503, {"message": "no leader"})
+    bench.fail_until(lambda: ticket.lost, 503, {"message": "no leader"})
     bench.release(ticket)
     (loss,) = ticket.caller.losses
     assert bench.now == 10 and "its lease ran out" in loss and "m2:80: no leader" in loss and loss in bench.log
@@ -427,9 +364,9 @@ def test_a_lock_whose_caller_is_gone_is_released_instead_of_renewed(bench):
 @pytest.mark.parametrize(("ttl", "limit"), [(10, 10), (600, 60)])
 def test_a_failed_release_is_logged_and_retried_for_a_limited_time(bench, ttl, limit):
     done = bench.release(bench.hold(ttl=ttl))
-    fail_until(bench, lambda: done)
+    bench.fail_until(lambda: done)
     assert done == [0.2] and "could not be released" in bench.log[-1]
-    fail_until(bench, bench.scheduler.is_idle)
+    bench.fail_until(bench.scheduler.is_idle)
     assert bench.now == limit and "giving up" in bench.log[-1]
 
 
@@ -447,7 +384,7 @@ def test_a_drain_is_limited(bench):
     done = []
     bench.release(bench.hold())
     bench.scheduler.drain(lambda: done.append(bench.now), bench.now)
-    fail_until(bench, lambda: done)
+    bench.fail_until(lambda: done)
     assert done == [2]
 
 
@@ -457,7 +394,7 @@ def test_a_drain_is_limited(bench):
 def test_a_query_tries_all_members_and_then_fails(bench):
     query = Query("a", lambda: None)
     bench.scheduler.query(query, bench.now)
-    fail_until(bench, lambda: query.outcome, 200, {"locks": None})
+    bench.fail_until(lambda: query.outcome, 200, {"locks": None})
     assert isinstance(query.outcome, lockd.Unavailable) and 5 <= bench.now < 5.2 and bench.scheduler.is_idle()
 
 
@@ -483,7 +420,8 @@ def respond_at_random(bench, call, rng):
         bench.respond(call, status, {"message": 'unknown field "seats"'} if status == 400 else "")
     elif call.path == "/v2/hold":
         rare = ["WAITING", "LOST", "BUSY", "DEFERRED", "INVALID"]
-        bench.answer(call, *(rng.choice(rare) if rng.random() < 0.2 else None for _ in items(call)))
+        states = (rng.choice(rare) if rng.random() < 0.2 else None for _ in items(call))
+        bench.answer(call, *states, code=rng.choice(["", "QUOTA", "DENIED"]), place=rng.randint(1, 99))
     else:
         state = "RELEASED" if call.path == "/v1/unhold" else rng.choice(["WAITING", "HELD", "HELD", "LOST"])
         ticket = str(int(json.loads(call.body)["ticket"]) or 7)
@@ -516,4 +454,4 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
         respond_at_random(bench, bench.flying[0], rng)
     assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
     assert bench.scheduler.is_idle() and not bench.scheduler._spares._count
-    assert not bench.scheduler._turns._queues
+    assert not bench.scheduler._turns._queues and not bench.scheduler._turns._crowded

@@ -8,7 +8,7 @@ import pytest
 import lockd
 from test_support import HANG, host, items, names, revoke, waits
 
-READER, WRITER, SEAT, SET = {"shared": True}, {}, {"seats": 2}, {"names": ["b", "a"]}
+READER, SEAT, SET = {"shared": True}, {"seats": 2}, {"names": ["b", "a"]}
 UNKNOWN = {"message": 'the body is not a valid request: (line 1:25): unknown field "seats"'}
 
 
@@ -35,52 +35,7 @@ def test_a_wrong_set_is_refused_at_once(given):
             new_set(given)
 
 
-# Turns.
-
-
-@pytest.mark.parametrize(
-    ("shapes", "waves"),
-    [
-        ([READER, READER, WRITER, READER, READER], [3, 5]),
-        ([READER, WRITER, WRITER], [2, 3]),
-        ([SEAT] * 3 + [READER], [2, 3, 4]),
-        ([READER] * 300, [256, 300]),
-        ([SET, {"names": ["a", "b"]}], [1, 2]),
-    ],
-)
-def test_neighbours_that_could_hold_together_ask_together(bench, shapes, waves):
-    tickets = [bench.acquire(**shape) for shape in shapes]
-    for granted in waves:
-        for _ in "open", "ask":
-            bench.answer(bench.call())
-        assert [ticket.accepted for ticket in tickets] == [number < granted for number in range(len(tickets))]
-
-
-def test_a_reader_asks_when_the_writer_before_it_gives_up(bench):
-    bench.enqueue(**READER)
-    writer = bench.acquire()
-    bench.call()
-    reader = bench.acquire(**READER)
-    assert bench.calls() == []
-    bench.release(writer)
-    bench.settle()
-    assert reader.accepted
-
-
-@pytest.mark.parametrize("shape", [READER, SEAT], ids=str)
-def test_a_writer_asks_at_once_behind_waiters_of_other_shapes(bench, shape):
-    bench.enqueue(**READER)
-    bench.acquire(**shape)
-    bench.acquire(value="writer")
-    assert items(bench.call())[-1]["value"] == "writer"
-
-
-def test_a_deferred_writer_fails_no_waiter_that_came_before_it(bench):
-    bench.enqueue(seats=1, ttl=60)
-    earlier, writer = bench.acquire(seats=1), bench.acquire()
-    while not writer.error:
-        bench.answer(bench.next_call(), "DEFERRED", message="too many sessions", nextMs=100)
-    assert not earlier.error
+# Sets.
 
 
 def test_a_waiting_set_keeps_no_turn_of_its_names(bench):
@@ -88,9 +43,6 @@ def test_a_waiting_set_keeps_no_turn_of_its_names(bench):
     bench.hold("a")
     bench.hold("b")
     bench.hold(names=["b", "c"])
-
-
-# Sets.
 
 
 def test_a_set_joins_the_waiting_call_only_when_it_is_in_a_queue(bench):

@@ -111,8 +111,13 @@ class Bench:
     def answer(self, call, *states, leader="", **fields):
         """Answers each item with its state. One state serves for all items, and none means a free lock."""
         states = states if len(states) > 1 else (states or [None]) * len(items(call))
-        answers = [{**self._answer(item, state), **fields} for item, state in zip(items(call), states)]
+        answers = [{**self.answer_for(item, state), **fields} for item, state in zip(items(call), states)]
         self.respond(call, 200, {"tickets": answers, "leader": leader})
+
+    def fail_until(self, condition, status=503, body=""):
+        while not condition():
+            for call in self.next_calls():
+                self.respond(call, status, body)
 
     def settle(self):
         """Answers calls until there are none, and returns them."""
@@ -123,9 +128,9 @@ class Bench:
             answered += calls
         return answered
 
-    def _answer(self, item, state):
+    def answer_for(self, item, state=None, **fields):
         self.issued += 1
-        return answer_item(item, state, str(self.issued))
+        return {**answer_item(item, state, str(self.issued)), **fields}
 
 
 def answer_item(item, state, new_ticket):

@@ -31,6 +31,11 @@ class Claim(Caller):
     def held(self) -> bool:
         return self.ticket.accepted and self._is_ours() and self.ticket.is_valid(now())
 
+    @property
+    def is_held_without_block(self) -> bool:
+        """Whether only a call of `release` can end the lock."""
+        return not self.ticket.left and not self._block and self.held
+
     def bind_to_block(self, manager: object) -> None:
         """If a `with` statement is entering the manager, the ticket ends with its block at the latest."""
         self._block = watch_block(manager, lambda _: self.leave())

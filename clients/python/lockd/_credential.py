@@ -17,6 +17,7 @@ MAX_SIZE = 8 * 1024
 CHECK_INTERVAL = 1.0
 BUSY_CHECK_INTERVAL = 0.05
 CHECK_BURST = 20
+REFUSAL_MEMORY = 1.0  # for how long a member that has refused the present credential is shown the earlier one first
 
 _PRINTABLE = re.compile(rb"[!-~]+")
 
@@ -35,6 +36,11 @@ class Credential:
         self._checked_at = now()
         self._charged_until = self._checked_at
         self._failing = False
+        self._warned_of = ""  # the last credential whose refusal was logged
+        # Only the background thread writes these.
+        self._refused = ""  # the last present credential that was refused while there was an earlier one
+        self._accepted: list[str] = []  # the last two credentials that a member has accepted, the later one first
+        self._refused_until: dict[Address, float] = {}
         try:
             self._state = self._load(None)
         except (OSError, ValueError) as error:
@@ -43,6 +49,24 @@ class Credential:
     @property
     def value(self) -> str:
         return self._state[1]
+
+    def candidates(self, address: Address) -> list[str]:
+        """Returns the credentials to show to a member, in their order.
+
+        The file may get a JWT of a new signing key before the members have that key, while the earlier JWT is valid.
+        """
+        present = self.value
+        earlier = [each for each in self._accepted if each != present][:1]
+        return [*earlier, present] if now() < self._refused_until.get(address, 0) else [present, *earlier]
+
+    def note(self, address: Address, shown: str, status: int) -> None:
+        """Takes the status of a member's response."""
+        if status == 200 and shown == self.value and self._accepted[:1] != [shown]:
+            self._accepted = [shown, *self._accepted[:1]]
+        elif status == 401 and shown == self.value:
+            self._refused_until[address] = now() + REFUSAL_MEMORY
+            if len(self.candidates(address)) > 1:
+                self._refused = shown
 
     def is_due(self) -> bool:
         return now() >= self._checked_at + CHECK_INTERVAL
@@ -57,6 +81,9 @@ class Credential:
     def refresh(self, *, force: bool = False) -> None:
         """Reads the file if it has changed. `force` also finds a change within one tick of the file system's clock."""
         self._checked_at = now()
+        if self._refused != self._warned_of:  # here, because the background thread must not wait for a log handler
+            self._warned_of = self._refused
+            logger.warning("a member refuses the new credential, so the client tries the earlier one")
         try:
             self._state = self._load(None if force else self._state)
             self._failing = False

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import logging
+import math
 import urllib.parse
 from collections import deque
 from collections.abc import Callable, Sequence
 
 from ._events import Event, decode_event
-from ._members import RETRY_PAUSE, Members
+from ._members import DENIAL_PATIENCE, RETRY_PAUSE, Members
 from ._protocol import Failure, Response, Stream, decode_object
 from ._settings import Address
 
@@ -27,6 +28,7 @@ class Feed:
         self._members = Members(addresses, log)  # its own, so that a failure here moves no lock to another member
         self._since = 0  # Members.failures at the last event
         self._refusals = 0  # since then
+        self._refused_at = math.inf  # the first of them
         self._heard = False  # an event has come since the last read began
         self._lines: deque[bytes] = deque()
         self._rest = b""  # the beginning of a line
@@ -73,7 +75,7 @@ class Feed:
             self._fail(Failure(str(error)), now)
             return None
         self.cursor, self._since, self._refusals = event.cursor, self._members.failures, 0
-        self._heard, self._comment = True, ""
+        self._heard, self._comment, self._refused_at = True, "", math.inf
         return event
 
     def _fail(self, failure: Failure, now: float) -> None:
@@ -84,10 +86,11 @@ class Feed:
         self._lines.clear()
         self._rest, self._comment = b"", ""
         if failure.is_final:
-            self._refusals += 1
+            self._refusals, self._refused_at = self._refusals + 1, min(self._refused_at, now)
+            patience = DENIAL_PATIENCE if failure.is_denial else 0
             # During an upgrade, some members refuse what others serve, and those others may fail for a moment.
-            if self._refusals >= len(members.all):
+            if self._refusals >= len(members.all) and now >= self._refused_at + patience:
                 raise failure.as_error(member, "watch")
-        if members.failures - self._since == len(members.all) + 1:
+        if members.failures - self._since == len(members.all) + 1 and not failure.is_denial:
             problems = members.problems(self._since)
             self._log(logging.WARNING, f"the watch of {self._prefix!r} is cut off, and keeps trying: {problems}")

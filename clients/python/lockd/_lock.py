@@ -9,6 +9,7 @@ import inspect
 import itertools
 import os
 import ssl
+import sys
 import types
 from collections.abc import Callable, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, cast
@@ -16,7 +17,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from ._block import exit_method
 from ._claim import Claim
 from ._errors import Lost
-from ._reactor import Cluster
+from ._reactor import Cluster, current_reactor
 from ._request import Request, check_names, make_request, make_set_request
 from ._settings import join_urls, read_settings
 from ._waiters import Waiter, blocking_waiter, task_waiter
@@ -57,6 +58,8 @@ class Lock:
         names: all names, for a lock from `lock_all`. `name` is the first.
         tokens: the token for each of `names`, or none before the grant. `token` is the first.
     """
+
+    _claim: Claim | None = None  # here, because `__del__` also runs after `__init__` has failed
 
     def __init__(
         self,
@@ -100,9 +103,17 @@ class Lock:
         self._request, self._cluster = resolve()
         self._on_lost = on_lost
         self._uses = itertools.count()
-        self._claim: Claim | None = None
+        self._made_at = _calling_line()
         self.name = self._request.name
         self.token = 0
+
+    def __del__(self) -> None:
+        if self._claim and not sys.is_finalizing() and self._claim.is_held_without_block:
+            file, line = self._made_at
+            current_reactor().warn(
+                f"{self._claim.ticket}, taken at {file}:{line}, was dropped without a release. "
+                "Its work may still be running, so it is renewed until its client is closed or the process exits"
+            )
 
     def __repr__(self) -> str:
         if self._request.names:
@@ -128,7 +139,7 @@ class Lock:
         return self._claim is not None and self._claim.held
 
     def acquire(self) -> Self:
-        """Waits for the lock, and returns it. It is then renewed until `release`, even if nothing refers to it.
+        """Waits for the lock, and returns it. It is renewed until `release`; if it is dropped before, with a warning.
 
         Raises:
             Busy: the lock was not granted within `wait`.
@@ -271,6 +282,14 @@ def current_lock() -> Lock:
         return _current.get()
     except LookupError:
         raise RuntimeError("current_lock() must be called under a function that a lock decorates") from None
+
+
+def _calling_line() -> tuple[str, int]:
+    """Returns the file and the line from which the program has called this package."""
+    frame = sys._getframe(1)
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    return frame.f_code.co_filename, frame.f_lineno
 
 
 def _wrap(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callable[..., Any]:

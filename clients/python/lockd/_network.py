@@ -228,25 +228,28 @@ class Network:
     def _authenticate(
         self, exchange: Exchange, tls: TLS | None, request: Callable[[Exchange, TLS | None, str], Steps[Response]]
     ) -> Steps[Response]:
-        """Makes the request with the credential, and once more if that is refused and the file has another one."""
+        """Makes the request with the credential. While that is refused, it tries a newer or an earlier one."""
         if not (credential := exchange.credential):
             return (yield from request(exchange, tls, ""))
         if credential.is_due():
             self._reread(credential)  # for later calls
-        sent = credential.value
-        response = yield from request(exchange, tls, sent)
-        if response.status == 401:
+        address = exchange.call.member.address
+        refusals: dict[str, Response] = {}
+        while untried := [each for each in credential.candidates(address) if each not in refusals]:
+            sent = untried[0]
+            response = yield from request(exchange, tls, sent)
+            credential.note(address, sent, response.status)
+            if response.status == 200:
+                return response
+            # A proxy's error page may quote the request, and errors quote that page.
+            response = refusals[sent] = response._replace(body=response.body.replace(sent.encode(), b"[credential]"))
+            if response.status != 401:
+                return response
             exchange.disconnect()  # only an exchange without a socket can wait for a thread
             reread = self._reread(credential)
             while not reread.done:
                 yield LOOKUP
-            if credential.value != sent:
-                sent = credential.value
-                response = yield from request(exchange, tls, sent)
-        if response.status == 200:
-            return response
-        # A proxy's error page may quote the request, and errors quote that page.
-        return response._replace(body=response.body.replace(sent.encode(), b"[credential]"))
+        return refusals.get(credential.value, response)
 
     def _reread(self, credential: Credential) -> Reread:
         # Exchanges share a read in progress, so a disk that hangs costs one thread for each client.

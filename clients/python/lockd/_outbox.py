@@ -126,11 +126,13 @@ class Outbox:
             space -= size
         if lane is Lane.WAIT:
             tickets += self._take_over(MAX_ITEMS - len(tickets), space, now)
-        elif lane is Lane.ASK and not self._in_flight[Lane.WAIT] and all(map(_can_wait_at_once, tickets)):
+        elif lane is Lane.ASK and self._nobody_waits() and len(tickets) == 1 and _can_wait_at_once(tickets[0]):
             lane = Lane.WAIT  # saves a call if the lock is taken
-            for ticket in tickets:
-                ticket.heard = True  # from here on, silence means that it is
+            tickets[0].heard = True  # from here on, silence means that it is
         return self._start(lane, tickets, now, batch=True)
+
+    def _nobody_waits(self) -> bool:
+        return not (self._in_flight[Lane.WAIT] or self._ready[Lane.WAIT])
 
     def _take_over(self, count: int, space: int, now: float) -> list[Ticket]:
         """Returns the tickets of a waiting call that fit into a new one. The server then ends the old call."""
@@ -171,7 +173,7 @@ def _lane(ticket: Ticket) -> Lane:
         return Lane.END
     if ticket.id == NO_ID:
         return Lane.OPEN
-    return Lane.WAIT if ticket.queued else Lane.ASK
+    return Lane.WAIT if ticket.queued and not ticket.is_behind else Lane.ASK
 
 
 def _size(ticket: Ticket) -> int:
@@ -180,4 +182,4 @@ def _size(ticket: Ticket) -> int:
 
 def _can_wait_at_once(ticket: Ticket) -> bool:
     """A limited wait needs an answer, to tell Busy from Unavailable. A failure calls for the shorter timeout."""
-    return ticket.request.wait is None and ticket.stalled_at == math.inf
+    return ticket.request.wait is None and ticket.stalled_at == math.inf and not ticket.is_behind

@@ -16,6 +16,9 @@ from ._ticket import NO_ID, Phase, Ticket
 MAX_ITEMS = 256
 MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
 
+# The codes of DEFERRED at which it helps to give tickets back.
+ROOM_CODES = ("QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS", "TOO_MANY_LOCKS", "TOO_MANY_WAITERS")
+
 _UNKNOWN_SHAPE = re.compile('unknown field "(seats|shared|names)"')
 _REFUSALS = ("INVALID", "DEFERRED")
 _STATES = {
@@ -67,12 +70,16 @@ class Failure(Exception):
         return self.status == 501 or (400 <= self.status < 500 and self.status not in (408, 429))
 
     @property
+    def is_denial(self) -> bool:
+        return self.status in (401, 403)
+
+    @property
     def is_unknown_shape(self) -> bool:
         """Whether the server knows `/v2/hold`, but not seats, shared locks and sets."""
         return self.status == 400 and bool(_UNKNOWN_SHAPE.search(str(self)))
 
     def as_error(self, member: Member, feature: str) -> Error:
-        if self.status in (401, 403):
+        if self.is_denial:
             return Denied(f"{member.address}: {self}")
         if self.status in (404, 501) or self.is_unknown_shape:
             return Error(f"{member.address} does not support {feature}: upgrade every lockd server ({self})")
@@ -89,10 +96,15 @@ class Answer(NamedTuple):
     next: float
     message: str
     revocation: Revocation | None
-    denied: bool
+    code: str  # of a refusal
     seat: int
     tokens: tuple[int, ...]  # of a set
     revoked_name: str  # which lock of a set
+    place: int  # of a waiter; 0 if the servers don't say
+
+    @property
+    def denied(self) -> bool:
+        return self.state == "INVALID" and self.code == "DENIED"
 
 
 class Sent(NamedTuple):
@@ -193,6 +205,7 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
         state, id, token = item["state"], item.get("ticket", NO_ID), int(item.get("token", 0))
         lease, next = item.get("leaseMs", 0) / 1000, item.get("nextMs", 0) / 1000
         seat, tokens = _decode_grant(item, request, token) if state == "HELD" else (0, ())
+        place = int(item.get("place", 0)) if state == "WAITING" else 0
         fits = state in _STATES[sent.phase] and lease >= 0 and next >= 0
         if state == "HELD":
             fits = fits and id == sent.id != NO_ID and token > 0
@@ -206,9 +219,8 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
     message = _message(item) if state in _REFUSALS else ""
     revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
     revoked = item["revocation"]["name"] if revocation and item["revocation"].get("name") in request.names else ""
-    return Answer(
-        state, id, token, lease, next, message, revocation, item.get("code") == "DENIED", seat, tokens, revoked
-    )
+    code = str(item.get("code", ""))
+    return Answer(state, id, token, lease, next, message, revocation, code, seat, tokens, revoked, place)
 
 
 def _decode_grant(item: Any, request: Request, token: int) -> tuple[int, tuple[int, ...]]:

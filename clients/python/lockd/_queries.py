@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ._errors import Error, Unavailable
-from ._members import RETRY_PAUSE, Members
+from ._members import DENIAL_PATIENCE, RETRY_PAUSE, Members
 from ._protocol import Call, Failure, Response, decode_object
 
 PATIENCE = 5.0
@@ -43,6 +43,7 @@ class Query:
         self.outcome: Holder | Error | None = None
         self.since = 0  # Members.failures at the start
         self.give_up_at = math.inf
+        self.denied_at = math.inf
 
     def finish(self, outcome: Holder | Error | None) -> None:
         self.outcome = outcome
@@ -86,7 +87,8 @@ class Queries:
         try:
             query.finish(_decode_holder(response, query.name))
         except Failure as failure:
-            if failure.is_final:
+            query.denied_at = min(query.denied_at, now) if failure.is_denial else query.denied_at
+            if failure.is_final and not (failure.is_denial and now < query.denied_at + DENIAL_PATIENCE):
                 query.finish(failure.as_error(call.member, "queries"))
                 return
             if now >= call.deadline:

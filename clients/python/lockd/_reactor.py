@@ -29,6 +29,7 @@ class Cluster:
     """One client's view of the servers."""
 
     def __init__(self, settings: Settings) -> None:
+        self._settings = settings
         self.addresses = parse_addresses(settings)
         self.tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
         file = settings.credential_file
@@ -36,6 +37,12 @@ class Cluster:
         self.closed = False
         # A scheduler belongs to the reactor that has made it, so a forked child never sees its parent's tickets.
         self.scheduler: tuple[Reactor, Scheduler] | None = None
+
+    def __reduce__(self) -> tuple[type[Cluster], tuple[Settings]]:
+        """A copy has the settings, and none of the locks and connections."""
+        if self._settings.tls is not None and not isinstance(self._settings.tls, TLSFiles):
+            raise TypeError("a lockd.Client with an ssl.SSLContext can't be pickled: use the variables LOCKD_TLS*")
+        return Cluster, (self._settings,)
 
     def refresh_credential(self) -> None:
         """Is for callers, so that a new request has a recent credential, and no renewal waits for a disk."""

@@ -17,6 +17,7 @@ from ._errors import InvalidText
 DAY = 86400
 MAX_AT_MOST = 30 * DAY
 MAX_PATIENCE = 45
+MAX_TRY_TIME = 5  # enough for a failover
 MAX_SEATS = 10_000
 MAX_SET = 16
 
@@ -56,6 +57,11 @@ class Request(NamedTuple):
     def patience(self) -> float:
         """The TTL as far as timeouts depend on it (rule 6 of docs/clients.md)."""
         return min(self.ttl, MAX_PATIENCE)
+
+    @property
+    def retry_time(self) -> float:
+        """For how long the request is retried while all members fail, or defer it."""
+        return min(self.ttl, MAX_TRY_TIME) if self.wait == 0 else self.patience
 
 
 def make_request(

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import logging
 import math
+import random
 from collections.abc import Callable, Sequence
 
 from ._errors import Busy, Denied, Error, Unavailable
-from ._members import RETRY_PAUSE, Members
+from ._members import DENIAL_PATIENCE, DENIAL_PAUSE, RETRY_PAUSE, Members
 from ._outbox import HoldCall, Outbox, has_shape
-from ._protocol import Answer, Call, Failure, Response, Sent, decode_batch, decode_single
+from ._protocol import ROOM_CODES, Answer, Call, Failure, Response, Sent, decode_batch, decode_single
 from ._queries import Queries, Query
 from ._request import Request
 from ._settings import Address
@@ -27,6 +28,9 @@ MAX_GIVE_UP_DELAY = 1.0  # how long a caller that has no lock waits for its tick
 MAX_RELEASE_TIME = 60.0
 OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
 MAX_DRAIN_TIME = 2.0
+MAX_TRY_SILENCE = 10.0  # how long a request that does not wait for its lock waits for each answer
+MAX_SET_PAUSE = 0.5  # before a set that has met a limit begins again
+MIN_SET_ATTEMPTS = 10  # a set may have spent its patience in a queue, and not at the limit
 
 NOBODY = Caller()
 
@@ -45,6 +49,7 @@ class Scheduler:
         self._expiries: Timers[Ticket] = Timers()  # when each phase ends, if no answer ends it
         self._delays: Timers[Ticket] = Timers()  # when the listeners stop waiting
         self._drains: list[tuple[float, Callable[[], None]]] = []
+        self._random = random.Random()  # programs seed the module's generator alike on all machines
         self._closed = False
 
     # Commands.
@@ -56,8 +61,8 @@ class Scheduler:
             self._revoke(ticket, "its client was closed" if self._closed else "it was released", now)
             return
         ticket.wants_spare = self._spares.note_use(ticket.request, now)
-        if ticket.request.wait:
-            self._expiries.set(ticket, now + ticket.request.wait)
+        if ticket.request.wait is not None:
+            self._expiries.set(ticket, now + (ticket.request.wait or MAX_TRY_SILENCE))
         if ticket.request.wait == 0 or self._turns.join(ticket):
             self._begin(ticket)
 
@@ -205,7 +210,9 @@ class Scheduler:
             if ticket.phase is Phase.ENDING and failure.status == 401:
                 # The servers are up, and keep the lock for its whole TTL unless a new credential comes.
                 self._expiries.set(ticket, ticket.ending_since + ticket.request.ttl)
-            if ticket.phase is Phase.WAITING and failure.is_final:
+            if ticket.phase is Phase.WAITING and failure.is_denial:
+                self._deny(ticket, failure.as_error(call.member, ""), now)
+            elif ticket.phase is Phase.WAITING and failure.is_final:
                 self._fail(ticket, failure.as_error(call.member, ticket.request.batch_option or "/v1/hold"), now)
             else:
                 ticket.limit = str(failure) if failure.status == 429 else ticket.limit
@@ -235,7 +242,7 @@ class Scheduler:
         ticket.queued, ticket.stalled_at = False, min(ticket.stalled_at, now)
         if ticket.phase is Phase.SPARE:
             self._forget(ticket)
-        elif ticket.phase is Phase.WAITING and everywhere and now >= ticket.stalled_at + ticket.request.patience:
+        elif ticket.phase is Phase.WAITING and everywhere and now >= ticket.stalled_at + ticket.request.retry_time:
             self._give_up(ticket, now)
         elif ticket.phase is Phase.ENDING and everywhere:
             if not ticket.overdue:
@@ -250,7 +257,7 @@ class Scheduler:
         ticket = sent.ticket
         if ticket.call is call:
             ticket.call = None
-        elif ticket.phase is Phase.WAITING and ticket.id == sent.id and answer.state != "WAITING":
+        elif ticket.phase is Phase.WAITING and ticket.id == sent.id != NO_ID and answer.state != "WAITING":
             # News from a replaced call counts, or a stream of new waiters could keep it from ever arriving.
             self._unschedule(ticket)
         else:
@@ -260,9 +267,8 @@ class Scheduler:
 
         if answer.state == "DEFERRED":
             ticket.limit = answer.message or "a limit is reached"
-            if ticket.phase is Phase.WAITING and ticket.id == NO_ID:  # spares count towards the quota of sessions
-                self._release_spares(now)
-            self._retry(ticket, True, max(call.sent + answer.next, now + RETRY_PAUSE), now)
+            if ticket.phase is not Phase.WAITING or not self._yield_at_limit(ticket, answer.code, now):
+                self._retry(ticket, True, max(call.sent + answer.next, now + RETRY_PAUSE), now)
             return
         ticket.heard, ticket.since, ticket.stalled_at, ticket.limit = True, self.members.failures, math.inf, ""
         if ticket.phase is Phase.WAITING:
@@ -281,28 +287,26 @@ class Scheduler:
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         tried_spare, ticket.tries_spare = ticket.tries_spare, False
+        if not answer.denied:
+            ticket.denial, ticket.denied_at = None, math.inf
         if answer.denied and tried_spare:  # the spare may belong to an earlier identity
             self._discard(ticket, now)
-            ticket.identify(NO_ID)
             self._send(ticket, now)
+        elif answer.denied:
+            self._deny(ticket, Denied(f"lockd refuses {ticket.request.title}: {answer.message}"), now)
         elif answer.state == "INVALID":
-            kind = Denied if answer.denied else Error
-            self._fail(ticket, kind(f"lockd refuses {ticket.request.title}: {answer.message}"), now)
+            self._fail(ticket, Error(f"lockd refuses {ticket.request.title}: {answer.message}"), now)
         elif answer.state == "BUSY":
-            self._fail(ticket, self._why_not(ticket), now)
+            self._fail(ticket, _busy(ticket), now)
             _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
         elif answer.state == "LOST":
             # Others wait for a revoked grant, or for the rest of a set, that the caller has never had.
             if answer.revocation or ticket.request.names:
                 self._discard(ticket, now)
-            ticket.identify(NO_ID)
-            ticket.queued = False
+            self._drop_id(ticket)
             self._send_at(ticket, call.sent + answer.next, now)
         elif answer.state == "WAITING":
-            has_next_name = ticket.request.names and call.is_prompt and not answer.next
-            ticket.queued = ticket.id != NO_ID and not has_next_name
-            ticket.identify(answer.id)
-            self._send_at(ticket, now if ticket.queued and call.is_prompt else call.sent + answer.next, now)
+            self._keep_waiting(ticket, call, answer, now)
         else:
             ticket.identify(answer.id, answer.token)
             ticket.seat, ticket.tokens, ticket.queued = answer.seat, answer.tokens, False
@@ -323,6 +327,57 @@ class Scheduler:
         else:
             self._extend(ticket, call, answer)
 
+    def _keep_waiting(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
+        has_next_name = ticket.request.names and call.is_prompt and not answer.next
+        ticket.queued = ticket.id != NO_ID and not has_next_name
+        if ticket.request.wait == 0:
+            self._expiries.set(ticket, now + MAX_TRY_SILENCE)
+        elif answer.place and not ticket.asked:  # later, a set may be in the queue of another name
+            self._turns.ranks(ticket).add(ticket, answer.place)
+        ticket.asked = True
+        ticket.identify(answer.id)
+        due = call.sent + answer.next
+        if ticket.is_behind:
+            due -= due % (answer.next / 4 or 1)  # so that such tickets share their calls
+        elif ticket.queued and call.is_prompt:
+            due = now
+        self._send_at(ticket, due, now)
+
+    def _deny(self, ticket: Ticket, denial: Error, now: float) -> None:
+        ticket.denial, ticket.denied_at, ticket.queued = denial, min(ticket.denied_at, now), False
+        if now >= ticket.denied_at + DENIAL_PATIENCE:
+            self._fail(ticket, denial, now)
+        else:
+            self._send_at(ticket, now + DENIAL_PAUSE, now)
+
+    # Limits and quotas.
+
+    def _yield_at_limit(self, ticket: Ticket, code: str, now: float) -> bool:
+        """Gives back what may be in the way of a deferred waiter. Returns whether the waiter itself has given way."""
+        if ticket.id == NO_ID:  # spares count towards the quota of sessions
+            self._release_spares(now)
+        if code not in ROOM_CODES:
+            return False
+        displaced = self._turns.make_room(ticket, anywhere=code not in ("TOO_MANY_LOCKS", "TOO_MANY_WAITERS"))
+        for each in displaced:
+            self._discard(each, now)
+        if ticket in displaced:
+            return True
+        if len(ticket.request.names) > 1 and ticket.id != NO_ID:
+            self._restart_set(ticket, now)
+            return True
+        return False
+
+    def _restart_set(self, ticket: Ticket, now: float) -> None:
+        """Sets that kept their first names at a limit would wait for each other for ever."""
+        ticket.restarts, ticket.restarted_for = ticket.restarts + 1, ticket.limit
+        ticket.first_restart = min(ticket.first_restart, now)
+        if ticket.restarts >= MIN_SET_ATTEMPTS and now >= ticket.first_restart + ticket.request.retry_time:
+            self._fail(ticket, self._why_not(ticket), now)
+        else:
+            self._discard(ticket, now)
+            self._send_at(ticket, now + self._random.uniform(0, MAX_SET_PAUSE), now)
+
     # Changes of the phase.
 
     def _begin(self, ticket: Ticket) -> None:
@@ -332,7 +387,14 @@ class Scheduler:
             self._forget(spare)
         self._outbox.add(ticket)
 
+    def _give_up_rank(self, ticket: Ticket) -> None:
+        for successor in self._turns.ranks(ticket).remove(ticket) if ticket.place else ():
+            if successor in self._sends:  # otherwise its next answer moves it into the waiting call
+                self._sends.cancel(successor)
+                self._outbox.add(successor)
+
     def _pass_turn(self, ticket: Ticket) -> None:
+        self._give_up_rank(ticket)
         for successor in self._turns.leave(ticket):
             successor.heard, successor.since, successor.limit = ticket.heard, ticket.since, ticket.limit
             successor.stalled_at = max(ticket.stalled_at, successor.started)
@@ -401,10 +463,18 @@ class Scheduler:
             self._outbox.add(self._new_spare(ticket.request))
 
     def _discard(self, ticket: Ticket, now: float) -> None:
-        """Ends the ticket's ID at the servers, while its caller goes on waiting."""
-        discarded = self._new_spare(ticket.request)
+        """Ends the ticket's ID at the servers. Its caller goes on waiting, and no call is planned for it."""
+        discarded = Ticket(ticket.request, NOBODY)
         discarded.identify(ticket.id)
+        self._tickets[discarded] = None
         self._end(discarded, now)
+        self._unschedule(ticket)
+        self._drop_id(ticket)
+
+    def _drop_id(self, ticket: Ticket) -> None:
+        self._give_up_rank(ticket)
+        ticket.identify(NO_ID)
+        ticket.queued = ticket.tries_spare = False
 
     def _forget(self, ticket: Ticket) -> None:
         self._unschedule(ticket)
@@ -447,10 +517,12 @@ class Scheduler:
     # Explanations.
 
     def _why_not(self, ticket: Ticket) -> Error:
-        if ticket.limit:
-            return Unavailable(f"lockd refuses {ticket.request.title} for now: {ticket.limit}")
-        if ticket.heard and not self.members.all_failed(ticket.since):
-            return Busy(f"{ticket.request.title} is busy")
+        if ticket.denial:
+            return Denied(*ticket.denial.args)
+        if limit := ticket.limit or ("" if ticket.queued else ticket.restarted_for):
+            return Unavailable(f"lockd refuses {ticket.request.title} for now: {limit}")
+        if ticket.heard and ticket.request.wait != 0 and not self.members.all_failed(ticket.since):
+            return _busy(ticket)
         return Unavailable(f"no lockd server answers: {self.members.problems(ticket.since)}")
 
     def _obstacle(self, ticket: Ticket) -> str:
@@ -464,6 +536,10 @@ class Scheduler:
         if ticket.accepted:
             message = f"{ticket.request.title} could not be released ({self._obstacle(ticket)}); {outlook}"
             self._log(logging.WARNING, message)
+
+
+def _busy(ticket: Ticket) -> Busy:
+    return Busy(f"{ticket.request.title} is busy")
 
 
 def _notify(ticket: Ticket) -> None:

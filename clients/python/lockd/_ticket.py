@@ -69,10 +69,18 @@ class Ticket:
         self.wants_spare = False
         self.tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
         self.queued = False  # known to be in the servers' queue
+        self.asked = False  # the servers have answered a request for the lock with this ID
+        self.place = 0  # in that queue, if it is known
+        self.is_behind = False  # another waiter of the client will be granted the lock first
         self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock
         self.since = 0  # Members.failures at the last answer
         self.stalled_at = math.inf  # the first failure since the last answer
         self.limit = ""  # the limit of the service that the last refusal has named
+        self.denial: Error | None = None  # if the last answer was one
+        self.denied_at = math.inf  # the first denial since another answer
+        self.restarts = 0  # how often a set has given its names back at a limit
+        self.restarted_for = ""  # that limit
+        self.first_restart = math.inf
         self.listeners: list[Callable[[], None]] = []  # are called when the end is confirmed or overdue
         self.overdue = False
 
@@ -88,6 +96,7 @@ class Ticket:
         return not (self.lost or self.left)
 
     def identify(self, id: str, token: int = 0) -> None:
+        self.asked = self.asked and id == self.id
         if id != self.id or token != self.token:
             self.id, self.token, self.item = id, token, ""
 

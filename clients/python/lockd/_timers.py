@@ -21,6 +21,9 @@ class Timers(Generic[K]):
         self._serials: dict[K, int] = {}
         self._counter = itertools.count()
 
+    def __contains__(self, key: K) -> bool:
+        return key in self._serials
+
     def set(self, key: K, at: float) -> None:
         self.cancel(key)
         serial = self._serials[key] = next(self._counter)

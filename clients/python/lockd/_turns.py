@@ -1,70 +1,43 @@
-"""The queues inside the process: of all tickets that wait for one name, only the first few ask the servers.
+"""Bounds the places that the callers of one client take in the servers' queue for one name.
 
-Tickets without a limit share one place at the servers. Those with a limited wait have many. With only one, each would
-get its turn with most of its wait spent and give up at the end of the servers' queue, and none would ever be served.
+The servers decide the order. Each caller needs a place of its own there: one that waited in the process first would
+reach the end of their queue with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the
+client has met a limit or a quota.
 
-Neighbours in a queue that could hold the lock together also ask together. A set takes turns only with equal sets: if it
-kept the turn of one name while it waited for another, it could deadlock with a caller that holds the other.
-
-The first writer of a queue, which is an exclusive ticket, always asks. Otherwise later readers of other clients would
-overtake it.
+A set shares its bound only with equal sets: if it kept a place of one name while it waited for another, it could
+deadlock with a caller that holds the other.
 """
 
 from __future__ import annotations
 
 from collections import OrderedDict
 
+from ._ranks import Ranks
 from ._ticket import Ticket
 
-MAX_OWN_PLACES = 64  # for the limited waits of one name
-MAX_TOGETHER = 256  # readers, or requests for seats, without a limit
+MAX_PLACES = 1000
 
 
 class Queue:
+    """The waiters of one name, in their order: first those that ask the servers, then those behind them."""
+
     def __init__(self) -> None:
         self.asking: OrderedDict[Ticket, None] = OrderedDict()
         self.behind: OrderedDict[Ticket, None] = OrderedDict()
-        self.writers: OrderedDict[Ticket, None] = OrderedDict()  # of both
-
-    def admit(self) -> list[Ticket]:
-        """Returns the tickets that begin to ask."""
-        admitted = []
-        while ticket := self._next():
-            del self.behind[ticket]
-            self.asking[ticket] = None
-            admitted.append(ticket)
-        return admitted
-
-    def _next(self) -> Ticket | None:
-        first, writer = next(iter(self.behind), None), next(iter(self.writers), None)
-        if first and self._has_place_for(first):
-            return first
-        return writer if writer in self.behind else None
-
-    def _has_place_for(self, ticket: Ticket) -> bool:
-        if not self.asking:
-            return True
-        request, first = ticket.request, next(iter(self.asking)).request
-        if request.wait is not None:
-            return len(self.asking) < MAX_OWN_PLACES
-        if next(iter(self.writers), None) in self.asking:
-            return False
-        if (request.seats, request.shared) != (first.seats, first.shared):
-            return False
-        return len(self.asking) < (MAX_TOGETHER if request.shared else min(request.seats, MAX_TOGETHER))
+        self.ranks = Ranks()
+        self.places = MAX_PLACES  # halved at a limit, and one more after each wait that has had a place
 
 
 class Turns:
     def __init__(self) -> None:
-        self._queues: dict[tuple[str | frozenset[str], bool], Queue] = {}
+        self._queues: dict[str | frozenset[str], Queue] = {}
+        self._crowded: OrderedDict[Queue, None] = OrderedDict()  # those in which several tickets ask
 
     def join(self, ticket: Ticket) -> bool:
         """Returns whether the ticket may ask the servers at once."""
         queue = self._queues.setdefault(_key(ticket), Queue())
         queue.behind[ticket] = None
-        if not ticket.request.seats and not ticket.request.shared:
-            queue.writers[ticket] = None
-        return bool(queue.admit())
+        return bool(self._admit(queue))
 
     def first(self, ticket: Ticket) -> Ticket:
         """Returns a ticket that asks the servers on behalf of this one, which may be the same."""
@@ -76,20 +49,58 @@ class Turns:
         queue = self._queues.get(_key(ticket))
         return list(queue.behind) if queue and ticket is next(iter(queue.asking)) else []
 
+    def ranks(self, ticket: Ticket) -> Ranks:
+        """Is for a ticket that has joined, and has not left."""
+        return self._queues[_key(ticket)].ranks
+
     def leave(self, ticket: Ticket) -> list[Ticket]:
         """Returns the tickets that may ask the servers now."""
         key = _key(ticket)
         if not (queue := self._queues.get(key)):
             return []
-        queue.asking.pop(ticket, None)
+        if ticket in queue.asking:
+            del queue.asking[ticket]
+            queue.places = min(queue.places + 1, MAX_PLACES)
         queue.behind.pop(ticket, None)
-        queue.writers.pop(ticket, None)
-        successors = queue.admit()
+        successors = self._admit(queue)
         if not queue.asking:
             del self._queues[key]
         return successors
 
+    def make_room(self, refused: Ticket, *, anywhere: bool) -> list[Ticket]:
+        """Takes the newer half of the places of a name, and returns the tickets that had them.
 
-def _key(ticket: Ticket) -> tuple[str | frozenset[str], bool]:
+        It is the name of the refused ticket. If that asks alone, and `anywhere` is set, it is any other name.
+        """
+        queue = self._queues.get(_key(refused))
+        if queue not in self._crowded:
+            queue = next(iter(self._crowded), None) if anywhere else None
+        if not queue:
+            return []
+        queue.places = len(queue.asking) // 2
+        displaced = [queue.asking.popitem()[0] for _ in range(len(queue.asking) - queue.places)]
+        for ticket in displaced:
+            queue.behind[ticket] = None
+            queue.behind.move_to_end(ticket, last=False)
+        self._note_crowding(queue)
+        return displaced
+
+    def _admit(self, queue: Queue) -> list[Ticket]:
+        admitted = []
+        while queue.behind and len(queue.asking) < queue.places:
+            ticket, _ = queue.behind.popitem(last=False)
+            queue.asking[ticket] = None
+            admitted.append(ticket)
+        self._note_crowding(queue)
+        return admitted
+
+    def _note_crowding(self, queue: Queue) -> None:
+        if len(queue.asking) > 1:
+            self._crowded[queue] = None
+        else:
+            self._crowded.pop(queue, None)
+
+
+def _key(ticket: Ticket) -> str | frozenset[str]:
     request = ticket.request
-    return frozenset(request.names) if len(request.names) > 1 else request.name, request.wait is None
+    return frozenset(request.names) if len(request.names) > 1 else request.name

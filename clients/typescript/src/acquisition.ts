@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { AsyncResource } from "node:async_hooks";
 import { runIsolated } from "./callbacks.js";
 import type { Channel, Operation } from "./channel.js";
@@ -22,9 +23,14 @@ export const proveSet: Prover<Pick<LockSet, "tokens">> = ({ tokens }) => ({ toke
 /** A Grant or a LockSet. */
 export type Holding<Proof> = Proof & Omit<Lock, "token">;
 
+/** Calls the function that was registered with a lock's `release`, when nobody can call that any more. */
+const dropped = new FinalizationRegistry<() => void>((warn) => warn());
+
 /** The caller's side of one lock or set, from the request to the release. */
 export class Acquisition<Proof> implements Operation {
-  readonly #grant = deferred<Holding<Proof>>();
+  /** Both may refer to the holder's `release`, so they are dropped at the first renewal. */
+  #grant: Deferred<Holding<Proof>> | undefined = deferred();
+  #origin: Error | undefined = new Error();
   readonly #end = deferred<void>();
   readonly #lease = new Lease();
   readonly #id: number;
@@ -50,13 +56,20 @@ export class Acquisition<Proof> implements Operation {
     if (signal) this.#stopWatchingSignal = onAbort(signal, () => this.#abandon(signal.reason));
   }
 
+  /** Is for the caller, right after the constructor. */
   get granted(): Promise<Holding<Proof>> {
+    assert(this.#grant);
     return this.#grant.promise;
   }
 
   receive(news: News): void {
     if (news.type === "granted") {
       this.#accept(this.prove(news));
+    } else if (news.type === "renewed") {
+      void this.#grant?.promise.then(
+        ({ release }) => this.#warnIfDropped(release),
+        () => {},
+      );
     } else if (news.type === "lost") {
       if (this.#lose(news.reason, news.revocation)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
     } else {
@@ -73,7 +86,7 @@ export class Acquisition<Proof> implements Operation {
   #abandon(error: unknown): void {
     if (!this.#stopWaiting("abandoned")) return;
     this.channel.send({ type: "cancel", id: this.#id });
-    this.#grant.reject(error);
+    this.#grant?.reject(error);
   }
 
   #accept(proof: Proof): void {
@@ -81,7 +94,7 @@ export class Acquisition<Proof> implements Operation {
     this.channel.allowExit(this.#id);
     const acquisition = this;
     const release = () => this.#release();
-    this.#grant.resolve({
+    this.#grant?.resolve({
       ...proof,
       get held() {
         return acquisition.#isHeld();
@@ -91,6 +104,18 @@ export class Acquisition<Proof> implements Operation {
       },
       release,
       [Symbol.asyncDispose]: release,
+    });
+  }
+
+  /** Begins only at the first renewal, because most locks are released before, and formatting a stack is slow. */
+  #warnIfDropped(release: object): void {
+    const stack = String(this.#origin?.stack).replace(/^Error\n/, "");
+    this.#grant = undefined;
+    this.#origin = undefined;
+    dropped.register(release, () => {
+      if (!this.#isHeld()) return;
+      const outlook = "Its work may still be running, so it is renewed until its client is closed or the process exits";
+      this.channel.warn(`the lock ${this.#name} was dropped without a release. ${outlook}. It was taken\n${stack}`);
     });
   }
 

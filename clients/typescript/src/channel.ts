@@ -63,7 +63,7 @@ export class Channel implements Tenant {
 
   receive(report: Report): void {
     if (report.type === "warning") this.warn(report.message);
-    else if (report.type === "credential") this.credential?.adopt(report.value);
+    else if (report.type === "credential") this.credential?.adopt(report.file);
     else if (report.type === "idle") this.#retire(report.member);
     else this.#deliver(report);
   }

@@ -2,26 +2,32 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { isIPv4 } from "node:net";
+import { steady } from "./clock.js";
 import { messageOf } from "./errors.js";
 import type { CredentialFile } from "./messages.js";
 
 const MAX_BYTES = 8 * 1024;
+/** For how long a member that has refused the present credential is shown the earlier one first. */
+const REFUSAL_MEMORY_MS = 1000;
 
 /** Has the last good content of the file. Its fields are private at run time, so that no logged object shows it. */
 export class Credential {
   readonly #file: CredentialFile;
   readonly #warn: (message: string) => void;
-  readonly #onChange: ((value: string) => void) | undefined;
+  readonly #onChange: ((file: CredentialFile) => void) | undefined;
+  readonly #refusedUntil = new Map<string, number>();
   #value: string;
+  #accepted: string[];
   #version = "";
   #isFailing = false;
 
   /** Without a `value` it reads the file, and throws if that can't be used. */
-  constructor(file: CredentialFile, warn: (message: string) => void, onChange?: (value: string) => void) {
+  constructor(file: CredentialFile, warn: (message: string) => void, onChange?: (file: CredentialFile) => void) {
     this.#file = file;
     this.#warn = warn;
     this.#onChange = onChange;
     this.#value = file.value ?? "";
+    this.#accepted = file.accepted ?? [];
     try {
       if (!this.#value) this.#load();
     } catch (error) {
@@ -42,21 +48,46 @@ export class Credential {
     return this.#value;
   }
 
-  /** Reads the file even if it looks the same, which it does after a change within one tick of its clock. */
-  differsFrom(refused: string | undefined): boolean {
-    this.#version = "";
-    return this.current() !== refused;
+  /**
+   * Returns the credential to show to a member, or undefined if it has refused all. The file may get a JWT of a new
+   * signing key before the members have that key, while the earlier JWT is valid.
+   */
+  choose(url: string, refused: { has(credential: string): boolean }): string | undefined {
+    const present = this.current();
+    const earlier = this.#accepted.find((each) => each !== present) ?? present;
+    const isRefused = steady() < (this.#refusedUntil.get(url) ?? 0);
+    return (isRefused ? [earlier, present] : [present, earlier]).find((each) => !refused.has(each));
+  }
+
+  /** Takes the status of a member's response. */
+  note(url: string, shown: string, status: number): void {
+    if (status === 401) this.#version = ""; // the file looks the same after a change within one tick of its clock
+    if (shown !== this.#value) return;
+    if (status === 401) this.#noteRefusal(url);
+    if (status !== 200 || shown === this.#accepted[0]) return;
+    this.#accepted = [shown, ...this.#accepted.slice(0, 1)];
+    this.#onChange?.(this.snapshot());
   }
 
   /** Returns what another thread needs to go on from here. */
   snapshot(): CredentialFile {
-    return { ...this.#file, value: this.#value };
+    return { ...this.#file, value: this.#value, accepted: this.#accepted };
   }
 
-  /** Takes a value that another thread has read. The file decides again as soon as it can be read. */
-  adopt(value: string): void {
-    this.#value = value;
+  /** Takes what another thread has learnt. The file decides again as soon as it can be read. */
+  adopt({ value, accepted }: CredentialFile): void {
+    if (value !== this.#value) this.#refusedUntil.clear();
+    this.#value = value ?? this.#value;
+    this.#accepted = accepted?.length ? accepted : this.#accepted;
     this.#version = "";
+  }
+
+  #noteRefusal(url: string): void {
+    const isFirst = this.#refusedUntil.size === 0;
+    this.#refusedUntil.set(url, steady() + REFUSAL_MEMORY_MS);
+    if (isFirst && this.#accepted.some((each) => each !== this.#value)) {
+      this.#warn("a member refuses the new credential, so the client tries the earlier one");
+    }
   }
 
   #load(): void {
@@ -66,9 +97,11 @@ export class Credential {
     if (!info.isFile()) throw new Error("it is not a regular file"); // opening a pipe would block
     if (info.size > MAX_BYTES) throw new Error("it is larger than 8 KiB");
     const value = parse(readFileSync(this.#file.path, "utf8"));
-    if (value !== this.#value) this.#onChange?.(value);
-    this.#value = value;
     this.#version = version;
+    if (value === this.#value) return;
+    this.#value = value;
+    this.#refusedUntil.clear();
+    this.#onChange?.(this.snapshot());
   }
 
   /** The path is not quoted, because it may be the credential itself, given by mistake. */

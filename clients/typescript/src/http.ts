@@ -15,7 +15,7 @@ export class Endpoint {
   readonly #prefix: string;
 
   constructor(
-    url: string,
+    readonly url: string,
     private readonly files: Settings["tls"],
     readonly credential?: Credential,
   ) {
@@ -44,6 +44,28 @@ export class Endpoint {
     const target = `${this.#prefix}${path} HTTP/1.1\r\nHost: ${this.#url.host}\r\n${authorization}`;
     if (!body) return `GET ${target}\r\n`;
     return `POST ${target}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
+  }
+}
+
+/** The credentials that one request shows to a member, until it accepts one. */
+export class Login {
+  /** The credential for the next attempt, if the client has any. */
+  shown: string | undefined;
+  readonly #refusals = new Map<string, Reply>();
+
+  constructor(private readonly endpoint: Endpoint) {
+    this.shown = endpoint.credential?.choose(endpoint.url, this.#refusals);
+  }
+
+  /** Takes the reply to an attempt. Returns that of the request, or undefined if another credential is to be shown. */
+  settle(reply: Reply): Reply | undefined {
+    const { credential, url } = this.endpoint;
+    if (!credential || !this.shown) return reply;
+    credential.note(url, this.shown, reply.status);
+    if (reply.status !== 401) return reply;
+    this.#refusals.set(this.shown, reply);
+    this.shown = credential.choose(url, this.#refusals);
+    return this.shown ? undefined : (this.#refusals.get(credential.current()) ?? reply);
   }
 }
 

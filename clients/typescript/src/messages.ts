@@ -17,6 +17,8 @@ export interface CredentialFile {
   setting: string;
   /** Its last good content. */
   value?: string;
+  /** The last two credentials that a member has accepted, the later one first. */
+  accepted?: string[];
 }
 
 export interface Request {
@@ -57,14 +59,16 @@ export type Command =
 /** News of an operation. Each operation's last news is "ended". */
 export type News =
   | { type: "granted"; id: number; token: string; seat: number; tokens: string[] }
+  /** Comes once, after the first renewal. */
+  | { type: "renewed"; id: number }
   | { type: "lost"; id: number; reason: string; revocation?: Revocation }
   | { type: "ended"; id: number; problem?: Problem; holder?: Holder };
 
 export type Report =
   | News
   | { type: "warning"; message: string }
-  /** The credential's file has changed. The next scheduler needs this value if the file can't be read then. */
-  | { type: "credential"; value: string }
+  /** What is known of the credential has changed. Watches and the next scheduler go on from it. */
+  | { type: "credential"; file: CredentialFile }
   /** The scheduler has nothing to do and may be dropped. Its successor should begin with `member`. */
   | { type: "idle"; member: number };
 

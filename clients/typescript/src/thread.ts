@@ -1,10 +1,10 @@
 // The caller's side of the worker thread. It uses no timers, so fake timers in users' tests can't stall it.
 
-import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { steady } from "./clock.js";
 import { messageOf } from "./errors.js";
 import type { CredentialFile, FromWorker, Order, Report, Settings, ToWorker } from "./messages.js";
+import { workerSource } from "./worker-source.js";
 
 /** How long an exiting process waits for the release of its spare tickets and of the waits that it has given up. */
 const EXIT_WAIT_MS = 250;
@@ -26,7 +26,7 @@ export class Thread {
   }
 
   // The process's own flags, such as --input-type or a loader, are not meant for the worker.
-  readonly #worker = new Worker(join(__dirname, "worker", "main.js"), { execArgv: [] });
+  readonly #worker = new Worker(workerSource, { eval: true, execArgv: [] });
   readonly #tenants = new Map<number, Tenant>();
   /** Orders wait here until the worker runs, so that its start does not distort their `sentAt`. */
   #backlog: Order[] | undefined = [];

@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { steady } from "./clock.js";
 import type { Credential } from "./credential.js";
 import { errorOf } from "./errors.js";
 import { parseEvent, watchRequest } from "./events.js";
-import { describe, Endpoint } from "./http.js";
+import { describe, Endpoint, Login } from "./http.js";
 import type { Settings } from "./messages.js";
 import { onAbort } from "./signals.js";
 import { Stream } from "./stream.js";
 import type { Watch, WatchEvent, WatchOptions } from "./types.js";
 import { Members } from "./worker/members.js";
-import { type Failure, parseFailure, RETRY_MS } from "./worker/protocol.js";
+import { DENIAL_PATIENCE_MS, type Failure, parseFailure, RETRY_MS, type Reply } from "./worker/protocol.js";
 
 const MAX_PAUSE_MS = 1000;
 
@@ -34,6 +35,7 @@ export class Watcher implements Watch {
   /** The number of failures since the last event, and of the refusals among them. */
   #failures = 0;
   #refusals = 0;
+  #firstRefusalAt = 0;
 
   constructor(
     private readonly host: Host,
@@ -98,15 +100,14 @@ export class Watcher implements Watch {
       const { settings, credential } = this.host;
       const endpoint = new Endpoint(this.#members.current.url, settings.tls, credential);
       const request = watchRequest(this.prefix, this.#cursor);
-      const sent = credential?.current();
-      this.#stream = new Stream(endpoint, request, sent);
-      let reply = await this.#stream.open();
-      if (reply?.status === 401 && !this.#isStopped && credential?.differsFrom(sent)) {
-        this.#stream.close();
-        this.#stream = new Stream(endpoint, request, credential.current());
-        reply = await this.#stream.open();
-      }
-      if (reply) return parseFailure(reply);
+      const login = new Login(endpoint);
+      let reply: Reply | undefined;
+      do {
+        this.#stream?.close();
+        this.#stream = new Stream(endpoint, request, login.shown);
+        reply = login.settle((await this.#stream.open()) ?? { status: 200 });
+      } while (!reply && !this.#isStopped);
+      if (reply?.status !== 200) return parseFailure(reply ?? { status: 401 });
       for await (const line of this.#stream.lines()) {
         if (this.#isStopped) break;
         if (line.startsWith("data:")) yield this.#accept(parseEvent(line.slice("data:".length)));
@@ -128,17 +129,22 @@ export class Watcher implements Watch {
     return event;
   }
 
+  /** During an upgrade or a rollout, some members refuse what others serve, and those others may fail for a moment. */
+  #isFinalRefusal(patienceMs: number): boolean {
+    if (this.#refusals++ === 0) this.#firstRefusalAt = steady();
+    return this.#refusals >= this.#members.all.length && steady() >= this.#firstRefusalAt + patienceMs;
+  }
+
   /** Moves on to the next member after a pause, or throws if the watch can't go on. */
   async #recover({ kind, message, denial }: Failure): Promise<void> {
     const members = this.#members;
     const what = `the watch of ${JSON.stringify(this.prefix)}`;
-    // During an upgrade, some members refuse what others serve, and those others may fail for a moment.
-    if (kind === "refusal" && ++this.#refusals >= members.all.length) {
+    if (kind === "refusal" && this.#isFinalRefusal(denial ? DENIAL_PATIENCE_MS : 0)) {
       throw errorOf(what, { code: "refused", detail: `${members.current.url}: ${message}`, denied: Boolean(denial) });
     }
     members.fail(members.current, message, 0);
     this.#failures++;
-    if (this.#failures === members.all.length + 1) {
+    if (this.#failures === members.all.length + 1 && !denial) {
       this.host.warn(`${what} is cut off, and keeps trying: ${members.describe()}`);
     }
     const pauseMs = Math.min(RETRY_MS * this.#failures, MAX_PAUSE_MS);

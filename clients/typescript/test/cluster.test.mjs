@@ -22,6 +22,13 @@ test("import and require give the same objects", () => {
   assert.equal(require("lockd/testing").startCluster, startCluster);
 });
 
+test("the manifest for installs from Git agrees with the package and its tools", () => {
+  const [root, tools, own] = ["../../../", "../../", "../"].map((directory) => require(`${directory}package.json`));
+  const entries = ({ main, types, exports, typesVersions, engines }) => [main, types, exports, typesVersions, engines];
+  assert.equal(JSON.stringify(entries(root)).replaceAll("clients/typescript/", ""), JSON.stringify(entries(own)));
+  assert.deepEqual({ ...tools.devDependencies, ...root.devDependencies }, tools.devDependencies);
+});
+
 test("others see the holder until it releases", async (t) => {
   const client = connect(t, { urls, owner: "tester" });
   for (const name of ["plain", "../a//b/check?x=%2F#ä😀"]) {

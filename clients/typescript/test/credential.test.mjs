@@ -68,8 +68,8 @@ async function serve(t) {
     return expect("access rules reloaded");
   };
   const expireOld = () => reload([NEW]);
-  const limitApp = (quota) => reload([OLD, NEW], [{ identities: ["secret:app"], [quota]: 1 }]);
-  return { urls, file, app, other, expect, expireOld, limitApp };
+  const limitApp = (quota, limit = 1) => reload([OLD, NEW], [{ identities: ["secret:app"], [quota]: limit }]);
+  return { urls, file, app, other, expect, reload, expireOld, limitApp };
 }
 
 test("the variable serves locks, queries and watches", async (t) => {
@@ -81,7 +81,7 @@ test("the variable serves locks, queries and watches", async (t) => {
   assert.equal(await runProgram(t, source, { LOCKD_URLS: urls, LOCKD_CREDENTIAL_FILE: file }).line(), "true reset");
 });
 
-test("a denial is final, has the server's sentence, and shows no credential", async (t) => {
+test("a lasting denial has the server's sentence, and shows no credential", async (t) => {
   const { app, file } = await serve(t);
   const calls = [
     () => app.lock("b"),
@@ -89,10 +89,9 @@ test("a denial is final, has the server's sentence, and shows no credential", as
     () => app.holder("b"),
     () => app.watch("b").next(),
   ];
-  for (const [content, says] of Object.entries({ [OLD]: /secret:app/, "unknown-5521": /credential/ })) {
+  for (const [content, says] of Object.entries({ "unknown-5521": /credential/, [OLD]: /secret:app/ })) {
     rotate(file, content);
-    for (const call of calls) {
-      const error = await call().catch((thrown) => thrown);
+    for (const error of await Promise.all(calls.map((call) => call().catch((thrown) => thrown)))) {
       assert.ok(error instanceof Denied && error instanceof LockError, inspect(error));
       assert.equal(error.code, "refused");
       assert.match(error.message, says);
@@ -135,6 +134,28 @@ test("a holder outlasts a late credential", async (t) => {
   rotate(file, NEW);
   await assert.rejects(other.lock("app/a", { waitMs: 6500 }), { code: "busy" });
   await lock.release();
+});
+
+test("the earlier credential serves until the member knows the new one", async (t) => {
+  const { app, other, file, reload } = await serve(t);
+  const lock = await app.lock("app/a", { ttlMs: 3000 });
+  rotate(file, "not-rolled-out-yet");
+  await assert.rejects(other.lock("app/a", { waitMs: 3500 }), { code: "busy" });
+  assert.ok((await app.holder("app/a")) && (await app.watch("app/").next()).value);
+  await reload(["not-rolled-out-yet"]);
+  await lock.release();
+  assert.match(app.warnings.join(), /tries the earlier one/);
+});
+
+test("a query and a watch outlast a credential that the member learns a moment late", async (t) => {
+  const { urls, expect, reload } = await serve(t);
+  for (const call of [(client) => client.holder("app/a"), (client) => client.watch("app/").next()]) {
+    const secret = randomUUID();
+    const outcome = call(connect(t, { urls, credentialFile: rotate(newPath(), secret) }));
+    await expect("access denied");
+    await reload([secret]);
+    await assert.doesNotReject(outcome);
+  }
 });
 
 test("a holder without a valid credential loses its lock", async (t) => {
@@ -240,14 +261,20 @@ for (const quota of ["sessions", "locks"]) {
   });
 }
 
-test("a set that reaches the quota halfway gives up", async (t) => {
-  const { app, limitApp } = await serve(t);
-  const nextToken = () => app.using("app/a", { waitMs: 60_000 }, (lock) => BigInt(lock.token));
-  const before = await nextToken();
+test("a set that can never fit gives up, and keeps no name", async (t) => {
+  const { app, other, limitApp } = await serve(t);
   await limitApp("locks");
   const set = app.lockAll(["app/a", "app/b"], { ttlMs: 3000, waitMs: 60_000 });
   await assert.rejects(set, { code: "unavailable", message: /quota .locks: 1/ });
-  assert.equal(await nextToken(), before + 2n, "the set has taken its first name only once");
+  assert.equal(await other.holder("app/a"), undefined);
+});
+
+test("more sets than fit into a quota all get their turn", async (t) => {
+  const { app, limitApp } = await serve(t);
+  await limitApp("locks", 10);
+  const numbers = [...Array(30).keys()];
+  const use = (number) => app.usingAll([`app/from/${number}`, `app/to/${number}`], { ttlMs: 45_000 }, () => number);
+  assert.deepEqual(await Promise.all(numbers.map(use)), numbers);
 });
 
 test("a refused release is retried for the whole TTL", () => {

@@ -97,3 +97,21 @@ test("the worker ends when no client needs it, and comes back", async (t) => {
     console.log(process.listenerCount("exit") - listeners, (await lock("b")).held);`;
   assert.equal(await runProgram(t, source, { LOCKD_URLS: member.urls }).line(), "0 true");
 });
+
+test("a lock that is dropped while held is renewed with a warning that says where it was taken", async (t) => {
+  const member = await mockMember(t);
+  const source = `import { Client } from "lockd";
+    import v8 from "node:v8";
+    import vm from "node:vm";
+    v8.setFlagsFromString("--expose-gc");
+    const collecting = setInterval(vm.runInNewContext("gc"), 20);
+    const warn = (message) => (console.log(JSON.stringify(message)), clearInterval(collecting));
+    const client = new Client({ logger: { warn } });
+    const { release } = await client.lock("kept");
+    globalThis.release = release;
+    class Job { async start() { this.lock = await client.lock("dropped"); } }
+    void new Job().start();`;
+  const program = runProgram(t, source, { LOCKD_URLS: member.urls });
+  assert.match(await program.line(), /the lock dropped was dropped without a release.*at Job.start/);
+  assert.deepEqual([await program.line(), await program.status, member.released], [undefined, 0, []]);
+});

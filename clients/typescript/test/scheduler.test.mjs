@@ -133,68 +133,11 @@ describe("waiting", () => {
     assert.deepEqual([ticketsOf(simulation.one()), simulation.isHeld(first)], [["8"], true]);
   });
 
-  test("callers of one name take turns in their order", () => {
-    const simulation = new Simulation();
-    const ids = range(3).map(() => simulation.acquire("a"));
-    for (const [index, id] of ids.entries()) {
-      simulation.answer(simulation.one(), waiting(`1${index}`));
-      simulation.answer(simulation.one(), held(`1${index}`));
-      assert.ok(simulation.isHeld(id));
-    }
-  });
-
-  test("callers with a limited wait have places of their own, up to a bound", () => {
-    const simulation = new Simulation();
-    simulation.acquire("a");
-    simulation.answer(simulation.one(), waiting("7"));
-    simulation.one();
-    for (const _ of range(100)) simulation.acquire("a", { waitMs: 500 });
-    assert.equal(simulation.one().tickets.length, 64);
-    simulation.pass(500);
-    simulation.acquire("a", { waitMs: 500 });
-    assert.equal(simulation.one().tickets.length, 1);
-  });
-
-  test("limited waits beyond that bound are served before those that come later", () => {
-    const simulation = new Simulation();
-    const acquire = (count) => range(count).map(() => simulation.acquire("a", { waitMs: 5000 }));
-    const grantAll = () => {
-      for (const answer of [waiting("7"), held("7", "1")]) {
-        for (const call of simulation.take()) simulation.answer(call, ...call.tickets.map(() => answer));
-      }
-    };
-    const early = acquire(100);
-    grantAll();
-    acquire(64);
-    grantAll();
-    simulation.step();
-    assert.ok(early.every((id) => simulation.news(id, "granted")));
-  });
-
-  test("a caller that would not wait skips the turn", () => {
+  test("a caller that would not wait asks beside a waiter", () => {
     const simulation = new Simulation();
     queue(simulation, "a", "7");
     simulation.acquire("a", { waitMs: 0 });
     assert.equal(simulation.one().tickets[0].noWait, true);
-  });
-
-  test("a wait that ends before its turn tells a busy lock from silent members", () => {
-    const [busy, silent] = [new Simulation(), new Simulation()];
-    for (const simulation of [busy, silent]) for (const _ of range(64)) simulation.acquire("a", { waitMs: 60_000 });
-    busy.answer(busy.one(), ...range(64).map(() => waiting("7")));
-    busy.one();
-    for (const [code, simulation] of Object.entries({ busy, unavailable: silent })) {
-      const id = simulation.acquire("a", { waitMs: 300 });
-      simulation.pass(300);
-      assert.equal(simulation.news(id, "ended").problem.code, code);
-    }
-  });
-
-  test("all callers of a name give up after one TTL of failures", () => {
-    const simulation = new Simulation();
-    const ids = range(50).map(() => simulation.acquire("a"));
-    failFor(simulation, 10_200);
-    assert.ok(ids.every((id) => simulation.news(id, "ended")?.problem.code === "unavailable"));
   });
 
   test("giving up delays the caller by a second at most", () => {

@@ -9,7 +9,7 @@ import { connect, lossOf, revoke } from "./support.mjs";
 const { urls, stop } = await startCluster();
 after(stop);
 
-const [reader, writer, seat, set] = [{ shared: true }, {}, { seats: 2 }, { names: ["a", "b"] }];
+const [reader, seat, set] = [{ shared: true }, { seats: 2 }, { names: ["a", "b"] }];
 const unknown = {
   status: 400,
   json: { message: 'the body is not a valid request: (line 1:25): unknown field "seats"' },
@@ -47,54 +47,7 @@ test("wrong shapes and sets are refused at once", async (t) => {
   }
 });
 
-describe("turns", () => {
-  test("neighbours that could hold together ask together", () => {
-    const waves = (...shapes) => {
-      const simulation = new Simulation();
-      const ids = shapes.map((shape) => simulation.acquire("a", shape));
-      const asks = simulation.serve().filter(({ tickets }) => tickets[0].ticket !== "0");
-      assert.deepEqual(
-        simulation.reports.map(({ id }) => id),
-        ids,
-      );
-      return asks.map(({ tickets }) => tickets.length);
-    };
-    assert.deepEqual(waves(reader, reader, writer, reader, reader), [3, 2]);
-    assert.deepEqual(waves(reader, writer, writer), [2, 1]);
-    assert.deepEqual(waves(seat, seat, seat, reader), [2, 1, 1]);
-    assert.deepEqual(waves(set, { names: ["b", "a"] }), [1, 1]);
-  });
-
-  test("readers ask up to a bound, and their failed call counts once", () => {
-    const simulation = new Simulation();
-    for (let count = 0; count < 300; count++) simulation.acquire("a", reader);
-    simulation.timeOut(simulation.one());
-    const second = simulation.next();
-    simulation.clock.at += 20_000;
-    simulation.timeOut(second);
-    assert.deepEqual([simulation.next().tickets.length, simulation.reports], [256, []]);
-  });
-
-  test("a reader asks when the writer before it gives up", () => {
-    const [simulation] = queued(reader);
-    const before = simulation.acquire("a");
-    simulation.one();
-    const behind = simulation.acquire("a", reader);
-    assert.deepEqual(simulation.take(), []);
-    simulation.command("cancel", before);
-    simulation.serve();
-    assert.ok(simulation.isHeld(behind));
-  });
-
-  test("a writer asks at once behind waiters of other shapes", () => {
-    for (const shape of [reader, seat]) {
-      const [simulation] = queued(reader);
-      simulation.acquire("a", shape);
-      simulation.acquire("a", { value: "writer" });
-      assert.equal(simulation.one().tickets.at(-1).value, "writer");
-    }
-  });
-
+describe("lines", () => {
   test("a reader that is always deferred gives up, although the first of its line is queued", () => {
     const [simulation] = queued(reader);
     const id = simulation.acquire("a", reader);

@@ -112,18 +112,23 @@ export class Simulation {
     this.reply(call, { status: 0, error: "silence", timedOut: true });
   }
 
-  /** Answers all calls like servers at which every lock is free, and returns those calls. */
-  serve() {
+  /** Answers all calls like servers at which every lock is free, and returns those calls. See `decide`. */
+  serve(override) {
     const served = [];
     for (this.step(); this.calls.length > 0; ) {
       const call = this.calls.shift();
       served.push(call);
-      this.answer(call, ...call.tickets.map((item) => this.#decide(item)));
+      this.decide(call, override);
     }
     return served;
   }
 
-  #decide({ action, ticket, ttlMs, seats, names }) {
+  /** Answers each item with what `override` returns for it, or else as if every lock were free. */
+  decide(call, override) {
+    this.answer(call, ...call.tickets.map((item) => override?.(item) ?? this.#grant(item)));
+  }
+
+  #grant({ action, ticket, ttlMs, seats, names }) {
     if (action) return released;
     if (ticket === "0") return waiting(String(++this.#lastTicket));
     return { ...held(ticket, ticket, ttlMs), seat: seats && 1, place: ticket, tokens: names?.map(() => ticket) };

@@ -33,6 +33,15 @@ const v2 = {
   },
 };
 
+/** Denies the client's retries until it gives up, and returns by how many members it has moved on. */
+function repeatDenial(simulation, protocol, { at, status, body }) {
+  let retries = 0;
+  for (; simulation.clock.at < at + 2000; retries++) {
+    simulation.reply(protocol.next(simulation)[0], { status, json: protocol.wrap(body) });
+  }
+  return status === 200 ? 0 : retries;
+}
+
 function run(vector, protocol, sleepless) {
   const simulation = new Simulation({ sleepless });
   const { asks = { name: "a" } } = vector;
@@ -51,6 +60,7 @@ function run(vector, protocol, sleepless) {
     simulation.clock.at = answer.at;
     simulation.scheduler.reply(call, { status: answer.status, json: protocol.wrap(answer.body) }, simulation.now);
   }
+  const moves = vector.outcome === "denied" ? repeatDenial(simulation, protocol, vector.holds.at(-1).answer) : 0;
   simulation.step();
   assert.equal(simulation.isHeld(id), vector.outcome === "held");
   if (vector.outcome === "lost") {
@@ -61,7 +71,7 @@ function run(vector, protocol, sleepless) {
   for (const { member, ticket, status, body } of vector.unholds) {
     const [call, item] = protocol.next(simulation);
     const actual = [call.member.index, item.action, item.ticket, simulation.isHeld(id)];
-    assert.deepEqual(actual, [member, "RELEASE", ticket, false]);
+    assert.deepEqual(actual, [(member + moves) % 3, "RELEASE", ticket, false]);
     simulation.reply(call, { status, json: body ?? protocol.wrap(released) });
   }
   simulation.pass(1e6);

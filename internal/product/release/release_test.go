@@ -21,6 +21,7 @@ func TestThePythonPackageHasTheVersion(t *testing.T) {
 
 func TestTheTypeScriptPackageHasTheVersion(t *testing.T) {
 	requireFirstMatch(t, "clients/typescript/package.json", `"version": "(.*)"`, Version)
+	requireFirstMatch(t, "package.json", `"version": "(.*)"`, Version)
 }
 
 func TestTheChartHasTheVersion(t *testing.T) {

@@ -6,6 +6,7 @@ import base64
 import contextlib
 import hashlib
 import inspect
+import zlib
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -66,11 +67,10 @@ class Bucket:
             headers = {"if-none-match": "*"}
         else:
             headers = {**self._metadata(key), "if-match": etag if self._unquoted_etags else f'"{etag}"'}
-        digest = base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()
         put = _hooks.Put(headers)
         try:
             response = self._client.put_object(
-                **self._address(key), Body=body, ContentMD5=digest, **{_hooks.PARAMETER: put}
+                **self._address(key), Body=body, **self._checksum(body), **{_hooks.PARAMETER: put}
             )
         except _hooks.ErrorAnswer as answer:
             cause = self._client.exceptions.ClientError(answer.response, "PutObject")
@@ -78,6 +78,12 @@ class Bucket:
         except Exception as error:
             raise Failure(self._describe("PUT", key, error), _kind_without_answer(put)) from error
         return self._etag("PUT", key, response, Kind.UNANSWERED)
+
+    def _checksum(self, body: bytes) -> dict[str, str]:
+        """Every server knows Content-MD5, except S3's directory buckets. Their names have a reserved suffix."""
+        if self._name.endswith(("--x-s3", "--xa-s3")):
+            return {"ChecksumCRC32": base64.b64encode(zlib.crc32(body).to_bytes(4, "big")).decode()}
+        return {"ContentMD5": base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()}
 
     def _metadata(self, key: str) -> dict[str, str]:
         """Returns the headers with which a PUT keeps the metadata and tags. These change without the ETag."""

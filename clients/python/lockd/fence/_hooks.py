@@ -56,7 +56,7 @@ def _add_headers(params: dict[str, Any], context: dict[str, Any], **_: object) -
         return
     given = {name.lower() for name in params["headers"]}  # by the user's own handlers
     params["headers"].update({name: value for name, value in context[PARAMETER].headers.items() if name not in given})
-    # Not every server knows botocore's default checksum, or the chunked body that carries it. All know Content-MD5.
+    # Not every server knows botocore's default checksum, or the chunked body that carries it.
     context.get("checksum", {}).pop("request_algorithm", None)
 
 

@@ -5,9 +5,19 @@ import type { Revocation } from "../types.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
 import type { Dispatcher, Job, Lane, Trip } from "./dispatcher.js";
-import type { Line } from "./line.js";
+import type { Line, Lines } from "./line.js";
 import { Outage } from "./outage.js";
-import { type Answer, batchOption, type Failure, type Item, NONE, patienceMs, RETRY_MS } from "./protocol.js";
+import {
+  type Answer,
+  batchOption,
+  DENIAL_PATIENCE_MS,
+  DENIAL_PAUSE_MS,
+  type Failure,
+  type Item,
+  NONE,
+  patienceMs,
+  RETRY_MS,
+} from "./protocol.js";
 import type { Ending, Releases } from "./releases.js";
 import type { Spares } from "./spares.js";
 
@@ -15,12 +25,24 @@ import type { Spares } from "./spares.js";
 const MIN_WAIT_MS = 50;
 /** How long a caller that gives up waits for the confirmation that it has left the queue. */
 const MAX_LEAVE_MS = 1000;
+/** For how long a caller that does not wait for its lock retries failures, which is enough for a failover. */
+const MAX_TRY_MS = 5000;
+/** How long it waits for each answer. */
+const MAX_TRY_SILENCE_MS = 10_000;
+/** The longest pause before a set that has met a limit begins again. */
+const MAX_SET_PAUSE_MS = 500;
+/** A set may have spent its patience in a queue, and not at the limit. */
+const MIN_SET_ATTEMPTS = 10;
+/** The codes of DEFERRED at which it helps to give back tickets: those of any name, or only those of the same. */
+const CLIENT_LIMITS = ["QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS"];
+const OTHER_LIMITS = ["TOO_MANY_LOCKS", "TOO_MANY_WAITERS"];
 
 export interface Services {
   context: Context;
   dispatcher: Dispatcher;
   releases: Releases;
   spares: Spares;
+  lines: Lines<Claim>;
   /** Is called when the claim has reported its end. */
   forget(id: number): void;
 }
@@ -33,7 +55,15 @@ export class Claim implements Job {
   #token = NONE;
   /** The ticket is a spare, and the servers have not answered it yet. */
   #triesSpare = false;
+  /** The servers have answered a request for the lock with this ticket. */
+  #hasAsked = false;
+  #isQueued = false;
+  #wasRenewed = false;
   #lane: Lane = "prompt";
+  /** The denials since the last other answer. */
+  #denial: { since: number; problem: Problem } | undefined;
+  /** How often a set has given its names back at a limit. */
+  #restarts: { since: number; count: number; limit: string } | undefined;
   /** Why the last renewal failed, if the servers deferred it. */
   #deferral: string | undefined;
   /** The failures of this claim's own calls. Others of its line may be answered while it is deferred. */
@@ -55,8 +85,9 @@ export class Claim implements Job {
     this.#context = services.context;
     this.#outage = new Outage(this.#context.members);
     this.#began = this.#context.now.steady;
-    if (request.waitMs > 0 && request.waitMs < Infinity) {
-      this.#context.agenda.set(this.#deadline, this.#began + Math.max(request.waitMs, MIN_WAIT_MS));
+    if (request.waitMs < Infinity) {
+      const waitMs = Math.max(request.waitMs || MAX_TRY_SILENCE_MS, MIN_WAIT_MS);
+      this.#context.agenda.set(this.#deadline, this.#began + waitMs);
     }
   }
 
@@ -74,7 +105,15 @@ export class Claim implements Job {
 
   /** A short wait could end before the call, and then a silent member would look like a busy lock. */
   get isPatient(): boolean {
-    return this.mayQueue && this.request.waitMs > patienceMs(this.request.ttlMs) && !this.line.outage.hasBegun;
+    const { asking, outage } = this.line; // several callers of a name need an answer, to learn their places
+    return (
+      this.mayQueue && this.request.waitMs > patienceMs(this.request.ttlMs) && !outage.hasBegun && asking.size === 1
+    );
+  }
+
+  /** For how long it is retried while all members fail, or defer it. */
+  get #retryMs(): number {
+    return this.request.waitMs === 0 ? Math.min(this.request.ttlMs, MAX_TRY_MS) : patienceMs(this.request.ttlMs);
   }
 
   item(): Item {
@@ -95,11 +134,24 @@ export class Claim implements Job {
     };
   }
 
-  /** Begins to ask the servers. It is this claim's turn in its line. */
+  /** Begins to ask the servers. It has a place in its line. */
   ask(): void {
     this.#ticket = this.services.spares.take(this.request);
     this.#triesSpare = this.#ticket !== NONE;
     this.#call();
+  }
+
+  advance(): void {
+    // Otherwise a call is under way, whose answer moves the ticket into the waiting call.
+    if (this.#nextCall.index >= 0) this.#callAt(this.#context.now.steady, "waiting");
+  }
+
+  stepBack(): void {
+    this.#context.agenda.clear(this.#nextCall);
+    this.services.dispatcher.withdraw(this);
+    this.#discardTicket();
+    this.#outage.end();
+    this.#lane = "prompt";
   }
 
   release(): void {
@@ -138,10 +190,10 @@ export class Claim implements Job {
   }
 
   answeredLate(answer: Answer, trip: Trip): void {
-    if (this.#state === "waiting") {
+    if (answer.ticket === this.#ticket) {
       // Without this, a steady stream of new waiters could replace every call that brings the grant.
-      if (answer.state === "HELD" && answer.ticket === this.#ticket) this.#answeredWaiter(answer, trip);
-    } else if (answer.state === "WAITING" && this.#ticket === NONE) {
+      if (this.#state === "waiting" && answer.state === "HELD") this.#answeredWaiter(answer, trip);
+    } else if (answer.state === "WAITING") {
       this.services.releases.start({ ticket: answer.ticket, request: this.request });
     }
   }
@@ -150,7 +202,7 @@ export class Claim implements Job {
     const retryAt = this.#context.now.steady + RETRY_MS;
     this.#deferral = undefined;
     if (this.#state === "holding") this.#callAt(retryAt, "renewal");
-    else if (failure.denial) this.#giveUp({ code: "refused", detail: failure.message, denied: true });
+    else if (failure.denial) this.#deny(failure.message);
     else if (failure.kind === "refusal") this.#giveUp({ code: "refused", detail: this.#explainRefusal(failure) });
     else this.#retry(failure, retryAt);
   }
@@ -163,41 +215,89 @@ export class Claim implements Job {
   #answeredWaiter(answer: Answer, { sent, waited }: Trip): void {
     const nextAt = sent.steady + Math.min(answer.nextMs, this.request.ttlMs);
     if (answer.state === "DEFERRED") {
-      if (this.#ticket === NONE) this.services.spares.clear(); // they count towards the quota of sessions
-      this.#retry({ kind: "limit", message: answer.message }, Math.max(nextAt, this.#context.now.steady + RETRY_MS));
+      this.#defer(answer, nextAt);
       return;
     }
     this.#outage.end();
     this.line.outage.end();
-    if (answer.state === "HELD") {
-      this.#grant(answer, sent);
-    } else if (answer.denied && this.#triesSpare) {
-      this.#replaceSpare();
-    } else if (answer.state === "INVALID") {
-      this.#giveUp({ code: "refused", detail: answer.message, ...(answer.denied && { denied: true }) });
-    } else if (answer.state === "BUSY") {
-      this.#refuseAsBusy();
-    } else if (answer.state === "WAITING" && this.mayQueue) {
-      this.line.isContended = true;
-      const hasNextName = this.request.names && !waited && answer.nextMs === 0;
-      this.#callAt(waited ? nextAt : sent.steady, hasNextName ? "prompt" : "waiting");
-    } else {
-      if (answer.state === "LOST" && (answer.revocation || this.request.names)) {
-        // Others wait for a revoked grant, or for the rest of a set, that the caller has never had.
-        this.services.releases.start({ ticket: this.#ticket, request: this.request });
-      }
-      this.#ticket = answer.state === "LOST" ? NONE : answer.ticket;
-      this.#token = NONE;
-      this.#callAt(nextAt, "prompt");
-    }
+    if (!answer.denied) this.#denial = undefined;
+    if (answer.state === "HELD") this.#grant(answer, sent);
+    else if (answer.denied && this.#triesSpare) this.#replaceSpare();
+    else if (answer.denied) this.#deny(answer.message);
+    else if (answer.state === "INVALID") this.#giveUp({ code: "refused", detail: answer.message });
+    else if (answer.state === "BUSY") this.#refuseAsBusy();
+    else if (answer.state === "LOST") this.#replaceLostTicket(answer, nextAt);
+    else this.#keepWaiting(answer, { sent, waited }, nextAt);
     this.#triesSpare = false;
+  }
+
+  #keepWaiting(answer: Answer, { sent, waited }: Trip, nextAt: number): void {
+    const { agenda, now } = this.#context;
+    const hasNextName = this.request.names && !waited && answer.nextMs === 0;
+    this.#isQueued = this.mayQueue && !hasNextName;
+    // Later, a set may be in the queue of another name.
+    if (answer.place !== NONE && !this.#hasAsked) this.line.ranks.add(this, BigInt(answer.place));
+    this.#hasAsked = this.#ticket !== NONE;
+    if (this.line.ranks.isBehind(this)) this.#callAt(onGrid(sent, answer), "prompt");
+    else this.#callAt(this.mayQueue && !waited ? sent.steady : nextAt, this.#isQueued ? "waiting" : "prompt");
+    this.#ticket = answer.ticket;
+    if (this.request.waitMs === 0) agenda.set(this.#deadline, now.steady + MAX_TRY_SILENCE_MS);
+  }
+
+  #replaceLostTicket({ revocation }: Answer, nextAt: number): void {
+    // Only a revoked grant, or the rest of a set, is still there for others to wait for.
+    if (!revocation && !this.request.names) this.#ticket = NONE;
+    this.#discardTicket();
+    this.#callAt(nextAt, "prompt");
   }
 
   /** A spare that is denied may belong to an earlier identity. A call without it tells whether a right is missing. */
   #replaceSpare(): void {
-    this.services.releases.start({ ticket: this.#ticket, request: this.request });
-    this.#ticket = NONE;
+    this.#discardTicket();
     this.#callAt(this.#context.now.steady, "prompt");
+  }
+
+  /** Ends the ticket at the servers, while the caller goes on waiting. */
+  #discardTicket(): void {
+    const { request } = this;
+    if (this.#ticket !== NONE) this.services.releases.start({ ticket: this.#ticket, request, unreported: true });
+    this.#ticket = NONE;
+    this.#token = NONE;
+    this.#hasAsked = false;
+    this.#isQueued = false;
+    this.#triesSpare = false;
+    this.line.ranks.remove(this);
+  }
+
+  #deny(detail: string): void {
+    const now = this.#context.now.steady;
+    this.#denial = { since: this.#denial?.since ?? now, problem: { code: "refused", detail, denied: true } };
+    if (now >= this.#denial.since + DENIAL_PATIENCE_MS) this.#giveUp(this.#denial.problem);
+    else this.#callAt(now + DENIAL_PAUSE_MS, "prompt");
+  }
+
+  /** Gives back what may be in the way, and tries again. */
+  #defer({ code, message }: Answer, nextAt: number): void {
+    const { spares, lines } = this.services;
+    if (this.#ticket === NONE) spares.clear(); // they count towards the quota of sessions
+    const needsRoom = CLIENT_LIMITS.includes(code) || OTHER_LIMITS.includes(code);
+    if (needsRoom) lines.makeRoom(this.line, CLIENT_LIMITS.includes(code));
+    if (!this.line.asking.has(this)) return;
+    if (needsRoom && this.#ticket !== NONE && (this.request.names?.length ?? 1) > 1) this.#restartSet(message);
+    else this.#retry({ kind: "limit", message }, Math.max(nextAt, this.#context.now.steady + RETRY_MS));
+  }
+
+  /** Sets that kept their first names at a limit would wait for each other for ever. */
+  #restartSet(limit: string): void {
+    const now = this.#context.now.steady;
+    const { since = now, count = 0 } = this.#restarts ?? {};
+    this.#restarts = { since, count: count + 1, limit };
+    if (count + 1 >= MIN_SET_ATTEMPTS && now >= since + this.#retryMs) {
+      this.#giveUp({ code: "unavailable", detail: limit });
+    } else {
+      this.#discardTicket();
+      this.#callAt(now + Math.random() * MAX_SET_PAUSE_MS, "prompt");
+    }
   }
 
   #grant(answer: Answer, sent: Instant): void {
@@ -217,7 +317,6 @@ export class Claim implements Job {
       tokens: answer.tokens,
     });
     this.#planRenewal(answer, sent);
-    this.line.isContended = true;
     this.line.leave(this);
   }
 
@@ -227,6 +326,8 @@ export class Claim implements Job {
     if (state === "HELD" && token === this.#token) {
       this.#extend(answer, sent);
       this.#planRenewal(answer, sent);
+      if (!this.#wasRenewed) this.#context.report({ type: "renewed", id: this.id });
+      this.#wasRenewed = true;
     } else if (state === "DEFERRED" || state === "WAITING") {
       this.#callAt(Math.max(sent.steady + nextMs, this.#context.now.steady + RETRY_MS), "renewal");
     } else if (state === "INVALID") {
@@ -242,32 +343,30 @@ export class Claim implements Job {
     this.lease.extend(sent, Math.min(leaseMs, this.request.ttlMs));
   }
 
-  #planRenewal({ nextMs }: Answer, sent: Instant): void {
-    const dueAt = sent.steady + nextMs;
-    // Renewals are moved forward to a grid, so that those which are due at about the same time share a call.
-    const grid = 2 ** Math.floor(Math.log2(Math.max(nextMs / 4, 1)));
-    this.#callAt(this.services.dispatcher.batches ? dueAt - (dueAt % grid) : dueAt, "renewal");
+  #planRenewal(answer: Answer, sent: Instant): void {
+    this.#callAt(this.services.dispatcher.batches ? onGrid(sent, answer) : sent.steady + answer.nextMs, "renewal");
     this.#context.agenda.set(this.#deadline, this.lease.end);
   }
 
-  /** Tries again at `at`. It gives up after a whole TTL of failures. */
+  /** Tries again at `at`. It gives up when the failures have lasted for too long. */
   #retry(failure: Failure, at: number): void {
     const now = this.#context.now.steady;
     this.#callAt(at, "prompt");
     this.#outage.add(failure, now);
     // A call that fails counts once for the line, however many of its callers it has carried.
     if (this === this.line.first) this.#failLine(failure, now);
-    if (this.#state === "waiting" && this.#outage.hasLasted(patienceMs(this.request.ttlMs), this.#began, now)) {
+    if (this.#state === "waiting" && this.#outage.hasLasted(this.#retryMs, this.#began, now)) {
       this.#giveUp({ code: "unavailable", detail: this.#outage.describe() });
     }
   }
 
-  /** All who have waited in the line through a whole TTL of failures give up. */
+  /** Those behind give up if they have waited through as many failures. Each would take as long again to find out. */
   #failLine(failure: Failure, now: number): void {
-    const { outage, waiters } = this.line;
+    const { outage, behind } = this.line;
     outage.add(failure, now);
-    for (const waiter of waiters) {
-      if (outage.hasLasted(patienceMs(waiter.request.ttlMs), waiter.#began, now)) waiter.#giveUp(waiter.#unavailable());
+    for (const waiter of behind) {
+      if (outage.hasLasted(waiter.#retryMs, waiter.#began, now))
+        waiter.#giveUp({ code: "unavailable", detail: outage.describe() });
     }
   }
 
@@ -288,14 +387,14 @@ export class Claim implements Job {
   }
 
   #explainTimeout(): Problem {
-    const { first, isContended, outage } = this.line;
-    const isQueued = isContended || (first !== undefined && this.services.dispatcher.isInWaitingCall(first));
-    if (!isQueued || outage.isTotal || outage.isAtLimit) return this.#unavailable();
-    return { code: "busy", detail: `it was not granted within ${this.request.waitMs} ms` };
-  }
-
-  #unavailable(): Problem {
-    return { code: "unavailable", detail: this.line.outage.describe() };
+    const asker = this.line.asking.has(this) ? this : (this.line.first ?? this);
+    const outage = asker.#outage;
+    if (asker.#denial) return asker.#denial.problem;
+    const isQueued = asker.#isQueued || (this.request.waitMs > 0 && this.services.dispatcher.isInWaitingCall(asker));
+    if (isQueued && !outage.isTotal && !outage.isAtLimit) {
+      return { code: "busy", detail: `it was not granted within ${this.request.waitMs} ms` };
+    }
+    return { code: "unavailable", detail: (!outage.hasBegun && asker.#restarts?.limit) || outage.describe() };
   }
 
   /** The ticket is in no queue, so the caller need not wait for its release. */
@@ -343,6 +442,12 @@ export class Claim implements Job {
     this.#context.report({ type: "ended", id: this.id, problem: this.#problem });
     this.services.forget(this.id);
   }
+}
+
+/** Returns when to renew. Renewals are moved forward, so that those which are due at about the same time share a call. */
+function onGrid(sent: Instant, { nextMs }: Answer): number {
+  const dueAt = sent.steady + nextMs;
+  return dueAt - (dueAt % 2 ** Math.floor(Math.log2(Math.max(nextMs / 4, 1))));
 }
 
 function explain({ by, reason, atMostMs }: Revocation, subject = "it"): string {

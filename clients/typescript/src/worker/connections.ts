@@ -2,7 +2,7 @@
 
 import type net from "node:net";
 import { steady } from "../clock.js";
-import { describe, type Endpoint, toReply } from "../http.js";
+import { describe, type Endpoint, Login, toReply } from "../http.js";
 import type { HttpRequest, Reply } from "./protocol.js";
 import { parseResponse, type Response } from "./response.js";
 
@@ -20,13 +20,11 @@ export class Connections {
   constructor(private readonly endpoint: Endpoint) {}
 
   /**
-   * Makes the request, once more if its credential is refused and the file has another one, and calls `done` exactly
-   * once. The timeout runs from the lookup to the last byte.
+   * Makes the request, again while its credential is refused and there is another one, and calls `done` exactly once.
+   * The timeout runs from the lookup to the last byte.
    */
   send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
-    const { credential } = this.endpoint;
-    let sent = credential?.current();
-    let mayResend = true;
+    const login = new Login(this.endpoint);
     let connection: Connection | undefined;
     const timer = setTimeout(() => {
       connection?.close();
@@ -45,16 +43,12 @@ export class Connections {
         return finish({ status: 0, error: describe(error) });
       }
       const used = connection;
-      used.exchange(this.endpoint.encode(request, sent), (outcome) => {
+      used.exchange(this.endpoint.encode(request, login.shown), (outcome) => {
         if ("status" in outcome) {
           this.#keep(used, outcome);
-          if (outcome.status === 401 && mayResend && credential?.differsFrom(sent)) {
-            mayResend = false;
-            sent = credential.current();
-            attempt(this.#takeIdle());
-          } else {
-            finish(toReply(outcome, sent));
-          }
+          const reply = login.settle(toReply(outcome, login.shown));
+          if (reply) finish(reply);
+          else attempt(this.#takeIdle());
         } else if (kept && outcome.wasSilent) {
           attempt(undefined); // a server may close a kept connection at any time, which is no fault of the member
         } else {

@@ -1,70 +1,119 @@
+// Bounds the places that the callers of one client take in the servers' queue for one name.
+//
+// The servers decide the order. Each caller needs a place of its own there: one that waited in the process first would
+// reach the end of their queue with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the
+// client has met a limit or a quota.
+
 import type { Request } from "../messages.js";
-import type { Outage } from "./outage.js";
+import type { Members } from "./members.js";
+import { Outage } from "./outage.js";
+import { type Ranked, Ranks } from "./ranks.js";
 
-/** How many readers, or callers that want seats, ask the servers at a time. */
-const MAX_TOGETHER = 256;
+export const MAX_PLACES = 1000;
 
-/**
- * The callers of one client that wait for one name, in their order. Only the first asks the servers, so a thousand
- * callers cost the servers no more than one. What it learns there holds for all of them. Those right behind it that
- * could hold the lock together with it ask too. So does the first writer, which is an exclusive caller: otherwise later
- * readers of other clients would overtake it.
- */
-export class Line<Waiter extends { readonly request: Request; ask(): void }> {
-  readonly #asking = new Set<Waiter>();
-  readonly #behind = new Set<Waiter>();
-  /** The writers among both. */
-  readonly #writers = new Set<Waiter>();
-  /** The lock is known to have had another holder while these callers waited. */
-  isContended = false;
+interface Caller extends Ranked {
+  ask(): void;
+  /** Gives up its place at the servers, until the next `ask`. */
+  stepBack(): void;
+}
 
+/** The lines of one client. */
+export class Lines<Waiter extends Caller> {
+  readonly #byKey = new Map<string, Line<Waiter>>();
+  /** Those in which several callers ask. */
+  readonly #crowded = new Set<Line<Waiter>>();
+
+  constructor(private readonly members: Members) {}
+
+  /** A caller that does not wait has a line of its own. */
+  of(request: Request): Line<Waiter> {
+    if (request.waitMs === 0) return new Line(new Outage(this.members), () => {});
+    const key = keyOf(request);
+    return this.#byKey.get(key) ?? this.#open(key);
+  }
+
+  /** Those behind come first, so that no place passes on when they are ended in this order. */
+  get waiters(): Waiter[] {
+    return [...this.#byKey.values()].flatMap((line) => [...line.behind, ...line.asking]);
+  }
+
+  /** Takes the newer half of the places of a line. If it has only one, and `anywhere` is set, another line yields. */
+  makeRoom(line: Line<Waiter>, anywhere: boolean): void {
+    const [other] = this.#crowded;
+    if (this.#crowded.has(line)) line.halve();
+    else if (anywhere) other?.halve();
+  }
+
+  #open(key: string): Line<Waiter> {
+    const line = new Line<Waiter>(new Outage(this.members), () => {
+      if (line.asking.size > 1) this.#crowded.add(line);
+      else this.#crowded.delete(line);
+      if (line.asking.size === 0) this.#byKey.delete(key);
+    });
+    this.#byKey.set(key, line);
+    return line;
+  }
+}
+
+/** The waiters of one name, in their order: first those that ask the servers, then those behind them. */
+export class Line<Waiter extends Caller> {
+  readonly asking = new Set<Waiter>();
+  readonly behind = new Set<Waiter>();
+  readonly ranks = new Ranks();
+  /** Those behind that have had a place, the oldest last. They come before the others. */
+  readonly #displaced: Waiter[] = [];
+  /** Halved at a limit, and one more after each wait that has had a place. */
+  #places = MAX_PLACES;
+
+  /** `outage` has what the first has met, which also holds for those behind. */
   constructor(
     readonly outage: Outage,
-    private readonly onEmpty?: () => void,
+    private readonly onChange: () => void,
   ) {}
 
   get first(): Waiter | undefined {
-    return this.#asking.values().next().value;
-  }
-
-  get waiters(): Waiter[] {
-    return [...this.#asking, ...this.#behind];
+    return this.asking.values().next().value;
   }
 
   join(waiter: Waiter): void {
-    this.#behind.add(waiter);
-    if (!waiter.request.seats && !waiter.request.shared) this.#writers.add(waiter);
-    this.#passTurn();
+    this.behind.add(waiter);
+    this.#admit();
   }
 
   leave(waiter: Waiter): void {
-    if (!this.#asking.delete(waiter) && !this.#behind.delete(waiter)) return;
-    this.#writers.delete(waiter);
-    this.#passTurn();
-    if (this.#asking.size === 0) this.onEmpty?.();
+    this.behind.delete(waiter);
+    if (!this.asking.delete(waiter)) return;
+    this.ranks.remove(waiter);
+    this.#places = Math.min(this.#places + 1, MAX_PLACES);
+    this.#admit();
   }
 
-  #passTurn(): void {
-    const [writer] = this.#writers;
-    if (this.#asking.has(writer)) return;
-    for (const waiter of this.#behind) {
-      if (waiter === writer || !this.#hasPlaceFor(waiter.request)) break;
-      this.#admit(waiter);
+  halve(): void {
+    this.#places = Math.floor(this.asking.size / 2);
+    for (const waiter of [...this.asking].slice(this.#places).reverse()) {
+      this.asking.delete(waiter);
+      this.behind.add(waiter);
+      this.#displaced.push(waiter);
+      waiter.stepBack();
     }
-    if (writer) this.#admit(writer);
+    this.onChange();
   }
 
-  #admit(waiter: Waiter): void {
-    this.#behind.delete(waiter);
-    this.#asking.add(waiter);
-    waiter.ask();
+  #admit(): void {
+    while (this.behind.size > 0 && this.asking.size < this.#places) {
+      const next = this.#displaced.pop() ?? this.behind.values().next().value;
+      if (!next || !this.behind.delete(next)) continue; // it has left
+      this.asking.add(next);
+      next.ask();
+    }
+    this.onChange();
   }
+}
 
-  #hasPlaceFor({ seats, shared, waitMs }: Request): boolean {
-    const first = this.first?.request;
-    if (!first) return true;
-    // Limited waits are spread over many lines, so a writer that came between two neighbours may be in another.
-    if (waitMs < Infinity || seats !== first.seats || shared !== first.shared) return false;
-    return this.#asking.size < (shared ? MAX_TOGETHER : Math.min(seats ?? 1, MAX_TOGETHER));
-  }
+/**
+ * A set shares its line only with equal sets: if it kept a place of one name while it waited for another, it could
+ * deadlock with a caller that holds the other. No name has a line break.
+ */
+function keyOf({ name, names }: Request): string {
+  return names ? [...names].sort().join("\n") : name;
 }

@@ -9,6 +9,9 @@ export const MAX_ITEMS = 256;
 export const MAX_ITEM_BYTES = 64 * 1024 - 64;
 /** The pause between a failed call and the next one. */
 export const RETRY_MS = 100;
+/** Members read new rules and keys at different moments, so a denial is final only when it has lasted this long. */
+export const DENIAL_PATIENCE_MS = 2000;
+export const DENIAL_PAUSE_MS = 200;
 
 /** Returns the TTL as far as timeouts depend on it (rule 6 of docs/clients.md). */
 export function patienceMs(ttlMs: number): number {
@@ -52,8 +55,8 @@ export interface Answer {
   seat: number;
   /** Those of a set. */
   tokens: string[];
-  /** The grant is a seat or a share. */
-  hasPlace: boolean;
+  /** Of a seat, a share or a waiter. NONE if the servers don't say. */
+  place: string;
   leaseMs: number;
   nextMs: number;
   message: string;
@@ -61,6 +64,8 @@ export interface Answer {
   /** Which lock of a set was revoked. */
   revokedName?: string;
   denied?: boolean;
+  /** Of a refusal. */
+  code: string;
 }
 
 /** A GET, or with a body a POST. */
@@ -118,13 +123,14 @@ export function parseAnswer(json: unknown, item: Item): Answer | undefined {
     token,
     seat: countOf(seat),
     tokens: Array.isArray(tokens) && tokens.every(isPositive) ? tokens : [],
-    hasPlace: isPositive(place),
+    place: isPositive(place) ? place : NONE,
     leaseMs,
     nextMs,
     message: textOf(message ?? code),
     revocation: parseRevocation(revocation),
     revokedName: item.names?.find((name) => name === fieldsOf(revocation).name),
     denied: code === "DENIED",
+    code: textOf(code),
   };
   return fits(answer, item) && fitsShape(answer, item) ? answer : undefined;
 }
@@ -151,10 +157,10 @@ function fits({ state, ticket, token }: Answer, item: Item): boolean {
 }
 
 /** A grant of another shape than was asked for must never reach the caller. */
-function fitsShape({ state, token, seat, tokens, hasPlace }: Answer, { seats, shared, names }: Item): boolean {
+function fitsShape({ state, token, seat, tokens, place }: Answer, { seats, shared, names }: Item): boolean {
   if (state !== "HELD") return true;
   if (names) return tokens.length === names.length && tokens[0] === token;
-  return seats ? seat > 0 : !shared || hasPlace;
+  return seats ? seat > 0 : !shared || place !== NONE;
 }
 
 export function parseShape(json: unknown): Pick<Holder, "seats" | "shared" | "seat"> {

@@ -5,7 +5,7 @@ import type { Context } from "./context.js";
 import type { Call } from "./dispatcher.js";
 import type { Member } from "./members.js";
 import { Outage } from "./outage.js";
-import { holderRequest, parseFailure, parseHolder, RETRY_MS, type Reply } from "./protocol.js";
+import { DENIAL_PATIENCE_MS, holderRequest, parseFailure, parseHolder, RETRY_MS, type Reply } from "./protocol.js";
 
 const MAX_CALLS = 16;
 /** A query fails if it has no answer after this time, which is enough for an election or for two silent members. */
@@ -17,6 +17,7 @@ interface Query {
   outage: Outage;
   retry: Timer;
   deadline: Timer;
+  deniedAt?: number;
 }
 
 /** Asks who holds locks. */
@@ -68,10 +69,12 @@ export class Queries {
     this.#inFlight--;
     const answer = reply.status === 200 ? parseHolder(reply.json, query.name) : undefined;
     const failure = parseFailure(reply);
+    if (failure.denial) query.deniedAt ??= now.steady;
+    const isEarlyDenial = failure.denial && now.steady < (query.deniedAt ?? 0) + DENIAL_PATIENCE_MS;
     if (answer) {
       member.error = undefined;
       this.#end(query, answer);
-    } else if (failure.kind === "refusal") {
+    } else if (failure.kind === "refusal" && !isEarlyDenial) {
       this.#end(query, { problem: { code: "refused", detail: failure.message, denied: Boolean(failure.denial) } });
     } else {
       members.fail(member, failure.message, now.steady);

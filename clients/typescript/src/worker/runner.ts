@@ -24,7 +24,7 @@ export class Runner {
   ) {
     this.#scheduler = new Scheduler(settings.urls, member, now());
     const warn = (message: string) => report([{ type: "warning", message }]);
-    const credential = file && new Credential(file, warn, (value) => report([{ type: "credential", value }]));
+    const credential = file && new Credential(file, warn, (file) => report([{ type: "credential", file }]));
     this.#connections = settings.urls.map((url) => new Connections(new Endpoint(url, settings.tls, credential)));
   }
 

@@ -5,9 +5,8 @@ import { Agenda, Timer } from "./agenda.js";
 import { Claim, type Services } from "./claim.js";
 import type { Context } from "./context.js";
 import { type Call, Dispatcher } from "./dispatcher.js";
-import { Line } from "./line.js";
+import { Lines } from "./line.js";
 import { Members } from "./members.js";
-import { Outage } from "./outage.js";
 import type { Reply } from "./protocol.js";
 import { Queries } from "./queries.js";
 import { Releases } from "./releases.js";
@@ -20,8 +19,6 @@ const IDLE_MS = 30_000;
  * often, or the holder of a lock with a long TTL would hear of its loss only at the next renewal.
  */
 const SUSPEND_CHECK_MS = 5000;
-/** How many callers with a limited wait ask the servers for one name at a time. Further ones take turns. */
-const MAX_OWN_PLACES = 64;
 
 /** What the scheduler wants done. */
 export interface Step {
@@ -40,8 +37,6 @@ export class Scheduler {
   readonly #services: Services;
   readonly #queries: Queries;
   readonly #claims = new Map<number, Claim>();
-  readonly #lines = new Map<string, Line<Claim>>();
-  readonly #ownLines = new Map<string, Set<Line<Claim>>>();
   readonly #idleTimer = new Timer(() => this.#reportIdle());
   readonly #suspendTimer = new Timer(() => this.#checkLeases());
   #reports: Report[] = [];
@@ -56,7 +51,8 @@ export class Scheduler {
     const releases = new Releases(context, dispatcher);
     const spares = new Spares(context, dispatcher, releases);
     this.#context = context;
-    this.#services = { context, dispatcher, releases, spares, forget: (id) => this.#claims.delete(id) };
+    const lines = new Lines<Claim>(context.members);
+    this.#services = { context, dispatcher, releases, spares, lines, forget: (id) => this.#claims.delete(id) };
     this.#queries = new Queries(context);
   }
 
@@ -83,8 +79,7 @@ export class Scheduler {
   /** Ends all waits and releases the spares, because the process exits. Locks that are held run out by their TTL. */
   exit(now: Instant): void {
     this.#context.now = now;
-    const lines = [...this.#lines.values(), ...[...this.#ownLines.values()].flatMap((own) => [...own])];
-    for (const line of lines) for (const claim of line.waiters) claim.cancel();
+    for (const claim of this.#services.lines.waiters) claim.cancel();
     this.#services.spares.clear();
   }
 
@@ -100,43 +95,10 @@ export class Scheduler {
   }
 
   #acquire(id: number, request: Request, lease: Lease): void {
-    const line = this.#lineFor(request);
+    const line = this.#services.lines.of(request);
     const claim = new Claim(this.#services, id, request, lease, line);
     this.#claims.set(id, claim);
     line.join(claim);
-  }
-
-  /**
-   * A caller with a limited wait has a line, and so a place at the servers, of its own. If it got its turn with most of
-   * its wait spent, it would give up at the end of their queue, as would each one after it. If all places are taken,
-   * it joins the line whose last caller came first.
-   */
-  #lineFor(request: Request): Line<Claim> {
-    const { waitMs } = request;
-    const key = lineKey(request);
-    if (waitMs === 0) return new Line(new Outage(this.#context.members));
-    if (waitMs === Infinity) return this.#commonLine(key);
-    const own = this.#ownLines.get(key) ?? new Set();
-    if (own.size >= MAX_OWN_PLACES) {
-      const [oldest] = own;
-      own.delete(oldest);
-      own.add(oldest);
-      return oldest;
-    }
-    const line = new Line<Claim>(new Outage(this.#context.members), () => {
-      if (own.delete(line) && own.size === 0) this.#ownLines.delete(key);
-    });
-    this.#ownLines.set(key, own.add(line));
-    return line;
-  }
-
-  #commonLine(key: string): Line<Claim> {
-    let line = this.#lines.get(key);
-    if (!line) {
-      line = new Line(new Outage(this.#context.members), () => this.#lines.delete(key));
-      this.#lines.set(key, line);
-    }
-    return line;
   }
 
   /** The caller's side has ended each claim before it sends this command, except for those that were lost. */
@@ -168,12 +130,4 @@ export class Scheduler {
   #reportIdle(): void {
     this.#context.report({ type: "idle", member: this.#context.members.current.index });
   }
-}
-
-/**
- * A set takes turns only with equal sets: if it kept the turn of one name while it waited for another, it could deadlock
- * with a caller that holds the other. No name has a line break.
- */
-function lineKey({ name, names }: Request): string {
-  return names ? [...names].sort().join("\n") : name;
 }
