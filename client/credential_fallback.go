@@ -48,7 +48,9 @@ func (f *credentialFile) noteRefused(credential, address string) {
 	defer f.fallback.mutex.Unlock()
 	switch b := &f.fallback; {
 	case credential == b.earlier && b.refusers[address]:
-		b.earlier = ""
+		if delete(b.refusers, address); len(b.refusers) == 0 { // otherwise another server may still need it
+			b.earlier = ""
+		}
 	case credential == f.cached() && b.refusers == nil:
 		b.refusers = map[string]bool{address: true}
 		if b.earlier != "" {

@@ -1,8 +1,19 @@
 package client
 
-import "time"
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
 
 // WithDenialPatience sets for how long a denied call is tried again.
 func WithDenialPatience(patience time.Duration) Option {
 	return func(s *settings) { s.denialPatience = patience }
+}
+
+// TakeAllPlaces makes further callers of a name wait in the process, until leave is called.
+func (c *Client) TakeAllPlaces(name string) (leave func()) {
+	caller := c.turns.join(name, lockfsm.Exclusive)
+	caller.turn.places = 1
+	return caller.leave
 }

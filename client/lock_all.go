@@ -161,6 +161,9 @@ func (l *Locks) takePart(ctx context.Context, set *LockSet, mutex *Mutex, wait t
 	if err != nil {
 		return nil, err
 	}
+	if set.session != nil { // it has earlier names
+		turn.insist()
+	}
 	if err = turn.awaitPlace(ctx, l.client.closing); err == nil && set.session == nil {
 		set.session, err = l.pool.enter(ctx)
 	}

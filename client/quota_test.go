@@ -122,6 +122,15 @@ func TestSetsTakeTurnsAtAQuota(t *testing.T) {
 	})
 }
 
+func TestASetThatHoldsANameDoesNotWaitBehindCallersThatItKeepsOut(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("locks: 1")
+		c, _ := g.connect(oldSecret)
+		defer c.TakeAllPlaces("app/z")()
+		require.ErrorContains(t, c.DoAll(within(t), []string{"app/a", "app/z"}, noWork), "can never fit")
+	})
+}
+
 func TestASetThatGivesUpAtAQuotaNamesIt(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		g.limitApp("locks: 2")

@@ -84,6 +84,18 @@ func (t *turns) newTaker(name string, shape lockfsm.Shape) *turnTaker {
 	return &turnTaker{turns: t, turn: own, name: name, shape: shape, arrival: own.arrivals}
 }
 
+// insist takes a place beyond the bound, for a set that holds other names. If it waited in the process, it would never
+// learn that those names have to be given back at a quota.
+func (c *turnTaker) insist() {
+	c.turns.mutex.Lock()
+	defer c.turns.mutex.Unlock()
+	if c.amongWaiters != nil {
+		c.turn.waiters.Remove(c.amongWaiters)
+		c.amongWaiters, c.admitted = nil, nil
+		c.takePlace()
+	}
+}
+
 // awaitPlace returns when the caller may ask the servers.
 func (c *turnTaker) awaitPlace(ctx context.Context, closing <-chan struct{}) error {
 	c.turns.mutex.Lock()

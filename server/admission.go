@@ -55,11 +55,12 @@ func (s *Server) hasRoomFor(request Request) bool {
 }
 
 // admitRenewal is for a member that has half of its calls in flight. It admits one renewal for each live session until
-// the log has moved on. So a flood of renewals takes no room from other calls, nor from other sessions.
+// the log has moved on. So a flood of renewals takes no room from other calls, nor from other sessions. A few sessions
+// that have ended are admitted too, so that their clients learn of it.
 func (s *Server) admitRenewal(session lockfsm.SessionID) bool {
 	r := &s.renewals
 	_, lives := s.machine.Session(session)
-	if !lives || r.preferred[session] || s.onlyReserveIsLeft() && 16*len(r.preferred) >= s.config.MaxCalls {
+	if !lives && 64*len(r.preferred) >= s.config.MaxCalls || r.preferred[session] || s.onlyReserveIsLeft() && 16*len(r.preferred) >= s.config.MaxCalls {
 		return false
 	}
 	if r.preferred == nil {

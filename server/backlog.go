@@ -1,6 +1,10 @@
 package server
 
-import "lockd/lockfsm"
+import (
+	"slices"
+
+	"lockd/lockfsm"
+)
 
 // backlogDivisor says when commands begin to wait: when those that are proposed and not applied have
 // Raft.MaxUncommittedBytes divided by this.
@@ -15,6 +19,8 @@ type backlog struct {
 	requests, returns []waitingCall // also of callers that have hung up
 	calls             map[CallID]Call
 	arrivals          uint64
+	// abandoned has the calls that give something back although their callers have hung up. True: it cancels a ticket.
+	abandoned map[CallID]bool
 }
 
 type waitingCall struct {
@@ -24,7 +30,7 @@ type waitingCall struct {
 
 func (b *backlog) add(c Call) {
 	if b.calls == nil {
-		b.calls = map[CallID]Call{}
+		b.calls, b.abandoned = map[CallID]Call{}, map[CallID]bool{}
 	}
 	queue := &b.requests
 	if givesBack(c.Request) {
@@ -32,6 +38,21 @@ func (b *backlog) add(c Call) {
 	}
 	b.arrivals++
 	*queue, b.calls[c.ID] = append(*queue, waitingCall{c.ID, b.arrivals}), c
+}
+
+// hangUpInBacklog drops a request. A release stays, because a process may exit without waiting for its answer.
+func (s *Server) hangUpInBacklog(id CallID) {
+	if call, waits := s.backlog.calls[id]; waits && givesBack(call.Request) {
+		s.backlog.abandoned[id] = s.cancelsTicket(id)
+	} else {
+		delete(s.backlog.calls, id)
+	}
+}
+
+// cancelsTicket tells whether an Unhold is an item with CancelTicket.
+func (s *Server) cancelsTicket(id CallID) bool {
+	item := s.batches.item(id)
+	return item != nil && item.Action == CancelTicket || s.backlog.abandoned[id]
 }
 
 // mustWaitItsTurn tells whether a call goes into the backlog. A request for which there is no room is refused at once.
@@ -79,6 +100,7 @@ func (s *Server) submitFirst(queue *[]waitingCall) {
 	*queue = (*queue)[1:]
 	call, waits := s.backlog.calls[id]
 	delete(s.backlog.calls, id)
+	earlier := len(s.replies)
 	switch {
 	case !waits:
 	case s.handover.stopping:
@@ -86,12 +108,19 @@ func (s *Server) submitFirst(queue *[]waitingCall) {
 	default:
 		s.start(call)
 	}
+	if _, abandoned := s.backlog.abandoned[id]; abandoned {
+		delete(s.backlog.abandoned, id)
+		s.hangup(id)
+		others := slices.DeleteFunc(s.replies[earlier:], func(r Reply) bool { return r.Call == id })
+		s.replies = s.replies[:earlier+len(others)]
+	}
 }
 
 // failBacklog refuses the calls when leadership is lost. None of them was proposed.
 func (s *Server) failBacklog() {
 	for _, c := range append(s.backlog.returns, s.backlog.requests...) {
-		if _, waits := s.backlog.calls[c.id]; waits {
+		_, abandoned := s.backlog.abandoned[c.id]
+		if _, waits := s.backlog.calls[c.id]; waits && !abandoned {
 			s.refuse(c.id, NotLeader, "")
 		}
 	}

@@ -201,7 +201,7 @@ func (s *Server) hangup(id CallID) {
 		return
 	}
 	delete(s.holds, id)
-	delete(s.backlog.calls, id)
+	s.hangUpInBacklog(id)
 	if c, held := s.leaderless.held[id]; held {
 		s.leaderless.weight -= c.weight()
 		delete(s.leaderless.held, id)

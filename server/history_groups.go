@@ -9,7 +9,7 @@ import (
 const (
 	maxGroups     = 4096
 	maxSubgroups  = 256
-	maxGroupDepth = 6
+	maxGroupDepth = 12
 )
 
 // group is the histories of the locks whose names begin with the same words. The groups form a tree: team-video/17 and
@@ -24,14 +24,15 @@ type group struct {
 	horizon        Horizon      // of the locks that have no history, also in the subgroups
 }
 
-// cutWord returns the first run of letters or of digits. A number at the end of a name is no word, and neither is a
-// long identifier such as a UUID, because these tell locks apart and not their owners.
+// cutWord returns the first run of letters or of digits, or an identifier such as a UUID. A number at the end of a name
+// is no word, and neither is an identifier in its last segment, because these tell locks apart and not their owners.
 func cutWord(name string) (word, rest string) {
 	isDigit := func(r rune) bool { return '0' <= r && r <= '9' }
 	isLetter := func(r rune) bool { return 'a' <= r|0x20 && r|0x20 <= 'z' || r >= 0x80 }
 	name = strings.TrimLeftFunc(name, func(r rune) bool { return !isLetter(r) && !isDigit(r) })
-	if len(name) >= identifierLength && isIdentifier(name[:identifierLength]) {
-		return "", ""
+	if isIdentifier(name) {
+		end := strings.IndexAny(name, "/:")
+		return name[:max(end, 0)], name[end+1:]
 	}
 	if rest = strings.TrimLeftFunc(name, isLetter); len(rest) == len(name) {
 		if rest = strings.TrimLeftFunc(name, isDigit); rest == "" {
@@ -41,10 +42,16 @@ func cutWord(name string) (word, rest string) {
 	return name[:len(name)-len(rest)], rest
 }
 
+// anyIdentifier is the word of the group above all identifiers. There may be millions of them, which would otherwise
+// leave no subgroup for other words.
+const anyIdentifier = "#"
+
 // identifierLength is how many hexadecimal digits in a row are taken for an identifier.
 const identifierLength = 8
 
-func isIdentifier(text string) bool { return strings.Trim(text, "0123456789abcdefABCDEF") == "" }
+func isIdentifier(text string) bool {
+	return len(text) >= identifierLength && strings.Trim(text[:identifierLength], "0123456789abcdefABCDEF") == ""
+}
 
 func (g *group) find(word string) (at int, found bool) {
 	return slices.BinarySearchFunc(g.subgroups, word, func(sub *group, word string) int { return strings.Compare(sub.word, word) })
@@ -54,10 +61,14 @@ func (g *group) find(word string) (at int, found bool) {
 func (p *pastGrants) groupOf(name string, add bool) *group {
 	g := &p.root
 	for range maxGroupDepth {
-		var word string
-		if word, name = cutWord(name); word == "" {
+		var word, rest string
+		if word, rest = cutWord(name); word == "" {
 			break
 		}
+		if isIdentifier(word) && g.word != anyIdentifier {
+			word, rest = anyIdentifier, name
+		}
+		name = rest
 		at, found := g.find(word)
 		if !found {
 			if !add || p.groups == maxGroups || len(g.subgroups) == maxSubgroups {

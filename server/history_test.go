@@ -91,6 +91,8 @@ func TestOneTeamsLocksDoNotEraseTheHistoryOfAnother(t *testing.T) {
 	for flood, quiet := range map[string]string{
 		"team-video/%d": "team-billing/nightly", "prod/video/%d": "prod/billing/1", "app1/%d": "app2/7",
 		"tenant/1/%d": "tenant/2/7", "prod:video:%d/chunk/3": "prod:billing:nightly", "%08x/lock": "billing/nightly",
+		"org/prod/eu-west-1/team-video/%d": "org/prod/eu-west-1/team-billing/1", "tenant/10000001/%d": "tenant/10000002/1",
+		"3f2a9c1e-1111-4222-8333-444455556666/%08x": "9b7d0e42-1111-4222-8333-444455556666/1",
 	} {
 		past := pastGrants{maxBytes: 256 << 10}
 		past.skipTo(lockfsm.New())

@@ -258,7 +258,7 @@ func (s *Server) handleUnhold(call Call, u Unhold) {
 		s.refuse(id, Invalid, "the ticket is missing")
 		return
 	}
-	if item := s.batches.item(id); item != nil && item.Action == CancelTicket && !s.diskFull {
+	if s.cancelsTicket(id) && !s.diskFull {
 		cancel := lockfsm.Cancel{Request: lockfsm.Request{Session: u.Ticket}, Target: holdSequence}
 		if err := s.propose(cancel, s.proposalFor(call.From, cancel)); err != nil {
 			s.refuse(id, reasonOf(err), err.Error())

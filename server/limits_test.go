@@ -230,6 +230,38 @@ func TestTheBacklogLetsNoRequestOvertakeAReleaseAndStarvesNone(t *testing.T) {
 	require.Less(t, c.answers[try].(lockfsm.Result).Revision, c.answers[last].(lockfsm.Result).Revision)
 }
 
+func TestWhatWaitsInTheBacklogIsGivenBackAlthoughItsCallerHangsUp(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 8 << 10 })
+	ann, leader, ticket := c.open(time.Hour), c.leader(), BatchItem{Hold: Hold{Name: "b"}, AtLeast: time.Hour}
+	release := lockfsm.Release{Name: "a", Token: c.grant(ann, 1, "a")}
+	require.Equal(t, HoldHeld, c.pursue(&ticket).State)
+	for range 30 {
+		c.send(leader, lockfsm.Release{Name: "other", Token: 1})
+	}
+	ticket.Action = CancelTicket
+	gone := []CallID{c.send(leader, release), c.send(leader, HoldBatch{Items: []BatchItem{ticket}}), c.send(leader, lockfsm.Release{})}
+	for _, id := range gone {
+		leader.inbox = append(leader.inbox, Hangup{ID: id})
+	}
+	c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+	require.Zero(t, leader.server.machine.Current("a")+leader.server.machine.Current("b"))
+	require.True(t, leader.server.machine.Available("b", lockfsm.Exclusive), "a cancel ends the minimum time")
+	for _, id := range gone {
+		require.Nil(t, c.answers[id])
+	}
+}
+
+func TestABusyLeaderSaysThatASessionHasEnded(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Raft.MaxUncommittedBytes = 256 << 10 })
+	leader := c.leader()
+	for range leader.server.config.MaxCalls * 6 / 10 {
+		c.send(leader, lockfsm.Release{Name: "a", Token: 1})
+	}
+	id := c.send(leader, renew(999_999))
+	c.until(func() bool { return c.answers[id] != nil })
+	require.IsType(t, lockfsm.Result{}, c.answers[id])
+}
+
 func TestARenewalOvertakesLargeRequests(t *testing.T) {
 	c := newFarCluster(t, 3, 20*time.Millisecond)
 	opening, leader := c.send(c.leader(), lockfsm.Open{TTL: time.Hour}), c.leader()

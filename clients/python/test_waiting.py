@@ -110,14 +110,24 @@ def test_the_newest_callers_leave_room_at_a_quota_and_return_in_their_order(benc
 
 def test_the_waiters_of_one_name_leave_room_for_another_name(bench):
     quota = Quota(10)
-    for _ in range(10):
-        bench.acquire("a")
+    waiters = [bench.acquire("a") for _ in range(10)]
     serve(bench, quota)
     other = bench.acquire("b")
     serve(bench, quota)
     bench.now += 1
     serve(bench, quota)
-    assert other.accepted
+    assert other.accepted and sum(ticket.queued for ticket in waiters) == 9
+
+
+def test_few_callers_of_a_name_ask_an_old_server_so_that_other_names_get_a_socket(bench):
+    for _ in range(900):
+        bench.acquire()
+    for call in bench.calls():
+        bench.respond(call, 404)
+    while opening := [call for call in bench.calls() if '"ticket": "0"' in call.body or call.path == "/v1/unhold"]:
+        for call in opening:
+            bench.respond(call, 200, {"state": "WAITING" if call.path == "/v1/hold" else "RELEASED", "ticket": "7"})
+    assert 0 < len(bench.flying) <= 64
 
 
 def ids(call, *, waiting=True):
@@ -180,12 +190,12 @@ def test_a_set_gives_its_names_back_at_a_quota_and_begins_again(bench):
 
 @pytest.mark.parametrize(("wait", "seconds"), [(None, 10), (0, 5), (3, 3)])
 def test_a_set_that_never_fits_fails_with_the_reason(bench, wait, seconds):
-    ticket = bench.acquire(wait=wait, **SET)
+    *_, ticket = (bench.acquire(wait=wait, **SET) for _ in range(10))
     while not ticket.error:
         bench.now += 0.01
         serve(bench, defer_second_name)
     assert type(ticket.error) is lockd.Unavailable and "the quota" in str(ticket.error)
-    assert seconds <= bench.now < seconds + 0.6 and bench.scheduler.is_idle()
+    assert seconds <= bench.now < seconds + 1
 
 
 # Trying once.
@@ -225,6 +235,14 @@ def test_a_waiter_keeps_its_place_at_another_member_if_one_refuses_its_credentia
     bench.respond(call, 401, EXPIRED)
     again = bench.next_call()
     assert (host(again), items(again), ticket.error) == ("m1", items(call), None)
+
+
+def test_a_member_that_is_behind_fails_no_waiter_during_an_election(bench):
+    ticket = bench.acquire()
+    while bench.now < 5:
+        call = bench.next_call()
+        bench.respond(call, *((401, EXPIRED) if host(call) == "m0" else (503, "")))
+    assert not ticket.error
 
 
 def test_a_right_that_comes_a_moment_late_costs_no_request(bench):

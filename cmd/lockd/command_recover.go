@@ -242,7 +242,7 @@ If the old cluster was already recovered once from other data, pass a token of t
 The new cluster is %s. Its tokens are above %d.
 %s
 The new data directories are %s.
-Copy the files in each, and not the directory itself, into the empty data directory of its member, and start it once.
+Copy the files in each, and not the directory itself, into its member's data directory, in place of the old files.
 With the package's data directory, %s:
 `, r.losses(), r.New.Cluster, r.New.Above, r.leaseWarning(), strings.Join(r.New.Directories, ", "), packageData)
 	for _, m := range r.Members {
@@ -251,13 +251,19 @@ With the package's data directory, %s:
 			host = fmt.Sprint("HOST-", m.Member)
 		}
 		directory := filepath.Join(filepath.Dir(r.New.Directories[0]), fmt.Sprint(m.Member))
-		fmt.Fprintf(out, "  scp -p %s/* %s\n", shellWord(directory), remotePath(host, packageData+"/"))
-		fmt.Fprintf(out, "  ssh root@%s 'chown -R lockd: %s && systemctl start lockd'\n", host, packageData)
+		fmt.Fprintf(out, "  ssh root@%s '%s' &&\n", host, setOldFilesAside)
+		fmt.Fprintf(out, "    scp -p %s/* %s &&\n", shellWord(directory), remotePath(host, packageData+"/"))
+		fmt.Fprintf(out, "    ssh root@%s 'chown -R lockd: %s && systemctl start lockd'\n", host, packageData)
 	}
 }
 
 // packageData is the data directory of the package's service.
 const packageData = "/var/lib/lockd"
+
+// setOldFilesAside leaves subdirectories alone: lost+found, and the new directories if they were written there. It
+// fails if it is run again, so that a member that has started is not put back to its first state.
+const setOldFilesAside = "systemctl stop lockd && mkdir -p " + packageData + " && mkdir " + packageData + ".old && find " +
+	packageData + "/ -maxdepth 1 -type f -exec mv -t " + packageData + ".old {} +"
 
 // leaseWarning says for how long old holders may believe in locks that the new cluster grants again.
 func (r recoveryReport) leaseWarning() string {

@@ -168,8 +168,8 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 	about.New = &newClusterReport{Cluster: "c2", Above: 1 << 53, Directories: []string{"/new/1", "/new/2"}}
 	about.text(&out)
 	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992.")
-	require.Contains(t, out.String(), "scp -p /new/1/* root@HOST-1:/var/lib/lockd/\n", "the files, because a mount point can't be replaced")
-	require.Contains(t, out.String(), "scp -p /new/2/* root@b:/var/lib/lockd/\n")
+	require.Contains(t, out.String(), "-exec mv -t /var/lib/lockd.old {} +' &&\n    scp -p /new/1/* root@HOST-1:/var/lib/lockd/ &&\n", "the files, because a mount point can't be replaced")
+	require.Contains(t, out.String(), "scp -p /new/2/* root@b:/var/lib/lockd/ &&\n")
 	require.NotContains(t, out.String(), "WILL BE")
 }
 

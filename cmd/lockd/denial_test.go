@@ -162,6 +162,19 @@ func TestACommandAtAQuotaWaitsForRoomOrExitsWith75(t *testing.T) {
 	}
 }
 
+func TestASetThatCanNeverFitIntoItsQuotaFailsAndKeepsNoLock(t *testing.T) {
+	t.Parallel()
+	g := guarded{t: t, quotas: `quotas: [{identities: ["secret:lock"], locks: 1}]`}.start()
+	lock := func(names ...string) *child {
+		return startAt(t, g.Endpoints(), slices.Concat([]string{"lock", "--credential-file=" + g.directory + "/lock"}, names, []string{"--", "true"})...)
+	}
+	require.Zero(t, g.ask("lock", "status").code)
+	o := lock("a", "b").wait()
+	require.Equal(t, exitLater, o.code, o.errors)
+	require.Contains(t, o.errors, "can never fit")
+	require.Zero(t, lock("a").wait().code)
+}
+
 func TestStatusSaysWhetherRulesAreEnforced(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)

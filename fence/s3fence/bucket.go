@@ -23,7 +23,7 @@ import (
 // Bucket is an objectfence.Store and an objectfence.BlobStore. It needs the permissions s3:GetObject, s3:PutObject and
 // s3:ListBucket: without the last one, S3 does not say whether an object is missing. Objects with tags also need
 // s3:GetObjectTagging and s3:PutObjectTagging, and blobs s3:DeleteObject. For objectfence.Peek and
-// objectfence.PeekLarge, s3:GetObject and s3:ListBucket are enough.
+// objectfence.PeekLarge, s3:GetObject and s3:ListBucket are enough. A directory bucket needs s3express:CreateSession.
 type Bucket struct {
 	Client *s3.Client
 	Name   string

@@ -61,7 +61,7 @@ class Credential:
 
     def note(self, address: Address, shown: str, status: int) -> None:
         """Takes the status of a member's response."""
-        if status == 200 and shown == self.value and self._accepted[:1] != [shown]:
+        if status == 200 and shown not in self._accepted[: 1 if shown == self.value else 2]:
             self._accepted = [shown, *self._accepted[:1]]
         elif status == 401 and shown == self.value:
             self._refused_until[address] = now() + REFUSAL_MEMORY

@@ -156,7 +156,7 @@ class Outbox:
             timeout = min(timeout, self._members.timeout)
         call = HoldCall(self._members.current, lane, tickets, batch, now, timeout)
         for ticket in tickets:
-            ticket.call = call
+            ticket.call, ticket.calls = call, ticket.calls + 1
         self._in_flight[lane].append(call)
         return call
 
@@ -182,4 +182,4 @@ def _size(ticket: Ticket) -> int:
 
 def _can_wait_at_once(ticket: Ticket) -> bool:
     """A limited wait needs an answer, to tell Busy from Unavailable. A failure calls for the shorter timeout."""
-    return ticket.request.wait is None and ticket.stalled_at == math.inf and not ticket.is_behind
+    return ticket.request.wait is None and ticket.stalled_at == math.inf and not (ticket.is_behind or ticket.denial)

@@ -22,7 +22,7 @@ from ._settings import Address
 from ._spares import Spares, spare_lifetime
 from ._ticket import NO_ID, Caller, Phase, Ticket
 from ._timers import Timers
-from ._turns import Turns
+from ._turns import MAX_SINGLE_PLACES, Turns
 
 MAX_GIVE_UP_DELAY = 1.0  # how long a caller that has no lock waits for its ticket to end
 MAX_RELEASE_TIME = 60.0
@@ -145,7 +145,7 @@ class Scheduler:
 
     def _expire(self, ticket: Ticket, now: float) -> None:
         if ticket.phase is Phase.WAITING:
-            self._fail(ticket, self._why_not(self._turns.first(ticket)), now)
+            self._fail(ticket, self._why_not(self._turns.first(ticket), now), now)
         elif ticket.phase is Phase.HELD:
             self._lose(ticket, f"its lease ran out ({self._obstacle(ticket)})", now)
         elif ticket.phase is Phase.SPARE:
@@ -207,6 +207,8 @@ class Scheduler:
         self._outbox.evacuate(call.member, now)
         for ticket in call.tickets():
             ticket.call = None
+            if failure.status and not failure.is_denial:
+                ticket.denial, ticket.denied_at = None, math.inf
             if ticket.phase is Phase.ENDING and failure.status == 401:
                 # The servers are up, and keep the lock for its whole TTL unless a new credential comes.
                 self._expiries.set(ticket, ticket.ending_since + ticket.request.ttl)
@@ -265,6 +267,8 @@ class Scheduler:
                 self._keep_spare(self._new_spare(ticket.request), answer.id, now)
             return
 
+        if not answer.denied:
+            ticket.denial, ticket.denied_at = None, math.inf
         if answer.state == "DEFERRED":
             ticket.limit = answer.message or "a limit is reached"
             if ticket.phase is not Phase.WAITING or not self._yield_at_limit(ticket, answer.code, now):
@@ -287,8 +291,6 @@ class Scheduler:
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         tried_spare, ticket.tries_spare = ticket.tries_spare, False
-        if not answer.denied:
-            ticket.denial, ticket.denied_at = None, math.inf
         if answer.denied and tried_spare:  # the spare may belong to an earlier identity
             self._discard(ticket, now)
             self._send(ticket, now)
@@ -332,9 +334,8 @@ class Scheduler:
         ticket.queued = ticket.id != NO_ID and not has_next_name
         if ticket.request.wait == 0:
             self._expiries.set(ticket, now + MAX_TRY_SILENCE)
-        elif answer.place and not ticket.asked:  # later, a set may be in the queue of another name
-            self._turns.ranks(ticket).add(ticket, answer.place)
-        ticket.asked = True
+        elif answer.place and not ticket.place and (ticket.calls == 1 or not ticket.request.names):
+            self._turns.ranks(ticket).add(ticket, answer.place)  # later, a set may be in the queue of another name
         ticket.identify(answer.id)
         due = call.sent + answer.next
         if ticket.is_behind:
@@ -342,6 +343,8 @@ class Scheduler:
         elif ticket.queued and call.is_prompt:
             due = now
         self._send_at(ticket, due, now)
+        if not call.batch:
+            self._displace(self._turns.halve(ticket, above=MAX_SINGLE_PLACES), now)
 
     def _deny(self, ticket: Ticket, denial: Error, now: float) -> None:
         ticket.denial, ticket.denied_at, ticket.queued = denial, min(ticket.denied_at, now), False
@@ -358,9 +361,10 @@ class Scheduler:
             self._release_spares(now)
         if code not in ROOM_CODES:
             return False
-        displaced = self._turns.make_room(ticket, anywhere=code not in ("TOO_MANY_LOCKS", "TOO_MANY_WAITERS"))
-        for each in displaced:
-            self._discard(each, now)
+        displaced = self._turns.halve(ticket)
+        if not displaced and code not in ("TOO_MANY_LOCKS", "TOO_MANY_WAITERS"):
+            displaced = self._turns.spare_one()
+        self._displace(displaced, now)
         if ticket in displaced:
             return True
         if len(ticket.request.names) > 1 and ticket.id != NO_ID:
@@ -368,12 +372,17 @@ class Scheduler:
             return True
         return False
 
+    def _displace(self, tickets: list[Ticket], now: float) -> None:
+        for ticket in tickets:
+            self._discard(ticket, now)
+
     def _restart_set(self, ticket: Ticket, now: float) -> None:
         """Sets that kept their first names at a limit would wait for each other for ever."""
         ticket.restarts, ticket.restarted_for = ticket.restarts + 1, ticket.limit
         ticket.first_restart = min(ticket.first_restart, now)
         if ticket.restarts >= MIN_SET_ATTEMPTS and now >= ticket.first_restart + ticket.request.retry_time:
-            self._fail(ticket, self._why_not(ticket), now)
+            ticket.stalled_at = ticket.first_restart
+            self._give_up(ticket, now)
         else:
             self._discard(ticket, now)
             self._send_at(ticket, now + self._random.uniform(0, MAX_SET_PAUSE), now)
@@ -409,8 +418,8 @@ class Scheduler:
         """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
         for follower in self._turns.behind(ticket):
             if now >= max(ticket.stalled_at, follower.started) + follower.request.patience:
-                self._fail(follower, self._why_not(ticket), now)
-        self._fail(ticket, self._why_not(ticket), now)
+                self._fail(follower, self._why_not(ticket, now), now)
+        self._fail(ticket, self._why_not(ticket, now), now)
 
     def _fail(self, ticket: Ticket, error: Error, now: float) -> None:
         ticket.error = error
@@ -516,8 +525,8 @@ class Scheduler:
 
     # Explanations.
 
-    def _why_not(self, ticket: Ticket) -> Error:
-        if ticket.denial:
+    def _why_not(self, ticket: Ticket, now: float) -> Error:
+        if ticket.denial and now <= ticket.denied_at + DENIAL_PATIENCE + DENIAL_PAUSE:
             return Denied(*ticket.denial.args)
         if limit := ticket.limit or ("" if ticket.queued else ticket.restarted_for):
             return Unavailable(f"lockd refuses {ticket.request.title} for now: {limit}")

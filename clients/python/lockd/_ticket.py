@@ -69,7 +69,7 @@ class Ticket:
         self.wants_spare = False
         self.tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
         self.queued = False  # known to be in the servers' queue
-        self.asked = False  # the servers have answered a request for the lock with this ID
+        self.calls = 0  # that have carried this ID
         self.place = 0  # in that queue, if it is known
         self.is_behind = False  # another waiter of the client will be granted the lock first
         self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock
@@ -96,7 +96,7 @@ class Ticket:
         return not (self.lost or self.left)
 
     def identify(self, id: str, token: int = 0) -> None:
-        self.asked = self.asked and id == self.id
+        self.calls = self.calls if id == self.id else 0
         if id != self.id or token != self.token:
             self.id, self.token, self.item = id, token, ""
 

@@ -16,6 +16,7 @@ from ._ranks import Ranks
 from ._ticket import Ticket
 
 MAX_PLACES = 1000
+MAX_SINGLE_PLACES = 64  # with `/v1/hold`, for which each place takes a socket
 
 
 class Queue:
@@ -67,18 +68,19 @@ class Turns:
             del self._queues[key]
         return successors
 
-    def make_room(self, refused: Ticket, *, anywhere: bool) -> list[Ticket]:
-        """Takes the newer half of the places of a name, and returns the tickets that had them.
+    def halve(self, ticket: Ticket, *, above: int = 1) -> list[Ticket]:
+        """If the ticket's name has more places than `above`, takes the newer half, and returns their tickets."""
+        queue = self._queues.get(_key(ticket))
+        return self._shrink(queue, len(queue.asking) // 2) if queue and len(queue.asking) > above else []
 
-        It is the name of the refused ticket. If that asks alone, and `anywhere` is set, it is any other name.
-        """
-        queue = self._queues.get(_key(refused))
-        if queue not in self._crowded:
-            queue = next(iter(self._crowded), None) if anywhere else None
-        if not queue:
-            return []
-        queue.places = len(queue.asking) // 2
-        displaced = [queue.asking.popitem()[0] for _ in range(len(queue.asking) - queue.places)]
+    def spare_one(self) -> list[Ticket]:
+        """Takes the newest place of any name that has several, and returns the ticket that had it."""
+        queue = next(iter(self._crowded), None)
+        return self._shrink(queue, len(queue.asking) - 1) if queue else []
+
+    def _shrink(self, queue: Queue, places: int) -> list[Ticket]:
+        queue.places = places
+        displaced = [queue.asking.popitem()[0] for _ in range(len(queue.asking) - places)]
         for ticket in displaced:
             queue.behind[ticket] = None
             queue.behind.move_to_end(ticket, last=False)

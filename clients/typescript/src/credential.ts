@@ -62,9 +62,9 @@ export class Credential {
   /** Takes the status of a member's response. */
   note(url: string, shown: string, status: number): void {
     if (status === 401) this.#version = ""; // the file looks the same after a change within one tick of its clock
-    if (shown !== this.#value) return;
-    if (status === 401) this.#noteRefusal(url);
-    if (status !== 200 || shown === this.#accepted[0]) return;
+    const isPresent = shown === this.#value;
+    if (status === 401 && isPresent) this.#noteRefusal(url);
+    if (status !== 200 || (isPresent ? shown === this.#accepted[0] : this.#accepted.includes(shown))) return;
     this.#accepted = [shown, ...this.#accepted.slice(0, 1)];
     this.#onChange?.(this.snapshot());
   }

@@ -25,8 +25,7 @@ export class Thread {
     return Thread.#running;
   }
 
-  // The process's own flags, such as --input-type or a loader, are not meant for the worker.
-  readonly #worker = new Worker(workerSource, { eval: true, execArgv: [] });
+  readonly #worker = startWorker();
   readonly #tenants = new Map<number, Tenant>();
   /** Orders wait here until the worker runs, so that its start does not distort their `sentAt`. */
   #backlog: Order[] | undefined = [];
@@ -100,4 +99,10 @@ export class Thread {
     this.post({ type: "exit", done });
     Atomics.wait(new Int32Array(done), 0, 0, EXIT_WAIT_MS);
   };
+}
+
+/** The process's own flags, such as --input-type or a module to preload, are not meant for the worker. */
+function startWorker(): Worker {
+  const env = "deno" in process.versions ? undefined : { ...process.env, NODE_OPTIONS: "" }; // Deno may forbid reading all
+  return new Worker(workerSource, { eval: true, execArgv: [], env });
 }

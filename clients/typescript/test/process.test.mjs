@@ -29,6 +29,17 @@ test("locks and releases keep the process alive, and its spare is released at th
   assert.deepEqual([await program.line(), await program.status, member.released], ["done", 0, ["1", "2", "3"]]);
 });
 
+test("a module that NODE_OPTIONS preloads does not run in the worker", async (t) => {
+  const member = await mockMember(t);
+  const preload = "import { isMainThread } from 'node:worker_threads'; if (!isMainThread) process.exit(1)";
+  const variables = {
+    LOCKD_URLS: member.urls,
+    NODE_OPTIONS: `--input-type=module --import="data:text/javascript,${preload}"`,
+  };
+  const program = runProgram(t, `import { lock } from "lockd"; console.log((await lock("a")).held)`, variables);
+  assert.equal(await program.line(), "true");
+});
+
 const fakes = `
   const { mock } = await import("node:test");
   const http = (await import("node:http")).default;

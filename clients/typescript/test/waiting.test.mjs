@@ -112,7 +112,7 @@ describe("places", () => {
     simulation.serve(quota.decide);
     const other = simulation.acquire("b");
     simulation.pass(1000, () => simulation.serve(quota.decide));
-    assert.deepEqual([simulation.isHeld(other), [...quota.actions]], [true, ["CANCEL"]]);
+    assert.deepEqual([simulation.isHeld(other), [...quota.actions], quota.queue.size], [true, ["CANCEL"], 9]);
   });
 
   const ticketsOf = ({ wait, tickets }) => [wait, ...tickets.map(({ ticket }) => Number(ticket)).sort()];
@@ -175,10 +175,10 @@ describe("sets at a quota", () => {
   test("a set that never fits fails with the reason", () => {
     for (const [waitMs, tookMs] of new Map().set(Infinity, 10_000).set(0, 5000).set(3000, 3000)) {
       const simulation = new Simulation();
-      const id = simulation.acquire("a", { ...set, waitMs });
+      const id = range(10).map(() => simulation.acquire("a", { ...set, waitMs }))[9];
       const problem = problemOf(simulation, id, (call) => simulation.decide(call, deferSecondName));
       assert.deepEqual(problem, { code: "unavailable", detail: "the quota" });
-      assertTook(simulation, tookMs, tookMs + 600);
+      assertTook(simulation, tookMs, tookMs + 1000);
     }
   });
 });
@@ -228,6 +228,16 @@ describe("denials", () => {
     simulation.reply(simulation.one(), expired);
     const { member, tickets } = simulation.next();
     assert.deepEqual([member.index, tickets[0].ticket, tickets[0].action], [1, "7", undefined]);
+  });
+
+  test("a member that is behind fails no waiter during an election", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a");
+    while (simulation.clock.at < 5000) {
+      const call = simulation.next();
+      simulation.reply(call, call.member.index === 0 ? expired : down);
+    }
+    assert.deepEqual(simulation.reports, []);
   });
 
   test("a right that comes a moment late costs no request", () => {

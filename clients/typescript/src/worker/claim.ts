@@ -5,7 +5,7 @@ import type { Revocation } from "../types.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
 import type { Dispatcher, Job, Lane, Trip } from "./dispatcher.js";
-import type { Line, Lines } from "./line.js";
+import { type Line, type Lines, MAX_SINGLE_PLACES } from "./line.js";
 import { Outage } from "./outage.js";
 import {
   type Answer,
@@ -55,15 +55,15 @@ export class Claim implements Job {
   #token = NONE;
   /** The ticket is a spare, and the servers have not answered it yet. */
   #triesSpare = false;
-  /** The servers have answered a request for the lock with this ticket. */
-  #hasAsked = false;
+  /** How many calls have carried the ticket. */
+  #calls = 0;
   #isQueued = false;
   #wasRenewed = false;
   #lane: Lane = "prompt";
   /** The denials since the last other answer. */
   #denial: { since: number; problem: Problem } | undefined;
   /** How often a set has given its names back at a limit. */
-  #restarts: { since: number; count: number; limit: string } | undefined;
+  #restarts: { since: number; count: number } | undefined;
   /** Why the last renewal failed, if the servers deferred it. */
   #deferral: string | undefined;
   /** The failures of this claim's own calls. Others of its line may be answered while it is deferred. */
@@ -105,6 +105,7 @@ export class Claim implements Job {
 
   /** A short wait could end before the call, and then a silent member would look like a busy lock. */
   get isPatient(): boolean {
+    if (this.#denial) return false; // only an answer ends it
     const { asking, outage } = this.line; // several callers of a name need an answer, to learn their places
     return (
       this.mayQueue && this.request.waitMs > patienceMs(this.request.ttlMs) && !outage.hasBegun && asking.size === 1
@@ -201,6 +202,7 @@ export class Claim implements Job {
   failed(failure: Failure): void {
     const retryAt = this.#context.now.steady + RETRY_MS;
     this.#deferral = undefined;
+    if (!failure.denial && !failure.isSilent) this.#denial = undefined;
     if (this.#state === "holding") this.#callAt(retryAt, "renewal");
     else if (failure.denial) this.#deny(failure.message);
     else if (failure.kind === "refusal") this.#giveUp({ code: "refused", detail: this.#explainRefusal(failure) });
@@ -214,13 +216,13 @@ export class Claim implements Job {
 
   #answeredWaiter(answer: Answer, { sent, waited }: Trip): void {
     const nextAt = sent.steady + Math.min(answer.nextMs, this.request.ttlMs);
+    if (!answer.denied) this.#denial = undefined;
     if (answer.state === "DEFERRED") {
       this.#defer(answer, nextAt);
       return;
     }
     this.#outage.end();
     this.line.outage.end();
-    if (!answer.denied) this.#denial = undefined;
     if (answer.state === "HELD") this.#grant(answer, sent);
     else if (answer.denied && this.#triesSpare) this.#replaceSpare();
     else if (answer.denied) this.#deny(answer.message);
@@ -235,13 +237,14 @@ export class Claim implements Job {
     const { agenda, now } = this.#context;
     const hasNextName = this.request.names && !waited && answer.nextMs === 0;
     this.#isQueued = this.mayQueue && !hasNextName;
+    if (this.#isQueued) this.line.obstacle = "queue";
     // Later, a set may be in the queue of another name.
-    if (answer.place !== NONE && !this.#hasAsked) this.line.ranks.add(this, BigInt(answer.place));
-    this.#hasAsked = this.#ticket !== NONE;
+    if (answer.place !== NONE && this.#calls === 1) this.line.ranks.add(this, BigInt(answer.place));
     if (this.line.ranks.isBehind(this)) this.#callAt(onGrid(sent, answer), "prompt");
     else this.#callAt(this.mayQueue && !waited ? sent.steady : nextAt, this.#isQueued ? "waiting" : "prompt");
     this.#ticket = answer.ticket;
     if (this.request.waitMs === 0) agenda.set(this.#deadline, now.steady + MAX_TRY_SILENCE_MS);
+    if (!this.services.dispatcher.batches && this.line.asking.size > MAX_SINGLE_PLACES) this.line.halve();
   }
 
   #replaceLostTicket({ revocation }: Answer, nextAt: number): void {
@@ -263,7 +266,7 @@ export class Claim implements Job {
     if (this.#ticket !== NONE) this.services.releases.start({ ticket: this.#ticket, request, unreported: true });
     this.#ticket = NONE;
     this.#token = NONE;
-    this.#hasAsked = false;
+    this.#calls = 0;
     this.#isQueued = false;
     this.#triesSpare = false;
     this.line.ranks.remove(this);
@@ -280,6 +283,7 @@ export class Claim implements Job {
   #defer({ code, message }: Answer, nextAt: number): void {
     const { spares, lines } = this.services;
     if (this.#ticket === NONE) spares.clear(); // they count towards the quota of sessions
+    this.line.obstacle = { limit: message };
     const needsRoom = CLIENT_LIMITS.includes(code) || OTHER_LIMITS.includes(code);
     if (needsRoom) lines.makeRoom(this.line, CLIENT_LIMITS.includes(code));
     if (!this.line.asking.has(this)) return;
@@ -291,9 +295,10 @@ export class Claim implements Job {
   #restartSet(limit: string): void {
     const now = this.#context.now.steady;
     const { since = now, count = 0 } = this.#restarts ?? {};
-    this.#restarts = { since, count: count + 1, limit };
+    this.#restarts = { since, count: count + 1 };
     if (count + 1 >= MIN_SET_ATTEMPTS && now >= since + this.#retryMs) {
-      this.#giveUp({ code: "unavailable", detail: limit });
+      const stalled = [...this.line.behind].filter((each) => now >= Math.max(since, each.#began) + each.#retryMs);
+      for (const each of [...stalled, this]) each.#giveUp({ code: "unavailable", detail: limit });
     } else {
       this.#discardTicket();
       this.#callAt(now + Math.random() * MAX_SET_PAUSE_MS, "prompt");
@@ -377,6 +382,7 @@ export class Claim implements Job {
 
   #call(): void {
     this.checkLease();
+    if (this.#ticket !== NONE) this.#calls++;
     if (this.#state === "waiting" || this.#state === "holding") this.services.dispatcher.submit(this, this.#lane);
   }
 
@@ -389,12 +395,15 @@ export class Claim implements Job {
   #explainTimeout(): Problem {
     const asker = this.line.asking.has(this) ? this : (this.line.first ?? this);
     const outage = asker.#outage;
-    if (asker.#denial) return asker.#denial.problem;
-    const isQueued = asker.#isQueued || (this.request.waitMs > 0 && this.services.dispatcher.isInWaitingCall(asker));
-    if (isQueued && !outage.isTotal && !outage.isAtLimit) {
+    const denial = asker.#denial;
+    if (denial && this.#context.now.steady <= denial.since + DENIAL_PATIENCE_MS + DENIAL_PAUSE_MS)
+      return denial.problem;
+    const obstacle = outage.hasBegun ? undefined : this.line.obstacle;
+    const isWaiting = this.request.waitMs > 0 && this.services.dispatcher.isInWaitingCall(asker);
+    if ((asker.#isQueued || isWaiting || obstacle === "queue") && !outage.isTotal && !outage.isAtLimit) {
       return { code: "busy", detail: `it was not granted within ${this.request.waitMs} ms` };
     }
-    return { code: "unavailable", detail: (!outage.hasBegun && asker.#restarts?.limit) || outage.describe() };
+    return { code: "unavailable", detail: typeof obstacle === "object" ? obstacle.limit : outage.describe() };
   }
 
   /** The ticket is in no queue, so the caller need not wait for its release. */

@@ -10,6 +10,8 @@ import { Outage } from "./outage.js";
 import { type Ranked, Ranks } from "./ranks.js";
 
 export const MAX_PLACES = 1000;
+/** With `/v1/hold`, each place takes a socket. */
+export const MAX_SINGLE_PLACES = 64;
 
 interface Caller extends Ranked {
   ask(): void;
@@ -37,11 +39,11 @@ export class Lines<Waiter extends Caller> {
     return [...this.#byKey.values()].flatMap((line) => [...line.behind, ...line.asking]);
   }
 
-  /** Takes the newer half of the places of a line. If it has only one, and `anywhere` is set, another line yields. */
+  /** Takes the newer half of the places of a line. If it has only one, and `anywhere` is set, another yields one. */
   makeRoom(line: Line<Waiter>, anywhere: boolean): void {
     const [other] = this.#crowded;
     if (this.#crowded.has(line)) line.halve();
-    else if (anywhere) other?.halve();
+    else if (anywhere) other?.shrink(other.asking.size - 1);
   }
 
   #open(key: string): Line<Waiter> {
@@ -60,6 +62,8 @@ export class Line<Waiter extends Caller> {
   readonly asking = new Set<Waiter>();
   readonly behind = new Set<Waiter>();
   readonly ranks = new Ranks();
+  /** What its callers have last met. It explains a wait that ends before it has an answer of its own. */
+  obstacle: { limit: string } | "queue" | undefined;
   /** Those behind that have had a place, the oldest last. They come before the others. */
   readonly #displaced: Waiter[] = [];
   /** Halved at a limit, and one more after each wait that has had a place. */
@@ -89,7 +93,11 @@ export class Line<Waiter extends Caller> {
   }
 
   halve(): void {
-    this.#places = Math.floor(this.asking.size / 2);
+    this.shrink(Math.floor(this.asking.size / 2));
+  }
+
+  shrink(places: number): void {
+    this.#places = places;
     for (const waiter of [...this.asking].slice(this.#places).reverse()) {
       this.asking.delete(waiter);
       this.behind.add(waiter);

@@ -88,6 +88,8 @@ export interface Failure {
   message: string;
   /** What the caller lacks, if that is the cause of a refusal. */
   denial?: "identity" | "right";
+  /** No response has arrived. */
+  isSilent?: boolean;
 }
 
 export function batchRequest(encodedItems: string[], wait: boolean): HttpRequest {
@@ -211,7 +213,11 @@ export function parseFailure({ status, json, error }: Reply): Failure {
   if (status === 401) return { kind: "refusal", message: text, denial: "identity" };
   if (status === 403) return { kind: "refusal", message: text, denial: "right" };
   if (status === 429) return { kind: "limit", message: text };
-  return { kind: status >= 400 && status < 500 && status !== 408 ? "refusal" : "fault", message: text };
+  return {
+    kind: status >= 400 && status < 500 && status !== 408 ? "refusal" : "fault",
+    message: text,
+    isSilent: !status,
+  };
 }
 
 export function fieldsOf(json: unknown): Record<string, unknown> {
