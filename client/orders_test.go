@@ -181,6 +181,7 @@ func TestClosingAClientEndsTheWaitForATurn(t *testing.T) {
 		client := n.client()
 		lock, err := client.Locks().Lock(context.Background(), "film")
 		require.NoError(n.t, err)
+		defer client.TakeAllPlaces("film")()
 		waiting := make(chan error, 1)
 		go func() { waiting <- client.Do(context.Background(), "film", neverCalled) }()
 		synctest.Wait()

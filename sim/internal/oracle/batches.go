@@ -125,7 +125,7 @@ func (j *Judge) wrongDeferral(m *process, c *call, item server.BatchItem, answer
 	switch answer.Code {
 	case "TOO_MANY_CALLS": // a new lock must not hold up a renewal in its batch
 		renews := slices.ContainsFunc(c.Request.(server.HoldBatch).Items, func(i server.BatchItem) bool { return i.Token != 0 })
-		reached = faulty || m.wasBusy(c) || grows && renews && j.settings.TinyLimits || j.isRefusedByRules(c, "")
+		reached = faulty || m.wasBusy(c) || grows && renews && (j.settings.TinyLimits || c.id <= m.loadedThrough) || j.isRefusedByRules(c, "")
 	case "QUOTA":
 		reached = grows && j.isRefusedByRules(c, answer.Message)
 	case "MEMORY_LIMIT":

@@ -17,9 +17,9 @@ const (
 	maxEventOverhead = 256
 )
 
-// isBusy reports whether a member has used more than a quarter of its calls, or of the bytes that it may propose,
-// since the last drain.
-func (j *Judge) isBusy(m *process) bool {
+// noteLoad records whether a member has used more than a quarter of its calls, or of the bytes that it may propose,
+// since the last drain, and whether it has used more than a hundredth of those bytes.
+func (j *Judge) noteLoad(m *process) {
 	config, bytes := &j.settings.Server, 0
 	if m.led {
 		unsettled := m.server.Node().Entries(m.unsettled)
@@ -27,7 +27,12 @@ func (j *Judge) isBusy(m *process) bool {
 			bytes += len(unsettled[i].Data) + maxEntryOverhead
 		}
 	}
-	return 4*(m.weight+m.abandoned) > config.MaxCalls || 4*bytes > config.Raft.MaxUncommittedBytes
+	if 4*(m.weight+m.abandoned) > config.MaxCalls || 4*bytes > config.Raft.MaxUncommittedBytes {
+		m.busyThrough = m.lastCall
+	}
+	if 100*bytes > config.Raft.MaxUncommittedBytes {
+		m.loadedThrough = m.lastCall
+	}
 }
 
 // isAtLimit reports whether a member may have had no room for a call.

@@ -37,6 +37,7 @@ type serving struct {
 	acceptsAfter    server.CallID // later calls have found it leading, and it has not begun to hand over since
 	sameLeaderAfter server.CallID // later calls have found the leader that it knows now
 	busyThrough     server.CallID // calls up to this one may have met a limit
+	loadedThrough   server.CallID // calls up to this one may have waited for room in the log
 	leader          raft.ID       // after the last step
 	term            raft.Term
 	leaderLostAt    time.Duration
@@ -250,9 +251,7 @@ func (j *Judge) Replies(member Member) {
 	if !j.settings.Scrutiny {
 		return
 	}
-	if j.isBusy(m) {
-		m.busyThrough = m.lastCall
-	}
+	j.noteLoad(m)
 	// Calls since the last drain may have come before the end of a transfer.
 	if m.Status().Transfer != 0 || m.handover.to != 0 || m.stopping {
 		m.acceptsAfter, m.sameLeaderAfter = m.lastCall, m.lastCall
