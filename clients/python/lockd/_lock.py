@@ -139,7 +139,9 @@ class Lock:
         return self._claim is not None and self._claim.held
 
     def acquire(self) -> Self:
-        """Waits for the lock, and returns it. It is renewed until `release`; if it is dropped before, with a warning.
+        """Waits for the lock, and returns it. It is renewed until `release`, even if nothing refers to it.
+
+        A lock that is dropped while it is held logs a warning.
 
         Raises:
             Busy: the lock was not granted within `wait`.
