@@ -72,11 +72,11 @@ func (m *Machine) accountOf(id SessionID) *account {
 }
 
 // holderAccount returns the account that a held, revoked or kept lock is on, or nil.
-func (m *Machine) holderAccount(name string, l *lock) *account {
-	if l.session != 0 {
-		return m.accountOf(l.session)
+func (m *Machine) holderAccount(g *grant) *account {
+	if g.state == grantKept {
+		return m.accounts[m.holderIdentity(g)]
 	}
-	return m.accounts[m.holderIdentity(name, l)]
+	return m.accountOf(g.session)
 }
 
 // eachCharge calls f for each record of the primary state that counts for an identity, or would if it had one.
@@ -87,7 +87,9 @@ func (m *Machine) eachCharge(f func(identity string, u usage)) {
 	for _, ended := range m.ending.all() {
 		f(ended.account.name(), usage{ending: 1})
 	}
-	m.eachGrant(func(name string, l lock) { f(m.holderIdentity(name, &l), usage{locks: 1}) })
+	for g := range m.allGrants {
+		f(m.holderIdentity(&g), usage{locks: 1})
+	}
 	for _, w := range m.queue.all() {
 		f(m.identityOf(w.session), usage{waiters: 1})
 	}

@@ -6,26 +6,26 @@ package lockfsm
 
 // Available reports whether an Acquire with a shape would be granted at once, by the present grants and waiters.
 func (m *Machine) Available(name string, shape Shape) bool {
-	first, taken := m.locks.get(nameKey(name))
-	return !taken || m.admitsNewcomer(name, &first, shape)
+	first := m.firstGrant(name)
+	return m.admitsNewcomer(&first, shape)
 }
 
-func (m *Machine) admitsNewcomer(name string, first *lock, shape Shape) bool {
-	return first.waiters == 0 && m.fits(name, first.shape, shape)
+func (m *Machine) admitsNewcomer(first *grant, shape Shape) bool {
+	return first.state == noGrant || m.fits(first.name, first.shape, shape) && m.queued[first.name] == 0
 }
 
 // hasRoomForHead reports whether the first waiter of a lock fits in beside the holders.
-func (m *Machine) hasRoomForHead(name string, first *lock) bool {
-	if first == nil || first.shape == Exclusive || first.waiters == 0 {
+func (m *Machine) hasRoomForHead(name string) bool {
+	if m.groups[name].holders == 0 || m.queued[name] == 0 {
 		return false
 	}
 	_, head, _ := m.queue.ceiling(queueKey{name: name})
-	return m.fits(name, first.shape, head.shape)
+	return m.fits(name, m.firstGrant(name).shape, head.shape)
 }
 
 // noteRoom must be called when the holders of a lock or the head of its queue have changed.
 func (m *Machine) noteRoom(name string) {
-	if m.hasRoomForHead(name, m.lock(name)) {
+	if m.hasRoomForHead(name) {
 		m.admitting.set(nameKey(name), struct{}{})
 	} else if m.admitting.len() > 0 {
 		m.admitting.delete(nameKey(name))
@@ -56,10 +56,10 @@ func (m *Machine) admitWaiters(applied *Applied) {
 
 // grantToHead grants a lock to its first waiter.
 func (m *Machine) grantToHead(name string, applied *Applied) {
-	at, head, found := m.queue.ceiling(queueKey{name: name})
+	at, _, found := m.queue.ceiling(queueKey{name: name})
 	assert(found && at.name == name, "a lock counts its waiters")
-	m.dequeue(at, head)
-	m.settle(name, at.place, head, m.grant(name, at.place, head), applied)
+	head, first := m.dequeue(at), m.firstGrant(name)
+	m.settle(at, &head, m.grant(at, &head, &first), applied)
 	m.admissions--
 	m.noteRoom(name)
 }

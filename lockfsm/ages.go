@@ -20,7 +20,7 @@ func (m *Machine) Queues(after string, limit int) (views []QueueView) {
 		if !found {
 			break
 		}
-		held := m.newestGrant(at.name)
+		held := m.lastGrant(at.name)
 		views = append(views, QueueView{Name: at.name, Waited: m.time - first.since, Stalled: m.time - max(first.since, held.since)})
 		after = at.name
 	}
@@ -34,8 +34,7 @@ func (m *Machine) OldestGrant() time.Duration {
 		since = share.until
 	}
 	if _, name, found := m.lockByToken.ceiling(0); found { // tokens rise with time
-		held, _ := m.locks.get(nameKey(name))
-		since = min(since, held.since)
+		since = min(since, m.firstGrant(name).since)
 	}
 	return m.time - since
 }

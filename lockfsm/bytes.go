@@ -19,10 +19,9 @@ const fewRequests = 64
 
 // Bytes estimates the memory that the state takes.
 func (m *Machine) Bytes() int64 {
-	return m.textBytes + sessionBytes*int64(m.sessions.len()+m.ending.len()) +
+	return m.variableBytes + sessionBytes*int64(m.sessions.len()+m.ending.len()) +
 		lockBytes*int64(m.lockByToken.len()) + shareBytes*int64(m.sharesByToken.len()) +
-		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + minimumBytes*int64(m.minimums.len()) +
-		maximumBytes*int64(m.maximums.len()) + revokedBytes*int64(m.revoked.len()) + noticeBytes*int64(m.notices.len())
+		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + noticeBytes*int64(m.notices.len())
 }
 
 // Growth returns by how much a command may raise Bytes. It is zero for what a server must accept when memory is short:
@@ -42,7 +41,7 @@ func (m *Machine) Growth(command Command) int64 {
 	case Revoke:
 		return revokedBytes + noticeBytes + 2*int64(len(c.By)+len(c.Reason))
 	case Release:
-		if c.Sequence != 0 && m.hoards(c.Request) && !m.givesBack(c) {
+		if c.Sequence != 0 && m.hoards(c.Request) && !m.endsGrant(c) {
 			return requestBytes
 		}
 	case Cancel:
@@ -53,9 +52,9 @@ func (m *Machine) Growth(command Command) int64 {
 	return 0
 }
 
-func (m *Machine) givesBack(c Release) bool {
-	held, _ := m.identify(c.Name, c.Token, c.Place)
-	return m.afterEnd(c.Name, held).token != 0
+func (m *Machine) endsGrant(c Release) bool {
+	g, _ := m.identify(c.Name, c.Token, c.Place)
+	return m.tokenOf(&g) != 0
 }
 
 // isDecided reports whether an Acquire would be answered without being executed: it is repeated, or its session has

@@ -22,14 +22,9 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("ending session %d: %s", id, broken)
 		}
 	}
-	for name, l := range m.locks.all() {
-		if broken := m.checkLock(string(name), l); broken != "" {
-			return fmt.Errorf("lock %q: %s", string(name), broken)
-		}
-	}
-	for at, l := range m.coholders.all() {
-		if broken := m.checkGrant(at.name, l); broken != "" {
-			return fmt.Errorf("grant at place %d of lock %q: %s", at.place, at.name, broken)
+	for g := range m.allGrants {
+		if broken := m.checkGrant(&g); broken != "" {
+			return fmt.Errorf("grant at place %d of lock %q: %s", g.place, g.name, broken)
 		}
 	}
 	for at, w := range m.queue.all() {
@@ -42,20 +37,15 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("request %d of session %d: %s", at.sequence, at.session, broken)
 		}
 	}
-	for at, asked := range m.minimums.all() {
-		if broken := m.checkMinimum(at, asked); broken != "" {
-			return fmt.Errorf("minimum time of place %d of lock %q: %s", at.place, at.name, broken)
-		}
-	}
-	return cmp.Or(m.checkShares(), m.checkRevocations(), m.checkIdentities())
+	return cmp.Or(m.checkQueues(), m.checkShares(), m.checkNotices(), m.checkIdentities())
 }
 
 // checkSizes finds what the checks of single records can't. Each record has its entry in the indexes, so an index that
 // is no larger contains nothing else. An index that is no smaller shows that no two records share an entry, such as two
 // locks with one token.
 func (m *Machine) checkSizes() string {
-	var named, bounded, waiters, requests int
-	text := m.revocationTextBytes() + m.identityTextBytes()
+	var named, bounded, due, requests int
+	bytes := m.noticeTextBytes() + m.identityTextBytes()
 	for at := range m.requests.all() {
 		if m.Ending(at.session) {
 			requests++
@@ -67,12 +57,14 @@ func (m *Machine) checkSizes() string {
 			named++
 		}
 	}
-	m.eachGrant(func(name string, l lock) {
-		waiters += int(l.waiters)
-		text += textBytes(name, l.value)
-	})
+	for g := range m.allGrants {
+		bytes += textBytes(g.name, g.value) + g.terms.bytes()
+		if _, ever := g.due(); ever {
+			due++
+		}
+	}
 	for at, w := range m.queue.all() {
-		text += textBytes(at.name, w.value)
+		bytes += textBytes(at.name, w.value) + w.terms.bytes()
 		if w.until != Forever {
 			bounded++
 		}
@@ -82,24 +74,22 @@ func (m *Machine) checkSizes() string {
 		return "the time is not a cluster time"
 	case generation(m.revision) != generation(m.lastToken):
 		return "the log and the tokens are not of one generation"
-	case m.sessions.len() > MaxSessions || m.locks.len() > MaxLocks:
+	case m.sessions.len() > MaxSessions || m.lockByToken.len()+len(m.groups) > MaxLocks:
 		return "there are more sessions or locks than allowed"
 	case m.sessionsByDeadline.len() != m.sessions.len():
 		return "the index of deadlines does not match the sessions"
 	case m.sessionByNonce.len() != named:
 		return "two sessions were opened with one nonce"
-	case m.lockByToken.len()+m.sharesByToken.len() != m.countGrants(),
-		m.locksBySession.len()+m.sharesBySession.len()+m.keptByEnd.len() != m.countGrants():
+	case m.lockByToken.len()+m.sharesByToken.len() != m.grants.len(),
+		m.locksBySession.len()+m.sharesBySession.len()+m.keptByEnd.len() != m.grants.len():
 		return "the indexes of grants do not match the locks, or two locks have one token"
-	case m.queue.len() != waiters:
-		return "a free lock has waiters"
+	case m.keptByEnd.len()+m.revocationsByTime.len() != due:
+		return "the indexes of due times do not match the grants"
 	case m.waitersBySession.len() != m.queue.len() || m.waitersByDeadline.len() != bounded:
 		return "the indexes of waiters do not match the queues"
-	case m.version < version4 && m.minimums.len() > 0:
-		return "a lock has a minimum time, and the version in force does not support it"
 	case m.requests.len() != requests:
 		return "answers are stored for a session that has ended"
-	case m.textBytes != text:
+	case m.variableBytes != bytes:
 		return "the bytes of names and values are miscounted"
 	case !m.validSettings():
 		return "the settings are not allowed"
@@ -146,8 +136,7 @@ func (m *Machine) checkCounts(id SessionID, s session) string {
 		if at.session != id {
 			break
 		}
-		name, _ := m.lockByToken.get(tokenKey(at.token))
-		if l, _ := m.locks.get(nameKey(name)); !m.isRevoked(name, l.place) {
+		if m.grantUnder(at.token).state == grantHeld {
 			held++
 			tokens += uint64(at.token)
 		}
@@ -170,62 +159,8 @@ func (m *Machine) checkCounts(id SessionID, s session) string {
 	return ""
 }
 
-func (m *Machine) checkLock(name string, l lock) string {
-	waiters := 0
-	for at := range m.queue.from(queueKey{name: name}) {
-		if at.name != name {
-			break
-		}
-		waiters++
-	}
-	if int(l.waiters) != waiters || waiters > MaxWaiters {
-		return "it miscounts its waiters, or has more than allowed"
-	}
-	return m.checkGrant(name, l)
-}
-
-func (m *Machine) checkGrant(name string, l lock) string {
-	byToken, _ := m.grantUnder(l.token)
-	switch {
-	case !validName(name) || len(l.value) > MaxValue:
-		return "its name or its value is not allowed"
-	case l.token == 0 || l.token > m.lastToken || generation(l.token) != generation(m.lastToken):
-		return "it has a token that was never granted"
-	case byToken != name:
-		return "it is not found by its token"
-	case uint64(l.place) > m.revision || l.since < 0 || l.since > m.time:
-		return "it was granted in the future"
-	case !l.shape.valid() || int(l.seat) > l.shape.Seats() || l.seat == 0 && l.shape.Seats() > 0:
-		return "its shape or its seat is not allowed"
-	}
-	return m.checkHolder(name, l)
-}
-
-// checkHolder verifies that a live session holds the lock, or that the lock is kept and its minimum time is not over.
-func (m *Machine) checkHolder(name string, l lock) string {
-	_, lives := m.sessions.get(sessionKey(l.session))
-	_, held := m.locksBySession.get(heldKey{l.session, l.token})
-	if l.shape != Exclusive {
-		_, held = m.sharesBySession.get(waitKey{l.session, l.place})
-	}
-	asked, _ := m.minimums.get(queueKey{name, l.place})
-	end := l.since + asked.length
-	byEnd, kept := m.keptByEnd.get(deadlineKey{end, l.place})
-	switch {
-	case l.session == 0 && (asked.length == 0 || end <= m.time && m.version < version6):
-		return "nobody holds it, and its minimum time is over"
-	case l.session == 0 && (!kept || byEnd != name):
-		return "it is not found by the end of its minimum time"
-	case l.session != 0 && !lives && !m.Ending(l.session):
-		return "its holder's session has ended"
-	case l.session != 0 && !held:
-		return "it is not found by its holder"
-	}
-	return ""
-}
-
 func (m *Machine) checkWaiter(at queueKey, w waiter) string {
-	l := m.newestGrant(at.name)
+	l := m.lastGrant(at.name)
 	_, lives := m.sessions.get(sessionKey(w.session))
 	byPlace, _ := m.waitersBySession.get(waitKey{w.session, at.place})
 	byTime, _ := m.waitersByDeadline.get(deadlineKey{w.until, at.place})
@@ -247,26 +182,26 @@ func (m *Machine) checkWaiter(at queueKey, w waiter) string {
 		return "its request is not stored"
 	case remembered && (kept.status != Waiting || kept.place != at.place || kept.name != at.name):
 		return "its stored request is another one"
+	case w.terms != nil && (w.terms.owner != "" || w.terms.revocation != nil):
+		return "it is kept or revoked"
 	}
-	return ""
+	return m.checkTimes(w.terms, m.identityOf(w.session))
 }
 
-func (m *Machine) checkMinimum(at queueKey, asked minimum) string {
-	l, holds := m.grantAt(at)
-	w, waits := m.queue.get(at)
-	switch {
-	case !waits && !holds:
-		return "it belongs to no holder and no waiter"
-	case asked.length <= 0 || asked.length > MaxTTL:
-		return "it is not allowed"
-	case len(asked.owner) > MaxOwner || !printable(asked.owner):
-		return "its owner is not allowed"
-	case asked.owner != "" && (waits || l.session != 0):
-		return "it names an owner, and the lock is not kept"
-	case !validIdentity(asked.identity), waits && asked.identity != m.identityOf(w.session), holds && asked.identity != m.holderIdentity(at.name, &l):
-		return "its identity is not allowed, or is not that of its session"
+// checkQueues verifies the stored lengths of the queues.
+func (m *Machine) checkQueues() error {
+	lengths := map[string]int{}
+	for at := range m.queue.all() {
+		lengths[at.name]++
 	}
-	return ""
+	agree := len(lengths) == len(m.queued)
+	for at := range m.queue.all() {
+		agree = agree && lengths[at.name] == m.queued[at.name] && lengths[at.name] <= MaxWaiters
+	}
+	if !agree {
+		return errors.New("a lock miscounts its waiters, or has more than allowed")
+	}
+	return nil
 }
 
 func (m *Machine) checkRequest(at requestKey, kept request) string {

@@ -27,8 +27,5 @@ func (m *Machine) identityTextBytes() (bytes int64) {
 	for _, owner := range m.ownedSessions {
 		bytes += identityBytes(owner.identity)
 	}
-	for _, asked := range m.minimums.all() {
-		bytes += identityBytes(asked.identity)
-	}
 	return bytes
 }

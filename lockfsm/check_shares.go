@@ -8,21 +8,24 @@ import (
 
 // checkShares is the part of Check for semaphores and shared locks.
 func (m *Machine) checkShares() error {
-	var groups, shares, limits, admitting int
-	for key, first := range m.locks.all() {
+	var exclusive, groups, shares, limits, admitting int
+	for first := range m.locksFrom("") {
+		name, byLimit := first.name, map[Shape]int{}
 		if first.shape == Exclusive {
+			if exclusive++; m.lastGrant(name).place != first.place {
+				return fmt.Errorf("lock %q is exclusive, and has several grants", name)
+			}
 			continue
 		}
-		name, byLimit := string(key), map[Shape]int{}
-		if broken := m.checkGroup(name, first, byLimit); broken != "" {
+		if broken := m.checkGroup(&first, byLimit); broken != "" {
 			return fmt.Errorf("lock %q: %s", name, broken)
 		}
 		groups, shares, limits = groups+1, shares+m.groups[name].holders, limits+len(byLimit)
-		if m.hasRoomForHead(name, &first) {
+		if m.hasRoomForHead(name) {
 			admitting++
 		}
 	}
-	if groups != len(m.groups) || shares != groups+m.coholders.len() || shares != m.sharesByToken.len() ||
+	if groups != len(m.groups) || exclusive+shares != m.grants.len() || shares != m.sharesByToken.len() ||
 		shares != m.sharesByAge.len() || limits != m.limits.len() || admitting != m.admitting.len() {
 		return errors.New("the indexes of semaphores and shared locks do not match their grants")
 	}
@@ -30,11 +33,12 @@ func (m *Machine) checkShares() error {
 }
 
 // checkGroup verifies that the shares of a lock may be held together. It counts their limits in byLimit.
-func (m *Machine) checkGroup(name string, first lock, byLimit map[Shape]int) string {
-	g, holders, seats, before := m.groups[name], 0, 0, lock{}
-	for held := range m.grantsOf(name, first, 0) {
+func (m *Machine) checkGroup(first *grant, byLimit map[Shape]int) string {
+	name := first.name
+	g, holders, seats, before := m.groups[name], 0, 0, grant{}
+	for held := range m.grantsOf(name, 0) {
 		switch holders++; {
-		case held.place <= before.place || held.since < before.since:
+		case held.since < before.since:
 			return "its grants are not in the order of their places"
 		case first.shape == Shared && (held.shape != Shared || held.token != first.token):
 			return "it is shared, and a holder has another shape or token"
@@ -51,7 +55,7 @@ func (m *Machine) checkGroup(name string, first lock, byLimit map[Shape]int) str
 		seats -= bits.OnesCount64(word)
 	}
 	_, admits := m.admitting.get(nameKey(name))
-	if holders != g.holders || seats != 0 || admits != m.hasRoomForHead(name, &first) {
+	if holders != g.holders || seats != 0 || admits != m.hasRoomForHead(name) {
 		return "it miscounts its holders, has given a seat twice, or is wrong about the room for its first waiter"
 	}
 	return ""
@@ -63,8 +67,8 @@ func (m *Machine) countSharesOf(id SessionID) (held int, tokens uint64) {
 		if at.session != id {
 			break
 		}
-		if l, _ := m.grantAt(queueKey{name, at.place}); !m.isRevoked(name, at.place) {
-			held, tokens = held+1, tokens+l.summand()
+		if g := m.grantAt(queueKey{name, at.place}); g.state == grantHeld {
+			held, tokens = held+1, tokens+g.summand()
 		}
 	}
 	return held, tokens

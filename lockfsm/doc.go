@@ -49,6 +49,8 @@
 // ends with the first entry whose time has reached the waiter's deadline, before that entry's own command is executed.
 // So an entry never grants a lock to a waiter whose time is up.
 //
+// A grant is held, revoked or kept. grant.go has the table of all transitions between these states.
+//
 // # Semaphores and shared locks
 //
 // A lock has no shape of its own: each Acquire brings one. It is granted when nobody waits before it, and
@@ -79,11 +81,11 @@
 // # Minimum times
 //
 // An Acquire may ask for a minimum time, AtLeast, which counts from its grant. If the holder releases the lock earlier,
-// or its session ends, the lock is kept: no session holds it any more, and it stays taken under its token. So a job
-// that is shorter than the clocks of its machines are apart runs once, and also if a machine dies in it. The first
-// entry whose time has reached the end of the minimum time frees the lock or hands it to the next waiter. This happens
-// before the entry's own command is executed, and after the waits that end with the same entry. Only a command that
-// ends sessions comes first: no lock passes to a session that the same entry ends.
+// or its session ends, the lock is kept: no session holds it any more, and it stays taken under its token. So a
+// scheduled job runs once, even if it ends before the slowest machine's clock starts it, or if its machine dies. The
+// first entry whose time has reached the end of the minimum time frees the lock or hands it to the next waiter. This
+// happens before the entry's own command is executed, and after the waits that end with the same entry. Only a command
+// that ends sessions comes first: no lock passes to a session that the same entry ends.
 //
 // A session that releases a kept lock gets StaleToken, as it would for a lock without a minimum time. Three commands
 // end a grant at once, whatever its minimum time: a Release without a session, by which an operator frees a lock; and

@@ -33,19 +33,19 @@ func (m *Machine) stepOf(command Command) int {
 
 // clearSessions takes one step for sessions that have ended. Their waiters leave first and their locks are given back
 // next, because other clients wait for that.
-func (m *Machine) clearSessions(sessions []SessionID, cause Cause, applied *Applied) {
+func (m *Machine) clearSessions(sessions []SessionID, on transition, applied *Applied) {
 	limit := applied.Work + m.step
 	for _, id := range sessions {
 		m.endWaitsOf(id, limit, applied)
 	}
 	for _, id := range sessions {
-		m.giveBackLocksOf(id, cause, limit, applied)
+		m.giveBackLocksOf(id, on, limit, applied)
 	}
 	limit = applied.Work + max(m.step, MaxRequests) // one session's answers never hold up the next session's locks
 	for _, id := range sessions {
 		if !m.holdsOrWaits(id) && m.deleteRequestsOf(id, limit, applied) && m.deleteNotices(id, math.MaxUint64, limit, applied) {
 			ended, _ := m.ending.delete(sessionKey(id))
-			m.textBytes -= identityBytes(ended.account.name())
+			m.variableBytes -= identityBytes(ended.account.name())
 			m.accounts.charge(ended.account, usage{ending: -1})
 		}
 	}
@@ -59,7 +59,7 @@ func (m *Machine) continueEnding(applied *Applied) {
 			break
 		}
 	}
-	m.clearSessions(sessions, CauseSessionEnded, applied)
+	m.clearSessions(sessions, onEarlierEnd, applied)
 }
 
 func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
@@ -72,14 +72,13 @@ func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
 	}
 }
 
-func (m *Machine) giveBackLocksOf(id SessionID, cause Cause, limit int, applied *Applied) {
-	owner := m.ownerOf(id)
+func (m *Machine) giveBackLocksOf(id SessionID, on transition, limit int, applied *Applied) {
 	for applied.Work < limit {
-		name, held := m.firstGrantOf(id)
-		if held == nil {
+		g := m.firstGrantOf(id)
+		if g.state == noGrant {
 			return
 		}
-		m.giveBack(name, held, owner, cause, applied)
+		m.move(&g, on, nil, applied)
 	}
 }
 
@@ -98,19 +97,27 @@ func (m *Machine) deleteRequestsOf(id SessionID, limit int, applied *Applied) bo
 }
 
 func (m *Machine) holdsOrWaits(id SessionID) bool {
-	_, held := m.firstGrantOf(id)
 	wait, _, waits := m.waitersBySession.ceiling(waitKey{session: id})
-	return held != nil || waits && wait.session == id
+	return m.firstGrantOf(id).state != noGrant || waits && wait.session == id
 }
 
 // takeFromEnded gives a grant back if its holder's session has ended, so that a command need not wait for its step. It
-// reports whether it did. The grant may be nil.
-func (m *Machine) takeFromEnded(name string, held *lock, applied *Applied) bool {
-	ended := held != nil && m.Ending(held.session)
+// reports whether it did.
+func (m *Machine) takeFromEnded(g *grant, applied *Applied) bool {
+	ended := m.Ending(g.session)
 	if ended {
-		m.giveBack(name, held, m.ownerOf(held.session), CauseSessionEnded, applied)
+		m.move(g, onEarlierEnd, nil, applied)
 	}
 	return ended
+}
+
+// settleFirstGrant is takeFromEnded for the oldest grant of a lock. It returns the one that is the oldest afterwards.
+func (m *Machine) settleFirstGrant(name string, applied *Applied) grant {
+	first := m.firstGrant(name)
+	if m.takeFromEnded(&first, applied) {
+		return m.firstGrant(name)
+	}
+	return first
 }
 
 // dropDeadHead removes the first waiter of a queue if it waits only for its step: its session has ended, or its time is
@@ -127,24 +134,11 @@ func (m *Machine) dropDeadHead(name string, applied *Applied) bool {
 	return true
 }
 
-// afterEnd returns a grant as answers describe it. It has no holder if it is revoked, or if its session has ended. In
-// that case an exclusive lock is free already, unless it is kept.
-func (m *Machine) afterEnd(name string, l lock) lock {
-	if !m.Ending(l.session) {
-		if m.isRevoked(name, l.place) {
-			l.session = 0
-		}
-		return l
-	}
-	if asked, _ := m.minimums.get(queueKey{name, l.place}); l.since+asked.length <= m.time && l.shape == Exclusive {
-		l.token = 0
-	}
-	l.session = 0
-	return l
-}
-
 // ownerOf returns the owner of a session that lives or is ending.
 func (m *Machine) ownerOf(id SessionID) string {
+	if cached := m.cachedSession; cached.id == id && cached.session != nil {
+		return cached.session.owner
+	}
 	if ended, ending := m.ending.get(sessionKey(id)); ending {
 		return ended.owner
 	}

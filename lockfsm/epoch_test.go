@@ -106,7 +106,7 @@ func TestAMachineIsOfOneGeneration(t *testing.T) {
 			m.sessions.set(9, session{ttl: MinTTL, deadline: MinTTL})
 			m.sessionsByDeadline.set(expiryKey{MinTTL, 9}, struct{}{})
 		},
-		"it has a token that was never granted": func(m *Machine) { m.locks.edit("lock").token = 9 },
+		"it has a token that was never granted": func(m *Machine) { m.editFirst("lock").token = 9 },
 	} {
 		s := recoveredStory(t, 3<<epochShift+12)
 		s.acquire(s.open(), 1, Forever)

@@ -99,38 +99,43 @@ func (m *Machine) record(kind EventKind, cause Cause) *Event {
 	return e
 }
 
-// recordEnd records that a lock's holder no longer has it, or that a kept lock is freed. It is called before the lock
-// changes.
-func (m *Machine) recordEnd(name string, held *lock, owner string, cause Cause, kept bool) {
+// recordEnd records that a grant is over. If a Revoke passes the lock on at once, the event names that one, also if an
+// earlier one has revoked the grant.
+func (m *Machine) recordEnd(g *grant, cause Cause, by *Revoke) {
 	e := m.record(EventEnded, cause)
-	if m.describeGrant(e, name, owner, held, kept); held.session == 0 {
+	m.describeGrant(e, g)
+	if e.Kept {
 		e.Kind = EventFreed
 	}
-	if !kept {
-		e.Left = 0
+	e.Kept, e.Left = false, 0
+	if by != nil {
+		number := uint64(0)
+		if e.Revocation != nil {
+			number = e.Revocation.Number
+		}
+		e.Revocation = g.revocation(number, by)
 	}
 }
 
 // describeWait fills in an event of a waiter, or the EventGranted that ends its wait.
-func (m *Machine) describeWait(e *Event, name string, place Place, w *waiter) {
-	e.Name, e.Place, e.Session, e.Value, e.Shape, e.Duration = name, place, w.session, w.value, w.shape, m.time-w.since
-	if s := m.session(w.session); s != nil {
-		e.Owner = s.owner
-	} else {
-		e.Owner = m.ownerOf(w.session)
-	}
+func (m *Machine) describeWait(e *Event, at queueKey, w *waiter) {
+	e.Name, e.Place, e.Session, e.Owner = at.name, at.place, w.session, m.ownerOf(w.session)
+	e.Value, e.Shape, e.Duration = w.value, w.shape, m.time-w.since
 }
 
 // describeGrant fills in the fields that all events of a grant have after the EventGranted.
-func (m *Machine) describeGrant(e *Event, name, owner string, held *lock, kept bool) {
-	e.Kept, e.Name, e.Place, e.Session, e.Owner, e.Value = kept, name, held.place, held.session, owner, held.value
-	e.Token, e.Shape, e.Seat, e.GrantedAt, e.Duration = held.token, held.shape, held.seat, held.sinceAt, m.time-held.since
-	if r, is := m.revoked.get(queueKey{name, held.place}); is {
-		e.Revocation, e.Left = r.Revocation, max(0, r.until-m.time)
-	} else if kept {
-		asked, _ := m.minimums.get(queueKey{name, held.place})
-		e.Left = max(0, held.since+asked.length-m.time)
+func (m *Machine) describeGrant(e *Event, g *grant) {
+	e.Name, e.Place, e.Session, e.Owner, e.Value = g.name, g.place, g.session, m.ownerOfGrant(g), g.value
+	e.Token, e.Shape, e.Seat, e.GrantedAt, e.Duration = g.token, g.shape, g.seat, g.sinceAt, m.time-g.since
+	e.Kept, e.Left, e.Revocation = g.state == grantKept, m.timeLeft(g), g.terms.read().revocation
+}
+
+// ownerOfGrant returns the owner of a grant's session, or of its last holder's.
+func (m *Machine) ownerOfGrant(g *grant) string {
+	if g.state == grantKept {
+		return g.terms.owner
 	}
+	return m.ownerOf(g.session)
 }
 
 // causeOfLeaving returns the cause that corresponds to the answer of a waiter that is not granted its lock.

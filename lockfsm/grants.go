@@ -5,201 +5,174 @@ import (
 	"math"
 )
 
-// This file stores and finds grants. The oldest grant of each lock is in the tree locks, and any others are in
-// coholders. Shares, the grants that are not exclusive, have indexes of their own with longer keys. So an exclusive
-// lock takes neither time nor memory for them.
+// This file stores and finds grants. Shares, the grants that are not exclusive, have indexes of their own with longer
+// keys. So an exclusive lock takes neither time nor memory for them.
 
-// cachedLock is the result of the last lock lookup. An entry looks up one lock several times.
-type cachedLock struct {
-	name string // empty: no lock was looked up
-	lock *lock  // nil: the lock is free
+func (m *Machine) addGrant(g *grant) {
+	m.grants.set(g.queueKey, g.holding)
+	m.indexGrant(g, 1)
 }
 
-// lock returns the oldest grant of a lock for changes, or nil if the lock is free. The pointer is valid until a grant
-// is made or removed, and at most until the end of the entry.
-func (m *Machine) lock(name string) *lock {
-	if m.cachedLock.name != name {
-		m.cachedLock = cachedLock{name, m.locks.edit(nameKey(name))}
+func (m *Machine) removeGrant(g *grant) {
+	_, found := m.grants.delete(g.queueKey)
+	assert(found, "only a stored grant is removed")
+	m.indexGrant(g, -1)
+}
+
+// indexGrant adds a grant to all derived state if change is 1, and takes it out if change is -1.
+func (m *Machine) indexGrant(g *grant, change int) {
+	m.variableBytes += int64(change) * (textBytes(g.name, g.value) + g.terms.bytes())
+	m.accounts.charge(m.holderAccount(g), usage{locks: change})
+	if g.shape == Exclusive {
+		m.lockByToken.index(tokenKey(g.token), g.name, change)
+	} else {
+		m.sharesByToken.index(shareKey{g.token, g.place}, g.name, change)
+		m.sharesByAge.index(deadlineKey{g.since, g.place}, struct{}{}, change)
+		m.countShare(g, change)
 	}
-	return m.cachedLock.lock
-}
-
-// editGrant is like lock, for the grant at a place.
-func (m *Machine) editGrant(name string, place Place) *lock {
-	if first := m.lock(name); first == nil || first.place == place {
-		return first
+	if g.state != grantKept {
+		m.indexHolder(g, change)
 	}
-	return m.coholders.edit(queueKey{name, place})
-}
-
-// grantAt returns a copy of the grant at a place. Unlike editGrant, it may be called between entries.
-func (m *Machine) grantAt(at queueKey) (lock, bool) {
-	if first, taken := m.locks.get(nameKey(at.name)); !taken || first.place == at.place {
-		return first, taken
+	if due, ever := g.due(); ever {
+		m.byDue(g.state).index(deadlineKey{due, g.place}, g.name, change)
 	}
-	return m.coholders.get(at)
 }
 
-// grantUnder returns the oldest grant with a token and the name of its lock, which is empty if there is none.
-func (m *Machine) grantUnder(token Token) (name string, held lock) {
+func (m *Machine) indexHolder(g *grant, change int) {
+	if g.shape == Exclusive {
+		m.locksBySession.index(heldKey{g.session, g.token}, struct{}{}, change)
+	} else {
+		m.sharesBySession.index(waitKey{g.session, g.place}, g.name, change)
+	}
+	if holder := m.session(g.session); holder != nil && g.state == grantHeld {
+		holder.held += change
+		holder.tokens += uint64(change) * g.summand()
+	}
+}
+
+// byDue returns the index that has the grants of a state by their due times.
+func (m *Machine) byDue(state grantState) *tree[deadlineKey, string] {
+	if state == grantKept {
+		return &m.keptByEnd
+	}
+	return &m.revocationsByTime
+}
+
+// The searches return the zero grant if they find none.
+
+func (m *Machine) grantAt(at queueKey) grant {
+	if h, found := m.grants.get(at); found {
+		return grant{at, h}
+	}
+	return grant{}
+}
+
+// firstGrant returns the oldest grant of a lock.
+func (m *Machine) firstGrant(name string) grant {
+	if at, h, _ := m.grants.ceiling(queueKey{name: name}); at.name == name {
+		return grant{at, h}
+	}
+	return grant{}
+}
+
+// lastGrant returns the newest grant of a lock.
+func (m *Machine) lastGrant(name string) grant {
+	if at, h := m.grants.before(queueKey{name, math.MaxUint64}); at.name == name {
+		return grant{at, h}
+	}
+	return grant{}
+}
+
+// grantUnder returns the oldest grant with a token.
+func (m *Machine) grantUnder(token Token) grant {
 	if name, exclusive := m.lockByToken.get(tokenKey(token)); exclusive {
-		held, _ = m.locks.get(nameKey(name))
-		return name, held
+		return m.firstGrant(name)
 	}
 	if at, name, _ := m.sharesByToken.ceiling(shareKey{token: token}); at.token == token {
-		held, _ = m.grantAt(queueKey{name, at.place})
-		return name, held
+		return m.grantAt(queueKey{name, at.place})
 	}
-	return "", lock{}
+	return grant{}
+}
+
+// firstGrantOf returns one grant of a session: its exclusive ones come by token, and then its shares by place.
+func (m *Machine) firstGrantOf(id SessionID) grant {
+	if at, _, _ := m.locksBySession.ceiling(heldKey{session: id}); at.session == id {
+		g := m.grantUnder(at.token)
+		assert(g.session == id, "a lock that a session holds is found by its token")
+		return g
+	}
+	if at, name, _ := m.sharesBySession.ceiling(waitKey{session: id}); at.session == id {
+		return m.grantAt(queueKey{name, at.place})
+	}
+	return grant{}
 }
 
 // identify returns the grant that a Release or a Revoke names, or the status that says why there is none. A command
 // that was delayed until its sender held the lock again must not find the new grant.
-func (m *Machine) identify(name string, token Token, place Place) (lock, Status) {
-	holds, held := m.grantUnder(token)
+func (m *Machine) identify(name string, token Token, place Place) (grant, Status) {
+	g := m.grantUnder(token)
+	holds := g.name
 	if place != 0 {
-		held, _ = m.grantAt(queueKey{name, place})
+		g = m.grantAt(queueKey{name, place})
 	}
 	switch {
 	case token > m.lastToken:
-		return lock{}, FutureToken
+		return grant{}, FutureToken
 	case holds != "" && holds != name:
-		return lock{}, WrongName
-	case holds == "" || held.token != token:
-		return lock{}, StaleToken
-	case held.shape == Shared && place == 0:
-		return lock{}, SharedToken
+		return grant{}, WrongName
+	case holds == "" || g.token != token:
+		return grant{}, StaleToken
+	case g.shape == Shared && place == 0:
+		return grant{}, SharedToken
 	}
-	return held, OK
+	return g, OK
 }
 
 // findGrant is identify for a command that is being executed. The grant's session lives, unless the grant is kept.
-func (m *Machine) findGrant(name string, token Token, place Place, applied *Applied) (*lock, Status) {
-	m.takeFromEnded(name, m.lock(name), applied)
-	if first := m.lock(name); first != nil && first.shape == Exclusive && first.token == token && place == 0 {
+func (m *Machine) findGrant(name string, token Token, place Place, applied *Applied) (grant, Status) {
+	if first := m.settleFirstGrant(name, applied); first.shape == Exclusive && first.token == token && place == 0 {
 		return first, OK // the usual case needs no search
 	}
-	held, status := m.identify(name, token, place)
-	if status == OK && m.takeFromEnded(name, m.editGrant(name, held.place), applied) {
-		held, status = m.identify(name, token, place)
+	g, status := m.identify(name, token, place)
+	if m.takeFromEnded(&g, applied) {
+		return m.identify(name, token, place)
 	}
-	if status != OK {
-		return nil, status
-	}
-	return m.editGrant(name, held.place), OK
+	return g, status
 }
 
 // grantsOf yields the grants of a lock that come after a place. Places and grants have the same order.
-func (m *Machine) grantsOf(name string, first lock, after Place) iter.Seq[lock] {
-	return func(yield func(lock) bool) {
-		if first.place > after && !yield(first) || first.shape == Exclusive {
-			return
-		}
-		for at, held := range m.coholders.from(queueKey{name, after}) {
-			if at.name != name || at.place > after && !yield(held) {
+func (m *Machine) grantsOf(name string, after Place) iter.Seq[grant] {
+	return func(yield func(grant) bool) {
+		for at, h := range m.grants.from(queueKey{name, after}) {
+			if at.name != name || at.place > after && !yield(grant{at, h}) {
 				return
 			}
 		}
 	}
 }
 
-// newestGrant returns the last grant of a lock, or a zero value if the lock is free.
-func (m *Machine) newestGrant(name string) lock {
-	if at, held := m.coholders.before(queueKey{name, math.MaxUint64}); at.name == name {
-		return held
-	}
-	first, _ := m.locks.get(nameKey(name))
-	return first
-}
-
-// eachGrant calls f for the grants of all locks.
-func (m *Machine) eachGrant(f func(name string, held lock)) {
-	for name, held := range m.locks.all() {
-		f(string(name), held)
-	}
-	for at, held := range m.coholders.all() {
-		f(at.name, held)
-	}
-}
-
-func (m *Machine) countGrants() int { return m.locks.len() + m.coholders.len() }
-
-// firstGrantOf returns one grant of a session for changes, or nil: its exclusive ones come by token, and then its
-// shares by place.
-func (m *Machine) firstGrantOf(id SessionID) (string, *lock) {
-	if at, _, _ := m.locksBySession.ceiling(heldKey{session: id}); at.session == id {
-		name, known := m.lockByToken.get(tokenKey(at.token))
-		assert(known, "a lock that a session holds is found by its token")
-		return name, m.lock(name)
-	}
-	if at, name, _ := m.sharesBySession.ceiling(waitKey{session: id}); at.session == id {
-		return name, m.editGrant(name, at.place)
-	}
-	return "", nil
-}
-
-// indexGrant adds a grant to the derived state of the locks.
-func (m *Machine) indexGrant(name string, held *lock) {
-	m.textBytes += textBytes(name, held.value)
-	if held.shape == Exclusive {
-		m.lockByToken.set(tokenKey(held.token), name)
-		return
-	}
-	m.sharesByToken.set(shareKey{held.token, held.place}, name)
-	m.sharesByAge.set(deadlineKey{held.since, held.place}, struct{}{})
-	m.countShare(name, held, 1)
-}
-
-func (m *Machine) unindexGrant(name string, held *lock) {
-	m.textBytes -= textBytes(name, held.value)
-	if held.shape == Exclusive {
-		m.lockByToken.delete(tokenKey(held.token))
-		return
-	}
-	m.sharesByToken.delete(shareKey{held.token, held.place})
-	m.sharesByAge.delete(deadlineKey{held.since, held.place})
-	m.countShare(name, held, -1)
-}
-
-// addHolder adds a grant to the derived state of its session.
-func (m *Machine) addHolder(name string, held *lock, holder *session) {
-	holder.held++
-	holder.tokens += held.summand()
-	if held.shape == Exclusive {
-		m.locksBySession.set(heldKey{held.session, held.token}, struct{}{})
-	} else {
-		m.sharesBySession.set(waitKey{held.session, held.place}, name)
+// locksFrom yields the oldest grant of each lock in the order of their names, from a name on.
+func (p *primary) locksFrom(name string) iter.Seq[grant] {
+	return func(yield func(grant) bool) {
+		for from, more := (queueKey{name: name}), true; more; {
+			more = false
+			for at, h := range p.grants.from(from) {
+				if !yield(grant{at, h}) {
+					return
+				}
+				if more = h.shape != Exclusive; more { // a new search skips its other holders, who may be a million
+					from = queueKey{name: at.name + "\x00"}
+					break
+				}
+			}
+		}
 	}
 }
 
-// removeHolder takes a grant from its holder's session. A kept one has none.
-func (m *Machine) removeHolder(name string, l *lock) {
-	if l.shape == Exclusive {
-		m.locksBySession.delete(heldKey{l.session, l.token})
-	} else {
-		m.sharesBySession.delete(waitKey{l.session, l.place})
+func (p *primary) allGrants(yield func(grant) bool) {
+	for at, h := range p.grants.all() {
+		if !yield(grant{at, h}) {
+			return
+		}
 	}
-	m.deleteMaximum(name, l)
-	if !m.deleteRevoked(name, l) {
-		m.uncount(l)
-	}
-}
-
-// uncount takes a grant off the counts of its holder's session.
-func (m *Machine) uncount(l *lock) {
-	if holder := m.session(l.session); holder != nil {
-		holder.held--
-		holder.tokens -= l.summand()
-	}
-}
-
-// removeCoholder deletes the record of a grant that is not the only one of its lock.
-func (m *Machine) removeCoholder(name string, place Place) {
-	if first := m.lock(name); first.place == place {
-		_, next, _ := m.coholders.ceiling(queueKey{name: name})
-		next.waiters, place = first.waiters, next.place
-		*first = next
-	}
-	_, found := m.coholders.delete(queueKey{name, place})
-	assert(found, "a lock counts its holders")
 }

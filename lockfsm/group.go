@@ -27,7 +27,8 @@ func (g *group) flip(seat Seat) {
 }
 
 // countShare adds a share to its lock's group if change is 1, and removes it if change is -1.
-func (m *Machine) countShare(name string, share *lock, change int) {
+func (m *Machine) countShare(share *grant, change int) {
+	name := share.name
 	g := m.groups[name]
 	if share.shape != Shared {
 		g.flip(share.seat)

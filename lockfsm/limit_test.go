@@ -103,7 +103,7 @@ func TestTooManySessions(t *testing.T) {
 func TestTooManyLocks(t *testing.T) {
 	m, applied := New(), Applied{}
 	require.NoError(t, m.Apply(1, 0, Oldest.Encode(nil, Open{TTL: MinTTL}), &applied))
-	m.locks.count = MaxLocks - 1
+	m.grants.count = MaxLocks - 1
 	acquire := Acquire{Request: Request{Session: 1}, Name: "a"}
 	require.NoError(t, m.Apply(2, 0, Oldest.Encode(nil, acquire), &applied))
 	require.Equal(t, OK, applied.Result.Status)

@@ -5,66 +5,64 @@ func (m *Machine) acquire(c Acquire, applied *Applied) Result {
 	if answer, known := m.deduplicate(c.Request, draft, 1); known {
 		return answer.result(c.Session)
 	}
-	m.takeFromEnded(c.Name, m.lock(c.Name), applied)
+	first := m.settleFirstGrant(c.Name, applied)
 	if m.refuses(m.quotaOfAcquire(c, m.caller.Quota, m.callerAccount(c.Session)), applied) {
 		return Result{Status: Denied}
 	}
-	result := m.grantOrEnqueue(c)
+	result := m.grantOrEnqueue(&c, &first)
 	m.storeAnswer(c.Request, draft, result)
 	return result
 }
 
-// grantOrEnqueue grants a lock that is available. Otherwise the Acquire joins the queue or is refused.
-func (m *Machine) grantOrEnqueue(c Acquire) Result {
-	place := Place(m.revision)
-	newcomer := waiter{session: c.Session, sequence: c.Sequence, since: m.time, until: Forever, value: c.Value, shape: c.Shape}
+// grantOrEnqueue grants a lock that is available, whose oldest grant is first. Otherwise the Acquire joins the queue or
+// is refused.
+func (m *Machine) grantOrEnqueue(c *Acquire, first *grant) Result {
+	at := queueKey{c.Name, Place(m.revision)} // higher than all other places
+	newcomer := waiter{
+		session: c.Session, sequence: c.Sequence, since: m.time, until: Forever, value: c.Value, terms: m.termsOf(c), shape: c.Shape,
+	}
 	if c.Wait != Forever {
 		newcomer.until = m.time + c.Wait
 	}
-	present := m.lock(c.Name)
-	switch available := present == nil || m.admitsNewcomer(c.Name, present, c.Shape); {
-	case available && m.countGrants() >= MaxLocks:
+	switch available := m.admitsNewcomer(first, c.Shape); {
+	case available && m.grants.len() >= MaxLocks:
 		return Result{Status: TooManyLocks, Session: c.Session}
 	case available:
-		m.addMaximum(c, place)
-		granted := m.grant(c.Name, place, newcomer)
-		m.addMinimum(c, place)
-		return granted
+		return m.grant(at, &newcomer, first)
 	case c.Wait == NoWait:
 		return Result{Status: Busy, Session: c.Session}
-	case present.waiters >= MaxWaiters:
+	case m.queued[c.Name] >= MaxWaiters:
 		return Result{Status: TooManyWaiters, Session: c.Session}
 	}
-	m.enqueue(c.Name, place, newcomer)
-	m.addMinimum(c, place)
-	m.addMaximum(c, place)
-	return Result{Status: Waiting, Session: c.Session, Place: place}
+	m.queue.set(at, newcomer)
+	m.indexWaiter(at, &newcomer, 1)
+	m.describeWait(m.record(EventQueued, 0), at, &newcomer)
+	return Result{Status: Waiting, Session: c.Session, Place: at.place}
 }
 
-// grant gives a lock to a waiter, or to an Acquire that need not wait, and returns the answer for it.
-func (m *Machine) grant(name string, place Place, w waiter) Result {
-	holder := m.session(w.session)
-	assert(holder != nil, "a lock is only granted to a session that lives")
-	granted := lock{session: w.session, place: place, since: m.time, sinceAt: m.TimeOfDay(), value: w.value, shape: w.shape}
-	granted.token = m.tokenFor(name)
+// grant gives a lock whose oldest grant is first to a waiter, or to an Acquire that need not wait. It returns the
+// answer for it.
+func (m *Machine) grant(at queueKey, w *waiter, first *grant) Result {
+	assert(m.session(w.session) != nil, "a lock is only granted to a session that lives")
+	assert(first.state == noGrant || m.fits(at.name, first.shape, w.shape), "a lock is never granted while its holders leave no room")
+	g := grant{at, holding{
+		token: m.tokenBeside(first), session: w.session, since: m.time, sinceAt: m.TimeOfDay(),
+		value: w.value, terms: w.terms, shape: w.shape, state: grantHeld,
+	}}
 	if w.shape.Seats() > 0 {
-		granted.seat = m.groups[name].lowestFreeSeat()
+		g.seat = m.groups[at.name].lowestFreeSeat()
 	}
-	m.storeGrant(name, granted)
-	m.indexGrant(name, &granted)
-	m.addHolder(name, &granted, holder)
-	m.accounts.charge(holder.account, usage{locks: 1})
-	m.startMaximum(name, place)
+	m.addGrant(&g)
 	m.totals.grants++
 	e := m.record(EventGranted, 0)
-	e.Token, e.Seat, e.GrantedAt = granted.token, granted.seat, granted.sinceAt
-	m.describeWait(e, name, place, &w)
-	return Result{Status: OK, Session: w.session, Token: granted.token, Seat: granted.seat, Place: place}
+	e.Token, e.Seat, e.GrantedAt = g.token, g.seat, g.sinceAt
+	m.describeWait(e, at, w)
+	return Result{Status: OK, Session: w.session, Token: g.token, Seat: g.seat, Place: at.place}
 }
 
-// tokenFor returns the token for the next grant of a lock: that of its shared holders, or else a new one.
-func (m *Machine) tokenFor(name string) Token {
-	if first := m.lock(name); first != nil && first.shape == Shared {
+// tokenBeside returns the token for the next grant of a lock: that of its shared holders, or else a new one.
+func (m *Machine) tokenBeside(first *grant) Token {
+	if first.shape == Shared {
 		return first.token
 	}
 	token := m.lastToken + 1
@@ -73,63 +71,28 @@ func (m *Machine) tokenFor(name string) Token {
 	return token
 }
 
-func (m *Machine) storeGrant(name string, granted lock) {
-	switch first := m.lock(name); {
-	case first == nil:
-		m.cachedLock = cachedLock{name, m.locks.set(nameKey(name), granted)}
-	case first.token == 0:
-		granted.waiters = first.waiters
-		*first = granted
-	default:
-		assert(m.fits(name, first.shape, granted.shape), "a lock is never granted while its holders leave no room")
-		m.coholders.set(queueKey{name, granted.place}, granted)
-	}
-}
-
-// handOver ends a grant. If it is the last one of a lock with waiters, the first of them is granted the lock at once,
-// so no other Acquire can get in between. Further ones are left to admitWaiters.
-func (m *Machine) handOver(name string, held *lock, applied *Applied) {
-	applied.Work++
-	if held.shape != Exclusive && m.groups[name].holders > 1 {
-		m.endGrant(name, held)
-		m.removeCoholder(name, held.place)
-		m.noteRoom(name)
-		return
-	}
-	for held.waiters > 0 && m.dropDeadHead(name, applied) { // MaxWaiters bounds this work
-	}
-	m.endGrant(name, held)
-	if held.waiters == 0 {
-		m.locks.delete(nameKey(name))
-		m.cachedLock = cachedLock{name, nil}
-		return
-	}
-	*held = lock{waiters: held.waiters}
-	m.grantToHead(name, applied)
-}
-
-// endGrant removes all of a grant but its record.
-func (m *Machine) endGrant(name string, held *lock) {
-	assert(held.token != 0, "only a held lock is vacated")
-	m.unindexGrant(name, held)
-	m.accounts.charge(m.holderAccount(name, held), usage{locks: -1})
-	m.removeHolder(name, held)
-	m.deleteMinimum(name, *held)
-}
-
-// enqueue puts a waiter at the end of a lock's queue. Its place is the index of the present entry, which is higher than
-// all others.
-func (m *Machine) enqueue(name string, place Place, w waiter) {
-	m.queue.set(queueKey{name, place}, w)
-	m.waitersBySession.set(waitKey{w.session, place}, name)
+// indexWaiter is like indexGrant.
+func (m *Machine) indexWaiter(at queueKey, w *waiter, change int) {
+	m.variableBytes += int64(change) * (textBytes(at.name, w.value) + w.terms.bytes())
+	m.accounts.charge(m.accountOf(w.session), usage{waiters: change})
+	m.waitersBySession.index(waitKey{w.session, at.place}, at.name, change)
 	if w.until != Forever {
-		m.waitersByDeadline.set(deadlineKey{w.until, place}, name)
+		m.waitersByDeadline.index(deadlineKey{w.until, at.place}, at.name, change)
 	}
-	m.textBytes += textBytes(name, w.value)
-	m.lock(name).waiters++
-	m.session(w.session).waiting++
-	m.accounts.charge(m.accountOf(w.session), usage{waiters: 1})
-	m.describeWait(m.record(EventQueued, 0), name, place, &w)
+	if m.queued[at.name] += change; m.queued[at.name] == 0 {
+		delete(m.queued, at.name)
+	}
+	if s := m.session(w.session); s != nil {
+		s.waiting += change
+	}
+}
+
+// dequeue removes a waiter from its queue, and returns it.
+func (m *Machine) dequeue(at queueKey) waiter {
+	w, found := m.queue.delete(at)
+	assert(found, "only a queued waiter leaves a queue")
+	m.indexWaiter(at, &w, -1)
+	return w
 }
 
 // endWaits ends a step of the bounded waits whose deadline has passed.
@@ -150,38 +113,20 @@ func (m *Machine) timeOut(name string, place Place, applied *Applied) {
 
 // endWait removes a waiter from its queue without a grant, and settles its Acquire with the reason.
 func (m *Machine) endWait(name string, place Place, why Status, applied *Applied) {
-	w, found := m.queue.get(queueKey{name, place})
-	assert(found, "only a queued waiter leaves a queue")
-	m.dequeue(queueKey{name, place}, w)
-	m.dropMinimum(queueKey{name, place})
-	m.maximums.delete(queueKey{name, place})
+	at := queueKey{name, place}
+	w := m.dequeue(at)
 	m.noteRoom(name)
 	applied.Work++
-	m.describeWait(m.record(EventLeft, causeOfLeaving(why)), name, place, &w)
-	m.settle(name, place, w, Result{Status: why, Session: w.session, Place: place}, applied)
-}
-
-// dequeue removes a waiter from the queue and all indexes.
-func (m *Machine) dequeue(at queueKey, w waiter) {
-	m.queue.delete(at)
-	m.lock(at.name).waiters--
-	m.waitersBySession.delete(waitKey{w.session, at.place})
-	if w.until != Forever {
-		m.waitersByDeadline.delete(deadlineKey{w.until, at.place})
-	}
-	m.textBytes -= textBytes(at.name, w.value)
-	m.accounts.charge(m.accountOf(w.session), usage{waiters: -1})
-	if s := m.session(w.session); s != nil {
-		s.waiting--
-	}
+	m.describeWait(m.record(EventLeft, causeOfLeaving(why)), at, &w)
+	m.settle(at, &w, Result{Status: why, Session: w.session, Place: place}, applied)
 }
 
 // settle reports the final answer of an Acquire that had waited, and stores it for repeated requests.
-func (m *Machine) settle(name string, place Place, w waiter, result Result, applied *Applied) {
+func (m *Machine) settle(at queueKey, w *waiter, result Result, applied *Applied) {
 	result.Revision = m.revision
 	m.updateAnswer(requestKey{w.session, w.sequence}, result)
-	applied.Settled = append(applied.Settled, Settled{Place: place, Result: result})
-	m.settledLocks = append(m.settledLocks, name)
+	applied.Settled = append(applied.Settled, Settled{Place: at.place, Result: result})
+	m.settledLocks = append(m.settledLocks, at.name)
 }
 
 // release ends the grant that has the token, whichever session of its identity asks. A session gives the lock
@@ -192,22 +137,21 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 	if answer, known := m.deduplicate(c.Request, draft, 1); known {
 		return answer.result(c.Session)
 	}
-	held, status := m.findGrant(c.Name, c.Token, c.Place, applied)
+	g, status := m.findGrant(c.Name, c.Token, c.Place, applied)
 	result := Result{Status: status, Session: c.Session}
 	switch {
 	case status == SharedToken:
 		return result
 	case status != OK:
-	case m.isOverFor(c, held):
+	case g.isOverFor(c.Session):
 		result.Status = StaleToken
-	case m.refuses(m.objectToRelease(c, held), applied):
+	case m.refuses(m.objectToRelease(c, &g), applied):
 		return Result{Status: Denied}
 	case c.Session == 0:
-		m.free(c.Name, held, CauseForced, applied)
+		m.giveBack(&g, onForce, applied)
 	default:
-		m.totals.releases++
-		m.deleteNoticeOf(c.Name, held)
-		m.giveBack(c.Name, held, m.session(held.session).owner, CauseReleased, applied)
+		m.deleteNoticeOf(&g)
+		m.giveBack(&g, onRelease, applied)
 	}
 	m.storeAnswer(c.Request, draft, result)
 	return result
@@ -216,8 +160,16 @@ func (m *Machine) release(c Release, applied *Applied) Result {
 // isOverFor reports whether a Release is too late for a grant that still lasts. A kept lock was given back or lost
 // already, and a session that releases it is told so, as it would be without a minimum time. Of all sessions, only the
 // holder's can release a revoked grant.
-func (m *Machine) isOverFor(c Release, held *lock) bool {
-	return c.Session != 0 && c.Session != held.session && (held.session == 0 || m.isRevoked(c.Name, held.place))
+func (g *grant) isOverFor(releaser SessionID) bool {
+	return releaser != 0 && releaser != g.session && g.state != grantHeld
+}
+
+// giveBack moves a grant for a Release, a Cancel or a Withdraw, and counts that.
+func (m *Machine) giveBack(g *grant, on transition, applied *Applied) {
+	if g.state != grantKept { // that was released before, or its session has ended
+		m.totals.releases++
+	}
+	m.move(g, on, nil, applied)
 }
 
 // cancel takes an Acquire back. If the Acquire has not arrived yet, it is stored as canceled and gets that answer when
@@ -260,9 +212,9 @@ func (m *Machine) undoAcquire(acquire request, applied *Applied) {
 		m.totals.cancels++
 		m.endWait(acquire.name, acquire.place, Canceled, applied)
 	case acquire.status == OK:
-		if held := m.editGrant(acquire.name, acquire.place); held != nil && held.session != 0 {
-			m.deleteNoticeOf(acquire.name, held)
-			m.free(acquire.name, held, CauseCanceled, applied)
+		if g := m.grantAt(queueKey{acquire.name, acquire.place}); g.state == grantHeld || g.state == grantRevoked {
+			m.deleteNoticeOf(&g)
+			m.giveBack(&g, onCancel, applied)
 		}
 	}
 }
@@ -273,9 +225,9 @@ func (m *Machine) withdraw(c Withdraw, applied *Applied) Result {
 		m.endWait(c.Name, c.Place, Canceled, applied)
 		return Result{Status: OK}
 	}
-	if held := m.editGrant(c.Name, c.Place); held != nil {
-		m.deleteNoticeOf(c.Name, held)
-		m.free(c.Name, held, CauseCanceled, applied)
+	if g := m.grantAt(queueKey{c.Name, c.Place}); g.state != noGrant {
+		m.deleteNoticeOf(&g)
+		m.giveBack(&g, onCancel, applied)
 	}
 	return Result{Status: OK}
 }

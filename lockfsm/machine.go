@@ -16,7 +16,6 @@ type Machine struct {
 	step          int // the size of the entry's steps
 	admissions    int // how many more waiters it may admit
 	cachedSession cachedSession
-	cachedLock    cachedLock
 	caller        Caller // of the command, if that is attributed
 	attributed    bool
 }
@@ -27,7 +26,7 @@ const maxTime = time.Duration(1) << 62
 // New returns the machine of a new cluster, before its first entry.
 func New() *Machine {
 	m := &Machine{}
-	m.version, m.accounts, m.groups = Oldest, accounts{}, map[string]group{}
+	m.version, m.accounts, m.groups, m.queued = Oldest, accounts{}, map[string]group{}, map[string]int{}
 	return m
 }
 
@@ -91,7 +90,7 @@ func (m *Machine) begin(index uint64, at time.Duration, applied *Applied) {
 	assert(at >= m.time && at <= maxTime, "cluster time never falls along the log")
 	m.revision, m.time = index, at
 	m.admissions = m.admissionsOfEntry()
-	m.cachedSession, m.cachedLock = cachedSession{}, cachedLock{}
+	m.cachedSession = cachedSession{}
 	m.events, applied.Objections = applied.Events[:0], 0
 	applied.Renewals, applied.Settled, applied.Ended, applied.Work = applied.Renewals[:0], applied.Settled[:0], applied.Ended[:0], 0
 	m.endWaits(applied)
@@ -157,8 +156,8 @@ func refuse(command Command, status Status) (Result, string) {
 // endTimes takes a step of the minimum times that are over, and one of the revocations that are due. Then it admits
 // the waiters for which there is room.
 func (m *Machine) endTimes(applied *Applied) {
-	m.endMinimums(applied)
-	m.advanceRevocations(applied)
+	m.moveDue(&m.keptByEnd, applied)
+	m.moveDue(&m.revocationsByTime, applied)
 	m.admitWaiters(applied)
 }
 
@@ -180,9 +179,7 @@ func (m *Machine) finish(subject string, asked Place, applied *Applied) {
 // repeated, so that no answer names an outdated holder as the current one.
 func (m *Machine) complete(result *Result, subject string, asked Place) {
 	if subject != "" && result.Status != Denied {
-		if l := m.lock(subject); l != nil {
-			result.Current = m.currentIn(result, queueKey{subject, cmp.Or(result.Place, asked)}, l)
-		}
+		result.Current = m.currentIn(result, queueKey{subject, cmp.Or(result.Place, asked)})
 	}
 	if result.Revision == 0 {
 		result.Revision = m.revision
@@ -193,21 +190,21 @@ func (m *Machine) complete(result *Result, subject string, asked Place) {
 // currentIn returns Current for an answer about the Acquire at a place. A session that repeats its Acquire, also an
 // acknowledged one, believes that it holds the lock if it finds its token there. So that token is hidden while the lock
 // is only kept or revoked under it, or shared by others.
-func (m *Machine) currentIn(result *Result, at queueKey, first *lock) Token {
-	held := m.afterEnd(at.name, *first)
-	if held.shape != Exclusive {
-		if own := m.tokenHeldAt(at, result.Session); own != 0 {
+func (m *Machine) currentIn(result *Result, at queueKey) Token {
+	first := m.firstGrant(at.name)
+	if first.shape == Exclusive && m.holderOf(&first) != 0 {
+		return first.token
+	}
+	if first.shape != Exclusive {
+		// If the places differ, the Acquire has asked about one.
+		if own := m.tokenHeldAt(at, result.Session); own != 0 || at.place != result.Place {
 			return own
 		}
-		if at.place != result.Place { // the Acquire has asked about a place
-			return 0
-		}
-		held.session = 0
 	}
-	if held.session == 0 && (held.token == result.Token || result.Status == SequenceForgotten) {
-		return 0
+	if current := m.tokenOf(&first); current != result.Token && result.Status != SequenceForgotten {
+		return current
 	}
-	return held.token
+	return 0
 }
 
 func (m *Machine) updateDigest(applied *Applied) {

@@ -69,7 +69,7 @@ func TestALockIsHeldForLongerThanItsMinimumTime(t *testing.T) {
 	require.False(t, found, "nothing ends by itself")
 	require.Equal(t, OK, s.releaseBy(a, 1))
 	require.Zero(t, s.machine.Current("lock"))
-	require.Zero(t, s.machine.minimums.len())
+	require.Empty(t, s.machine.sortedTerms())
 }
 
 // The holder's machine dies in its job, or it closes its session.
@@ -191,7 +191,7 @@ func TestAWaitThatEndsLeavesNoMinimumTime(t *testing.T) {
 	s.acquire(a, 1, Forever)
 	s.acquireFor(a, 2, time.Minute)
 	s.cancel(a, 3, 2)
-	require.Zero(t, s.machine.minimums.len())
+	require.Empty(t, s.machine.sortedTerms())
 }
 
 // A request that was sent before the upgrade and is repeated after it gets its first answer.
@@ -213,11 +213,28 @@ func TestASnapshotHasTheMinimumTimes(t *testing.T) {
 	restored, err := Restore(s.machine.Snapshot().Encode())
 	require.NoError(t, err)
 	require.Equal(t, s.machine.Lock("lock"), restored.Lock("lock"))
-	require.Equal(t, 3, restored.minimums.len())
+	require.Len(t, restored.sortedTerms(), 3)
 	s.machine = restored
 	s.later(time.Minute)
 	s.do(Clock{})
 	require.Equal(t, []string{"session 3: status 1, token 3"}, s.settled())
+}
+
+// changeTerms changes the terms of a grant or a waiter, and all that is derived from them.
+func changeTerms(at queueKey, change func(*terms)) func(*Machine) {
+	return func(m *Machine) {
+		index := func(direction int) {
+			if g := m.grantAt(at); g.state != noGrant {
+				m.indexGrant(&g, direction)
+			} else {
+				m.indexWaiter(at, m.queue.edit(at), direction)
+			}
+		}
+		index(-1)
+		t, _ := m.termsAt(at)
+		change(t)
+		index(1)
+	}
 }
 
 func TestCheckOfMinimumTimes(t *testing.T) {
@@ -226,16 +243,16 @@ func TestCheckOfMinimumTimes(t *testing.T) {
 		damage   func(m *Machine)
 	}{
 		{"nobody holds it, and its minimum time is over", func(m *Machine) { m.time = time.Minute }},
-		{"nobody holds it, and its minimum time is over", func(m *Machine) { m.minimums.delete(queueKey{"lock", 4}) }},
-		{"nobody holds it, and its minimum time is over", func(m *Machine) { m.locks.edit("lock").place = 3 }},
-		{"the version in force does not support it", func(m *Machine) { m.version = version3 }},
-		{"it belongs to no holder and no waiter", func(m *Machine) { m.minimums.set(queueKey{"free", 4}, minimum{length: 1}) }},
-		{"it is not allowed", func(m *Machine) { m.minimums.edit(queueKey{"held", 6}).length = MaxTTL + 1 }},
-		{"it is not allowed", func(m *Machine) { m.minimums.edit(queueKey{"lock", 5}).length = 0 }},
-		{"its owner is not allowed", func(m *Machine) { m.minimums.edit(queueKey{"lock", 4}).owner = "\n" }},
-		{"it names an owner, and the lock is not kept", func(m *Machine) { m.minimums.edit(queueKey{"held", 6}).owner = "x" }},
-		{"it names an owner, and the lock is not kept", func(m *Machine) { m.minimums.edit(queueKey{"lock", 5}).owner = "x" }},
-		{"it is not found by the end of its minimum time", func(m *Machine) { m.keptByEnd.set(deadlineKey{time.Minute, 4}, "held") }},
+		{"nobody holds it, and its minimum time is over", changeTerms(queueKey{"lock", 4}, func(t *terms) { t.atLeast = 0 })},
+		{"its minimum time is not allowed", func(m *Machine) { m.version = version3 }},
+		{"its minimum time is not allowed", changeTerms(queueKey{"held", 6}, func(t *terms) { t.atLeast = MaxTTL + 1 })},
+		{"its minimum time is not allowed", changeTerms(queueKey{"lock", 5}, func(t *terms) { t.atLeast = -1 })},
+		{"its owner is not allowed", changeTerms(queueKey{"lock", 4}, func(t *terms) { t.owner = "\n" })},
+		{"its terms do not fit its state", changeTerms(queueKey{"held", 6}, func(t *terms) { t.owner = "x" })},
+		{"its terms do not fit its state", changeTerms(queueKey{"lock", 4}, func(t *terms) { t.atMost = time.Hour })},
+		{"it is kept or revoked", changeTerms(queueKey{"lock", 5}, func(t *terms) { t.owner = "x" })},
+		{"it is kept, and has a session", func(m *Machine) { m.editFirst("lock").session = 3 }},
+		{"it is not found by its due time", func(m *Machine) { m.keptByEnd.set(deadlineKey{time.Minute, 4}, "held") }},
 	} {
 		s := keeping(t)
 		require.NoError(t, s.machine.Check())

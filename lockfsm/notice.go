@@ -44,7 +44,7 @@ func (m *Machine) countNotices(id SessionID, limit int) (count int) {
 func (m *Machine) addNotice(id SessionID, r *Revocation) {
 	m.notices.set(noticeKey{id, r.Number}, r)
 	m.accounts.charge(m.accountOf(id), usage{notices: 1})
-	m.textBytes += r.textBytes()
+	m.variableBytes += r.textBytes()
 }
 
 // deleteNotices deletes a session's notices with numbers below next, until the entry's work reaches limit. It reports
@@ -64,15 +64,15 @@ func (m *Machine) deleteNotices(id SessionID, next uint64, limit int, applied *A
 
 // deleteNoticeOf is called when a holder gives its lock back. If the grant was revoked, the holder need not be told any
 // more, so a client that does not understand revocations keeps its session.
-func (m *Machine) deleteNoticeOf(name string, held *lock) {
-	if r, is := m.revoked.get(queueKey{name, held.place}); is {
-		m.deleteNotice(noticeKey{held.session, r.Number})
+func (m *Machine) deleteNoticeOf(g *grant) {
+	if g.state == grantRevoked {
+		m.deleteNotice(noticeKey{g.session, g.terms.revocation.Number})
 	}
 }
 
 func (m *Machine) deleteNotice(at noticeKey) {
 	if r, found := m.notices.delete(at); found {
 		m.accounts.charge(m.accountOf(at.session), usage{notices: -1})
-		m.textBytes -= r.textBytes()
+		m.variableBytes -= r.textBytes()
 	}
 }

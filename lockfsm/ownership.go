@@ -84,8 +84,8 @@ func (m *Machine) objectToUseOf(id SessionID) Objections {
 
 // objectToRelease must be asked right before the grant ends. Tokens are predictable, so a Release may name one that
 // its own entry grants to a waiter.
-func (m *Machine) objectToRelease(c Release, held *lock) Objections {
-	if m.attributed && m.isForeign(m.holderAccount(c.Name, held), c.Session) {
+func (m *Machine) objectToRelease(c Release, g *grant) Objections {
+	if m.attributed && m.isForeign(m.holderAccount(g), c.Session) {
 		return ForeignLock
 	}
 	return 0
@@ -114,12 +114,11 @@ func (m *Machine) identityOf(id SessionID) string {
 }
 
 // holderIdentity returns the identity that a held, revoked or kept lock belongs to, if any.
-func (m *Machine) holderIdentity(name string, l *lock) string {
-	if l.session != 0 {
-		return m.identityOf(l.session)
+func (m *Machine) holderIdentity(g *grant) string {
+	if g.state == grantKept {
+		return g.terms.read().identity
 	}
-	asked, _ := m.minimums.get(queueKey{name, l.place})
-	return asked.identity
+	return m.identityOf(g.session)
 }
 
 // ownedSessions yields each live or ending session that belongs to an identity, with that identity's account.

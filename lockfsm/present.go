@@ -11,8 +11,8 @@ import (
 func (m *Machine) Present(prefix, afterName string, afterPlace Place) iter.Seq[Event] {
 	after := queueKey{afterName, afterPlace}
 	return func(yield func(Event) bool) {
-		for name, held := range m.locks.from(nameKey(max(prefix, afterName))) {
-			if !strings.HasPrefix(string(name), prefix) || !m.presentLock(string(name), held, after, yield) {
+		for first := range m.locksFrom(max(prefix, afterName)) {
+			if !strings.HasPrefix(first.name, prefix) || !m.presentLock(first.name, after, yield) {
 				return
 			}
 		}
@@ -20,7 +20,7 @@ func (m *Machine) Present(prefix, afterName string, afterPlace Place) iter.Seq[E
 }
 
 // presentLock yields the part of one lock that comes after a key, and reports whether the consumer wants more.
-func (m *Machine) presentLock(name string, first lock, after queueKey, yield func(Event) bool) bool {
+func (m *Machine) presentLock(name string, after queueKey, yield func(Event) bool) bool {
 	present := func(e Event) bool {
 		e.Kind, e.Revision, e.At = EventPresent, m.revision, m.TimeOfDay()
 		return yield(e)
@@ -28,24 +28,21 @@ func (m *Machine) presentLock(name string, first lock, after queueKey, yield fun
 	if after.name != name {
 		after = queueKey{name: name}
 	}
-	for held := range m.grantsOf(name, first, after.place) {
+	for g := range m.grantsOf(name, after.place) {
 		var e Event
-		if m.describeGrant(&e, name, m.grantView(name, held).Owner, &held, held.session == 0); !present(e) {
+		if m.describeGrant(&e, &g); !present(e) {
 			return false
 		}
 	}
-	if first.waiters == 0 {
+	if m.queued[name] == 0 {
 		return true
 	}
 	for at, w := range m.queue.from(after) {
 		if at.name != name {
 			break
 		}
-		e := Event{
-			Name: name, Place: at.place, Session: w.session, Owner: m.ownerOf(w.session), Value: w.value, Shape: w.shape,
-			Duration: m.time - w.since,
-		}
-		if at != after && !present(e) {
+		var e Event
+		if m.describeWait(&e, at, &w); at != after && !present(e) {
 			return false
 		}
 	}

@@ -33,8 +33,8 @@ func (m *Machine) tokenHeldAt(at queueKey, session SessionID) Token {
 	if at.place == 0 || session == 0 {
 		return 0
 	}
-	if held, found := m.grantAt(at); found && m.afterEnd(at.name, held).session == session {
-		return held.token
+	if g := m.grantAt(at); m.holderOf(&g) == session {
+		return g.token
 	}
 	return 0
 }
@@ -51,8 +51,7 @@ func (m *Machine) Answer(c Acquire) (Result, bool) {
 	}
 	result := first.result(c.Session)
 	result.Last = m.lastToken
-	held, _ := m.locks.get(nameKey(c.Name))
-	result.Current = m.currentIn(&result, queueKey{c.Name, cmp.Or(result.Place, c.Place)}, &held)
+	result.Current = m.currentIn(&result, queueKey{c.Name, cmp.Or(result.Place, c.Place)})
 	return result, true
 }
 
@@ -67,69 +66,54 @@ func (m *Machine) Last() Token { return m.lastToken }
 
 // Current is the token of a lock's oldest grant, or zero if the lock is free.
 func (m *Machine) Current(name string) Token {
-	held, _ := m.locks.get(nameKey(name))
-	return m.afterEnd(name, held).token
+	first := m.firstGrant(name)
+	return m.tokenOf(&first)
 }
 
 // Lock returns the state of one lock, held or free. The caller must not change Value, which belongs to the machine.
 func (m *Machine) Lock(name string) LockView {
-	held, found := m.locks.get(nameKey(name))
-	if !found {
+	first := m.firstGrant(name)
+	if first.state == noGrant {
 		return LockView{Name: name}
 	}
-	return m.grantView(name, held)
+	return m.grantView(&first)
 }
 
 // Grant returns the grant that a Release with these arguments names, with the status OK. If there is none, it returns
 // the status with which that Release is refused.
 func (m *Machine) Grant(name string, token Token, place Place) (LockView, Status) {
-	held, status := m.identify(name, token, place)
+	g, status := m.identify(name, token, place)
 	if status != OK {
 		return LockView{}, status
 	}
-	return m.grantView(name, held), OK
+	return m.grantView(&g), OK
 }
 
 // Holders lists at most limit grants of a semaphore or a shared lock, the oldest first, from the first one whose place
 // is higher than after. It lists none for an exclusive lock, of which Lock tells everything.
 func (m *Machine) Holders(name string, after Place, limit int) (views []LockView) {
-	first, _ := m.locks.get(nameKey(name))
-	for held := range m.grantsOf(name, first, after) {
-		if held.shape == Exclusive || len(views) >= limit {
+	for g := range m.grantsOf(name, after) {
+		if g.shape == Exclusive || len(views) >= limit {
 			break
 		}
-		views = append(views, m.grantView(name, held))
+		views = append(views, m.grantView(&g))
 	}
 	return views
 }
 
-func (m *Machine) grantView(name string, held lock) LockView {
-	view := LockView{
-		Name:    name,
-		Token:   held.token,
-		Session: held.session,
-		Value:   held.value,
-		Since:   held.since,
-		Kept:    held.session == 0 || m.Ending(held.session),
-		Waiters: int(held.waiters),
-
-		GrantedAt: held.sinceAt,
+func (m *Machine) grantView(g *grant) LockView {
+	view := LockView{Name: g.name, Token: g.token, Value: g.value, Since: g.since, GrantedAt: g.sinceAt, Waiters: m.queued[g.name]}
+	if g.shape != Exclusive {
+		view.Shape, view.Seat, view.Place, view.Holders = g.shape, g.seat, g.place, m.groups[g.name].holders
 	}
-	if held.shape != Exclusive {
-		first, _ := m.locks.get(nameKey(name))
-		view.Shape, view.Seat, view.Place = held.shape, held.seat, held.place
-		view.Holders, view.Waiters = m.groups[name].holders, int(first.waiters)
-	}
-	if view.Kept {
-		asked, _ := m.minimums.get(queueKey{name, held.place})
-		view.Session, view.Owner, view.Left = 0, cmp.Or(asked.owner, m.ownerOf(held.session)), max(0, held.since+asked.length-m.time)
-	} else {
-		holder, _ := m.sessions.get(sessionKey(held.session))
-		view.Owner, view.Left = holder.owner, max(0, holder.deadline-m.time)
-		view.AtMost, _ = m.maximums.get(queueKey{name, held.place})
-		if r, is := m.revoked.get(queueKey{name, held.place}); is {
-			view.Revocation, view.Left = r.Revocation, max(0, r.until-m.time)
-		}
+	holder, lives := m.sessions.get(sessionKey(g.session))
+	switch {
+	case !lives:
+		view.Kept, view.Owner, view.Left = true, m.ownerOfGrant(g), max(0, g.minimumEnd()-m.time)
+	case g.state == grantRevoked:
+		view.Session, view.Owner, view.Left, view.Revocation = g.session, holder.owner, m.timeLeft(g), g.terms.revocation
+	default:
+		view.Session, view.Owner, view.Left, view.AtMost = g.session, holder.owner, max(0, holder.deadline-m.time), g.terms.read().atMost
 	}
 	return view
 }
@@ -146,19 +130,19 @@ func (m *Machine) Locks(prefix, after string, limit int) (views []LockView, more
 		count++
 	}
 	views = slices.Grow(views, count)
-	for name, held := range locks {
+	for first := range locks {
 		if len(views) == count {
 			break
 		}
-		views = append(views, m.grantView(name, held))
+		views = append(views, m.grantView(&first))
 	}
 	return views, more
 }
 
-func (m *Machine) locksAfter(prefix, after string) iter.Seq2[string, lock] {
-	return func(yield func(string, lock) bool) {
-		for key, held := range m.locks.from(nameKey(max(prefix, after))) {
-			if name := string(key); name != after && !(strings.HasPrefix(name, prefix) && yield(name, held)) {
+func (m *Machine) locksAfter(prefix, after string) iter.Seq[grant] {
+	return func(yield func(grant) bool) {
+		for first := range m.locksFrom(max(prefix, after)) {
+			if first.name != after && !(strings.HasPrefix(first.name, prefix) && yield(first)) {
 				return
 			}
 		}
@@ -224,7 +208,7 @@ func (m *Machine) Sessions(after SessionID, limit int) (views []SessionView, mor
 func (m *Machine) Counts() Counts {
 	return Counts{
 		Sessions: m.sessions.len(),
-		Locks:    m.countGrants(),
+		Locks:    m.grants.len(),
 		Waiters:  m.queue.len(),
 		Requests: m.requests.len(),
 		Grants:   m.totals.grants,

@@ -32,6 +32,7 @@ func Restore(data []byte) (*Machine, error) {
 	if err := r.end(); err != nil {
 		return nil, err
 	}
+	m.indexLocks()
 	m.accounts = m.countInto(owners)
 	if err := m.Check(); err != nil {
 		return nil, &FormatError{What: r.what, Offset: len(data), Cause: fmt.Errorf("%w: %w", ErrInvariant, err)}
@@ -99,7 +100,7 @@ func (m *Machine) readSessions(r *reader) accounts {
 func (m sessionReader) readOwner(r *reader) (sessionKey, bool) {
 	id, identity := sessionKey(r.unsigned()), r.text()
 	m.unclaimed[id] = m.owners.of(identity)
-	m.textBytes += identityBytes(identity)
+	m.variableBytes += identityBytes(identity)
 	return id, identity != ""
 }
 
@@ -136,73 +137,56 @@ func (m sessionReader) readEnding(r *reader) (sessionKey, bool) {
 	return id, true
 }
 
-// countsOf returns the session whose counts a record raises, or nil if there is none. An ending session has no counts.
-func (m *Machine) countsOf(id SessionID) *session {
-	if m.Ending(id) {
-		return new(session)
-	}
-	return m.sessions.edit(sessionKey(id))
-}
-
 func (m *Machine) readLock(r *reader) (nameKey, bool) {
-	name, l, sound := m.readGrant(r)
-	m.locks.set(nameKey(name), l)
-	return nameKey(name), sound
+	g := r.grant()
+	m.grants.set(g.queueKey, g.holding)
+	return nameKey(g.name), true
 }
 
 func (m *Machine) readCoholder(r *reader) (queueKey, bool) {
-	name, l, sound := m.readGrant(r)
-	m.coholders.set(queueKey{name, l.place}, l)
-	return queueKey{name, l.place}, sound
+	g := r.grant()
+	first := m.firstGrant(g.name)
+	m.grants.set(g.queueKey, g.holding)
+	return g.queueKey, first.state != noGrant && first.place < g.place
 }
 
-func (m *Machine) readGrant(r *reader) (name string, l lock, sound bool) {
-	name = r.text()
-	l = lock{
-		token:   Token(r.unsigned()),
-		session: SessionID(r.unsigned()),
-		place:   Place(r.unsigned()),
-		since:   time.Duration(r.signed()),
-		value:   r.blob(),
-	}
+// grant reads a grant without its terms. It counts as held until readRevoked says otherwise.
+func (r *reader) grant() (g grant) {
+	g.name, g.token, g.session, g.place = r.text(), Token(r.unsigned()), SessionID(r.unsigned()), Place(r.unsigned())
+	g.since, g.value = time.Duration(r.signed()), r.blob()
 	if r.version >= version7 {
-		l.sinceAt = UnixTime(r.signed())
+		g.sinceAt = UnixTime(r.signed())
 	}
-	l.shape, l.seat = r.shape(), r.seat()
-	m.indexGrant(name, &l)
-	holder := m.countsOf(l.session)
-	if holder != nil {
-		m.addHolder(name, &l, holder)
+	g.shape, g.seat, g.state = r.shape(), r.seat(), grantHeld
+	if g.session == 0 {
+		g.state = grantKept
 	}
-	return name, l, holder != nil || l.session == 0 // a kept one: Check looks for its minimum time
+	return g
 }
 
 func (m *Machine) readWaiter(r *reader) (queueKey, bool) {
 	at := queueKey{name: r.text(), place: Place(r.unsigned())}
-	w := waiter{
+	m.queue.set(at, waiter{
 		session:  SessionID(r.unsigned()),
 		sequence: Sequence(r.unsigned()),
 		since:    time.Duration(r.signed()),
 		until:    time.Duration(r.signed()),
 		value:    r.blob(),
 		shape:    r.shape(),
-	}
-	s, l := m.countsOf(w.session), m.locks.edit(nameKey(at.name))
-	if s == nil || l == nil {
-		return queueKey{}, false
-	}
-	s.waiting++
-	l.waiters++
-	m.textBytes += textBytes(at.name, w.value)
-	m.queue.set(at, w)
-	if l.waiters == 1 && m.hasRoomForHead(at.name, l) {
-		m.admitting.set(nameKey(at.name), struct{}{})
-	}
-	m.waitersBySession.set(waitKey{w.session, at.place}, at.name)
-	if w.until != Forever {
-		m.waitersByDeadline.set(deadlineKey{w.until, at.place}, at.name)
-	}
+	})
 	return at, true
+}
+
+// indexLocks derives what follows from the grants and the waiters.
+func (m *Machine) indexLocks() {
+	for g := range m.allGrants {
+		m.indexGrant(&g, 1)
+	}
+	for at, w := range m.queue.all() {
+		if m.indexWaiter(at, &w, 1); m.queued[at.name] == 1 {
+			m.noteRoom(at.name)
+		}
+	}
 }
 
 func (m *Machine) readRequest(r *reader) (requestKey, bool) {
@@ -217,49 +201,57 @@ func (m *Machine) readRequest(r *reader) (requestKey, bool) {
 		revision:    r.unsigned(),
 		seat:        r.seat(),
 	}
-	s := m.countsOf(at.session)
-	if s == nil {
-		return requestKey{}, false
+	if s := m.session(at.session); s != nil {
+		s.requests++
+		s.highestSequence = max(s.highestSequence, at.sequence)
 	}
-	s.requests++
-	s.highestSequence = max(s.highestSequence, at.sequence)
 	m.requests.set(at, kept)
 	return at, true
 }
 
+// termsAt returns the terms of a grant or a waiter for changes, while no snapshot shares them yet. If there is neither,
+// the snapshot is damaged.
+func (m *Machine) termsAt(at queueKey) (_ *terms, found bool) {
+	var of **terms
+	if h := m.grants.edit(at); h != nil {
+		of = &h.terms
+	} else if w := m.queue.edit(at); w != nil {
+		of = &w.terms
+	} else {
+		return new(terms), false
+	}
+	if *of == nil {
+		*of = new(terms)
+	}
+	return *of, true
+}
+
 func (m *Machine) readMinimum(r *reader) (queueKey, bool) {
 	at := queueKey{name: r.text(), place: Place(r.unsigned())}
-	asked := minimum{length: time.Duration(r.signed()), owner: r.text()}
+	t, found := m.termsAt(at)
+	t.atLeast, t.owner = time.Duration(r.signed()), r.text()
 	if r.version >= version8 {
-		asked.identity = r.text()
+		t.identity = r.text()
 	}
-	m.setMinimum(at, asked)
-	if l, found := m.grantAt(at); found && l.session == 0 {
-		m.keptByEnd.set(deadlineKey{l.since + asked.length, at.place}, at.name)
-	}
-	return at, true
+	return at, found && t.atLeast > 0
 }
 
 func (m *Machine) readMaximum(r *reader) (queueKey, bool) {
-	at, length := queueKey{name: r.text(), place: Place(r.unsigned())}, time.Duration(r.signed())
-	m.maximums.set(at, length)
-	if l, found := m.grantAt(at); found {
-		m.revocationsByTime.set(deadlineKey{l.since + length, at.place}, at.name)
-	}
-	return at, true
+	at := queueKey{name: r.text(), place: Place(r.unsigned())}
+	t, found := m.termsAt(at)
+	t.atMost = time.Duration(r.signed())
+	return at, found && t.atMost > 0
 }
 
 func (m *Machine) readRevoked(r *reader) (queueKey, bool) {
 	place, until, revocation := Place(r.unsigned()), time.Duration(r.signed()), r.revocation()
-	l, found := m.grantAt(queueKey{revocation.Name, place})
-	holder := m.countsOf(l.session)
-	if !found || holder == nil {
-		return queueKey{}, false
+	at := queueKey{revocation.Name, place}
+	h := m.grants.edit(at)
+	if h == nil || h.state != grantHeld || h.terms != nil {
+		return at, false
 	}
-	holder.held--
-	holder.tokens -= l.summand()
-	m.addRevoked(place, revokedGrant{revocation, until})
-	return queueKey{revocation.Name, place}, true
+	h.state, h.terms = grantRevoked, &terms{revocation: revocation, until: until}
+	return at, true
 }
 
 func (m *Machine) readNotice(r *reader) (noticeKey, bool) {

@@ -21,7 +21,7 @@ func (m *Machine) open(c Open, applied *Applied) Result {
 	if c.Nonce != 0 {
 		m.sessionByNonce.set(nonceKey{c.Nonce, opened.account.name()}, id)
 	}
-	m.textBytes += identityBytes(identity)
+	m.variableBytes += identityBytes(identity)
 	m.accounts.charge(opened.account, usage{sessions: 1})
 	return Result{Status: OK, Session: id, TTL: c.TTL}
 }
@@ -96,11 +96,11 @@ func (m *Machine) close(c Close, applied *Applied) Result {
 		return Result{Status: UnknownSession, Session: c.Session}
 	}
 	m.removeSession(c.Session, applied)
-	cause := CauseClosed
+	on := onClose
 	if c.Forced {
-		cause = CauseForced
+		on = onForcedClose
 	}
-	m.clearSessions(applied.Ended, cause, applied)
+	m.clearSessions(applied.Ended, on, applied)
 	return Result{Status: OK, Session: c.Session}
 }
 
@@ -115,7 +115,7 @@ func (m *Machine) expire(c Expire, applied *Applied) Result {
 			m.totals.expiries++
 		}
 	}
-	m.clearSessions(applied.Ended, CauseExpired, applied)
+	m.clearSessions(applied.Ended, onExpiry, applied)
 	return Result{Status: OK}
 }
 

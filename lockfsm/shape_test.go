@@ -157,18 +157,18 @@ func TestEachSeatHasItsOwnMinimumAndMaximumTime(t *testing.T) {
 func TestASnapshotWithHoldersThatExcludeEachOtherIsRefused(t *testing.T) {
 	for what, c := range map[string]struct {
 		shape  Shape
-		damage func(*lock)
+		damage func(*holding)
 	}{
-		"a seat twice":           {3, func(l *lock) { l.seat = 1 }},
-		"no seat":                {3, func(l *lock) { l.seat = 0 }},
-		"a token twice":          {3, func(l *lock) { l.token = 1 }},
-		"too many holders":       {3, func(l *lock) { l.shape = 2 }},
-		"a reader among seats":   {3, func(l *lock) { l.shape, l.seat = Shared, 0 }},
-		"a writer among readers": {Shared, func(l *lock) { l.shape = Exclusive }},
+		"a seat twice":           {3, func(l *holding) { l.seat = 1 }},
+		"no seat":                {3, func(l *holding) { l.seat = 0 }},
+		"a token twice":          {3, func(l *holding) { l.token = 1 }},
+		"too many holders":       {3, func(l *holding) { l.shape = 2 }},
+		"a reader among seats":   {3, func(l *holding) { l.shape, l.seat = Shared, 0 }},
+		"a writer among readers": {Shared, func(l *holding) { l.shape = Exclusive }},
 	} {
 		s := tellOfShapes(t)
 		second := s.enter(c.shape, c.shape, c.shape)[1]
-		c.damage(s.machine.coholders.edit(queueKey{"lock", second.Place}))
+		c.damage(s.machine.grants.edit(queueKey{"lock", second.Place}))
 		_, err := Restore(s.machine.Snapshot().Encode())
 		require.ErrorIs(t, err, ErrInvariant, what)
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
-	"time"
 )
 
 // chunkSize is the approximate size of a chunk of an encoded snapshot.
@@ -19,13 +18,9 @@ func (m *Machine) Snapshot() *Snapshot {
 	frozen := m.primary
 	frozen.sessions = m.sessions.clone()
 	frozen.ending = m.ending.clone()
-	frozen.locks = m.locks.clone()
-	frozen.coholders = m.coholders.clone()
+	frozen.grants = m.grants.clone()
 	frozen.queue = m.queue.clone()
 	frozen.requests = m.requests.clone()
-	frozen.minimums = m.minimums.clone()
-	frozen.maximums = m.maximums.clone()
-	frozen.revoked = m.revoked.clone()
 	frozen.notices = m.notices.clone()
 	return &Snapshot{frozen}
 }
@@ -81,13 +76,13 @@ func (s *Snapshot) Encode() []byte {
 // length. Derived state is left out. There is no checksum: whoever stores or sends the bytes adds one.
 func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		records := s.sessions.len() + s.locks.len() + s.coholders.len() + s.queue.len() + s.requests.len() + s.minimums.len()
+		records := s.sessions.len() + s.grants.len() + s.queue.len() + s.requests.len()
 		w := &writer{yield: yield, buffer: make([]byte, 0, min(chunkSize+chunkSize/4, 64*(records+1)))}
 		w.buffer = append(w.buffer, byte(s.version))
 		w.buffer = appendHeader(w.buffer, &s.primary)
 		if s.writeSessions(w) && s.writeGrants(w) &&
 			writeTree(w, &s.queue, s.version.appendWaiter) && writeTree(w, &s.requests, s.version.appendStoredRequest) &&
-			(s.version < version4 || writeTree(w, &s.minimums, s.version.appendMinimum)) && (s.version < version7 || s.writeRevocations(w)) {
+			s.writeTerms(w) && (s.version < version7 || writeTree(w, &s.notices, s.version.appendNotice)) {
 			yield(w.buffer)
 		}
 	}
@@ -100,13 +95,9 @@ func (s *Snapshot) writeSessions(w *writer) bool {
 
 func (s *Snapshot) writeOwners(w *writer) bool {
 	owned := s.sortedOwners()
-	w.buffer = binary.AppendUvarint(w.buffer, uint64(len(owned)))
-	for _, o := range owned {
-		if w.buffer = appendSessionText(w.buffer, o.id, o.account.identity); !w.flush() {
-			return false
-		}
-	}
-	return true
+	return writeRecords(w, len(owned), slices.All(owned), func(dst []byte, _ int, o ownedSession) []byte {
+		return appendSessionText(dst, o.id, o.account.identity)
+	})
 }
 
 // ownedSession is a live or ending session that belongs to an identity.
@@ -128,12 +119,58 @@ func (s *Snapshot) sortedOwners() (owned []ownedSession) {
 }
 
 func (s *Snapshot) writeGrants(w *writer) bool {
-	return writeTree(w, &s.locks, s.version.appendLock) && (s.version < version9 || writeTree(w, &s.coholders, s.version.appendCoholder))
+	locks := 0
+	for range s.grantsWhere(true) {
+		locks++
+	}
+	return writeRecords(w, locks, s.grantsWhere(true), s.version.appendGrant) &&
+		(s.version < version9 || writeRecords(w, s.grants.len()-locks, s.grantsWhere(false), s.version.appendGrant))
 }
 
-func (s *Snapshot) writeRevocations(w *writer) bool {
-	return writeTree(w, &s.maximums, appendMaximum) &&
-		writeTree(w, &s.revoked, s.version.appendRevoked) && writeTree(w, &s.notices, s.version.appendNotice)
+// grantsWhere yields the grants that are the oldest of their locks, or else all others.
+func (s *Snapshot) grantsWhere(oldest bool) iter.Seq2[queueKey, holding] {
+	return func(yield func(queueKey, holding) bool) {
+		name := ""
+		for at, h := range s.grants.all() {
+			if oldest == (at.name != name) && !yield(at, h) {
+				return
+			}
+			name = at.name
+		}
+	}
+}
+
+// placedTerms are the terms of a grant or a waiter.
+type placedTerms struct {
+	at queueKey
+	*terms
+}
+
+// writeTerms writes the minimums, the maximums and the revoked grants.
+func (s *Snapshot) writeTerms(w *writer) bool {
+	all := s.sortedTerms()
+	write := func(has func(*terms) bool, record func([]byte, int, placedTerms) []byte) bool {
+		some := slices.DeleteFunc(slices.Clone(all), func(t placedTerms) bool { return !has(t.terms) })
+		return writeRecords(w, len(some), slices.All(some), record)
+	}
+	return (s.version < version4 || write(func(t *terms) bool { return t.atLeast != 0 }, s.version.appendMinimum)) &&
+		(s.version < version7 || write(func(t *terms) bool { return t.atMost != 0 }, appendMaximum) &&
+			write(func(t *terms) bool { return t.revocation != nil }, s.version.appendRevoked))
+}
+
+func (p *primary) sortedTerms() (all []placedTerms) {
+	for at, h := range p.grants.all() {
+		if h.terms != nil {
+			all = append(all, placedTerms{at, h.terms})
+		}
+	}
+	for at, w := range p.queue.all() {
+		if w.terms != nil {
+			all = append(all, placedTerms{at, w.terms})
+		}
+	}
+	slices.SortFunc(all, func(a, b placedTerms) int { return a.at.compare(b.at) })
+	return all
 }
 
 // writer collects records until they fill a chunk.
@@ -153,8 +190,12 @@ func (w *writer) flush() bool {
 }
 
 func writeTree[K key[K], V any](w *writer, t *tree[K, V], record func([]byte, K, V) []byte) bool {
-	w.buffer = binary.AppendUvarint(w.buffer, uint64(t.len()))
-	for k, v := range t.all() {
+	return writeRecords(w, t.len(), t.all(), record)
+}
+
+func writeRecords[K, V any](w *writer, count int, pairs iter.Seq2[K, V], record func([]byte, K, V) []byte) bool {
+	w.buffer = binary.AppendUvarint(w.buffer, uint64(count))
+	for k, v := range pairs {
 		w.buffer = record(w.buffer, k, v)
 		if !w.flush() {
 			return false
@@ -209,21 +250,17 @@ func appendSessionText(dst []byte, id sessionKey, text string) []byte {
 	return appendText(binary.AppendUvarint(dst, uint64(id)), text)
 }
 
-func (v Version) appendLock(dst []byte, name nameKey, l lock) []byte {
-	dst = appendText(dst, name)
-	dst = binary.AppendUvarint(dst, uint64(l.token))
-	dst = binary.AppendUvarint(dst, uint64(l.session))
-	dst = binary.AppendUvarint(dst, uint64(l.place))
-	dst = binary.AppendVarint(dst, int64(l.since))
-	dst = appendText(dst, l.value)
+func (v Version) appendGrant(dst []byte, at queueKey, h holding) []byte {
+	dst = appendText(dst, at.name)
+	dst = binary.AppendUvarint(dst, uint64(h.token))
+	dst = binary.AppendUvarint(dst, uint64(h.session))
+	dst = binary.AppendUvarint(dst, uint64(at.place))
+	dst = binary.AppendVarint(dst, int64(h.since))
+	dst = appendText(dst, h.value)
 	if v >= version7 {
-		dst = binary.AppendVarint(dst, int64(l.sinceAt))
+		dst = binary.AppendVarint(dst, int64(h.sinceAt))
 	}
-	return v.appendSeat(v.appendShape(dst, l.shape), l.seat)
-}
-
-func (v Version) appendCoholder(dst []byte, at queueKey, l lock) []byte {
-	return v.appendLock(dst, nameKey(at.name), l)
+	return v.appendSeat(v.appendShape(dst, h.shape), h.seat)
 }
 
 func (v Version) appendWaiter(dst []byte, at queueKey, w waiter) []byte {
@@ -247,25 +284,25 @@ func (v Version) appendStoredRequest(dst []byte, at requestKey, r request) []byt
 	return v.appendSeat(binary.AppendUvarint(dst, r.revision), r.seat)
 }
 
-func (v Version) appendMinimum(dst []byte, at queueKey, asked minimum) []byte {
-	dst = appendText(dst, at.name)
-	dst = binary.AppendUvarint(dst, uint64(at.place))
-	dst = binary.AppendVarint(dst, int64(asked.length))
-	dst = appendText(dst, asked.owner)
+func (v Version) appendMinimum(dst []byte, _ int, t placedTerms) []byte {
+	dst = appendText(dst, t.at.name)
+	dst = binary.AppendUvarint(dst, uint64(t.at.place))
+	dst = binary.AppendVarint(dst, int64(t.atLeast))
+	dst = appendText(dst, t.owner)
 	if v >= version8 {
-		dst = appendText(dst, asked.identity)
+		dst = appendText(dst, t.identity)
 	}
 	return dst
 }
 
-func appendMaximum(dst []byte, at queueKey, length time.Duration) []byte {
-	dst = binary.AppendUvarint(appendText(dst, at.name), uint64(at.place))
-	return binary.AppendVarint(dst, int64(length))
+func appendMaximum(dst []byte, _ int, t placedTerms) []byte {
+	dst = binary.AppendUvarint(appendText(dst, t.at.name), uint64(t.at.place))
+	return binary.AppendVarint(dst, int64(t.atMost))
 }
 
-func (v Version) appendRevoked(dst []byte, at queueKey, r revokedGrant) []byte {
-	dst = binary.AppendUvarint(dst, uint64(at.place))
-	return v.appendRevocation(binary.AppendVarint(dst, int64(r.until)), r.Revocation)
+func (v Version) appendRevoked(dst []byte, _ int, t placedTerms) []byte {
+	dst = binary.AppendUvarint(dst, uint64(t.at.place))
+	return v.appendRevocation(binary.AppendVarint(dst, int64(t.until)), t.revocation)
 }
 
 func (v Version) appendNotice(dst []byte, at noticeKey, r *Revocation) []byte {

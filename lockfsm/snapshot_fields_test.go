@@ -3,7 +3,6 @@ package lockfsm
 import (
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -17,19 +16,20 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 		"lockfsm.session.waiting":         "Restore counts the session's waiters",
 		"lockfsm.session.requests":        "Restore counts the session's stored requests",
 		"lockfsm.session.highestSequence": "Restore finds it among the session's stored requests",
-		"lockfsm.lock.waiters":            "Restore counts the lock's waiters",
+		"lockfsm.holding.state":           "it follows from the session and the terms",
 	})
 	sent := filledMachine()
 	restored := restoreUnchecked(t, sent.Snapshot().Encode())
 	compareAndEmpty(audit, &sent.sessions, &restored.sessions)
 	compareAndEmpty(audit, &sent.ending, &restored.ending)
-	compareAndEmpty(audit, &sent.locks, &restored.locks)
-	compareAndEmpty(audit, &sent.coholders, &restored.coholders)
+	for i, restoredTerms := range restored.sortedTerms() {
+		sentTerms := sent.sortedTerms()[i]
+		audit.Compare(*sentTerms.terms, *restoredTerms.terms)
+		restoredTerms.revocation = sentTerms.revocation // below, only its address would be compared
+	}
+	compareAndEmpty(audit, &sent.grants, &restored.grants)
 	compareAndEmpty(audit, &sent.queue, &restored.queue)
 	compareAndEmpty(audit, &sent.requests, &restored.requests)
-	compareAndEmpty(audit, &sent.minimums, &restored.minimums)
-	compareAndEmpty(audit, &sent.maximums, &restored.maximums)
-	compareAndEmpty(audit, &sent.revoked, &restored.revoked)
 	compareAndEmpty(audit, &sent.notices, &restored.notices)
 	audit.Compare(sent.primary, restored.primary)
 }
@@ -44,7 +44,6 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 		"lockfsm.Machine.admissions":    "it is scratch space for one entry",
 		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",
-		"lockfsm.Machine.cachedLock":    "it is scratch space for one entry",
 	})
 	for _, outer := range []reflect.Type{reflect.TypeFor[Machine](), reflect.TypeFor[state]()} {
 		for field := range outer.Fields() {
@@ -55,14 +54,14 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 	}
 }
 
-// filledMachine returns a machine with one record in each tree, and all fields set. The records name the same session
+// filledMachine returns a machine with a record of each kind, and all fields set. The records name the same session
 // and the same lock, because they can't be read otherwise. Other invariants don't hold.
 func filledMachine() *Machine {
 	m := New()
-	revocation, owner := new(Revocation), new(account)
+	revocation, owner, asked := new(Revocation), new(account), new(terms)
 	f := fieldtest.NewFiller(
-		Newest, SessionID(7), sessionKey(7), revocation, owner,
-		m.sessions, m.ending, m.locks, m.coholders, m.queue, m.requests, m.minimums, m.maximums, m.revoked, m.notices,
+		Newest, SessionID(7), sessionKey(7), revocation, owner, asked,
+		m.sessions, m.ending, m.grants, m.queue, m.requests, m.notices,
 	)
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
@@ -70,17 +69,16 @@ func filledMachine() *Machine {
 	*owner = fieldtest.Fill(f, account{})
 	owner.usage = usage{} // Restore counts it
 	m.ending.set(6, fieldtest.Fill(f, endedSession{}))
-	m.locks.set(nameKey(inQueue.name), fieldtest.Fill(f, lock{}))
-	coholder := fieldtest.Fill(f, lock{})
-	coholder.place = inQueue.place
-	m.coholders.set(inQueue, coholder)
-	m.queue.set(inQueue, fieldtest.Fill(f, waiter{}))
 	m.requests.set(fieldtest.Fill(f, requestKey{}), fieldtest.Fill(f, request{}))
-	m.minimums.set(inQueue, fieldtest.Fill(f, minimum{}))
 	*revocation = fieldtest.Fill(f, Revocation{})
 	revocation.Name = inQueue.name
-	m.maximums.set(inQueue, fieldtest.Fill(f, time.Duration(0)))
-	m.revoked.set(inQueue, fieldtest.Fill(f, revokedGrant{}))
+	limited, revoked, w := fieldtest.Fill(f, holding{}), fieldtest.Fill(f, holding{}), fieldtest.Fill(f, waiter{})
+	*asked = fieldtest.Fill(f, terms{})
+	revoked.terms = &terms{revocation: revocation, until: asked.until}
+	asked.revocation, asked.until = nil, 0
+	m.grants.set(inQueue, limited)
+	m.grants.set(queueKey{inQueue.name, inQueue.place + 1}, revoked)
+	m.queue.set(queueKey{inQueue.name, inQueue.place + 2}, w)
 	m.notices.set(noticeKey{7, revocation.Number}, revocation)
 	return m
 }
@@ -105,13 +103,13 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	return m
 }
 
-// compareAndEmpty compares the only record of two trees. It empties them, so that the structs that contain them can be
+// compareAndEmpty compares the records of two trees. It empties them, so that the structs that contain them can be
 // compared afterwards.
 func compareAndEmpty[K key[K], V any](audit *fieldtest.Audit, sent, restored *tree[K, V]) {
-	var lowest K
-	sentKey, sentValue, _ := sent.ceiling(lowest)
-	restoredKey, restoredValue, _ := restored.ceiling(lowest)
-	audit.Compare(sentKey, restoredKey)
-	audit.Compare(sentValue, restoredValue)
+	for sentKey, sentValue := range sent.all() {
+		restoredKey, restoredValue, _ := restored.ceiling(sentKey)
+		audit.Compare(sentKey, restoredKey)
+		audit.Compare(sentValue, restoredValue)
+	}
 	*sent, *restored = tree[K, V]{}, tree[K, V]{}
 }

@@ -119,15 +119,15 @@ func TestSnapshotStaysWhileItsMachineGoesOn(t *testing.T) {
 	}
 }
 
-// An entry must not reuse the lock that the entry before it looked up: after a snapshot that lock is in a shared node.
+// An entry must not reuse the session that the entry before it looked up: after a snapshot that is in a shared node.
 func TestSnapshotKeepsWhatWasLookedUpLast(t *testing.T) {
 	s := tell(t)
-	a, b := s.open(), s.open()
+	a := s.open()
 	s.acquire(a, 1, Forever)
 	snapshot := s.machine.Snapshot()
-	require.Equal(t, Waiting, s.acquire(b, 1, Forever).Status)
-	kept, _ := snapshot.locks.get("lock")
-	require.Zero(t, kept.waiters)
+	require.Equal(t, Waiting, s.acquire(a, 2, Forever).Status)
+	kept, _ := snapshot.sessions.get(sessionKey(a))
+	require.Zero(t, kept.waiting)
 }
 
 // The same from another goroutine: the race detector finds writes to shared nodes.
@@ -156,7 +156,7 @@ func TestSnapshotStaysWhileEverythingInItEnds(t *testing.T) {
 		}
 		require.Zero(t, s.machine.sessions.len())
 		require.Zero(t, s.machine.ending.len())
-		require.Zero(t, s.machine.locks.len())
+		require.Zero(t, s.machine.grants.len())
 		require.Empty(t, s.machine.accounts)
 		require.Equal(t, expected, <-encoded)
 		require.Equal(t, expected, snapshot.Encode())
@@ -204,6 +204,13 @@ func TestRestoreOfDamagedBytes(t *testing.T) {
 	require.ErrorIs(t, err, ErrVersion)
 }
 
+func (m *Machine) editFirst(name string) *holding { return m.grants.edit(m.firstGrant(name).queueKey) }
+
+func (m *Machine) movePlace(name string, to Place) {
+	h, _ := m.grants.delete(m.firstGrant(name).queueKey)
+	m.grants.set(queueKey{name, to}, h)
+}
+
 // Each of these snapshots is well-formed and violates an invariant.
 func TestRestoreRefusesBrokenInvariants(t *testing.T) {
 	for _, broken := range []struct {
@@ -213,13 +220,13 @@ func TestRestoreRefusesBrokenInvariants(t *testing.T) {
 		{"the time is not a cluster time", func(m *Machine) { m.time = -1 }},
 		{"two sessions were opened with one nonce", func(m *Machine) { m.sessions.edit(2).nonce = 5 }},
 		{"it has a token that was never granted", func(m *Machine) { m.lastToken = 2 }},
-		{"the indexes of grants do not match the locks", func(m *Machine) { m.locks.edit("third").token = 1 }},
-		{"it was granted in the future", func(m *Machine) { m.locks.edit("third").place = 99 }},
+		{"the indexes of grants do not match the locks", func(m *Machine) { m.editFirst("third").token = 1 }},
+		{"it was granted in the future", func(m *Machine) { m.editFirst("third").since = time.Hour }},
 		{"its TTL or its owner is not allowed", func(m *Machine) { m.sessions.edit(2).ttl = 1 }},
 		{"its deadline is not one TTL after an entry", func(m *Machine) { m.sessions.edit(2).deadline = time.Hour }},
 		{"it is not named by an entry", func(m *Machine) { m.sessions.set(99, session{ttl: MinTTL, deadline: MinTTL}) }},
 		{"its time is over", func(m *Machine) { m.queue.edit(queueKey{"lock", 4}).until = m.time }},
-		{"it came before the holder, or in the future", func(m *Machine) { m.locks.edit("lock").place = 4 }},
+		{"it came before the holder, or in the future", func(m *Machine) { m.movePlace("lock", 4) }},
 		{"its request is not stored", func(m *Machine) { m.requests.delete(requestKey{2, 1}) }},
 		{"its stored request is another one", func(m *Machine) { m.requests.edit(requestKey{2, 1}).status = OK }},
 		{"it waits in no queue", func(m *Machine) { m.requests.edit(requestKey{2, 7}).status = Waiting }},
@@ -229,12 +236,12 @@ func TestRestoreRefusesBrokenInvariants(t *testing.T) {
 		{"it was canceled before it arrived", func(m *Machine) { m.requests.edit(requestKey{1, 8}).status = Busy }},
 		{"it is acknowledged and still stored", func(m *Machine) { m.sessions.edit(1).acknowledged = 3 }},
 		{"it has no session or no number", func(m *Machine) { m.requests.set(requestKey{2, 0}, request{kind: kindAcquire, status: Canceled}) }},
-		{"its name or its value is not allowed", func(m *Machine) { m.locks.edit("third").value = make([]byte, MaxValue+1) }},
+		{"its name or its value is not allowed", func(m *Machine) { m.editFirst("third").value = make([]byte, MaxValue+1) }},
 		{"its value is not allowed", func(m *Machine) { m.queue.edit(queueKey{"lock", 4}).value = make([]byte, MaxValue+1) }},
-		{"snapshot contradicts itself (byte", func(m *Machine) { m.locks.delete("lock") }},
-		{"snapshot contradicts itself (byte", func(m *Machine) { m.locks.edit("third").session = 77 }},
-		{"snapshot contradicts itself (byte", func(m *Machine) { m.queue.edit(queueKey{"lock", 4}).session = 77 }},
-		{"snapshot contradicts itself (byte", func(m *Machine) { m.requests.set(requestKey{77, 1}, request{}) }},
+		{"the lock is free", func(m *Machine) { m.grants.delete(m.firstGrant("lock").queueKey) }},
+		{"its holder's session has ended", func(m *Machine) { m.editFirst("third").session = 77 }},
+		{"its session has ended", func(m *Machine) { m.queue.edit(queueKey{"lock", 4}).session = 77 }},
+		{"answers are stored for a session that has ended", func(m *Machine) { m.requests.set(requestKey{77, 1}, request{}) }},
 	} {
 		s := busy(t)
 		broken.damage(s.machine)
@@ -249,14 +256,14 @@ func TestCheckComparesDerivedTrees(t *testing.T) {
 	for sentence, damage := range map[string]func(m *Machine){
 		"the index of deadlines does not match the sessions": func(m *Machine) { m.sessionsByDeadline.set(expiryKey{1, 1}, struct{}{}) },
 		"the indexes of waiters do not match the queues":     func(m *Machine) { m.waitersByDeadline.delete(deadlineKey{61 * time.Second, 4}) },
-		"a free lock has waiters":                            func(m *Machine) { m.queue.set(queueKey{"free", 9}, waiter{session: 1, until: Forever}) },
+		"a lock miscounts its waiters":                       func(m *Machine) { m.queued["lock"]++ },
 		"it is not found by its session and its deadline":    func(m *Machine) { m.waitersBySession.set(waitKey{2, 4}, "third") },
 		"it is not found by its token":                       func(m *Machine) { m.lockByToken.set(1, "third") },
 		"it is not found by its nonce and its deadline":      func(m *Machine) { m.sessionByNonce.set(nonceKey{nonce: 5}, 2) },
 		"it miscounts its locks, waiters or requests":        func(m *Machine) { m.sessions.edit(1).held++ },
 		"answers are stored for a session that has ended":    func(m *Machine) { m.requests.set(requestKey{77, 1}, request{}) },
-		"its holder's session has ended":                     func(m *Machine) { m.locks.edit("third").session = 77 },
-		"there are more sessions or locks than allowed":      func(m *Machine) { m.locks.count = MaxLocks + 1 },
+		"its holder's session has ended":                     func(m *Machine) { m.editFirst("third").session = 77 },
+		"there are more sessions or locks than allowed":      func(m *Machine) { m.lockByToken.count = MaxLocks + 1 },
 	} {
 		s := busy(t)
 		require.NoError(t, s.machine.Check())

@@ -26,19 +26,12 @@ type primary struct {
 
 	sessions tree[sessionKey, session]
 	ending   tree[sessionKey, endedSession]
-	locks    tree[nameKey, lock]       // the oldest grant of each lock that is taken
-	queue    tree[queueKey, waiter]    // the waiters of each lock, in order of their places
-	requests tree[requestKey, request] // stored answers, and Acquires that still wait
-	minimums tree[queueKey, minimum]   // of the holders and waiters that have asked for one; empty below version 4
-
-	// These are empty below version 7.
-	maximums tree[queueKey, time.Duration] // of the waiters and holders that have asked for one, until they are revoked
-	revoked  tree[queueKey, revokedGrant]  // whose locks are still unavailable
-	notices  tree[noticeKey, *Revocation]  // that the clients of the sessions have not acknowledged
+	grants   tree[queueKey, holding]      // of each lock, the oldest first
+	queue    tree[queueKey, waiter]       // the waiters of each lock, in order of their places
+	requests tree[requestKey, request]    // stored answers, and Acquires that still wait
+	notices  tree[noticeKey, *Revocation] // that the clients of the sessions have not acknowledged; empty below version 7
 
 	rulesRequired bool // false below version 8
-
-	coholders tree[queueKey, lock] // the grants that are not the oldest of their lock; empty below version 9
 }
 
 // indexes are secondary indexes. They follow from the primary part and are rebuilt by Restore.
@@ -52,7 +45,8 @@ type indexes struct {
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
 	revocationsByTime  tree[deadlineKey, string] // grants by the end of their maximum time, or of their wait once revoked
 	accounts           accounts
-	textBytes          int64 // of the names and values of locks and waiters, revocations and identities
+	queued             map[string]int // the length of each queue that is not empty
+	variableBytes      int64          // the share in Bytes of names, values, terms, revocations and identities
 
 	// These have the shares: the grants of semaphores and of shared locks.
 	sharesByToken   tree[shareKey, string]
@@ -99,40 +93,6 @@ type endedSession struct {
 // one has a number up to sequence, and acknowledges no more than the session had then.
 type refusal struct{ sequence, acknowledged Sequence }
 
-// lock is one grant of a lock. A free lock is not in the state: the next token comes from a counter of the whole
-// machine, so nothing about the lock needs to be stored.
-//
-// Invariants: the session lives or is ending, or is zero: then the lock is kept, and its minimum time is not over or
-// awaits its step. The token is zero only between the end of a lock's last grant and the next, within one entry.
-type lock struct {
-	token   Token
-	session SessionID // the holder; zero: the lock has none any more, and is kept
-	place   Place     // of the Acquire that was granted
-	since   time.Duration
-	sinceAt UnixTime
-	value   []byte
-	shape   Shape
-	seat    Seat
-	waiters int32 // the length of the lock's queue, in its oldest grant; zero in the others
-}
-
-// summand is what a grant adds to Result.HeldTokens. No two grants have the same, or one could hide the loss of the
-// other. No token has the highest bit.
-func (l *lock) summand() uint64 {
-	if l.shape == Shared {
-		return 1<<63 + uint64(l.place)
-	}
-	return uint64(l.token)
-}
-
-// sharePlace returns the place of a share, and zero for an exclusive grant, which clients name by its token alone.
-func (l *lock) sharePlace() Place {
-	if l.shape == Exclusive {
-		return 0
-	}
-	return l.place
-}
-
 // waiter is a queued Acquire.
 //
 // Invariants: the session lives or is ending. until is Forever or after the machine's time, unless the wait's end
@@ -143,6 +103,7 @@ type waiter struct {
 	since    time.Duration
 	until    time.Duration // the end of a bounded wait, or Forever
 	value    []byte
+	terms    *terms
 	shape    Shape
 }
 

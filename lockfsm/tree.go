@@ -243,6 +243,16 @@ func (t *tree[K, V]) delete(k K) (value V, found bool) {
 	return t.deleteFromAbove(k)
 }
 
+// index sets a pair if change is positive, and deletes it otherwise. So one function can both add a record to the
+// indexes and take it out, and can't forget one of them in one direction.
+func (t *tree[K, V]) index(k K, value V, change int) {
+	if change > 0 {
+		t.set(k, value)
+	} else {
+		t.delete(k)
+	}
+}
+
 // deleteFromAbove is delete for the cases in which nodes may have to be merged or the key is in an inner node.
 func (t *tree[K, V]) deleteFromAbove(k K) (value V, found bool) {
 	t.finger = finger[K, V]{}

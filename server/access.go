@@ -59,13 +59,13 @@ func (s *Server) restartWatchers() {
 	waiting := s.watchers.byDue
 	s.watchers.byDue = nil
 	for _, w := range waiting {
-		if w.call == 0 {
+		if w.call == nil {
 			continue
 		}
-		s.watchers.remove(w)
-		s.start(w.asked)
-		if again := s.watchers.calls[w.asked.ID]; again != nil {
-			again.due = w.due // its client takes a late progress mark for a broken connection
+		c := s.watchers.remove(w)
+		s.calls.move(c, inHand)
+		if s.start(c); c.stage == forEvents {
+			c.watcher.due = w.due // its client takes a late progress mark for a broken connection
 		}
 	}
 }
@@ -100,19 +100,19 @@ func (g *gate) visible(from Origin, prefix string) access.Prefixes {
 
 // authorize reports whether a call may start, and refuses it if not. It runs in the step that proposes the call's
 // command, so no command gets into the log under rules that are no longer in force.
-func (s *Server) authorize(c Call) bool {
+func (s *Server) authorize(c *call) bool {
 	if s.gate.rules == nil {
 		return s.servesWithoutRules(c)
 	}
 	need := s.needOf(c)
 	served := s.servesUnderRules(c, need)
 	if served && need.IsAdministrative() {
-		s.gate.administrative = append(s.gate.administrative, c)
+		s.gate.administrative = append(s.gate.administrative, c.Call)
 	}
 	return served
 }
 
-func (s *Server) servesUnderRules(c Call, need access.Need) bool {
+func (s *Server) servesUnderRules(c *call, need access.Need) bool {
 	if s.gate.rightsOf(c.From.Identity).Meet(need) {
 		return true
 	}
@@ -126,17 +126,17 @@ func (s *Server) servesUnderRules(c Call, need access.Need) bool {
 	}
 	if mayBeRetry && s.gate.enforces() && s.machine.Revision() < uint64(s.gate.otherRulesThrough) {
 		// A denial is final, so the caller would never learn of a grant that an earlier copy in the log brings it.
-		s.refuse(c.ID, Overloaded, "the leader has yet to apply the requests that were allowed by earlier access rules")
+		s.refuse(c, Overloaded, "the leader has yet to apply the requests that were allowed by earlier access rules")
 		return false
 	}
 	return s.deny(c, need)
 }
 
 // needOf returns what a call demands of its caller. For a set that is the first of its needs that is not met, if any.
-func (s *Server) needOf(c Call) access.Need {
+func (s *Server) needOf(c *call) access.Need {
 	need := operation.Of(c.Request).Needs
-	if item := s.batches.item(c.ID); item != nil && need != toKeep {
-		for _, name := range item.Names {
+	if t, is := c.Request.(*ticket); is && need != toKeep {
+		for _, name := range t.Names {
 			if need = access.On(name, access.Lock); !s.gate.rightsOf(c.From.Identity).Meet(need) {
 				break
 			}
@@ -147,7 +147,7 @@ func (s *Server) needOf(c Call) access.Need {
 
 // findRetry reports whether the lock machine would remember the answer to a call, and whether that answer is
 // decided already.
-func (s *Server) findRetry(c Call) (remembered, executed bool) {
+func (s *Server) findRetry(c *call) (remembered, executed bool) {
 	if c.From.Identity == "" {
 		return false, false
 	}
@@ -166,22 +166,27 @@ func (s *Server) findRetry(c Call) (remembered, executed bool) {
 
 // numberedAcquire returns the Acquire that a request stands for, and whether the lock machine would remember its
 // answer.
-func (s *Server) numberedAcquire(c Call) (lockfsm.Acquire, bool) {
+func (s *Server) numberedAcquire(c *call) (lockfsm.Acquire, bool) {
 	switch r := c.Request.(type) {
 	case lockfsm.Acquire:
 		return r, r.Sequence != 0
-	case Hold:
-		return s.holdOf(c.ID, r).acquire(), r.Ticket != 0
+	case *ticket:
+		if r.Action == HoldTicket {
+			return s.nextAcquire(r), r.Ticket != 0
+		}
 	}
 	return lockfsm.Acquire{}, false
 }
 
 // deny records that a caller does not meet a need, and reports whether its call is served all the same.
-func (s *Server) deny(c Call, need access.Need) (served bool) {
+func (s *Server) deny(c *call, need access.Need) (served bool) {
 	_, disables := c.Request.(DisableRules)
 	denied := Denied{
 		From: c.From, Request: c.Request, Detail: need.Denial(access.Identity(c.From.Identity)),
 		Served: !s.gate.enforces() && !disables,
+	}
+	if t, is := c.Request.(*ticket); is {
+		denied.Request = t.request()
 	}
 	s.gate.denied = append(s.gate.denied, denied)
 	if denied.Served {
@@ -191,6 +196,6 @@ func (s *Server) deny(c Call, need access.Need) (served bool) {
 	if c.From.Identity == "" {
 		refusal.Denial = Unauthenticated
 	}
-	s.reply(c.ID, refusal)
+	s.reply(c, refusal)
 	return false
 }

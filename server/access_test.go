@@ -49,8 +49,14 @@ func TestEveryOperationStatesItsNeedAndRefusesACallerWithoutAnIdentity(t *testin
 	rules := giving(access.OnNames|access.Manage, "")
 	c.setRules(rules)
 	proposed := c.leader().server.Statistics().Proposed
+	requests := []Request{Hold{}, Unhold{}}
 	for kind := range handlers {
-		request := reflect.Zero(kind).Interface()
+		if kind != reflect.TypeFor[*ticket]() {
+			requests = append(requests, reflect.Zero(kind).Interface())
+		}
+	}
+	for _, request := range requests {
+		kind := reflect.TypeOf(request)
 		require.True(t, rules.RightsOf(team).Meet(operation.Of(request).Needs), "%v has no Needs in the table of operations", kind)
 		require.Equal(t, Unauthenticated, denialOf(c.askAs("", request)), kind)
 	}

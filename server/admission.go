@@ -38,15 +38,17 @@ func (s *Server) obstacle(command lockfsm.Command, by asker) limitRefusal {
 // hasRoomFor tells whether the calls in flight leave room for a request. The last eighth of MaxCalls is a reserve, half
 // of it for renewals and half for giving back, so that neither can use up what the other needs.
 func (s *Server) hasRoomFor(request Request) bool {
-	calls, limit := s.inFlight(), s.config.MaxCalls
+	calls, limit := s.calls.inFlight, s.config.MaxCalls
 	if 2*calls < limit || calls >= limit {
 		return calls < limit
 	}
 	switch r := request.(type) {
 	case lockfsm.Renew:
 		return len(r.Sessions) != 1 || s.admitRenewal(r.Sessions[0])
-	case Hold:
-		return r.Ticket == 0 || s.admitRenewal(r.Ticket)
+	case *ticket:
+		if r.Action == HoldTicket {
+			return r.Ticket == 0 || s.admitRenewal(r.Ticket)
+		}
 	}
 	if givesBack(request) {
 		return 16*(calls-len(s.renewals.preferred)) < 15*limit
@@ -72,9 +74,11 @@ func (s *Server) admitRenewal(session lockfsm.SessionID) bool {
 
 // givesBack tells whether a request ends a grant, a wait or a session.
 func givesBack(request Request) bool {
-	switch request.(type) {
-	case lockfsm.Release, lockfsm.Cancel, lockfsm.Close, lockfsm.Revoke, Unhold:
+	switch r := request.(type) {
+	case lockfsm.Release, lockfsm.Cancel, lockfsm.Close, lockfsm.Revoke:
 		return true
+	case *ticket:
+		return r.Action != HoldTicket
 	}
 	return false
 }
@@ -82,11 +86,11 @@ func givesBack(request Request) bool {
 // crowdsOut tells whether a request for a session or a lock would take room that is kept for renewals and releases:
 // the last eighth of the calls in flight, or the second half of the entries that may be uncommitted.
 func (s *Server) crowdsOut(command lockfsm.Command) bool {
-	return addsToState(command) && (s.onlyReserveIsLeft() || 2*s.calls.bytes >= s.config.Raft.MaxUncommittedBytes)
+	return addsToState(command) && (s.onlyReserveIsLeft() || 2*s.proposals.bytes >= s.config.Raft.MaxUncommittedBytes)
 }
 
 // onlyReserveIsLeft tells whether the calls in flight have reached the last eighth of MaxCalls.
-func (s *Server) onlyReserveIsLeft() bool { return 8*s.inFlight() >= 7*s.config.MaxCalls }
+func (s *Server) onlyReserveIsLeft() bool { return 8*s.calls.inFlight >= 7*s.config.MaxCalls }
 
 // isNew tells whether a command is an Acquire that may add a lock or a waiter, whatever it acknowledges.
 func (s *Server) isNew(command lockfsm.Command) bool {
@@ -111,7 +115,7 @@ func addsToState(command lockfsm.Command) bool {
 func (s *Server) lackOfMemory(command lockfsm.Command, by asker) string {
 	member, budget := s.node.SmallestBudget()
 	// Commands that are proposed and not applied yet may add to the state as well.
-	used := s.machine.Bytes() + s.calls.growth + s.inheritedGrowth
+	used := s.machine.Bytes() + s.proposals.growth + s.inheritedGrowth
 	if budget == 0 || used+maxGrowth <= budget {
 		return ""
 	}

@@ -114,37 +114,37 @@ func (s *Server) publishEvents() {
 func (s *Server) answer(index raft.Index) {
 	for i := range s.applied.Settled {
 		settled := &s.applied.Settled[i]
-		for _, w := range s.calls.takeWaiters(settled.Place) {
-			s.reply(w.call, settled.Result)
+		for _, c := range s.calls.takeWaiters(settled.Place) {
+			s.decide(c, settled.Result)
 		}
 	}
-	// The table holds only proposals of this term, and an entry at such an index is the one proposed. Any other entry
-	// there would be another leader's, and its term would have ended this one.
-	p, found := s.calls.takeProposal(index)
-	if !found {
+	// These are only proposals of this term, and an entry at such an index is the one proposed. Any other entry there
+	// would be another leader's, and its term would have ended this one.
+	var p proposal
+	if !s.proposals.take(index, &p) {
 		return
 	}
-	for i, r := range p.renewals {
-		s.answerRenewal(r, p.by, s.applied.Renewals[i].Status)
+	for i, c := range p.renewals {
+		s.answerRenewal(c, p.by, s.applied.Renewals[i].Status)
 	}
 	if p.renewals == nil {
-		s.answerProposal(p)
+		s.answerProposal(&p)
 	}
 }
 
-func (s *Server) answerRenewal(r renewal, by asker, status lockfsm.Status) {
+func (s *Server) answerRenewal(c *call, by asker, status lockfsm.Status) {
 	var refusal Answer
-	if objections := s.objectionsToRenewal(r); objections != 0 {
-		by.Origin = r.from // an entry with a foreign session has one identity, but many addresses
-		refusal = s.settleObjections(by, lockfsm.Renew{Sessions: []lockfsm.SessionID{r.session}}, objections)
+	if objections := s.objectionsToRenewal(c); objections != 0 {
+		by.Origin = c.From // an entry with a foreign session has one identity, but many addresses
+		refusal = s.settleObjections(by, lockfsm.Renew{Sessions: []lockfsm.SessionID{c.renewal.session}}, objections)
 	}
 	assertRefused(refusal, status)
 	switch {
-	case r.call == 0:
+	case c.stage == ended:
 	case refusal != nil:
-		s.reply(r.call, refusal)
+		s.reply(c, refusal)
 	default:
-		s.reply(r.call, s.renewed(r, status))
+		s.decide(c, s.renewed(c.renewal, status))
 	}
 }
 
@@ -170,51 +170,61 @@ func (s *Server) ownResult() lockfsm.Result {
 
 const sharedToken = "the lock is shared, and all its holders have this token: name one of them by its place, too"
 
-func (s *Server) answerProposal(p proposal) {
+func (s *Server) answerProposal(p *proposal) {
 	result, refusal := s.ownResult(), s.settleObjections(p.by, p.command, s.applied.Objections)
 	assertRefused(refusal, result.Status)
 	if result.Current != 0 && !s.learnsHolder(p.by, p.command, result) {
 		result.Current = 0
 	}
-	acquire, _ := p.command.(lockfsm.Acquire)
-	_, closes := p.command.(lockfsm.Close)
-	revoke, revokes := p.command.(lockfsm.Revoke)
-	switch {
-	case p.abandoned && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting):
-		s.withdraw(lockfsm.Withdraw{Name: acquire.Name, Place: lockfsm.Place(p.index)})
-	case p.hold != nil:
-		p.hold.refusal = refusal
-	case p.call == 0:
+	switch c := p.call; {
+	case p.ticket != nil:
+		p.ticket.refusal = refusal
+	case c == nil:
+	case c.stage == ended:
+		if _, acquires := p.command.(lockfsm.Acquire); acquires && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting) {
+			s.withdrawUnnumbered(c, lockfsm.Place(p.index))
+		}
 	case refusal != nil:
-		s.reply(p.call, refusal)
+		s.reply(c, refusal)
 	case result.Status == lockfsm.SharedToken: // released clients don't know that status
-		s.refuse(p.call, Invalid, sharedToken)
-	case revokes:
-		s.reply(p.call, s.revoked(revoke, result))
-	case closes && s.machine.Ending(result.Session):
-		s.calls.closing[p.call] = result
-	case result.Status == lockfsm.Waiting:
-		s.addWaiter(result.Place, waiter{p.call, acquire})
-		if acquire.Sequence == 0 {
-			s.queued = append(s.queued, Queued{p.call, result.Place})
-		}
+		s.refuse(c, Invalid, sharedToken)
 	default:
-		if _, resumed := p.command.(lockfsm.Withdraw); resumed {
-			result.Status = lockfsm.Canceled
-		}
-		s.reply(p.call, result)
+		s.answerCommand(c, p.command, result)
 	}
+}
+
+// answerCommand answers the call of an executed command, or lets it wait for what the command has only begun.
+func (s *Server) answerCommand(c *call, command lockfsm.Command, result lockfsm.Result) {
+	switch command := command.(type) {
+	case lockfsm.Acquire:
+		if result.Status == lockfsm.Waiting {
+			if s.addWaiter(c, result.Place); command.Sequence == 0 {
+				s.queued = append(s.queued, Queued{c.ID, result.Place})
+			}
+			return
+		}
+	case lockfsm.Close:
+		if s.machine.Ending(result.Session) {
+			s.calls.move(c, forClearing)
+			c.closed = new(result)
+			return
+		}
+	case lockfsm.Revoke:
+		s.reply(c, s.revoked(command, result))
+		return
+	case lockfsm.Withdraw: // of a wait that was to be resumed
+		result.Status = lockfsm.Canceled
+	}
+	s.decide(c, result)
 }
 
 // addWaiter lets a call wait at a place. If its client has repeated it many times without hanging up, the oldest copy
 // is answered.
-func (s *Server) addWaiter(place lockfsm.Place, w waiter) {
-	if copies := s.calls.waiting[place]; len(copies) >= maxCopies {
-		oldest := copies[0].call
-		s.calls.hangup(oldest) // it has a sequence number, so nothing is to be withdrawn
-		s.refuse(oldest, Unknown, "the request was repeated, and the newer calls wait for the lock in its place")
+func (s *Server) addWaiter(c *call, place lockfsm.Place) {
+	if copies := s.calls.byPlace[place]; len(copies) >= maxCopies {
+		s.refuse(copies[0], Unknown, "the request was repeated, and the newer calls wait for the lock in its place")
 	}
-	s.calls.addWaiter(place, w)
+	s.calls.enqueue(c, place)
 }
 
 // takeSnapshot takes a snapshot when the log has grown enough, or when a damaged file has to be replaced. It returns

@@ -153,6 +153,7 @@ func (item *BatchItem) refused(state HoldState, code ItemCode, message string) I
 	return answer
 }
 
+// request returns the Hold or the Unhold by which the audit log names an item.
 func (item *BatchItem) request() Request {
 	if item.Action == HoldTicket {
 		return item.Hold

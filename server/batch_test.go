@@ -29,10 +29,8 @@ func statesIn(answer Answer) (states []HoldState) {
 
 func (c *cluster) requireNothingInFlight() {
 	s := c.leader().server
-	require.Zero(c.t, s.inFlight())
-	require.Empty(c.t, s.holds)
-	require.Empty(c.t, s.batches.calls)
-	require.Empty(c.t, s.batches.parts)
+	require.Zero(c.t, s.calls.lists)
+	require.Empty(c.t, s.calls.byID)
 }
 
 func (c *cluster) requireDeferred(code ItemCode, h Hold) {
@@ -178,6 +176,5 @@ func TestABatchFailsAsAWholeWithItsLeader(t *testing.T) {
 	c.until(func() bool { return cut.server.node.Leader() == 0 })
 	require.Equal(t, Unknown, c.answers[waiting].(Refusal).Reason)
 	require.Equal(t, Unknown, c.answers[renewing].(Refusal).Reason)
-	require.Empty(t, cut.server.batches.parts)
-	require.Empty(t, cut.server.batches.calls)
+	require.Zero(t, cut.server.calls.lists)
 }

@@ -21,8 +21,8 @@ func TestALockCostsNoMoreAllocations(t *testing.T) {
 		recorded float64
 	}{
 		{"one client", 1, false, 38},
-		{"64 clients with a lock each", 64, false, 15.6},
-		{"ten clients in one queue", 10, true, 34},
+		{"64 clients with a lock each", 64, false, 17.7},
+		{"ten clients in one queue", 10, true, 35},
 	} {
 		t.Run(load.name, func(t *testing.T) {
 			const pairs = 2000

@@ -13,18 +13,19 @@
 //
 // The table in operations.go has one row for each type of request, with its traits and the function that executes it.
 //
-// A command is validated, encoded and proposed. The call then waits in the table under the index of its log entry.
-// When that entry is applied, the call gets the lock machine's result. An Acquire that has to queue waits on, under its
-// place in the queue, until a later entry settles it. Renewals that arrive close together share one entry, unless one
-// of them is urgent (renewal.go).
+// Each call has one record, which is in one stage at a time: what the call waits for (table.go). reply.go has the three
+// ways in which it ends.
+//
+// A command is validated, encoded and proposed. When its entry is applied, the call gets the lock machine's result. An
+// Acquire that has to queue waits on, under its place in the queue, until a later entry settles it. Renewals that
+// arrive close together share one entry, unless one of them is urgent (renewal.go).
 //
 // A query waits until consensus has confirmed how far the node must have applied the log, and is then answered from the
 // lock machine. Every member answers queries: a follower has its leader confirm the read. A query may rest on the
 // leader's lease instead. That saves a round of messages, and trusts the clocks.
 //
-// A Hold combines commands for clients that want to know few rules (hold.go). It is answered from the lock machine when
-// its renewal is applied. A HoldBatch carries the Holds of many tickets, each of which runs as a call of its own
-// (batch_call.go).
+// A ticket combines commands for clients that want to know few rules (ticket.go). It is answered from the lock machine
+// when its renewal is applied. A HoldBatch carries many tickets (batch_call.go), and a Hold or an Unhold one.
 //
 // # Events
 //

@@ -89,7 +89,7 @@ func (s *Server) proposeTimeEntry(command lockfsm.Command) {
 		s.expiry.notBefore = s.now + s.config.Raft.Heartbeat
 		return
 	}
-	s.expiry.pending = s.calls.proposed[len(s.calls.proposed)-1].index
+	s.expiry.pending = s.proposals.lastIndex()
 }
 
 // awaitsTime tells whether anything ends by time: a session, a wait, or the minimum time of a lock whose session has

@@ -9,8 +9,7 @@ import (
 // handover is the state of a leadership transfer.
 type handover struct {
 	stopping bool
-	calls    []CallID      // Transfer calls that wait for its end
-	due      time.Duration // when they are told that the outcome is unknown
+	due      time.Duration // when the Transfer calls are told that the outcome is unknown
 }
 
 // handOver asks consensus to transfer leadership. From then on consensus accepts no commands, so the renewals that wait
@@ -21,17 +20,16 @@ func (s *Server) handOver(to raft.ID) error {
 }
 
 // transfer starts a leadership transfer. The call is answered when the transfer is complete or was given up.
-func (s *Server) transfer(call Call, t Transfer) {
-	id := call.ID
+func (s *Server) transfer(c *call, t Transfer) {
 	switch err := s.handOver(t.To); {
 	case err == raft.ErrNotMember && t.To == s.config.Raft.ID:
-		s.refuse(id, Invalid, "that member leads already")
+		s.refuse(c, Invalid, "that member leads already")
 	case err == raft.ErrNotMember:
-		s.refuse(id, Invalid, "there is no such other member to hand over to")
+		s.refuse(c, Invalid, "there is no such other member to hand over to")
 	case err != nil:
-		s.refuse(id, reasonOf(err), clientMessage(err))
+		s.refuse(c, reasonOf(err), clientMessage(err))
 	default:
-		s.handover.calls = append(s.handover.calls, id)
+		s.calls.move(c, forHandover)
 		s.handover.due = s.now + 3*s.node.ElectionTime()
 	}
 }
@@ -51,19 +49,18 @@ func (s *Server) Stopped() bool { return s.handover.stopping && !s.leads() }
 
 // noteHandover answers the Transfer calls when the transfer has ended.
 func (s *Server) noteHandover() {
-	if len(s.handover.calls) == 0 || s.node.Status().Transfer != 0 {
+	if s.calls.len(forHandover) == 0 || s.node.Status().Transfer != 0 {
 		return
 	}
 	leader := s.node.Leader()
 	if leader == 0 && s.now < s.handover.due {
 		return // the new leader has not sent anything yet
 	}
-	for _, id := range s.handover.calls {
+	for _, c := range s.calls.all(forHandover) {
 		if leader == 0 || s.leads() {
-			s.refuse(id, Unknown, "no other member was seen to take over in time")
+			s.refuse(c, Unknown, "no other member was seen to take over in time")
 		} else {
-			s.reply(id, Transferred{Leader: leader})
+			s.reply(c, Transferred{Leader: leader})
 		}
 	}
-	s.handover.calls = nil
 }

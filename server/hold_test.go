@@ -43,7 +43,7 @@ func TestOneCallGrantsAndRenews(t *testing.T) {
 		require.Equal(t, HoldLost, c.stateOf(h))
 	}
 	require.EqualValues(t, 1, c.leader().server.machine.Counts().Grants)
-	require.Empty(t, c.leader().server.holds)
+	require.Empty(t, c.leader().server.calls.byID)
 }
 
 func TestAHoldWaitsForAThirdOfItsTTLAndKeepsItsPlace(t *testing.T) {
@@ -65,7 +65,7 @@ func TestAHoldWaitsForAThirdOfItsTTLAndKeepsItsPlace(t *testing.T) {
 		c.pass(maxHoldWait)
 		require.NotContains(t, c.answers, hungUp)
 		require.Empty(t, c.leader().server.holdTimeouts)
-		require.Zero(t, c.leader().server.inFlight())
+		require.Zero(t, c.leader().server.calls.inFlight)
 	}
 }
 

@@ -1,23 +1,19 @@
 package server
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"lockd/lockfsm"
 	"lockd/raft"
 )
 
-// leaderless holds the commands that arrive between two leaders. When a leader fails, thousands of clients turn to the
-// other members at once. If they were all refused, they would try again and again until a leader is elected, and the
-// election would have to wait for the processor.
+// leaderless says for how long commands are held that arrive between two leaders. When a leader fails, thousands of
+// clients turn to the other members at once. If they were all refused, they would try again and again until a leader is
+// elected, and the election would have to wait for the processor.
 type leaderless struct {
 	leader raft.ID       // the leader when noteLeaderLoss last ran
 	term   raft.Term     // the term at that time
 	until  time.Duration // commands are held until then
-	held   map[CallID]Call
-	weight int // of the held calls
 
 	expectedUntil time.Duration // see leaderlessTimeouts
 }
@@ -49,31 +45,25 @@ func (s *Server) awaitsLeader() bool {
 	return s.node.Leader() == 0 && s.now < s.leaderless.until && !s.handover.stopping
 }
 
-func (s *Server) deferCall(c Call) {
-	if s.inFlight() >= s.config.MaxCalls {
-		s.refuse(c.ID, Overloaded, "")
-		return
+func (s *Server) deferCall(c *call) {
+	if s.calls.inFlight >= s.config.MaxCalls {
+		s.refuse(c, Overloaded, "")
+	} else {
+		s.calls.move(c, forLeader)
 	}
-	if s.leaderless.held == nil {
-		s.leaderless.held = map[CallID]Call{}
-	}
-	s.leaderless.held[c.ID] = c
-	s.leaderless.weight += c.weight()
 }
 
 // dispatchHeld handles the held commands when the wait is over. If this member leads now, it proposes them; otherwise
 // it names the leader. Renewals come first.
 func (s *Server) dispatchHeld() {
-	if len(s.leaderless.held) == 0 || s.awaitsLeader() {
+	if s.calls.len(forLeader) == 0 || s.awaitsLeader() {
 		return
 	}
-	held := s.leaderless.held
-	s.leaderless.held, s.leaderless.weight = nil, 0
-	inOrder := slices.Sorted(maps.Keys(held))
+	held := s.calls.take(forLeader)
 	for _, renewals := range []bool{true, false} {
-		for _, id := range inOrder {
-			if _, is := held[id].Request.(lockfsm.Renew); is == renewals {
-				s.dispatch(held[id])
+		for _, c := range held {
+			if _, is := c.Request.(lockfsm.Renew); is == renewals {
+				s.dispatch(c)
 			}
 		}
 	}

@@ -52,7 +52,7 @@ func TestCommandsWaitForTheNextLeader(t *testing.T) {
 		require.Equal(t, Refusal{Reason: NotLeader, Leader: c.leader().id, Detail: defaultDetails[NotLeader]}, c.answers[locks[i]])
 		require.Equal(t, Refusal{Reason: NotLeader, Leader: c.leader().id, Detail: defaultDetails[NotLeader]}, c.answers[renewals[i]])
 	}
-	require.Zero(t, left[0].server.inFlight()+left[1].server.inFlight())
+	require.Zero(t, left[0].server.calls.inFlight+left[1].server.calls.inFlight)
 }
 
 func TestCommandsDoNotWaitForALeaderForEver(t *testing.T) {
@@ -108,7 +108,7 @@ func TestAHeldRenewalComesBeforeTheEndOfItsSession(t *testing.T) {
 		return left < heartbeat
 	})
 	c.next++
-	m.server.leaderless.held = map[CallID]Call{c.next: {ID: c.next, Request: renew(session)}}
+	m.server.deferCall(m.server.calls.add(Call{ID: c.next, Request: renew(session)}, &traits{}))
 	c.now += left
 	m.inbox = append(m.inbox, raft.Timeout{})
 	c.settle()
@@ -122,6 +122,6 @@ func TestACommandBeyondTheLimitIsNotHeldForTheNextLeader(t *testing.T) {
 	held, refused := c.send(left[0], renew(session)), c.send(left[0], renew(session))
 	c.settle()
 	require.Equal(t, Overloaded, c.answers[refused].(Refusal).Reason)
-	require.Contains(t, s.leaderless.held, held)
-	require.NotContains(t, s.leaderless.held, refused, "a call that was refused must not be executed later")
+	require.Contains(t, s.calls.byID, held)
+	require.NotContains(t, s.calls.byID, refused, "a call that was refused must not be executed later")
 }

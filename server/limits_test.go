@@ -128,7 +128,7 @@ func TestListingsDelayNoOtherCall(t *testing.T) {
 	require.Len(t, c.answers[listings[124]].(Listed).Locks, maxPage)
 	require.NotContains(t, c.answers, listings[100])
 	require.Zero(t, leader.server.calls.pages)
-	require.Zero(t, leader.server.inFlight())
+	require.Zero(t, leader.server.calls.inFlight)
 }
 
 func TestOnlyTheNewestCopiesOfAnAcquireWait(t *testing.T) {
@@ -142,7 +142,7 @@ func TestOnlyTheNewestCopiesOfAnAcquireWait(t *testing.T) {
 		copies = append(copies, c.send(leader, repeated))
 	}
 	c.settle()
-	require.Equal(t, maxCopies, leader.server.inFlight())
+	require.Equal(t, maxCopies, leader.server.calls.inFlight)
 	c.result(lockfsm.Close{Session: ann})
 	require.Equal(t, Unknown, c.answers[copies[0]].(Refusal).Reason)
 	require.EqualValues(t, 2, c.answers[copies[99]].(lockfsm.Result).Token)
@@ -167,7 +167,7 @@ func TestAFloodOfAcquiresLeavesRoomForRenewalsAndReleases(t *testing.T) {
 		}
 		spared := []CallID{c.send(leader, renew(ann)), c.send(leader, release)}
 		waiting := c.send(leader, Hold{Name: "a", Ticket: ticket})
-		c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+		c.until(func() bool { return leader.server.calls.inFlight == 0 && len(leader.inbox) == 0 })
 		require.Equal(t, Overloaded, c.answers[last].(Refusal).Reason)
 		require.Equal(t, HoldHeld, c.answers[waiting].(Holding).State)
 		for _, id := range spared {
@@ -201,7 +201,7 @@ func TestNoFloodTakesTheRoomOfRenewalsAndReleases(t *testing.T) {
 			if len(floods) == 1 && floods[0] != "release" && floods[0] != "check" {
 				spared = append(spared, c.send(leader, acquire(ann, 2, "c")))
 			}
-			c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+			c.until(func() bool { return leader.server.calls.inFlight == 0 && len(leader.inbox) == 0 })
 			for _, id := range spared {
 				require.IsType(t, lockfsm.Result{}, c.answers[id])
 			}
@@ -243,7 +243,7 @@ func TestWhatWaitsInTheBacklogIsGivenBackAlthoughItsCallerHangsUp(t *testing.T) 
 	for _, id := range gone {
 		leader.inbox = append(leader.inbox, Hangup{ID: id})
 	}
-	c.until(func() bool { return leader.server.inFlight() == 0 && len(leader.inbox) == 0 })
+	c.until(func() bool { return leader.server.calls.inFlight == 0 && len(leader.inbox) == 0 })
 	require.Zero(t, leader.server.machine.Current("a")+leader.server.machine.Current("b"))
 	require.True(t, leader.server.machine.Available("b", lockfsm.Exclusive), "a cancel ends the minimum time")
 	for _, id := range gone {
@@ -286,7 +286,7 @@ func TestARenewalOvertakesLargeRequests(t *testing.T) {
 	require.Equal(t, NotLeader, c.answers[large[99]].(Refusal).Reason)
 	require.Equal(t, NotLeader, c.answers[hold].(Refusal).Reason, "a new Hold waits its turn, too")
 	require.Equal(t, NotLeader, c.answers[withToken].(Refusal).Reason, "also if it names a token")
-	require.Zero(t, leader.server.inFlight())
+	require.Zero(t, leader.server.calls.inFlight)
 }
 
 func TestAcquiresInFlightDoNotAllCountTheSameAcknowledgement(t *testing.T) {

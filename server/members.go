@@ -14,35 +14,34 @@ import (
 const maxAddress = 255
 
 // changeMembers starts a membership change. The call is answered when the change is complete.
-func (s *Server) changeMembers(call Call, c ChangeMembers) {
-	id := call.ID
+func (s *Server) changeMembers(c *call, request ChangeMembers) {
 	s.noteChange() // the previous change may have been completed since the last Drain
-	detail := invalidChange(c.Change)
+	detail := invalidChange(request.Change)
 	if detail == "" {
-		detail = s.tooOld(c.Promote)
+		detail = s.tooOld(request.Promote)
 	}
 	if detail != "" {
-		s.refuse(id, Invalid, detail)
+		s.refuse(c, Invalid, detail)
 		return
 	}
 	if s.diskFull {
-		s.refuse(id, DiskFull, "")
+		s.refuse(c, DiskFull, "")
 		return
 	}
 	if s.leads() && !s.versionUpgrade.appliedAll { // those entries may require access rules
-		s.refuse(id, Overloaded, "the new leader has yet to apply the entries of earlier leaders")
+		s.refuse(c, Overloaded, "the new leader has yet to apply the entries of earlier leaders")
 		return
 	}
-	_, err := s.node.Reconfigure(s.now, c.Change)
+	_, err := s.node.Reconfigure(s.now, request.Change)
 	switch {
 	case err == nil:
-		s.changeCall = id
+		s.calls.move(c, forChange)
 	case errors.Is(err, raft.ErrChanging), errors.Is(err, raft.ErrNoCommitYet), errors.Is(err, raft.ErrQuiet):
-		s.refuse(id, Overloaded, withoutPrefix(err)) // the obstacle is temporary
+		s.refuse(c, Overloaded, withoutPrefix(err)) // the obstacle is temporary
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrTransferring):
-		s.refuse(id, NotLeader, clientMessage(err))
+		s.refuse(c, NotLeader, clientMessage(err))
 	default:
-		s.refuse(id, Invalid, withoutPrefix(err))
+		s.refuse(c, Invalid, withoutPrefix(err))
 	}
 }
 
@@ -82,8 +81,7 @@ func invalidChange(c raft.Change) string {
 // noteChange answers the ChangeMembers call when the change is complete. One change is under way at a time, and a loss
 // of leadership would have ended the call. So the membership in force is the one that the call asked for.
 func (s *Server) noteChange() {
-	if s.changeCall != 0 && !s.node.Changing() {
-		s.reply(s.changeCall, MembersChanged{Membership: s.node.Status().Membership})
-		s.changeCall = 0
+	if c := s.calls.first(forChange); c != nil && !s.node.Changing() {
+		s.reply(c, MembersChanged{Membership: s.node.Status().Membership})
 	}
 }

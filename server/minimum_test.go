@@ -69,11 +69,11 @@ func TestANewClusterHoldsACallUntilItsVersionIsKnown(t *testing.T) {
 	held, hungUp := c.send(leader, acquireFor(session, 1, time.Minute)), c.send(leader, acquireFor(session, 2, time.Minute))
 	c.settle()
 	require.NotContains(t, c.answers, held)
-	require.Equal(t, 2, leader.server.inFlight())
+	require.Equal(t, 2, leader.server.calls.inFlight)
 	far := Call{ID: 1 << 40, Request: acquireFor(session, 3, time.Minute), From: Origin{Address: "192.0.2.1:4000"}}
 	leader.inbox = append(leader.inbox, far)
 	c.settle()
-	require.Contains(t, leader.server.versionUpgrade.held, far, "it keeps its caller")
+	require.Equal(t, far, leader.server.calls.lists[forVersion].last.Call, "it keeps its caller")
 	leader.inbox = append(leader.inbox, Hangup{ID: hungUp}, Hangup{ID: far.ID})
 	c.until(func() bool { return c.inForce(lockfsm.Newest) })
 	c.settle()
@@ -235,7 +235,7 @@ func TestCallsThatWaitForAVersionLeaveRoomForRenewals(t *testing.T) {
 	}
 	renewal := c.send(leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}})
 	c.settle()
-	require.Len(t, leader.server.versionUpgrade.held, 14)
+	require.Equal(t, 14, leader.server.calls.len(forVersion))
 	require.Equal(t, Overloaded, c.answers[last].(Refusal).Reason)
 	c.until(func() bool { return c.answers[renewal] != nil })
 	require.Equal(t, lockfsm.OK, c.answers[renewal].(lockfsm.Result).Status)

@@ -53,16 +53,9 @@ func defineCommands() {
 }
 
 func defineTickets() {
-	define((*Server).handleHold, func(h Hold) traits {
-		return traits{
-			Path: operation.Log, Retry: operation.Idempotent, Needs: h.needs(), MayWait: h.mayWait(), Bytes: len(h.Value),
-			Renews: h.Ticket != 0 && h.Token != 0,
-			Since:  lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
-		}
-	})
-	define((*Server).handleUnhold, func(Unhold) traits {
-		return traits{Path: operation.Log, Retry: operation.Idempotent, Needs: toKeep}
-	})
+	define((*Server).handleTicket, func(t *ticket) traits { return t.traits() })
+	operation.Define(func(h Hold) traits { return h.item().traits() })
+	operation.Define(func(u Unhold) traits { return u.item().traits() })
 	define((*Server).handleBatch, func(b HoldBatch) traits {
 		return traits{
 			Path: operation.Log, Retry: operation.Idempotent, MayWait: b.mayWait(), Bytes: b.bytes(), Items: len(b.Items),
@@ -70,6 +63,17 @@ func defineTickets() {
 			Needs: access.Identified(), // each item has the need of its Hold or Unhold
 		}
 	})
+}
+
+func (item BatchItem) traits() traits {
+	if item.Action != HoldTicket {
+		return traits{Path: operation.Log, Retry: operation.Idempotent, Needs: toKeep}
+	}
+	return traits{
+		Path: operation.Log, Retry: operation.Idempotent, Needs: item.needs(), MayWait: item.mayWait(), Bytes: len(item.Value),
+		Renews: item.Ticket != 0 && item.Token != 0,
+		Since:  lockfsm.HoldVersion, // an older member could become the leader, and not renew the ticket
+	}
 }
 
 func defineQueries() {
@@ -151,17 +155,17 @@ func versionWith(place lockfsm.Place, without lockfsm.Version) lockfsm.Version {
 
 // handler is what executes the requests of one type.
 type handler struct {
-	start func(*Server, Call)
-	read  func(*Server, Call) Answer // of a query, once it is confirmed
+	start func(*Server, *call)
+	read  func(*Server, *call) Answer // of a query, once it is confirmed
 }
 
 // handlers does not change once the package is initialized.
 var handlers = map[reflect.Type]handler{}
 
 // define adds an operation with a function of its own, which must see to it that the call is answered.
-func define[R any](start func(*Server, Call, R), traitsOf func(R) traits) {
+func define[R any](start func(*Server, *call, R), traitsOf func(R) traits) {
 	operation.Define(traitsOf)
-	handlers[reflect.TypeFor[R]()] = handler{start: func(s *Server, c Call) { start(s, c, c.Request.(R)) }}
+	handlers[reflect.TypeFor[R]()] = handler{start: func(s *Server, c *call) { start(s, c, c.Request.(R)) }}
 }
 
 // command adds an operation whose request is proposed as it is.
@@ -171,7 +175,7 @@ func command[C lockfsm.Command](traitsOf func(C) traits) {
 		t.Path = operation.Log
 		return t
 	})
-	handlers[reflect.TypeFor[C]()] = handler{start: func(s *Server, c Call) { s.handleCommand(c, c.Request.(lockfsm.Command)) }}
+	handlers[reflect.TypeFor[C]()] = handler{start: func(s *Server, c *call) { s.handleCommand(c, c.Request.(lockfsm.Command)) }}
 }
 
 // query adds an operation that only reads the lock machine.
@@ -186,26 +190,26 @@ func queryFrom[Q, A any](read func(*Server, Origin, Q) A, traitsOf func(Q) trait
 		t.Path, t.Retry = cmp.Or(t.Path, operation.Read), operation.Idempotent
 		return t
 	})
-	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, c Call) Answer {
+	handlers[reflect.TypeFor[Q]()] = handler{start: (*Server).handleQuery, read: func(s *Server, c *call) Answer {
 		return read(s, c.From, c.Request.(Q))
 	}}
 }
 
 // start begins a call that the node has accepted.
-func (s *Server) start(c Call) {
+func (s *Server) start(c *call) {
 	if h, known := handlers[reflect.TypeOf(c.Request)]; known {
 		if s.authorize(c) {
 			h.start(s, c)
 		}
 	} else if _, is := c.Request.(lockfsm.Command); is {
-		s.refuse(c.ID, Invalid, fmt.Sprintf("%T is not for clients", c.Request))
+		s.refuse(c, Invalid, fmt.Sprintf("%T is not for clients", c.Request))
 	} else {
-		s.refuse(c.ID, Invalid, "no such request")
+		s.refuse(c, Invalid, "no such request")
 	}
 }
 
 // readMachine answers a query from the lock machine.
-func (s *Server) readMachine(c Call) Answer {
+func (s *Server) readMachine(c *call) Answer {
 	if s.LacksRules() { // it has learned that while the query was confirmed
 		return s.refusal(Stopping, lacksRules)
 	}

@@ -94,7 +94,7 @@ func (s *Server) attributes(a asker) bool {
 
 // awaitsOwnership tells whether a call would open a session that belongs to nobody, although the version that records
 // identities may be a moment away. That is so in the first moments of every new cluster.
-func (s *Server) awaitsOwnership(c Call) bool {
+func (s *Server) awaitsOwnership(c *call) bool {
 	_, opens := c.Request.(lockfsm.Open)
 	return opens && s.gate.rules != nil && s.machine.Version() < lockfsm.AccessVersion && s.awaitsVersion()
 }
@@ -145,8 +145,8 @@ func (s *Server) settleObjections(a asker, command lockfsm.Command, objections l
 }
 
 // objectionsToRenewal picks those for one session from the objections to the last applied entry.
-func (s *Server) objectionsToRenewal(r renewal) lockfsm.Objections {
-	if s.applied.Objections == lockfsm.ForeignSession && !s.isForeign(r.session, r.from) {
+func (s *Server) objectionsToRenewal(c *call) lockfsm.Objections {
+	if s.applied.Objections == lockfsm.ForeignSession && !s.isForeign(c.renewal.session, c.From) {
 		return 0
 	}
 	return s.applied.Objections
@@ -165,8 +165,8 @@ func (s *Server) isHidden(id lockfsm.SessionID, from Origin) bool {
 }
 
 // denyHidden answers a call as if the lock machine had denied its command.
-func (s *Server) denyHidden(c Call, command lockfsm.Command) {
-	s.reply(c.ID, s.settleObjections(s.gate.askerOf(c.From), command, lockfsm.ForeignSession))
+func (s *Server) denyHidden(c *call, command lockfsm.Command) {
+	s.reply(c, s.settleObjections(s.gate.askerOf(c.From), command, lockfsm.ForeignSession))
 }
 
 // report records objections for the audit log, and returns their text.

@@ -104,7 +104,7 @@ func TestADenialIsTheSameForARightAndAWrongGuessOfWhatASessionHas(t *testing.T) 
 	hold.Ticket = c.askAs(team, hold).(Holding).Ticket
 	token, wrong := c.askAs(team, hold).(Holding).Token, Hold{Name: "a", Owner: "other", Ticket: hold.Ticket}
 	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
-	require.Equal(t, NotOwner, denialOf(c.askAs(stranger, (&holdCall{BatchItem: BatchItem{Hold: hold}}).acquire())), "although it also lacks the right")
+	require.Equal(t, NotOwner, denialOf(c.askAs(stranger, (&ticket{BatchItem: hold.item()}).acquire())), "although it also lacks the right")
 	hold.Token, wrong.Token = token, token
 	require.Equal(t, c.askAs(stranger, wrong), c.askAs(stranger, hold))
 }

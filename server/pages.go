@@ -3,7 +3,6 @@ package server
 import (
 	"time"
 
-	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 )
 
@@ -28,8 +27,8 @@ const (
 
 // pages has the listings that are confirmed and applied.
 type pages struct {
-	due   []CallID // left to the next Drain
-	paced []CallID // large ones that wait for the pace
+	due   []*call // left to the next Drain
+	paced []*call // large ones that wait for the pace
 	pace  pace
 }
 
@@ -52,14 +51,6 @@ func page(limit int) int {
 	return limit
 }
 
-// pageCount is one for a request for a page of a listing, and zero for all others.
-func pageCount(request Request) int {
-	if operation.Of(request).Page {
-		return 1
-	}
-	return 0
-}
-
 // tooManyPages tells whether listings take their share of the calls in flight. They can pile up, and must leave room
 // for renewals and releases.
 func (s *Server) tooManyPages() bool { return 8*s.calls.pages >= s.config.MaxCalls }
@@ -68,10 +59,10 @@ func (s *Server) tooManyPages() bool { return 8*s.calls.pages >= s.config.MaxCal
 func (s *Server) answerPages() {
 	p, left := &s.pages, drainItems
 	for ; len(p.due) > 0 && left > 0; p.due = p.due[1:] {
-		if id := p.due[0]; (len(p.paced) > 0 || s.now < p.pace.next()) && s.isLarge(s.calls.reading[id].Request) {
-			p.paced, left = append(p.paced, id), left-smallPage
+		if c := p.due[0]; (len(p.paced) > 0 || s.now < p.pace.next()) && !c.hungUp && s.isLarge(c.Request) {
+			p.paced, left = append(p.paced, c), left-smallPage
 		} else {
-			left -= s.answerPage(id)
+			left -= s.answerPage(c)
 		}
 	}
 	for ; len(p.paced) > 0 && left > 0 && s.now >= p.pace.next(); p.paced = p.paced[1:] {
@@ -80,17 +71,17 @@ func (s *Server) answerPages() {
 }
 
 // answerPage returns the work that it has done, in items.
-func (s *Server) answerPage(id CallID) int {
-	call := s.calls.takeQuery(id)
-	if call.Request == nil { // the caller has hung up
+func (s *Server) answerPage(c *call) int {
+	if c.hungUp {
+		s.calls.move(c, ended)
 		return 0
 	}
-	answer := s.readMachine(call)
+	answer := s.readMachine(c)
 	items, bytes := sizeOf(answer)
 	if items > smallPage {
 		s.pages.pace.charge(s.now, time.Duration(items)*itemCharge+time.Duration(bytes)*byteCharge)
 	}
-	s.reply(id, answer)
+	s.reply(c, answer)
 	return 1 + items
 }
 

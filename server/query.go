@@ -8,27 +8,25 @@ import (
 
 // handleQuery starts a query. Any member can answer: consensus confirms how far this node must have applied the log,
 // and the answer follows when it has.
-func (s *Server) handleQuery(call Call) {
-	id, request := call.ID, call.Request
-	t := operation.Of(request)
+func (s *Server) handleQuery(c *call) {
+	t := operation.Of(c.Request)
 	if t.HasLock && lockfsm.Validate(lockfsm.Release{Name: t.Lock, Token: 1}) == lockfsm.InvalidName {
-		s.refuse(id, Invalid, "the name is empty, too long, not UTF-8, or has a control character")
+		s.refuse(c, Invalid, "the name is empty, too long, not UTF-8, or has a control character")
 		return
 	}
 	if t.Path == operation.Local {
-		s.reply(id, s.readMachine(call))
+		s.reply(c, s.readMachine(c))
 		return
 	}
 	if t.Page && s.tooManyPages() {
-		s.refuse(id, Overloaded, "too many listings are in flight at this member")
+		s.refuse(c, Overloaded, "too many listings are in flight at this member")
 		return
 	}
-	if err := s.node.Read(s.now, uint64(id), confirmation(t)); err != nil {
-		s.refuse(id, reasonOf(err), clientMessage(err))
+	if err := s.node.Read(s.now, uint64(c.ID), confirmation(t)); err != nil {
+		s.refuse(c, reasonOf(err), clientMessage(err))
 		return
 	}
-	s.calls.reading[id] = call
-	s.calls.pages += pageCount(request)
+	s.calls.move(c, forRead)
 	s.statistics.Queried++
 }
 
@@ -52,23 +50,23 @@ func (s *Server) answerQueries() {
 			s.confirmed = append(s.confirmed, r)
 			continue
 		}
-		if pageCount(s.calls.reading[CallID(r.ID)].Request) > 0 {
-			s.pages.due = append(s.pages.due, CallID(r.ID))
-			continue
-		}
-		call := s.calls.takeQuery(CallID(r.ID))
-		switch request := call.Request.(type) {
-		case nil: // the caller has hung up
-		case Resume:
-			s.resume(CallID(r.ID), request)
-		default:
-			s.reply(CallID(r.ID), s.readMachine(call))
-		}
+		s.answerQuery(s.calls.byID[CallID(r.ID)])
 	}
 	for _, id := range s.output.Refused {
-		if s.calls.takeQuery(CallID(id)).Request != nil {
-			s.refuse(CallID(id), NotLeader, "no leader confirmed the read in time")
-		}
+		s.refuse(s.calls.byID[CallID(id)], NotLeader, "no leader confirmed the read in time")
+	}
+}
+
+func (s *Server) answerQuery(c *call) {
+	switch resume, resumes := c.Request.(Resume); {
+	case c.hungUp:
+		s.calls.move(c, ended)
+	case c.isPage:
+		s.pages.due = append(s.pages.due, c)
+	case resumes:
+		s.resume(c, resume)
+	default:
+		s.reply(c, s.readMachine(c))
 	}
 }
 
@@ -118,7 +116,7 @@ func (s *Server) backUp(Backup) BackedUp {
 	return BackedUp{Snapshot: s.node.SnapshotAt(raft.Index(s.machine.Revision())), Machine: s.machine.Snapshot()}
 }
 
-func (s *Server) handleInspect(call Call, _ Inspect) { s.reply(call.ID, s.inspect()) }
+func (s *Server) handleInspect(c *call, _ Inspect) { s.reply(c, s.inspect()) }
 
 // inspect is this node's own view, which no other member has confirmed.
 func (s *Server) inspect() Inspected {

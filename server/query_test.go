@@ -68,7 +68,7 @@ func TestAFollowerThatIsCutOffRefusesQueries(t *testing.T) {
 	c.pass(2 * electionTimeout)
 	require.Equal(t, NotLeader, c.answers[asked].(Refusal).Reason)
 	require.Equal(t, NotLeader, c.ask(alone, Check{Name: "door", Token: token}).(Refusal).Reason, "it knows no leader by now")
-	require.Zero(t, alone.server.calls.size())
+	require.Zero(t, alone.server.calls.inFlight)
 	alone.cut = false
 	c.pass(electionTimeout)
 	require.False(t, c.ask(alone, Check{Name: "door", Token: token}).(Checked).Valid)
@@ -88,6 +88,6 @@ func TestReadsCountAfterTheirCallersHungUp(t *testing.T) {
 	c.settle()
 	require.Equal(t, Overloaded, c.ask(alone, Check{Name: "door", Token: 1}).(Refusal).Reason)
 	c.pass(electionTimeout)
-	require.Zero(t, alone.server.calls.size())
+	require.Zero(t, alone.server.calls.inFlight)
 	require.Len(t, c.answers, 1, "nobody is answered who hung up")
 }

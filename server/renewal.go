@@ -15,12 +15,11 @@ const (
 	leaseDivisor = 32
 )
 
-// renewals holds the renewals that are not proposed yet. Each entry costs an fsync on every disk and a message to every
+// renewals says when to propose the renewals that wait. Each entry costs an fsync on every disk and a message to every
 // member, and thousands of idle clients send nothing but renewals, each at a time of its own. So the first renewal is
 // proposed at once. Those that follow within Config.RenewalDelay wait, and share one entry, or the record and the
 // messages of any other command.
 type renewals struct {
-	waiting      []renewal
 	due          time.Duration // when they must be proposed at the latest
 	batchUntil   time.Duration // renewals that come in before this time wait for others
 	entryPending bool          // another entry goes out with the next Drain
@@ -28,48 +27,45 @@ type renewals struct {
 	preferred map[lockfsm.SessionID]bool
 }
 
-// renewal is a call for one session's renewal.
+// renewal is what a call asks for one session.
 type renewal struct {
-	call    CallID
 	session lockfsm.SessionID
 	// nextRevocation is as in lockfsm.Renew.
 	nextRevocation uint64
-	from           Origin
 	owns           bool // as in asker
 }
 
-// compare is zero for renewals that can share an entry, which has one lockfsm.Caller.
-func (r renewal) compare(other renewal) int {
+// compareRenewals is zero for calls that can share an entry, which has one lockfsm.Caller.
+func compareRenewals(a, b *call) int {
 	switch {
-	case r.owns && other.owns:
+	case a.renewal.owns && b.renewal.owns:
 		return 0
-	case r.owns:
+	case a.renewal.owns:
 		return -1
-	case other.owns:
+	case b.renewal.owns:
 		return 1
 	}
-	return strings.Compare(r.from.Identity, other.from.Identity)
+	return strings.Compare(a.From.Identity, b.From.Identity)
 }
 
 // renew accepts a renewal.
-func (s *Server) renew(call Call, c lockfsm.Renew) {
-	switch id := call.ID; {
-	case len(c.Sessions) != 1 || len(c.NextRevocation) > 1:
-		s.refuse(id, Invalid, "a call renews one session")
+func (s *Server) renew(c *call, command lockfsm.Renew) {
+	switch {
+	case len(command.Sessions) != 1 || len(command.NextRevocation) > 1:
+		s.refuse(c, Invalid, "a call renews one session")
 	case s.diskFull:
-		s.refuse(id, DiskFull, "")
+		s.refuse(c, DiskFull, "")
 	default:
-		r := &s.renewals
-		due := min(max(s.now, r.batchUntil), s.now+s.maxRenewalDelay(c.Sessions[0]))
-		if len(r.waiting) == 0 || due < r.due {
+		r, session := &s.renewals, command.Sessions[0]
+		due := min(max(s.now, r.batchUntil), s.now+s.maxRenewalDelay(session))
+		if s.calls.len(forOtherRenewals) == 0 || due < r.due {
 			r.due = due
 		}
-		added := renewal{call: id, session: c.Sessions[0], from: call.From, owns: s.owns(call.From, c.Sessions[0])}
-		if len(c.NextRevocation) > 0 {
-			added.nextRevocation = c.NextRevocation[0]
+		c.renewal = renewal{session: session, owns: s.owns(c.From, session)}
+		if len(command.NextRevocation) > 0 {
+			c.renewal.nextRevocation = command.NextRevocation[0]
 		}
-		r.waiting = append(r.waiting, added)
-		if len(r.waiting) == maxRenewals {
+		if s.calls.move(c, forOtherRenewals); s.calls.len(forOtherRenewals) == maxRenewals {
 			s.proposeRenewals()
 		}
 	}
@@ -89,47 +85,47 @@ func (s *Server) maxRenewalDelay(id lockfsm.SessionID) time.Duration {
 // renewalsDue tells whether the waiting renewals are to be proposed now.
 func (s *Server) renewalsDue() bool {
 	r := &s.renewals
-	return len(r.waiting) > 0 && (s.now >= r.due || r.entryPending)
+	return s.calls.len(forOtherRenewals) > 0 && (s.now >= r.due || r.entryPending)
 }
 
 // proposeRenewals proposes one entry for all callers that own their sessions, and one for each other identity.
 func (s *Server) proposeRenewals() {
-	batch := s.renewals.waiting
+	batch := s.calls.take(forOtherRenewals)
 	if len(batch) == 0 {
 		return
 	}
-	slices.SortStableFunc(batch, renewal.compare)
+	slices.SortStableFunc(batch, compareRenewals)
 	first := 0
 	for i := range batch {
-		if i+1 == len(batch) || batch[i+1].compare(batch[i]) != 0 {
+		if i+1 == len(batch) || compareRenewals(batch[i+1], batch[i]) != 0 {
 			s.proposeRenew(batch[first : i+1])
 			first = i + 1
 		}
 	}
-	s.renewals.waiting, s.renewals.batchUntil = batch[:0], s.now+s.config.RenewalDelay
+	s.renewals.batchUntil = s.now + s.config.RenewalDelay
 }
 
 // proposeRenew proposes renewals in one entry, under the rules that are in force now.
-func (s *Server) proposeRenew(batch []renewal) {
-	by := s.gate.askerOf(batch[0].from)
-	by.owns = batch[0].owns
-	if err := s.propose(s.renewCommand(batch), proposal{renewals: slices.Clone(batch), by: by}); err != nil {
-		for _, r := range batch {
-			s.refuse(r.call, reasonOf(err), err.Error())
+func (s *Server) proposeRenew(batch []*call) {
+	by := s.gate.askerOf(batch[0].From)
+	by.owns = batch[0].renewal.owns
+	if err := s.propose(s.renewCommand(batch), proposal{renewals: batch, by: by}); err != nil {
+		for _, c := range batch {
+			s.refuse(c, reasonOf(err), err.Error())
 		}
 	}
 }
 
 // renewCommand leaves out what the clients say of revocations if the version in force has none.
-func (s *Server) renewCommand(batch []renewal) lockfsm.Renew {
+func (s *Server) renewCommand(batch []*call) lockfsm.Renew {
 	command := lockfsm.Renew{Sessions: make([]lockfsm.SessionID, len(batch))}
-	for i, r := range batch {
-		command.Sessions[i] = r.session
+	for i, c := range batch {
+		command.Sessions[i] = c.renewal.session
 	}
 	if s.machine.Version() >= lockfsm.RevocationVersion {
 		command.NextRevocation = make([]uint64, len(batch))
-		for i, r := range batch {
-			command.NextRevocation[i] = r.nextRevocation
+		for i, c := range batch {
+			command.NextRevocation[i] = c.renewal.nextRevocation
 		}
 	}
 	return command

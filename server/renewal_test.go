@@ -106,7 +106,7 @@ func TestRenewalsThatWaitAreRefusedWhenLeadershipIsLost(t *testing.T) {
 	c.settle()
 	require.Equal(t, NotLeader, c.answers[waiting].(Refusal).Reason)
 	require.NotContains(t, c.answers, hungUp)
-	require.Empty(t, leader.server.renewals.waiting)
+	require.Zero(t, leader.server.calls.len(forOtherRenewals))
 }
 
 // Renewals that came in before a session's deadline go into the log before its end.

@@ -57,11 +57,11 @@ func lastRequirement(entries []raft.Entry) raft.Entry {
 }
 
 // servesWithoutRules reports whether a member without rules may start a call, and refuses it if not.
-func (s *Server) servesWithoutRules(c Call) bool {
+func (s *Server) servesWithoutRules(c *call) bool {
 	if _, inspects := c.Request.(Inspect); inspects || !s.LacksRules() {
 		return true
 	}
-	s.refuse(c.ID, Stopping, lacksRules)
+	s.refuse(c, Stopping, lacksRules)
 	return false
 }
 
@@ -78,21 +78,21 @@ func (s *Server) requireRules() {
 	}
 }
 
-func (s *Server) disableRules(call Call, _ DisableRules) {
+func (s *Server) disableRules(c *call, _ DisableRules) {
 	switch {
 	case s.gate.rules == nil: // so it can't tell who is asking
-		s.refuse(call.ID, Invalid, "the leader has no access rules")
+		s.refuse(c, Invalid, "the leader has no access rules")
 	case s.gate.enforces():
-		s.refuse(call.ID, Invalid, "the leader enforces its access rules, and would require them again at once: "+
+		s.refuse(c, Invalid, "the leader enforces its access rules, and would require them again at once: "+
 			"first set report-only on all members")
-	case !s.supports(call.Request):
-		s.handleUnsupported(call)
+	case !s.supports(c.Request):
+		s.handleUnsupported(c)
 	case s.diskFull:
-		s.refuse(call.ID, DiskFull, "")
+		s.refuse(c, DiskFull, "")
 	default:
 		s.requirement.recordedIn = 0
-		if err := s.propose(lockfsm.RequireRules{}, proposal{call: call.ID}); err != nil {
-			s.refuse(call.ID, reasonOf(err), err.Error())
+		if err := s.propose(lockfsm.RequireRules{}, proposal{call: c}); err != nil {
+			s.refuse(c, reasonOf(err), err.Error())
 		}
 	}
 }

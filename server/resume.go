@@ -47,29 +47,29 @@ func (s *Server) withdrawOrphans() {
 // The wait is handed over only if nothing else can end it: this leader has found it at its election, or still has the
 // earlier call, which ends here. Otherwise the earlier caller has hung up or was answered, and its Acquire may be on
 // its way to being withdrawn already. Then it is withdrawn for certain.
-func (s *Server) resume(id CallID, r Resume) {
+func (s *Server) resume(c *call, r Resume) {
 	if !s.leads() {
-		s.refuse(id, NotLeader, "")
+		s.refuse(c, NotLeader, "")
 		return
 	}
 	token, waits := s.machine.FindAcquire(r.Acquire.Name, r.Place, r.Acquire.Session)
 	if token == 0 && !waits {
-		s.reply(id, s.resumeResult(r, lockfsm.Canceled, 0))
+		s.reply(c, s.resumeResult(r, lockfsm.Canceled, 0))
 		return
 	}
 	orphaned := s.orphans.unclaimed[r.Place]
 	delete(s.orphans.unclaimed, r.Place)
 	earlier := s.calls.takeWaiters(r.Place)
-	for _, w := range earlier {
-		s.refuse(w.call, Unknown, "another call has resumed the wait")
+	for _, other := range earlier {
+		s.refuse(other, Unknown, "another call has resumed the wait")
 	}
 	switch {
 	case !orphaned && len(earlier) == 0:
-		s.withdrawResumed(id, r)
+		s.withdrawResumed(c, r)
 	case waits:
-		s.calls.addWaiter(r.Place, waiter{id, r.Acquire})
+		s.calls.enqueue(c, r.Place)
 	default:
-		s.reply(id, s.resumeResult(r, lockfsm.OK, token))
+		s.reply(c, s.resumeResult(r, lockfsm.OK, token))
 	}
 }
 
@@ -84,18 +84,18 @@ func (s *Server) resumeResult(r Resume, status lockfsm.Status, token lockfsm.Tok
 
 // withdrawResumed withdraws an Acquire, and answers Canceled when nothing is left of it. If the caller made the Acquire
 // anew before that, it could queue behind itself.
-func (s *Server) withdrawResumed(id CallID, r Resume) {
+func (s *Server) withdrawResumed(c *call, r Resume) {
 	withdraw := lockfsm.Withdraw{Name: r.Acquire.Name, Place: r.Place}
-	if err := s.propose(withdraw, proposal{call: id, command: withdraw}); err != nil {
-		s.refuse(id, NotLeader, clientMessage(err)) // the caller resumes again at the next leader
+	if err := s.propose(withdraw, proposal{call: c, command: withdraw}); err != nil {
+		s.refuse(c, NotLeader, clientMessage(err)) // the caller resumes again at the next leader
 	}
 }
 
 // handleResume confirms that this node still leads, as a query does. Then resume continues the wait.
-func (s *Server) handleResume(call Call, _ Resume) {
+func (s *Server) handleResume(c *call, _ Resume) {
 	if !s.leads() {
-		s.refuse(call.ID, NotLeader, "")
+		s.refuse(c, NotLeader, "")
 		return
 	}
-	s.handleQuery(call)
+	s.handleQuery(c)
 }

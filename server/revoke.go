@@ -39,9 +39,9 @@ func (s *Server) renewed(r renewal, status lockfsm.Status) lockfsm.Result {
 }
 
 // lostTicket answers a Hold whose ticket has no lock any more, with the revocation if that is the cause.
-func (s *Server) lostTicket(h *holdCall, token lockfsm.Token) Holding {
-	lost := Holding{State: HoldLost, Ticket: h.Ticket}
-	for _, notice := range s.machine.Notices(h.Ticket).All() {
+func (s *Server) lostTicket(t *ticket, token lockfsm.Token) Holding {
+	lost := Holding{State: HoldLost, Ticket: t.Ticket}
+	for _, notice := range s.machine.Notices(t.Ticket).All() {
 		if notice.Token == token {
 			lost.Revocation = &notice
 		}

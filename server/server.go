@@ -51,26 +51,24 @@ type Server struct {
 	machine *lockfsm.Machine
 	now     time.Duration
 
-	calls        table
-	backlog      backlog
-	renewals     renewals
-	leaderless   leaderless
-	holds        map[CallID]*holdCall
-	holdTimeouts []holdTimeout // by their time; some calls are answered already
-	batches      batches
-	watchers     watchers
-	pastGrants   pastGrants
-	stamps       stamps
-	gate         gate
-	requirement  requirement
+	calls          table
+	proposals      proposals
+	renewals       renewals
+	leaderless     leaderless
+	holdTimeouts   []holdTimeout // by their time; some calls are answered already
+	changedBatches []*batch      // since the last Drain
+	watchers       watchers
+	pastGrants     pastGrants
+	stamps         stamps
+	gate           gate
+	requirement    requirement
 	// withdrawals are proposed as soon as the log has room.
 	withdrawals     []lockfsm.Withdraw
 	orphans         orphans
 	expiry          expiry
 	handover        handover
 	versionUpgrade  versionUpgrade
-	outdatedBy      error  // why this node can't go on; nil: it can
-	changeCall      CallID // the call that waits for a membership change; zero: none
+	outdatedBy      error // why this node can't go on; nil: it can
 	applicants      autojoin.Applicants
 	diskFull        bool
 	inheritedGrowth int64 // see countInherited; zero once the leader has applied those entries
@@ -116,7 +114,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 		panic(fmt.Sprintf("server: version %d is not among those that this binary knows", config.Version))
 	}
 	config.Raft.Version = uint8(config.Version)
-	s := &Server{config: config, now: now, calls: newTable(), holds: map[CallID]*holdCall{}, batches: newBatches()}
+	s := &Server{config: config, now: now, calls: newTable()}
 	if err := s.unreadableDisk(&stored); err != nil {
 		return nil, err
 	}
@@ -127,7 +125,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 	s.requirement.stored = lastRequirement(stored.Entries)
 	s.node, s.machine = raft.New(config.Raft, stored, now), machine
 	s.lastTerm = s.node.Term()
-	s.watchers = watchers{calls: map[CallID]*watcher{}, byPrefix: map[string][]*watcher{}}
+	s.watchers = watchers{byPrefix: map[string][]*watcher{}}
 	s.watchers.buffer.maxBytes = cmp.Or(config.EventBytes, defaultEventBytes)
 	s.pastGrants.maxBytes = s.watchers.buffer.maxBytes
 	s.noteRestored(&stored.Snapshot)
@@ -160,7 +158,7 @@ func (s *Server) Step(now time.Duration, input Input) {
 	case Call:
 		s.handleCall(in)
 	case Hangup:
-		s.hangup(in.ID)
+		s.hangup(s.calls.byID[in.ID])
 	case raft.Room:
 		s.stepNode(in)
 		s.noteRoom(in)
@@ -232,8 +230,7 @@ func (s *Server) Drain(out *Output) {
 	s.endHoldWaits()
 	s.noteHandover()
 	s.noteChange()
-	s.calls.check()
-	s.watchers.check(s.handover.stopping)
+	s.checkCalls()
 	s.followsUp = s.renewals.entryPending || len(s.withdrawals) > refused
 	out.Record = s.output.Record
 	out.Send = s.output.Send
@@ -249,6 +246,14 @@ func (s *Server) Drain(out *Output) {
 	s.replies, s.queued = s.replies[:0], s.queued[:0]
 }
 
+// checkCalls panics if a call was neither answered nor left to wait for something.
+func (s *Server) checkCalls() {
+	if s.calls.len(inHand) > 0 || s.calls.len(forEntry) > 0 && len(s.proposals.pending) == 0 {
+		panic("server: a call waits for nothing")
+	}
+	s.watchers.check(s.calls.len(forEvents), s.handover.stopping)
+}
+
 // Deadline is when the next raft.Timeout is due.
 func (s *Server) Deadline() time.Duration {
 	if len(s.unapplied) > 0 || s.followsUp || s.backlogDue() {
@@ -257,7 +262,7 @@ func (s *Server) Deadline() time.Duration {
 	due := s.pages.next(s.now, s.node.Deadline())
 	if s.leads() {
 		due = min(due, s.nextExpiry(), s.nextUnsupported())
-		if len(s.renewals.waiting) > 0 {
+		if s.calls.len(forOtherRenewals) > 0 {
 			due = min(due, s.renewals.due)
 		}
 		if len(s.orphans.unclaimed) > 0 {
@@ -268,7 +273,7 @@ func (s *Server) Deadline() time.Duration {
 		due = min(due, s.holdTimeouts[0].due)
 	}
 	due = s.watchersDeadline(due)
-	if len(s.leaderless.held) > 0 {
+	if s.calls.len(forLeader) > 0 {
 		due = min(due, s.leaderless.until)
 	}
 	return due
@@ -337,26 +342,6 @@ func (s *Server) noteCommitted(e raft.Envelope) {
 func (s *Server) Behind() uint64 {
 	status := s.node.Status()
 	return uint64(max(s.leaderCommit, status.Commit)-status.Applied) + uint64(len(s.unapplied))
-}
-
-func (s *Server) reply(id CallID, answer Answer) {
-	if h, is := s.holds[id]; is {
-		if answer = s.continueHold(id, h, answer); answer == nil {
-			return
-		}
-		delete(s.holds, id)
-	}
-	if b := s.batches.parts[id]; b != nil {
-		s.answerPart(b, id, answer)
-		return
-	}
-	if limit, is := answer.(limitRefusal); is {
-		answer = s.refusal(Overloaded, limit.why)
-	}
-	s.replies = append(s.replies, Reply{id, answer})
-	if refusal, refused := answer.(Refusal); refused {
-		s.statistics.Refused[refusal.Reason]++
-	}
 }
 
 // Machine is the lock machine as this node has applied it. Callers must only read it.

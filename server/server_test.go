@@ -85,7 +85,7 @@ func TestALostLeadershipEndsItsCallsAtOnce(t *testing.T) {
 	require.Equal(t, Unknown, c.answers[queued].(Refusal).Reason)
 	require.Equal(t, Unknown, c.answers[undecided].(Refusal).Reason)
 	require.Equal(t, NotLeader, c.answers[reading].(Refusal).Reason, "a read that was not confirmed did nothing")
-	require.Zero(t, old.server.calls.size())
+	require.Zero(t, old.server.calls.inFlight)
 
 	c.until(func() bool { return c.leader() != nil })
 	again := c.send(c.leader(), acquire(bob, 1, "door"))
@@ -115,7 +115,7 @@ func TestAHangupWithdrawsOnlyAcquiresWithoutASequence(t *testing.T) {
 	waiters := leader.server.machine.Waiters("door", 0, 10)
 	require.Len(t, waiters, 1, "the one with a number keeps its place")
 	require.Zero(t, leader.server.machine.Current("window"), "a grant that nobody would hear of is taken back")
-	require.Zero(t, leader.server.calls.size())
+	require.Zero(t, leader.server.calls.inFlight)
 
 	c.result(lockfsm.Release{Name: "door", Token: token})
 	require.NotContains(t, c.answers, numbered, "nobody answers a call that was hung up")

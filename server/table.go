@@ -1,198 +1,198 @@
 package server
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
-	"lockd/raft"
 )
 
-// table holds the calls that wait for consensus. Each is in exactly one of proposed, waiting, reading and closing.
+// call is the record of a call in flight, or of one item of a HoldBatch. An item has no ID. The Request of an item, a
+// Hold or an Unhold is its *ticket.
+type call struct {
+	Call
+	weight  int  // for how many calls in flight it counts
+	isPage  bool // it asks for a page of a listing
+	mayWait bool // it is an Acquire that may wait for its lock
+	hungUp  bool // it stays in its stage although its caller has gone, and gets no answer
+
+	stage          stage
+	arrival        uint64 // orders the calls by when they have entered their stages
+	previous, next *call  // in the list of its stage
+
+	// Each of these belongs to one stage.
+	renewal renewal         // forOtherRenewals, and the forEntry that follows
+	place   lockfsm.Place   // forLock
+	closed  *lockfsm.Result // forClearing
+	batch   *batch          // forItems
+	watcher *watcher        // forEvents
+}
+
+// stage says what a call waits for.
+type stage uint8
+
+const (
+	inHand stage = iota // nothing: the present step is handling it
+
+	// Calls in these stages count towards Config.MaxCalls.
+	forLeader        // leaderless.go
+	forVersion       // version.go
+	forRequestTurn   // backlog.go: it asks for a session or a lock
+	forReturnTurn    // backlog.go: it gives something back
+	forOtherRenewals // renewal.go
+	forEntry         // its command is in the log, and not applied yet
+	forLock          // its Acquire is in a queue
+	forClearing      // closing.go
+	forRead          // query.go and pages.go
+
+	forHandover // handover.go
+	forChange   // members.go
+	forItems    // batch_call.go: a batch, whose items count by themselves
+	forEvents   // watch.go
+
+	ended // it is in no list
+)
+
+// table holds the calls in flight. Each is in the list of its stage, in the order of arrival, and only move changes
+// that. So the counters follow from the calls.
 type table struct {
-	// proposed are commands that are in the log and not applied yet, in the order of their entries.
-	proposed []proposal
-	// waiting are the Acquires in queues, by place. A repeated Acquire waits beside the first one.
-	waiting map[lockfsm.Place][]waiter
-	// reading are queries that wait for a confirmed read. Zero: the caller has hung up. Such a query still counts as a
-	// call in flight, because consensus still holds its read. Otherwise callers that hang up and call again could
-	// exceed the bound.
-	reading map[CallID]Call
-	// closing are the answers of Close calls whose sessions are not cleared yet.
-	closing map[CallID]lockfsm.Result
+	byID    map[CallID]*call
+	lists   [ended]callList
+	byPlace map[lockfsm.Place][]*call // the stage forLock; a repeated Acquire waits beside the first one
 
-	// placeOf finds a proposed call by the index of its entry, and a waiting one by its place. A place is the index of
-	// an entry that was applied, so the two can't be confused.
-	placeOf map[CallID]lockfsm.Place
-	// pages counts the queries in reading that ask for a page of a listing.
-	pages int
-	// blocking counts the Acquires that may wait for their lock, perhaps for ever.
-	blocking int
-	// growth bounds what the proposed commands add to the lock machine's bytes.
-	growth int64
-	// bytes is the size in the log of the commands that are proposed for clients, without renewals.
-	bytes int
+	arrivals uint64
+	inFlight int // the weight of the calls that count towards Config.MaxCalls
+	blocking int // how many Acquires may wait for their lock, perhaps for ever
+	pages    int // how many listings are being read
 }
 
-// proposal is a log entry that calls wait for.
-type proposal struct {
-	index raft.Index
-	call  CallID // zero: the node proposed the entry for itself, or the caller has hung up
-	// abandoned says that the caller of an Acquire without a sequence number has hung up. What it gets is withdrawn.
-	abandoned bool
-	growth    int64
-	bytes     int
-	command   lockfsm.Command // of a client, except for a Renew; or the Withdraw of a wait that was to be resumed
-	renewals  []renewal       // of a Renew
-	by        asker
-	hold      *holdCall // whose Acquire this is
-}
-
-// waiter is a call that waits for a lock.
-type waiter struct {
-	call    CallID
-	acquire lockfsm.Acquire
+type callList struct {
+	first, last *call
+	len         int
 }
 
 func newTable() table {
-	return table{
-		waiting: map[lockfsm.Place][]waiter{},
-		reading: map[CallID]Call{},
-		closing: map[CallID]lockfsm.Result{},
-		placeOf: map[CallID]lockfsm.Place{},
+	return table{byID: map[CallID]*call{}, byPlace: map[lockfsm.Place][]*call{}}
+}
+
+// add makes the record of a call whose request has these traits.
+func (t *table) add(asked Call, traits *operation.Traits) *call {
+	_, acquires := asked.Request.(lockfsm.Acquire)
+	c := &call{Call: asked, weight: traits.Weight(), isPage: traits.Page, mayWait: acquires && traits.MayWait}
+	if c.ID != 0 {
+		t.byID[c.ID] = c
+	}
+	t.link(c)
+	return c
+}
+
+// move puts a call at the end of a stage.
+func (t *table) move(c *call, to stage) {
+	if c.stage == ended {
+		panic("server: a call goes on after its end")
+	}
+	t.unlink(c)
+	if c.stage = to; to != ended {
+		t.link(c)
+	} else {
+		delete(t.byID, c.ID)
 	}
 }
 
-// size is the number of calls in flight.
-func (t *table) size() int { return len(t.placeOf) + len(t.reading) + len(t.closing) }
+// enqueue lets a call wait at a place in a queue.
+func (t *table) enqueue(c *call, place lockfsm.Place) {
+	t.move(c, forLock)
+	c.place, t.byPlace[place] = place, append(t.byPlace[place], c)
+}
 
-// check panics if a counter contradicts the calls. A wrong one would refuse calls for ever, or admit too many.
-func (t *table) check() {
-	counted := len(t.waiting) <= t.blocking && t.blocking <= len(t.placeOf) && 0 <= t.pages && t.pages <= len(t.reading)
-	if !counted || t.bytes < 0 || t.growth < 0 || len(t.proposed) == 0 && (t.growth != 0 || t.bytes != 0) {
-		panic("server: the counters of the calls in flight are wrong")
+// detach leaves a call where it is, without its caller.
+func (t *table) detach(c *call) {
+	t.count(c, -1)
+	c.hungUp = true
+	t.count(c, 1)
+}
+
+func (t *table) link(c *call) {
+	list := &t.lists[c.stage]
+	if c.previous, c.next = list.last, nil; list.last == nil {
+		list.first = c
+	} else {
+		list.last.next = c
+	}
+	t.arrivals++
+	list.last, c.arrival = c, t.arrivals
+	t.count(c, 1)
+}
+
+func (t *table) unlink(c *call) {
+	list := &t.lists[c.stage]
+	if c.previous == nil {
+		list.first = c.next
+	} else {
+		c.previous.next = c.next
+	}
+	if c.next == nil {
+		list.last = c.previous
+	} else {
+		c.next.previous = c.previous
+	}
+	c.previous, c.next = nil, nil
+	t.count(c, -1)
+	if c.stage == forLock {
+		t.leavePlace(c)
 	}
 }
 
-// addProposal files calls under the entry that they wait for.
-func (t *table) addProposal(p proposal) {
-	t.proposed = append(t.proposed, p)
-	t.growth += p.growth
-	t.bytes += p.bytes
-	if p.call != 0 {
-		t.placeOf[p.call] = lockfsm.Place(p.index)
-		t.blocking += blockingCount(p.command)
+func (t *table) leavePlace(c *call) {
+	if others := slices.DeleteFunc(t.byPlace[c.place], func(other *call) bool { return other == c }); len(others) > 0 {
+		t.byPlace[c.place] = others
+	} else {
+		delete(t.byPlace, c.place)
 	}
-	for _, r := range p.renewals {
-		t.placeOf[r.call] = lockfsm.Place(p.index)
+	c.place = 0
+}
+
+func (t *table) count(c *call, change int) {
+	t.lists[c.stage].len += change
+	if forLeader <= c.stage && c.stage <= forRead {
+		t.inFlight += change * c.weight
+	}
+	if c.stage == forLock || c.stage == forEntry && c.mayWait {
+		t.blocking += change
+	}
+	if c.stage == forRead && c.isPage && !c.hungUp {
+		t.pages += change
 	}
 }
 
-// blockingCount is one for a command that may wait for a lock, and zero for all others.
-func blockingCount(command lockfsm.Command) int {
-	if acquire, is := command.(lockfsm.Acquire); is && mayWait(acquire) {
-		return 1
+// len returns how many calls are in a stage.
+func (t *table) len(in stage) int { return t.lists[in].len }
+
+// first returns the oldest call of a stage, or nil.
+func (t *table) first(in stage) *call { return t.lists[in].first }
+
+// all returns the calls of a stage, the oldest first.
+func (t *table) all(in stage) []*call {
+	calls := make([]*call, 0, t.len(in))
+	for c := t.first(in); c != nil; c = c.next {
+		calls = append(calls, c)
 	}
-	return 0
+	return calls
 }
 
-// takeProposal removes the proposal at an index. It must be the first one.
-func (t *table) takeProposal(index raft.Index) (proposal, bool) {
-	if len(t.proposed) == 0 || t.proposed[0].index > index {
-		return proposal{}, false
-	}
-	if t.proposed[0].index < index {
-		panic("server: an entry that calls wait for was passed over")
-	}
-	p := t.proposed[0]
-	t.proposed[0] = proposal{}
-	t.proposed = t.proposed[1:]
-	t.growth -= p.growth
-	t.bytes -= p.bytes
-	if p.call != 0 {
-		delete(t.placeOf, p.call)
-		t.blocking -= blockingCount(p.command)
-	}
-	for _, r := range p.renewals {
-		delete(t.placeOf, r.call)
-	}
-	return p, true
+// take is like all, and ends their wait.
+func (t *table) take(in stage) []*call { return t.takeInHand(t.all(in)) }
+
+// takeWaiters is like take, for the calls that wait at a place.
+func (t *table) takeWaiters(place lockfsm.Place) []*call {
+	waiters := t.byPlace[place]
+	delete(t.byPlace, place)
+	return t.takeInHand(waiters)
 }
 
-// addWaiter files a call under a place in a queue.
-func (t *table) addWaiter(place lockfsm.Place, w waiter) {
-	t.waiting[place] = append(t.waiting[place], w)
-	t.placeOf[w.call] = place
-	t.blocking++
-}
-
-// takeWaiters removes the calls that wait at a place.
-func (t *table) takeWaiters(place lockfsm.Place) []waiter {
-	settled := t.waiting[place]
-	delete(t.waiting, place)
-	t.blocking -= len(settled)
-	for _, w := range settled {
-		delete(t.placeOf, w.call)
+func (t *table) takeInHand(calls []*call) []*call {
+	for _, c := range calls {
+		t.move(c, inHand)
 	}
-	return settled
-}
-
-// takeQuery removes a query, and returns it. Its request is nil if the caller has hung up.
-func (t *table) takeQuery(id CallID) Call {
-	call := t.reading[id]
-	t.pages -= pageCount(call.Request)
-	delete(t.reading, id)
-	return call
-}
-
-// places are the places at which calls wait, in order.
-func (t *table) places() []lockfsm.Place { return slices.Sorted(maps.Keys(t.waiting)) }
-
-// hangup removes a call, and returns the Acquire that has to be withdrawn, if any.
-func (t *table) hangup(id CallID) (abandoned lockfsm.Withdraw, found bool) {
-	if call, reading := t.reading[id]; reading {
-		t.pages -= pageCount(call.Request)
-		t.reading[id] = Call{}
-		return abandoned, false
-	}
-	delete(t.closing, id)
-	place, known := t.placeOf[id]
-	delete(t.placeOf, id)
-	if !known {
-		return abandoned, false
-	}
-	if p := t.proposalAt(raft.Index(place)); p != nil {
-		t.detach(p, id)
-		return abandoned, false
-	}
-	at := slices.IndexFunc(t.waiting[place], func(w waiter) bool { return w.call == id })
-	gone := t.waiting[place][at].acquire
-	t.blocking--
-	t.waiting[place] = slices.Delete(t.waiting[place], at, at+1)
-	if len(t.waiting[place]) == 0 {
-		delete(t.waiting, place)
-	}
-	return lockfsm.Withdraw{Name: gone.Name, Place: place}, gone.Sequence == 0
-}
-
-// proposalAt returns the proposal with that index, or nil.
-func (t *table) proposalAt(index raft.Index) *proposal {
-	at, found := slices.BinarySearchFunc(t.proposed, index, func(p proposal, index raft.Index) int { return cmp.Compare(p.index, index) })
-	if !found {
-		return nil
-	}
-	return &t.proposed[at]
-}
-
-// detach removes the caller from a command that is not applied yet.
-func (t *table) detach(p *proposal, id CallID) {
-	if p.call != id {
-		p.renewals[slices.IndexFunc(p.renewals, func(r renewal) bool { return r.call == id })].call = 0
-		return
-	}
-	p.call = 0
-	t.blocking -= blockingCount(p.command)
-	acquire, is := p.command.(lockfsm.Acquire)
-	p.abandoned = is && acquire.Sequence == 0
+	return calls
 }

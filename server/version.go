@@ -20,9 +20,7 @@ type versionUpgrade struct {
 	appliedAll bool
 	// unsureUntil is how long the members get to tell this leader which versions they support.
 	unsureUntil time.Duration
-	held        []Call          // commands that the version in force does not support
-	weight      int             // of those calls
-	heldIn      lockfsm.Version // that was in force when the first of them came
+	heldIn      lockfsm.Version // that was in force when the first of the calls in the stage forVersion came
 }
 
 func (a *versionUpgrade) applied(index raft.Index) {
@@ -52,7 +50,7 @@ func (s *Server) proposeUpgrade() {
 	case a.round == 0:
 		a.round, a.asked = s.node.Ask(), s.now
 	case s.propose(lockfsm.Upgrade{To: to}, proposal{}) == nil:
-		a.pending, a.round = s.calls.proposed[len(s.calls.proposed)-1].index, 0
+		a.pending, a.round = s.proposals.lastIndex(), 0
 	}
 }
 
@@ -62,16 +60,15 @@ func (s *Server) proposeUpgrade() {
 // While a later version may be in force or about to come, the command is held. A refusal could contradict an earlier
 // leader, which has executed the same command. Held commands leave room for the renewals and releases of sessions,
 // which need no version.
-func (s *Server) handleUnsupported(call Call) {
-	switch u := &s.versionUpgrade; {
+func (s *Server) handleUnsupported(c *call) {
+	switch {
 	case !s.awaitsVersion():
-		s.reply(call.ID, lockfsm.Result{Status: lockfsm.Unsupported})
+		s.reply(c, lockfsm.Result{Status: lockfsm.Unsupported})
 	case s.onlyReserveIsLeft():
-		s.refuse(call.ID, Overloaded, crowded)
+		s.refuse(c, Overloaded, crowded)
 	default:
-		u.weight += call.weight()
-		if u.held = append(u.held, call); len(u.held) == 1 {
-			u.heldIn = s.machine.Version()
+		if s.calls.move(c, forVersion); s.calls.len(forVersion) == 1 {
+			s.versionUpgrade.heldIn = s.machine.Version()
 		}
 	}
 }
@@ -87,8 +84,7 @@ func (s *Server) awaitsVersion() bool {
 // unsupportedDue tells whether a held command may be decided now: the version in force is known, or it has risen,
 // although a later one may still come.
 func (s *Server) unsupportedDue() bool {
-	u := &s.versionUpgrade
-	return len(u.held) > 0 && (!s.awaitsVersion() || s.machine.Version() > u.heldIn)
+	return s.calls.len(forVersion) > 0 && (!s.awaitsVersion() || s.machine.Version() > s.versionUpgrade.heldIn)
 }
 
 // dispatchUnsupported handles the held commands again when that is due.
@@ -96,9 +92,7 @@ func (s *Server) dispatchUnsupported() {
 	if !s.unsupportedDue() {
 		return
 	}
-	held := s.versionUpgrade.held
-	s.versionUpgrade.held, s.versionUpgrade.weight = nil, 0
-	for _, c := range held {
+	for _, c := range s.calls.take(forVersion) {
 		s.dispatch(c)
 	}
 }
@@ -108,7 +102,7 @@ func (s *Server) nextUnsupported() time.Duration {
 	switch u := &s.versionUpgrade; {
 	case s.unsupportedDue():
 		return s.now
-	case len(u.held) > 0 && s.now < u.unsureUntil:
+	case s.calls.len(forVersion) > 0 && s.now < u.unsureUntil:
 		return u.unsureUntil
 	}
 	return s.node.Deadline()

@@ -66,12 +66,11 @@ const (
 // watcher is a Watch in flight.
 type watcher struct {
 	Watch
-	call  CallID        // zero: it is answered, or has hung up
+	call  *call         // nil: it is answered, or has hung up
 	due   time.Duration // of its progress mark
 	reset ResetCause
 	room  int // for events in its answer
 
-	asked   Call            // to start it again when the access rules change
 	visible access.Prefixes // the names that its caller may see, if it has a sight
 
 	found     []uint64 // the numbers in the buffer of the events for its answer
@@ -102,31 +101,31 @@ func (w *watcher) offer(number uint64, e *lockfsm.Event) {
 }
 
 // handleWatch starts a Watch.
-func (s *Server) handleWatch(call Call, request Watch) {
+func (s *Server) handleWatch(c *call, request Watch) {
 	switch {
 	case len(request.Prefix) > lockfsm.MaxName:
-		s.refuse(call.ID, Invalid, "the prefix is longer than any name")
+		s.refuse(c, Invalid, "the prefix is longer than any name")
 	case s.handover.stopping:
-		s.refuse(call.ID, Stopping, "")
-	case len(s.watchers.calls) >= min(maxWatchers, s.config.MaxCalls):
-		s.refuse(call.ID, Overloaded, "too many watchers wait at this member")
+		s.refuse(c, Stopping, "")
+	case s.calls.len(forEvents) >= min(maxWatchers, s.config.MaxCalls):
+		s.refuse(c, Overloaded, "too many watchers wait at this member")
 	default:
-		w := &watcher{Watch: request, call: call.ID, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
-		s.restrict(w, call)
-		s.watchers.add(w)
+		w := &watcher{Watch: request, call: c, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
+		s.calls.move(c, forEvents)
+		c.watcher, s.watchers.byDue = w, append(s.watchers.byDue, w)
+		s.restrict(w)
 		s.locate(w)
 	}
 }
 
 // restrict limits a watcher to the names that its caller may see. If these have changed since its last answer, its copy
 // of the state lacks locks or has some that get no more events, so it begins again.
-func (s *Server) restrict(w *watcher, call Call) {
-	w.asked = call
+func (s *Server) restrict(w *watcher) {
 	if s.gate.rules == nil {
 		return
 	}
 	before := w.sight
-	w.visible = s.gate.visible(call.From, w.Prefix)
+	w.visible = s.gate.visible(w.call.From, w.Prefix)
 	if w.sight = "\n" + strings.Join(w.visible, "\n"); before != "" && before != w.sight {
 		w.reset = ResetUnknownCursor
 	}
@@ -273,7 +272,8 @@ func (s *Server) relocateWatchers() {
 	s.watchers.offerNew()
 	s.watchers.buffer.restart(s.machine.Revision())
 	s.watchers.searching = nil
-	for _, w := range s.watchers.all() {
+	for _, c := range s.calls.all(forEvents) {
+		w := c.watcher
 		s.watchers.unindex(w)
 		w.found, w.bytes, w.searching = nil, 0, false
 		s.locate(w)

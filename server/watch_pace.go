@@ -80,13 +80,13 @@ func (s *Server) answerWatchers() {
 func (all *watchers) search(now time.Duration) {
 	for left := drainSearches; len(all.searching) > 0 && left > 0 && all.searches.next() <= now; {
 		w := all.searching[0]
-		if w.call != 0 {
+		if w.call != nil {
 			from := w.next
 			all.scan(w, longScan)
 			all.searches.charge(now, time.Duration(w.next-from)*searchCharge)
 			left--
 		}
-		if w.call == 0 || !w.searching {
+		if w.call == nil || !w.searching {
 			shift(&all.searching)
 		}
 	}
@@ -99,7 +99,7 @@ func (s *Server) answerInTurn() {
 	}
 	for answers, items := 0, 0; len(all.ready) > 0 && answers < drainAnswers && items < drainItems && all.answers.next() <= s.now; {
 		w := shift(&all.ready)
-		if w.ready = false; w.call == 0 || !all.hasAnswer(w) {
+		if w.ready = false; w.call == nil || !all.hasAnswer(w) {
 			continue
 		}
 		cost := all.chargeFor(w, s.now)
@@ -125,8 +125,8 @@ func (all *watchers) dropsSoon(number uint64) bool {
 // answerOutOfTurn answers the watchers that have waited for ProgressInterval.
 func (s *Server) answerOutOfTurn() {
 	all := &s.watchers
-	for left := drainAnswers; len(all.byDue) > 0 && left > 0 && (all.byDue[0].call == 0 || all.byDue[0].due <= s.now); {
-		if w := shift(&all.byDue); w.call != 0 {
+	for left := drainAnswers; len(all.byDue) > 0 && left > 0 && (all.byDue[0].call == nil || all.byDue[0].due <= s.now); {
+		if w := shift(&all.byDue); w.call != nil {
 			all.offerNew()
 			s.answerOverdue(w)
 			left--

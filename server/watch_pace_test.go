@@ -31,7 +31,7 @@ func newCrowd(t *testing.T, size int) (*crowd, Watch) {
 
 func (c *crowd) watch(w Watch) {
 	c.call++
-	c.server.handleWatch(Call{ID: c.call}, w)
+	c.server.handleCall(Call{ID: c.call, Request: w})
 }
 
 func (c *crowd) publish(events int) {
@@ -102,7 +102,7 @@ func TestSearchesArePacedAndOneDrainDoesBoundedWork(t *testing.T) {
 
 	c.server.now += ProgressInterval
 	require.Len(t, c.drain(t), drainAnswers)
-	for len(all.calls) > 0 {
+	for c.server.calls.len(forEvents) > 0 {
 		require.LessOrEqual(t, c.server.watchersDeadline(c.server.now+1), c.server.now)
 		require.NotEmpty(t, c.drain(t))
 	}
@@ -114,10 +114,10 @@ func TestAClientThatHangsUpInALoopHoldsUpNoSearch(t *testing.T) {
 	start.Prefix = "quiet"
 	for range 2 * watchBurst / (promptScan * searchCharge) {
 		c.watch(start)
-		c.server.hangup(c.call)
+		c.server.hangup(c.server.calls.byID[c.call])
 	}
 	c.watch(start)
 	c.drain(t)
 	require.Zero(t, len(c.server.watchers.searching))
-	require.True(t, c.server.watchers.calls[c.call].indexed)
+	require.True(t, c.server.calls.byID[c.call].watcher.indexed)
 }

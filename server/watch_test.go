@@ -137,17 +137,17 @@ func TestWatchersAreBoundedPacedAndLeaveRoomForOtherCalls(t *testing.T) {
 		c.send(m, next)
 	}
 	require.Equal(t, Overloaded, c.ask(m, next).(Refusal).Reason)
-	require.Zero(t, m.server.inFlight())
+	require.Zero(t, m.server.calls.inFlight)
 	m.inbox = append(m.inbox, Hangup{c.next - 1})
 	require.Nil(t, c.ask(m, next))
 
 	c.cycle("a")
 	c.pass(time.Second)
-	answered := maxWatchers - len(m.server.watchers.calls)
+	answered := maxWatchers - m.server.calls.len(forEvents)
 	require.InDelta(t, int((watchBurst+time.Second)/answerCharge), answered, 50)
 	m.inbox = append(m.inbox, Stop{})
 	require.Equal(t, Stopping, c.ask(m, next).(Refusal).Reason)
-	require.Empty(t, m.server.watchers.calls)
+	require.Zero(t, m.server.calls.len(forEvents))
 	require.Empty(t, m.server.watchers.byPrefix)
 	require.Empty(t, m.server.watchers.lengths)
 }
@@ -164,7 +164,7 @@ func TestAWatcherWhoseTurnIsFarOffGetsAFewEventsInTime(t *testing.T) {
 		expected = append(expected, fmt.Sprint("granted a ", token), fmt.Sprint("ended a ", token))
 	}
 	c.pass(ProgressInterval)
-	require.Empty(t, m.server.watchers.calls)
+	require.Zero(t, m.server.calls.len(forEvents))
 	first := c.answers[last].(Watched)
 	require.Equal(t, expected[:overdueEvents], described(first))
 	require.Equal(t, expected[overdueEvents:], described(c.watch(m, first.Next)))

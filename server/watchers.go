@@ -1,7 +1,6 @@
 package server
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,10 +10,9 @@ import (
 // maxWatchers bounds the Watch calls in flight. They don't count towards the other calls.
 const maxWatchers = 4096
 
-// watchers holds the Watch calls in flight, and the events for them.
+// watchers has the events for the Watch calls in flight.
 type watchers struct {
 	buffer eventBuffer
-	calls  map[CallID]*watcher
 
 	// An event finds its watchers by one lookup for each length that a prefix has.
 	byPrefix map[string][]*watcher
@@ -32,34 +30,20 @@ type watchers struct {
 }
 
 // check panics if the index or the buffer keeps what it should have dropped. Such a leak would change no answer.
-func (all *watchers) check(stopping bool) {
+func (all *watchers) check(calls int, stopping bool) {
 	b := &all.buffer
-	indexed := len(all.lengths) <= len(all.byPrefix) && len(all.byPrefix) <= len(all.calls)
-	if !indexed || b.bytes > b.maxBytes && b.end-b.first > 1 || stopping && len(all.calls) > 0 {
+	indexed := len(all.lengths) <= len(all.byPrefix) && len(all.byPrefix) <= calls
+	if !indexed || b.bytes > b.maxBytes && b.end-b.first > 1 || stopping && calls > 0 {
 		panic("server: a watcher or an event is kept for too long")
 	}
 }
 
-func (all *watchers) add(w *watcher) {
-	all.calls[w.call] = w
-	all.byDue = append(all.byDue, w)
-}
-
 // remove forgets a watcher, and returns its call.
-func (all *watchers) remove(w *watcher) CallID {
-	call := w.call
+func (all *watchers) remove(w *watcher) *call {
+	c := w.call
 	all.unindex(w)
-	delete(all.calls, call)
-	w.call, w.found = 0, nil
-	return call
-}
-
-// all returns the watchers in the order of their calls.
-func (all *watchers) all() (sorted []*watcher) {
-	for _, call := range slices.Sorted(maps.Keys(all.calls)) {
-		sorted = append(sorted, all.calls[call])
-	}
-	return sorted
+	w.call, w.found = nil, nil
+	return c
 }
 
 func (all *watchers) makeReady(w *watcher) {
@@ -169,7 +153,7 @@ func (all *watchers) offer(number uint64, e *lockfsm.Event) {
 
 // dismissWatchers refuses all watchers of a member that stops, so that they go on at another one.
 func (s *Server) dismissWatchers() {
-	for _, w := range s.watchers.all() {
-		s.refuseWatcher(w, Stopping, "")
+	for _, c := range s.calls.all(forEvents) {
+		s.refuseWatcher(c.watcher, Stopping, "")
 	}
 }

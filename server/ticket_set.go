@@ -26,14 +26,14 @@ func (item *BatchItem) checkSet() error {
 	return lockset.Check(item.Names)
 }
 
-func (h *holdCall) isSet() bool { return len(h.order) > 0 }
+func (t *ticket) isSet() bool { return len(t.order) > 0 }
 
 // findStep returns the lock that decides how a ticket stands: one that was refused for good, else the first that the
 // ticket does not hold, else the last.
-func (s *Server) findStep(h *holdCall) int {
-	found := max(0, len(h.order)-1)
-	for step := len(h.order) - 1; step >= 0; step-- {
-		switch answer, _ := s.machine.Answer(h.acquireAt(step)); {
+func (s *Server) findStep(t *ticket) int {
+	found := max(0, len(t.order)-1)
+	for step := len(t.order) - 1; step >= 0; step-- {
+		switch answer, _ := s.machine.Answer(t.acquireAt(step)); {
 		case answer.Status == lockfsm.Busy, answer.Status == lockfsm.SequenceReused:
 			return step
 		case !isHeld(answer):
@@ -48,19 +48,19 @@ func isHeld(acquired lockfsm.Result) bool {
 }
 
 // tokensOf returns the tokens that a set was granted, in the order of its Names.
-func (s *Server) tokensOf(h *holdCall) []lockfsm.Token {
-	tokens := make([]lockfsm.Token, len(h.order))
-	for step, i := range h.order {
-		answer, _ := s.machine.Answer(h.acquireAt(step))
+func (s *Server) tokensOf(t *ticket) []lockfsm.Token {
+	tokens := make([]lockfsm.Token, len(t.order))
+	for step, i := range t.order {
+		answer, _ := s.machine.Answer(t.acquireAt(step))
 		tokens[i] = answer.Token
 	}
 	return tokens
 }
 
 // withdrawEarlier gives back the locks of a set whose next one was busy.
-func (s *Server) withdrawEarlier(h *holdCall) {
-	for step := range h.step {
-		acquire := h.acquireAt(step)
+func (s *Server) withdrawEarlier(t *ticket) {
+	for step := range t.step {
+		acquire := t.acquireAt(step)
 		if answer, _ := s.machine.Answer(acquire); isHeld(answer) {
 			s.withdraw(lockfsm.Withdraw{Name: acquire.Name, Place: answer.Place})
 		}

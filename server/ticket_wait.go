@@ -19,25 +19,35 @@ type holdTimeout struct {
 
 // awaitGrant lets a Hold wait for a third of the TTL. The lease of a grant counts from the call, so most of it is left
 // when the grant comes. If too many calls wait, the answer tells the client to ask again later instead.
-func (s *Server) awaitGrant(id CallID, h *holdCall, place lockfsm.Place, ttl time.Duration) Answer {
+func (s *Server) awaitGrant(c *call, t *ticket, place lockfsm.Place, ttl time.Duration) Answer {
 	wait := min(ttl/3, maxHoldWait)
-	batch := s.batches.parts[id]
-	if batch != nil && batch.Wait {
+	later := Holding{State: HoldWaiting, Ticket: t.Ticket, Next: wait}
+	if t.batch != nil {
+		if !t.batch.Wait {
+			return ItemAnswer{Holding: later, Place: place}
+		}
 		s.supersede(place)
 	}
-	if batch != nil && !batch.Wait {
-		return ItemAnswer{Holding: Holding{State: HoldWaiting, Ticket: h.Ticket, Next: wait}, Place: place}
-	}
 	if 2*s.calls.blocking >= s.config.MaxCalls {
-		return Holding{State: HoldWaiting, Ticket: h.Ticket, Next: wait}
+		return later
 	}
-	s.addWaiter(place, waiter{id, h.acquire()})
-	if batch != nil {
-		s.notePartWaits(batch, id, h.began+wait)
+	if s.addWaiter(c, place); t.batch != nil {
+		s.noteItemWaits(t, t.began+wait)
 	} else {
-		s.addHoldTimeout(id, h.began+wait)
+		s.addHoldTimeout(c.ID, t.began+wait)
 	}
 	return nil
+}
+
+// supersede ends the wait of the item of a batch that waits at a place, if there is one. Thus a client can replace its
+// waiting call without closing that call's connection.
+func (s *Server) supersede(place lockfsm.Place) {
+	for _, c := range s.calls.byPlace[place] {
+		if t, is := c.Request.(*ticket); is && t.batch != nil {
+			s.endHoldWait(c)
+			return
+		}
+	}
 }
 
 func (s *Server) addHoldTimeout(id CallID, due time.Duration) {
@@ -49,19 +59,18 @@ func (s *Server) addHoldTimeout(id CallID, due time.Duration) {
 func (s *Server) endHoldWaits() {
 	for ; len(s.holdTimeouts) > 0; s.holdTimeouts = s.holdTimeouts[1:] {
 		next := s.holdTimeouts[0]
-		switch batch := s.batches.calls[next.call]; {
-		case batch == nil && s.holds[next.call] == nil:
+		switch c := s.calls.byID[next.call]; {
+		case c == nil:
 		case s.now < next.due:
 			return
-		case batch != nil:
-			s.finishBatch(batch)
+		case c.stage == forItems:
+			s.finishBatch(c.batch)
 		default:
-			s.endHoldWait(next.call)
+			s.endHoldWait(c)
 		}
 	}
 }
 
-func (s *Server) endHoldWait(id CallID) {
-	s.calls.hangup(id)
-	s.reply(id, Holding{State: HoldWaiting, Ticket: s.holds[id].Ticket})
+func (s *Server) endHoldWait(c *call) {
+	s.reply(c, Holding{State: HoldWaiting, Ticket: c.Request.(*ticket).Ticket})
 }

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+// proposals are this leader's commands that are in the log and not applied yet.
+type proposals struct {
+	pending []proposal // in the order of their entries
+	growth  int64      // bounds what they add to the lock machine's bytes
+	bytes   int        // their size in the log, without renewals and the node's own commands
+}
+
+// proposal is one entry. Its calls have ended if their callers have hung up.
+type proposal struct {
+	index    raft.Index
+	call     *call           // nil: the node has proposed the entry for itself, for renewals, or for a ticket
+	renewals []*call         // of a Renew
+	ticket   *ticket         // whose Acquire this is; its call waits for the renewal that follows
+	command  lockfsm.Command // of a client, except for a Renew; or the Withdraw of a wait that was to be resumed
+	by       asker
+	growth   int64
+	bytes    int
+}
+
+func (all *proposals) add(p *proposal) {
+	all.pending = append(all.pending, *p)
+	all.growth += p.growth
+	all.bytes += p.bytes
+}
+
+// lastIndex returns the index of the newest proposal.
+func (all *proposals) lastIndex() raft.Index { return all.pending[len(all.pending)-1].index }
+
+// take removes the proposal at an index, if there is one. It must be the first.
+func (all *proposals) take(index raft.Index, p *proposal) (found bool) {
+	if len(all.pending) == 0 || all.pending[0].index > index {
+		return false
+	}
+	if all.pending[0].index < index {
+		panic("server: an entry that calls wait for was passed over")
+	}
+	*p, all.pending[0] = all.pending[0], proposal{}
+	if len(all.pending) == 1 {
+		all.pending = all.pending[:0] // the next one needs no new memory
+	} else {
+		all.pending = all.pending[1:]
+	}
+	all.growth -= p.growth
+	all.bytes -= p.bytes
+	return true
+}
