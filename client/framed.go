@@ -24,7 +24,8 @@ var errNoFrames = errors.New("the server does not speak in frames")
 type framed struct {
 	net.Conn
 	frames    wire.Splitter
-	first     []byte // the answer to the greeting, until it is read
+	first     []byte     // the answer to the greeting, until it is read
+	sending   sync.Mutex // guards out
 	out       []byte
 	lastHeard atomic.Int64 // time of the latest data from the server, in nanoseconds since began
 	began     time.Time
@@ -188,6 +189,8 @@ func (f *framed) ping() {
 }
 
 func (f *framed) send(frame []byte) error {
+	f.sending.Lock()
+	defer f.sending.Unlock()
 	f.out = wire.AppendFrame(f.out[:0], frame)
 	_, err := f.Write(f.out)
 	return err

@@ -111,7 +111,7 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	} else {
 		s.expectAnswer(now)
 	}
-	if !s.delivering {
+	if !s.sendAlone() && !s.delivering {
 		wakeUp(s.wake)
 	}
 }

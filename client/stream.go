@@ -43,6 +43,8 @@ type stream struct {
 	pending          map[uint64]pendingCall // by the number of the call
 	waits            int                    // pending calls that may wait for a lock
 	delivering       bool                   // answers are being delivered; calls queued meanwhile are sent afterwards
+	framed           *framed                // the channel, once it is open; nil if it is gRPC
+	sharedAt         uint64                 // value of calls when there last were several in flight
 	askedSince       time.Duration          // since when an answer is due, by the client's clock; zero: none is, or the server sent something
 }
 
@@ -96,6 +98,9 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	if s.link.kind != toEndpoint || s.link.denied.Load() == nil {
 		s.link.streamOpened()
 	}
+	s.link.mutex.Lock()
+	s.framed, _ = to.(*framed)
+	s.link.mutex.Unlock()
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -121,6 +126,29 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 			checkTimer = time.After(pause)
 		}
 	}
+}
+
+// callsUntilAlone is how many calls in a row must have been the only one in flight, until a stream is taken to have a
+// single caller. The first of several callers should wait for the others, so that their calls share an fsync.
+const callsUntilAlone = 8
+
+// sendAlone sends the call of a single caller at once, which saves waking the writer's goroutine and a thread for it.
+// The write can't block: the server has answered all earlier calls, so the socket's buffer is empty. The caller holds
+// the link's mutex.
+func (s *stream) sendAlone() (sent bool) {
+	if s.framed == nil || len(s.pending) > 1 {
+		s.sharedAt = s.calls
+	}
+	if s.calls-s.sharedAt < callsUntilAlone {
+		return false
+	}
+	frame, refused := wire.EncodeCalls(make([]byte, 0, roomForCall), s.queue)
+	if len(refused) > 0 {
+		return false
+	}
+	s.queue = slices.Delete(s.queue, 0, 1)
+	_ = s.framed.send(frame) // it fails because the stream has ended, and the reader has the reason
+	return true
 }
 
 // maxGathering limits how long calls wait for others. In a busy process one Gosched may take longer.

@@ -239,7 +239,7 @@ func TestANodeThatStopsIsNotReadyAndStillTakesCallsUntilItHasHandedOver(t *testi
 	stopped := make(chan error, 1)
 	go func() { stopped <- d.Stop(t.Context()) }()
 	require.Eventually(t, func() bool { return !serving() }, 20*time.Second, time.Millisecond)
-	require.True(t, d.inbox.post(), "calls are still taken")
+	require.True(t, d.inbox.post([]raft.Envelope{}), "calls are still taken")
 	require.ErrorIs(t, d.Ready(t.Context()), errStopping)
 	response, err := http.Get("http://" + d.HTTPAddress() + "/readyz")
 	require.NoError(t, err)

@@ -9,14 +9,9 @@ import (
 
 // deliver passes on messages of other members. While the loop does not run, they are dropped.
 func (d *Daemon) deliver(envelopes []raft.Envelope) {
-	if !d.running.Load() {
-		return
+	if d.running.Load() {
+		d.inbox.post(envelopes)
 	}
-	events := make([]event, len(envelopes))
-	for i := range envelopes {
-		events[i] = raft.Receive{Envelope: envelopes[i]}
-	}
-	d.inbox.post(events...)
 }
 
 // lost reports that messages to a member were dropped here.
@@ -47,14 +42,8 @@ func (d *Daemon) closed(member raft.ID) {
 // call passes on calls of clients, or refuses them if the loop does not run.
 func (d *Daemon) call(calls []transport.Call) {
 	running := d.running.Load()
-	if running {
-		events := make([]event, len(calls))
-		for i := range calls {
-			events[i] = calls[i]
-		}
-		if d.inbox.post(events...) {
-			return
-		}
+	if running && d.inbox.post(calls) {
+		return
 	}
 	for _, call := range calls {
 		refusal := server.Refusal{Reason: server.Stopping, Detail: "the node is shutting down"}

@@ -37,7 +37,7 @@ type inbox struct {
 	closed    bool
 }
 
-// event is a server.Input, a transport.Call, a viewRequest or a queuesRequest.
+// event is a server.Input, a slice of transport.Call or of raft.Envelope, a viewRequest or a queuesRequest.
 type event any
 
 func newInbox() *inbox {
@@ -48,15 +48,15 @@ func newInbox() *inbox {
 	return i
 }
 
-// post adds events, and blocks while their lane is full. False: the inbox is closed, and nothing was added.
-func (i *inbox) post(events ...event) bool {
-	l, weight := classify(events)
+// post adds an event, and blocks while its lane is full. False: the inbox is closed, and nothing was added.
+func (i *inbox) post(e event) bool {
+	l, weight := classify(e)
 	i.mutex.Lock()
 	for i.weight[l] >= maxInbox && !i.closed {
 		i.room[l].Wait()
 	}
 	i.weight[l] += weight
-	return i.add(events)
+	return i.add(e)
 }
 
 // postUrgent adds events without blocking, even to a full inbox. It is for the node's own goroutines, each of which has
@@ -64,10 +64,10 @@ func (i *inbox) post(events ...event) bool {
 // answer, so that there is at most one such event for each open probe. Likewise, each call is hung up only once.
 func (i *inbox) postUrgent(events ...event) bool {
 	i.mutex.Lock()
-	return i.add(events)
+	return i.add(events...)
 }
 
-func (i *inbox) add(events []event) bool {
+func (i *inbox) add(events ...event) bool {
 	defer i.mutex.Unlock()
 	if i.closed {
 		return false
@@ -77,24 +77,23 @@ func (i *inbox) add(events []event) bool {
 	return true
 }
 
-func classify(events []event) (l lane, weight int) {
-	for _, e := range events {
-		switch e := e.(type) {
-		case transport.Call:
-			traits := operation.Of(e.Request)
+func classify(e event) (l lane, weight int) {
+	switch e := e.(type) {
+	case []raft.Envelope:
+		return memberLane, len(e)
+	case []transport.Call:
+		for i := range e {
+			traits := operation.Of(e[i].Request)
 			weight += traits.Weight()
-			if caller, is := e.Caller.(interface{ Framed() bool }); is && caller.Framed() {
+			if caller, is := e[i].Caller.(interface{ Framed() bool }); is && caller.Framed() {
 				l = framedLane
 			} else if traits.Renews {
 				l = renewalLane
 			}
-		case raft.Receive:
-			l, weight = memberLane, weight+1
-		default:
-			weight++
 		}
+		return l, weight
 	}
-	return l, weight
+	return otherLane, 1
 }
 
 // persisted records up to which record the disk is durable.
@@ -131,11 +130,21 @@ func (i *inbox) take(empty []event) ([]event, bool) {
 	return taken, !i.closed
 }
 
-// depth is the number of events that wait.
-func (i *inbox) depth() int {
+// depth is the number of calls, messages and other events that wait.
+func (i *inbox) depth() (depth int) {
 	i.mutex.Lock()
 	defer i.mutex.Unlock()
-	return len(i.events)
+	for _, e := range i.events {
+		switch e := e.(type) {
+		case []raft.Envelope:
+			depth += len(e)
+		case []transport.Call:
+			depth += len(e)
+		default:
+			depth++
+		}
+	}
+	return depth
 }
 
 // close rejects all further events. Those in the inbox can still be taken.

@@ -38,8 +38,8 @@ func TestNoKindOfEventKeepsAnotherOutOfTheInbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := newInbox()
 		for _, kind := range []event{
-			transport.Call{Request: server.List{}}, transport.Call{Request: lockfsm.Renew{}},
-			transport.Call{Request: server.List{}, Caller: framedCaller{}}, raft.Receive{},
+			[]transport.Call{{Request: server.List{}}}, []transport.Call{{Request: lockfsm.Renew{}}},
+			[]transport.Call{{Request: server.List{}, Caller: framedCaller{}}}, []raft.Envelope{{}},
 		} {
 			before := i.depth()
 			go func() {
@@ -55,7 +55,7 @@ func TestNoKindOfEventKeepsAnotherOutOfTheInbox(t *testing.T) {
 
 func TestEachItemOfABatchTakesRoomInTheInbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i, batch := newInbox(), transport.Call{Request: server.HoldBatch{Items: make([]server.BatchItem, server.MaxBatch)}}
+		i, batch := newInbox(), []transport.Call{{Request: server.HoldBatch{Items: make([]server.BatchItem, server.MaxBatch)}}}
 		go func() {
 			for i.post(batch) {
 			}

@@ -8,6 +8,7 @@ import (
 
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/credentials"
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -43,6 +44,8 @@ type loop struct {
 	heartbeat   time.Duration
 	stateBudget int64 // Limits.StateBytes
 	timer       *time.Timer
+	timerAt     time.Duration // when it fires
+	deadline    time.Duration // of the server, as due has last seen it
 	// graceUntil is how long an overdue Timeout is put off. Zero: none is put off.
 	graceUntil time.Duration
 
@@ -79,36 +82,33 @@ func (l *loop) clock() time.Duration { return boottime.Now() - l.began }
 
 // run steps and drains the server until the inbox is closed.
 func (l *loop) run() {
-	l.timer = time.NewTimer(0)
+	l.timer = time.AfterFunc(0, l.inbox.signal)
 	defer l.timer.Stop()
 	var events []event
-	now := l.clock()
-	for {
+	for now := l.clock(); ; {
 		// Compare the deadline with a time from before the inbox is emptied. All events that had come in by then are
 		// stepped before the Timeout, so that no session expires whose renewal waits in the inbox.
 		due := l.due(now)
+		if !due {
+			l.sleep(now)
+		}
 		var open bool
-		events, open = l.inbox.take(events)
-		if !open {
+		if events, open = l.inbox.take(events); !open {
 			l.rejectPending(events)
 			l.lockLog.closeWindow()
 			return
 		}
-		if len(events) == 0 && !due {
-			l.sleep(now)
-			now = l.clock()
-			continue
+		if now = l.clock(); due || len(events) > 0 {
+			l.turn(now, events, due)
 		}
-		now = l.clock()
-		l.turn(now, events, due)
 	}
 }
 
-// turn handles the events of one look into the inbox. It is timed by Go's clock, which costs less to read than the
-// server's.
+// turn handles the events of one look into the inbox. It is timed by Go's monotonic clock alone, which costs less to
+// read than the server's.
 func (l *loop) turn(now time.Duration, events []event, due bool) {
-	began := time.Now()
-	l.tellTimeOfDay(now, began)
+	began := time.Since(processStart)
+	l.tellTimeOfDay(now)
 	l.followRules(now)
 	for i := range events {
 		l.step(now, events[i])
@@ -117,19 +117,24 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	if due {
 		l.server.Step(now, raft.Timeout{})
 	}
+	if len(l.observers) == 0 {
+		l.server.Step(now, operation.Unobserved{})
+	}
 	l.carryOut()
 	l.noteLockEvents(now)
 	l.answerObservers()
 	l.watchStatus(now)
 	l.shareMemory()
-	l.meters.turn.Observe(time.Since(began).Seconds())
+	l.meters.turn.Observe((time.Since(processStart) - began).Seconds())
 }
 
+var processStart = time.Now()
+
 // tellTimeOfDay passes the wall clock on once a second, because it may have been set.
-func (l *loop) tellTimeOfDay(now time.Duration, wall time.Time) {
+func (l *loop) tellTimeOfDay(now time.Duration) {
 	if now >= l.nextTimeOfDay {
 		l.nextTimeOfDay = now + time.Second
-		l.server.Step(now, server.TimeOfDay{At: lockfsm.UnixTime(wall.UnixMilli())})
+		l.server.Step(now, server.TimeOfDay{At: lockfsm.UnixTime(time.Now().UnixMilli())})
 	}
 }
 
@@ -149,12 +154,12 @@ func (l *loop) watchStatus(now time.Duration) {
 // due tells whether a Timeout is due. If it is late by more than a heartbeat, the process did not run for a while. Then
 // the Timeout is put off for another heartbeat, so that the goroutines that read sockets run first.
 func (l *loop) due(now time.Duration) bool {
-	deadline := l.server.Deadline()
+	l.deadline = l.server.Deadline()
 	switch {
-	case now < deadline:
+	case now < l.deadline:
 		l.graceUntil = 0
 		return false
-	case l.graceUntil == 0 && now-deadline > l.heartbeat:
+	case l.graceUntil == 0 && now-l.deadline > l.heartbeat:
 		l.graceUntil = now + l.heartbeat
 		return false
 	case now < l.graceUntil:
@@ -164,26 +169,34 @@ func (l *loop) due(now time.Duration) bool {
 	return true
 }
 
-// sleep waits until an event comes in, or until the next Timeout is due.
+// sleep waits until an event comes in, or until the next Timeout is due. Each message from the leader puts a follower's
+// deadline off a little. A timer that fires too early does no harm, so it is not set for each of them.
 func (l *loop) sleep(now time.Duration) {
-	l.timer.Reset(max(l.server.Deadline(), l.graceUntil) - now)
 	select {
 	case <-l.inbox.wake:
-		// Many sockets may have become readable at once, and the first of their readers has signalled. Let the other
-		// readers run, so that the next turn handles the events of all.
-		runtime.Gosched()
-	case <-l.timer.C:
+		return
+	default:
 	}
+	if until := max(l.deadline, l.graceUntil); l.timerAt <= now || until < l.timerAt || until > l.timerAt+l.heartbeat/2 {
+		l.timerAt = until
+		l.timer.Reset(until - now)
+	}
+	<-l.inbox.wake
+	// Many sockets may have become readable at once, and the first of their readers has signalled. Let the other readers
+	// run, so that the next turn handles the events of all.
+	runtime.Gosched()
 }
 
 func (l *loop) step(now time.Duration, e event) {
 	switch e := e.(type) {
-	case transport.Call:
-		l.callers[e.ID] = e.Caller
-		if _, is := e.Request.(lockfsm.Renew); is {
-			l.renewals++
+	case []transport.Call:
+		for i := range e {
+			l.stepCall(now, &e[i])
 		}
-		l.server.Step(now, server.Call{ID: e.ID, Request: e.Request, From: e.From})
+	case []raft.Envelope:
+		for i := range e {
+			l.server.Step(now, raft.Receive{Envelope: e[i]})
+		}
 	case server.Hangup:
 		if _, open := l.callers[e.ID]; open { // otherwise its answer is on its way
 			delete(l.callers, e.ID)
@@ -200,6 +213,14 @@ func (l *loop) step(now time.Duration, e event) {
 	default:
 		l.server.Step(now, e)
 	}
+}
+
+func (l *loop) stepCall(now time.Duration, c *transport.Call) {
+	l.callers[c.ID] = c.Caller
+	if _, is := c.Request.(lockfsm.Renew); is {
+		l.renewals++
+	}
+	l.server.Step(now, server.Call{ID: c.ID, Request: c.Request, From: c.From})
 }
 
 // carryOut hands out the effects of the steps. None of them makes another one wait.
@@ -293,9 +314,11 @@ func (l *loop) wakeCallers() {
 func (l *loop) rejectPending(events []event) {
 	for _, e := range events {
 		switch e := e.(type) {
-		case transport.Call:
-			e.Caller.Answer(server.Refusal{Reason: server.Stopping, Detail: "the node is shutting down"}, wire.Address{})
-			e.Caller.Wake()
+		case []transport.Call:
+			for _, c := range e {
+				c.Caller.Answer(server.Refusal{Reason: server.Stopping, Detail: "the node is shutting down"}, wire.Address{})
+				c.Caller.Wake()
+			}
 		case server.Hangup:
 			delete(l.callers, e.ID)
 		}

@@ -104,7 +104,7 @@ func TestOpenCallsAreAnsweredOnceWhenTheLoopEnds(t *testing.T) {
 		l.callers[id] = caller
 	}
 	l.answer(1, lockfsm.Result{Status: lockfsm.OK})
-	l.rejectPending([]event{transport.Call{ID: 4, Caller: &unread}, server.Hangup{ID: 3}})
+	l.rejectPending([]event{[]transport.Call{{ID: 4, Caller: &unread}}, server.Hangup{ID: 3}})
 	require.Equal(t, answers{lockfsm.Result{Status: lockfsm.OK}}, decided)
 	require.Equal(t, server.Unknown, open[0].(server.Refusal).Reason, "it may have been executed")
 	require.Equal(t, server.Stopping, unread[0].(server.Refusal).Reason, "it was not")

@@ -177,8 +177,10 @@ func (v Version) appendDelta(dst []byte, number, other uint64) []byte {
 // Decode decodes a command that Encode wrote in any supported version. The command shares no memory with data. The
 // error is a *FormatError. It wraps a *VersionError if a newer binary can read the command.
 func Decode(data []byte) (Command, error) {
-	command, by, attributed, err := decode(data)
-	switch {
+	r := newReader("command", data)
+	k, by, attributed := r.commandHeader()
+	command := r.command(k)
+	switch err := r.endCommand(command, by, attributed); {
 	case err != nil:
 		return nil, err
 	case attributed:
@@ -187,18 +189,21 @@ func Decode(data []byte) (Command, error) {
 	return command, nil
 }
 
-// decode returns a command as Unwrap would, which saves Apply an allocation.
-func decode(data []byte) (command Command, by Caller, attributed bool, err error) {
-	r := newReader("command", data)
+// commandHeader reads what comes before the fields of a command.
+func (r *reader) commandHeader() (k kind, by Caller, attributed bool) {
 	r.readVersion()
-	k := kind(r.byte())
+	k = kind(r.byte())
 	if attributed = k == kindAttributed && r.version >= version8; attributed {
 		by, k = r.caller(), kind(r.byte())
 	}
-	if command = r.command(k); attributed && !(comesFromClients(command) && by.valid()) {
+	return k, by, attributed
+}
+
+func (r *reader) endCommand(command Command, by Caller, attributed bool) error {
+	if attributed && !(comesFromClients(command) && by.valid()) {
 		r.fail(ErrInvariant)
 	}
-	return command, by, attributed, r.end()
+	return r.end()
 }
 
 func (r *reader) caller() Caller {
@@ -220,8 +225,7 @@ func (r *reader) command(k kind) Command {
 	case kindAcquire:
 		return r.acquire()
 	case kindRelease:
-		request, name := r.request(), r.text()
-		return Release{Request: request, Name: name, Token: Token(r.delta(uint64(request.Session))), Place: r.place()}
+		return r.release()
 	case kindCancel:
 		return Cancel{Request: r.request(), Target: Sequence(r.unsigned())}
 	case kindWithdraw:
@@ -257,6 +261,11 @@ func (r *reader) acquire() Acquire {
 	}
 	c.Shape, c.Place = r.shape(), r.place()
 	return c
+}
+
+func (r *reader) release() Release {
+	request, name := r.request(), r.text()
+	return Release{Request: request, Name: name, Token: Token(r.delta(uint64(request.Session))), Place: r.place()}
 }
 
 func (r *reader) renew() Renew {

@@ -111,8 +111,8 @@ func (m *Machine) takeFromEnded(g *grant, applied *Applied) bool {
 	return ended
 }
 
-// settleFirstGrant is takeFromEnded for the oldest grant of a lock. It returns the one that is the oldest afterwards.
-func (m *Machine) settleFirstGrant(name string, applied *Applied) grant {
+// firstLiveGrant is takeFromEnded for the oldest grant of a lock. It returns the one that is the oldest afterwards.
+func (m *Machine) firstLiveGrant(name string, applied *Applied) grant {
 	first := m.firstGrant(name)
 	if m.takeFromEnded(&first, applied) {
 		return m.firstGrant(name)

@@ -11,12 +11,18 @@ import (
 func (m *Machine) addGrant(g *grant) {
 	m.grants.set(g.queueKey, g.holding)
 	m.indexGrant(g, 1)
+	if m.cachedFirst = (grant{}); g.shape == Exclusive {
+		m.cachedFirst = *g
+	}
 }
 
 func (m *Machine) removeGrant(g *grant) {
 	_, found := m.grants.delete(g.queueKey)
 	assert(found, "only a stored grant is removed")
 	m.indexGrant(g, -1)
+	if m.cachedFirst = (grant{}); g.shape == Exclusive {
+		m.cachedFirst.name = g.name
+	}
 }
 
 // indexGrant adds a grant to all derived state if change is 1, and takes it out if change is -1.
@@ -69,6 +75,9 @@ func (m *Machine) grantAt(at queueKey) grant {
 
 // firstGrant returns the oldest grant of a lock.
 func (m *Machine) firstGrant(name string) grant {
+	if m.cachedFirst.name == name {
+		return m.cachedFirst
+	}
 	if at, h, _ := m.grants.ceiling(queueKey{name: name}); at.name == name {
 		return grant{at, h}
 	}
@@ -130,7 +139,7 @@ func (m *Machine) identify(name string, token Token, place Place) (grant, Status
 
 // findGrant is identify for a command that is being executed. The grant's session lives, unless the grant is kept.
 func (m *Machine) findGrant(name string, token Token, place Place, applied *Applied) (grant, Status) {
-	if first := m.settleFirstGrant(name, applied); first.shape == Exclusive && first.token == token && place == 0 {
+	if first := m.firstLiveGrant(name, applied); first.shape == Exclusive && first.token == token && place == 0 {
 		return first, OK // the usual case needs no search
 	}
 	g, status := m.identify(name, token, place)

@@ -5,7 +5,7 @@ func (m *Machine) acquire(c Acquire, applied *Applied) Result {
 	if answer, known := m.deduplicate(c.Request, draft, 1); known {
 		return answer.result(c.Session)
 	}
-	first := m.settleFirstGrant(c.Name, applied)
+	first := m.firstLiveGrant(c.Name, applied)
 	if m.refuses(m.quotaOfAcquire(c, m.caller.Quota, m.callerAccount(c.Session)), applied) {
 		return Result{Status: Denied}
 	}
@@ -79,7 +79,9 @@ func (m *Machine) indexWaiter(at queueKey, w *waiter, change int) {
 	if w.until != Forever {
 		m.waitersByDeadline.index(deadlineKey{w.until, at.place}, at.name, change)
 	}
-	if m.queued[at.name] += change; m.queued[at.name] == 0 {
+	if length := m.queued[at.name] + change; length > 0 {
+		m.queued[at.name] = length
+	} else {
 		delete(m.queued, at.name)
 	}
 	if s := m.session(w.session); s != nil {

@@ -16,6 +16,7 @@ type Machine struct {
 	step          int // the size of the entry's steps
 	admissions    int // how many more waiters it may admit
 	cachedSession cachedSession
+	cachedFirst   grant  // the exclusive grant that was added last, or only the name of one that was removed
 	caller        Caller // of the command, if that is attributed
 	attributed    bool
 }
@@ -39,8 +40,18 @@ func New() *Machine {
 // leader proposes. The machine is unchanged, and the replica must stop: if it skipped an entry that others apply, their
 // states would differ.
 func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied *Applied) error {
-	decoded, by, attributed, err := decode(command)
-	if err != nil {
+	r := newReader("command", command)
+	k, by, attributed := r.commandHeader()
+	var decoded Command
+	switch k { // nearly all commands are of these two kinds, which stay on the stack this way
+	case kindAcquire:
+		decoded = r.acquire()
+	case kindRelease:
+		decoded = r.release()
+	default:
+		decoded = r.command(k)
+	}
+	if err := r.endCommand(decoded, by, attributed); err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
 	if written := Version(command[0]); written > m.version {
@@ -134,7 +145,7 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 		m.rulesRequired = c.Required
 		return Result{Status: OK}, ""
 	}
-	panic(fmt.Sprintf("lockfsm: a command of type %T was decoded and can't be executed", command))
+	panic("lockfsm: a command was decoded and can't be executed") // naming it would move every command to the heap
 }
 
 // refuse answers a command that Validate refused. The answer need not be stored, because a repeated command is refused
@@ -171,7 +182,7 @@ func (m *Machine) finish(subject string, asked Place, applied *Applied) {
 	}
 	clear(m.settledLocks)
 	m.settledLocks = m.settledLocks[:0]
-	applied.Events, m.events = m.events, nil
+	applied.Events, m.events, m.cachedFirst = m.events, nil, grant{}
 	m.updateDigest(applied)
 }
 

@@ -119,10 +119,7 @@ func (s *Snapshot) sortedOwners() (owned []ownedSession) {
 }
 
 func (s *Snapshot) writeGrants(w *writer) bool {
-	locks := 0
-	for range s.grantsWhere(true) {
-		locks++
-	}
+	locks := count(s.grantsWhere(true))
 	return writeRecords(w, locks, s.grantsWhere(true), s.version.appendGrant) &&
 		(s.version < version9 || writeRecords(w, s.grants.len()-locks, s.grantsWhere(false), s.version.appendGrant))
 }
@@ -150,27 +147,47 @@ type placedTerms struct {
 func (s *Snapshot) writeTerms(w *writer) bool {
 	all := s.sortedTerms()
 	write := func(has func(*terms) bool, record func([]byte, int, placedTerms) []byte) bool {
-		some := slices.DeleteFunc(slices.Clone(all), func(t placedTerms) bool { return !has(t.terms) })
-		return writeRecords(w, len(some), slices.All(some), record)
+		some := func(yield func(int, placedTerms) bool) {
+			for i, t := range all {
+				if has(t.terms) && !yield(i, t) {
+					return
+				}
+			}
+		}
+		return writeRecords(w, count(some), some, record)
 	}
 	return (s.version < version4 || write(func(t *terms) bool { return t.atLeast != 0 }, s.version.appendMinimum)) &&
 		(s.version < version7 || write(func(t *terms) bool { return t.atMost != 0 }, appendMaximum) &&
 			write(func(t *terms) bool { return t.revocation != nil }, s.version.appendRevoked))
 }
 
-func (p *primary) sortedTerms() (all []placedTerms) {
-	for at, h := range p.grants.all() {
-		if h.terms != nil {
-			all = append(all, placedTerms{at, h.terms})
-		}
-	}
-	for at, w := range p.queue.all() {
-		if w.terms != nil {
-			all = append(all, placedTerms{at, w.terms})
-		}
+func (p *primary) sortedTerms() []placedTerms {
+	all := make([]placedTerms, 0, count(p.allTerms)) // see Encode
+	for at, t := range p.allTerms {
+		all = append(all, placedTerms{at, t})
 	}
 	slices.SortFunc(all, func(a, b placedTerms) int { return a.at.compare(b.at) })
 	return all
+}
+
+func (p *primary) allTerms(yield func(queueKey, *terms) bool) {
+	for at, h := range p.grants.all() {
+		if h.terms != nil && !yield(at, h.terms) {
+			return
+		}
+	}
+	for at, w := range p.queue.all() {
+		if w.terms != nil && !yield(at, w.terms) {
+			return
+		}
+	}
+}
+
+func count[K, V any](pairs iter.Seq2[K, V]) (n int) {
+	for range pairs {
+		n++
+	}
+	return n
 }
 
 // writer collects records until they fill a chunk.

@@ -44,6 +44,7 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 		"lockfsm.Machine.admissions":    "it is scratch space for one entry",
 		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",
+		"lockfsm.Machine.cachedFirst":   "it is scratch space for one entry",
 	})
 	for _, outer := range []reflect.Type{reflect.TypeFor[Machine](), reflect.TypeFor[state]()} {
 		for field := range outer.Fields() {

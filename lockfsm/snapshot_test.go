@@ -222,6 +222,7 @@ func TestRestoreRefusesBrokenInvariants(t *testing.T) {
 		{"it has a token that was never granted", func(m *Machine) { m.lastToken = 2 }},
 		{"the indexes of grants do not match the locks", func(m *Machine) { m.editFirst("third").token = 1 }},
 		{"it was granted in the future", func(m *Machine) { m.editFirst("third").since = time.Hour }},
+		{"it was granted in the future", func(m *Machine) { m.movePlace("third", 99) }},
 		{"its TTL or its owner is not allowed", func(m *Machine) { m.sessions.edit(2).ttl = 1 }},
 		{"its deadline is not one TTL after an entry", func(m *Machine) { m.sessions.edit(2).deadline = time.Hour }},
 		{"it is not named by an entry", func(m *Machine) { m.sessions.set(99, session{ttl: MinTTL, deadline: MinTTL}) }},
@@ -248,6 +249,18 @@ func TestRestoreRefusesBrokenInvariants(t *testing.T) {
 		_, err := Restore(s.machine.Snapshot().Encode())
 		require.ErrorIs(t, err, ErrInvariant, broken.sentence)
 		require.ErrorContains(t, err, broken.sentence)
+	}
+}
+
+// No machine can write these records, because its terms are part of their grants.
+func TestRestoreRefusesTermsWithoutAGrantOrALength(t *testing.T) {
+	held := busy(t).machine.firstGrant("third").queueKey
+	for at, length := range map[queueKey]time.Duration{held: 0, {"nobody's", held.place}: time.Second} {
+		record := placedTerms{at, &terms{atLeast: length, atMost: length}}
+		_, sound := busy(t).machine.readMinimum(&reader{version: Newest, rest: Newest.appendMinimum(nil, 0, record)})
+		require.False(t, sound, at)
+		_, sound = busy(t).machine.readMaximum(&reader{version: Newest, rest: appendMaximum(nil, 0, record)})
+		require.False(t, sound, at)
 	}
 }
 

@@ -28,7 +28,7 @@ func (m *Machine) termsOf(c *Acquire) *terms {
 	return nil
 }
 
-// read returns a copy of the terms, which may be nil.
+// read returns a copy of the terms, or the zero value if t is nil.
 func (t *terms) read() terms {
 	if t == nil {
 		return terms{}

@@ -2,10 +2,12 @@ package lockfsm
 
 import "iter"
 
-// A node holds at most maxItems pairs, and at least minItems unless it is the root.
+// A node holds at most maxItems pairs, and at least minItems unless it is the root. A split leaves half of them in each
+// node. That is more than minItems, or pairs that come and go would split and merge the same nodes again and again.
 const (
 	maxItems = 31
-	minItems = maxItems / 2
+	half     = maxItems / 2
+	minItems = half - 3
 )
 
 // key is what a tree is sorted by. compare returns a negative number, zero or a positive one if the receiver is before,
@@ -36,12 +38,23 @@ type finger[K key[K], V any] struct {
 // owner is an identity. It has a size, because pointers to distinct values of size zero may be equal.
 type owner struct{ _ byte }
 
+// node keeps its keys in order, and leaves each value where it was put, because values are large. slots is a
+// permutation that tells where the value of each key is, and after that which places are free.
 type node[K key[K], V any] struct {
 	owner    *owner
 	count    int
+	children *[maxItems + 1]*node[K, V] // nil in a leaf
+	slots    [maxItems]uint8
 	keys     [maxItems]K
 	values   [maxItems]V
-	children *[maxItems + 1]*node[K, V] // nil in a leaf
+}
+
+func (t *tree[K, V]) newNode() *node[K, V] {
+	n := &node[K, V]{owner: t.owner}
+	for i := range n.slots {
+		n.slots[i] = uint8(i)
+	}
+	return n
 }
 
 func (t *tree[K, V]) len() int { return t.count }
@@ -84,7 +97,7 @@ func (t *tree[K, V]) get(k K) (value V, found bool) {
 	for n := t.root; n != nil; {
 		at, here := n.find(k)
 		if here {
-			return n.values[at], true
+			return *n.value(at), true
 		}
 		n = n.child(at)
 	}
@@ -96,7 +109,7 @@ func (t *tree[K, V]) ceiling(k K) (first K, value V, found bool) {
 	for n := t.root; n != nil; {
 		at, _ := n.find(k)
 		if at < n.count {
-			first, value, found = n.keys[at], n.values[at], true
+			first, value, found = n.keys[at], *n.value(at), true
 			if n.children == nil || first.compare(k) == 0 {
 				return first, value, true
 			}
@@ -111,7 +124,7 @@ func (t *tree[K, V]) before(k K) (last K, value V) {
 	for n := t.root; n != nil; {
 		at, _ := n.find(k)
 		if at > 0 {
-			last, value = n.keys[at-1], n.values[at-1]
+			last, value = n.keys[at-1], *n.value(at - 1)
 		}
 		n = n.child(at)
 	}
@@ -148,7 +161,7 @@ func (t *tree[K, V]) edit(k K) *V {
 		return t.editAbove(k)
 	}
 	if at, here := leaf.find(k); here {
-		return &leaf.values[at]
+		return leaf.value(at)
 	}
 	return nil
 }
@@ -158,7 +171,7 @@ func (t *tree[K, V]) editAbove(k K) *V {
 	for n := t.root; ; {
 		at, here := n.find(k)
 		if here {
-			return &n.values[at]
+			return n.value(at)
 		}
 		n = t.ownChild(n, at)
 	}
@@ -168,18 +181,18 @@ func (t *tree[K, V]) editAbove(k K) *V {
 func (t *tree[K, V]) set(k K, value V) *V {
 	if t.root == nil {
 		t.owner = new(owner)
-		t.root = &node[K, V]{owner: t.owner}
+		t.root = t.newNode()
 	}
 	if leaf := t.findLeaf(k); leaf != nil {
 		at, here := leaf.find(k)
 		switch {
 		case here:
-			leaf.values[at] = value
-			return &leaf.values[at]
+			*leaf.value(at) = value
+			return leaf.value(at)
 		case leaf.count < maxItems:
 			leaf.insertAt(at, k, value)
 			t.count++
-			return &leaf.values[at]
+			return leaf.value(at)
 		}
 	}
 	return t.setFromAbove(k, value)
@@ -190,8 +203,8 @@ func (t *tree[K, V]) setFromAbove(k K, value V) *V {
 	t.finger = finger[K, V]{}
 	if t.root.count == maxItems {
 		old := t.root
-		t.root = &node[K, V]{owner: t.owner, children: new([maxItems + 1]*node[K, V])}
-		t.root.children[0] = old
+		t.root = t.newNode()
+		t.root.children = &[maxItems + 1]*node[K, V]{old}
 		t.split(t.root, 0)
 	}
 	at, added := t.insert(k, value)
@@ -212,12 +225,12 @@ func (t *tree[K, V]) insert(k K, value V) (place *V, added bool) {
 			at, here = n.find(k)
 		}
 		if here {
-			n.values[at] = value
-			return &n.values[at], false
+			*n.value(at) = value
+			return n.value(at), false
 		}
 		if n.children == nil {
 			n.insertAt(at, k, value)
-			return &n.values[at], true
+			return n.value(at), true
 		}
 		n = t.ownChild(n, at)
 	}
@@ -277,8 +290,8 @@ func (t *tree[K, V]) remove(n *node[K, V], k K) (value V, found bool) {
 	}
 	child := t.ownChild(n, at)
 	if here {
-		value = n.values[at]
-		n.keys[at], n.values[at] = t.removeLast(child)
+		value = *n.value(at)
+		n.keys[at], *n.value(at) = t.removeLast(child)
 	} else {
 		value, here = t.remove(child, k)
 	}
@@ -315,37 +328,35 @@ func (t *tree[K, V]) refill(n *node[K, V], at int) {
 // the next child.
 func (t *tree[K, V]) shiftRight(n *node[K, V], at int) {
 	left, right := t.ownChild(n, at), t.ownChild(n, at+1)
-	right.insertAt(0, n.keys[at], n.values[at])
+	right.insertAt(0, n.keys[at], *n.value(at))
 	if left.children != nil {
 		copy(right.children[1:right.count+1], right.children[:right.count])
 		right.children[0] = left.children[left.count]
 		left.children[left.count] = nil
 	}
-	n.keys[at], n.values[at] = left.removeAt(left.count - 1)
+	n.keys[at], *n.value(at) = left.removeAt(left.count - 1)
 }
 
 // shiftLeft mirrors shiftRight.
 func (t *tree[K, V]) shiftLeft(n *node[K, V], at int) {
 	left, right := t.ownChild(n, at), t.ownChild(n, at+1)
-	left.insertAt(left.count, n.keys[at], n.values[at])
+	left.insertAt(left.count, n.keys[at], *n.value(at))
 	if right.children != nil {
 		left.children[left.count] = right.children[0]
 		copy(right.children[:right.count], right.children[1:right.count+1])
 		right.children[right.count] = nil
 	}
-	n.keys[at], n.values[at] = right.removeAt(0)
+	n.keys[at], *n.value(at) = right.removeAt(0)
 }
 
 // merge joins the child at a position, the pair after it and the next child into one node.
 func (t *tree[K, V]) merge(n *node[K, V], at int) {
 	left, right := t.ownChild(n, at), n.children[at+1]
-	left.insertAt(left.count, n.keys[at], n.values[at])
-	copy(left.keys[left.count:], right.keys[:right.count])
-	copy(left.values[left.count:], right.values[:right.count])
+	left.insertAt(left.count, n.keys[at], *n.value(at))
 	if left.children != nil {
 		copy(left.children[left.count:], right.children[:right.count+1])
 	}
-	left.count += right.count
+	left.appendFrom(right, 0)
 	copy(n.children[at+1:n.count], n.children[at+2:n.count+1])
 	n.children[n.count] = nil
 	n.removeAt(at)
@@ -354,20 +365,19 @@ func (t *tree[K, V]) merge(n *node[K, V], at int) {
 // split halves the full child at a position. Its middle pair moves up into n, which has room.
 func (t *tree[K, V]) split(n *node[K, V], at int) {
 	left := t.ownChild(n, at)
-	right := &node[K, V]{owner: t.owner, count: maxItems - minItems - 1}
-	copy(right.keys[:], left.keys[minItems+1:])
-	copy(right.values[:], left.values[minItems+1:])
+	right := t.newNode()
+	right.appendFrom(left, half+1)
 	if left.children != nil {
 		right.children = new([maxItems + 1]*node[K, V])
-		copy(right.children[:], left.children[minItems+1:])
-		clear(left.children[minItems+1:])
+		copy(right.children[:], left.children[half+1:])
+		clear(left.children[half+1:])
 	}
 	copy(n.children[at+2:], n.children[at+1:n.count+1])
 	n.children[at+1] = right
-	n.insertAt(at, left.keys[minItems], left.values[minItems])
-	clear(left.keys[minItems:])
-	clear(left.values[minItems:])
-	left.count = minItems
+	n.insertAt(at, left.keys[half], *left.value(half))
+	for left.count > half {
+		left.removeAt(left.count - 1)
+	}
 }
 
 // own returns the node itself if this tree owns it, and otherwise a copy that the tree owns.
@@ -413,26 +423,37 @@ func (n *node[K, V]) child(at int) *node[K, V] {
 	return n.children[at]
 }
 
+func (n *node[K, V]) value(at int) *V { return &n.values[n.slots[at]] }
+
+// appendFrom appends the pairs of another node, from a position on.
+func (n *node[K, V]) appendFrom(other *node[K, V], from int) {
+	for at := from; at < other.count; at++ {
+		n.insertAt(n.count, other.keys[at], *other.value(at))
+	}
+}
+
 // insertAt inserts a pair at a position. The caller moves the children.
 func (n *node[K, V]) insertAt(at int, k K, value V) {
+	slot := n.slots[n.count]
 	copy(n.keys[at+1:n.count+1], n.keys[at:n.count])
-	copy(n.values[at+1:n.count+1], n.values[at:n.count])
-	n.keys[at], n.values[at] = k, value
+	copy(n.slots[at+1:n.count+1], n.slots[at:n.count])
+	n.keys[at], n.slots[at], n.values[slot] = k, slot, value
 	n.count++
 }
 
 // removeAt removes the pair at a position and clears its slot, so that the garbage collector can free what it refers
 // to.
 func (n *node[K, V]) removeAt(at int) (k K, value V) {
-	k, value = n.keys[at], n.values[at]
+	slot := n.slots[at]
+	k, value = n.keys[at], n.values[slot]
 	copy(n.keys[at:n.count-1], n.keys[at+1:n.count])
-	copy(n.values[at:n.count-1], n.values[at+1:n.count])
+	copy(n.slots[at:n.count-1], n.slots[at+1:n.count])
 	n.count--
 	var (
 		noKey   K
 		noValue V
 	)
-	n.keys[n.count], n.values[n.count] = noKey, noValue
+	n.keys[n.count], n.slots[n.count], n.values[slot] = noKey, slot, noValue
 	return k, value
 }
 
@@ -454,7 +475,7 @@ func (n *node[K, V]) all(yield func(K, V) bool) bool {
 // yieldFrom yields the pair at a position and everything after it.
 func (n *node[K, V]) yieldFrom(at int, yield func(K, V) bool) bool {
 	for ; at < n.count; at++ {
-		if !yield(n.keys[at], n.values[at]) {
+		if !yield(n.keys[at], *n.value(at)) {
 			return false
 		}
 		if child := n.child(at + 1); child != nil && !child.all(yield) {

@@ -20,8 +20,6 @@ const (
 	maxUnapplied = 1 << 20
 	// maxCopies bounds the calls that wait for the answer of one Acquire.
 	maxCopies = 16
-	// maxIdleEvents bounds the buffer for events that is kept after a burst.
-	maxIdleEvents = 4096
 )
 
 // apply applies committed entries to the lock machine, and answers the calls that waited for them.
@@ -31,19 +29,26 @@ func (s *Server) apply() {
 		if err != nil {
 			panic(err.Error()) // the leader's snapshot can't be read: going on would only spread the damage
 		}
-		s.machine, s.bytesSinceSnapshot, s.unapplied = machine, 0, nil
+		s.machine, s.bytesSinceSnapshot, s.unapplied = machine, 0, fifo[raft.Entry]{}
 		s.noteRestored(install)
 		if s.pendingSnapshot != nil { // an older snapshot, not handed out yet
 			s.pendingSnapshot, s.snapshotInProgress = nil, false
 		}
 	}
-	if len(s.unapplied) == 0 {
-		s.unapplied = slices.Clip(s.output.Commit) // the log's own memory
-	} else {
-		s.unapplied = append(s.unapplied, s.output.Commit...)
+	s.unapplied.push(s.output.Commit...)
+	if !s.collect() {
+		s.applySome()
+		s.answerClosing()
 	}
-	s.applySome()
-	s.answerClosing()
+}
+
+// takeEvents returns the events of the entries that were applied since the last Drain.
+func (s *Server) takeEvents() []lockfsm.Event {
+	events := s.events
+	if s.events = s.events[:0]; cap(s.events) > maxIdleItems {
+		s.events = nil
+	}
+	return events
 }
 
 // noteRestored is called when the machine was restored from a snapshot.
@@ -57,20 +62,14 @@ func (s *Server) noteRestored(snapshot *raft.Snapshot) {
 func (s *Server) applySome() {
 	before := s.machine.Counts()
 	left := cmp.Or(s.config.DrainWork, defaultDrainWork)
-	if s.events = s.events[:0]; cap(s.events) > maxIdleEvents {
-		s.events = nil
-	}
-	for ; len(s.unapplied) > 0 && (left > 0 || len(s.unapplied) > maxUnapplied); s.unapplied = s.unapplied[1:] {
-		s.applyEntry(&s.unapplied[0])
+	for ; s.unapplied.len() > 0 && (left > 0 || s.unapplied.len() > maxUnapplied); s.unapplied.pop() {
+		s.applyEntry(s.unapplied.first())
 		left -= 1 + s.applied.Work + len(s.applied.Renewals)
-		if s.baseline.precedes(&s.unapplied[0]) {
+		if s.baseline.precedes(s.unapplied.first()) {
 			s.events = append(s.events, s.applied.Events...)
 		} else {
 			before = s.machine.Counts()
 		}
-	}
-	if len(s.unapplied) == 0 {
-		s.unapplied = nil
 	}
 	s.count(before, s.machine.Counts())
 }

@@ -12,8 +12,8 @@ import "lockd/lockfsm"
 // Raft.MaxUncommittedBytes divided by this.
 const backlogDivisor = 64
 
-// turnOf returns the stage in which a call has to wait its turn, or inHand. A request for which there is no room does
-// not wait, but is refused.
+// turnOf returns the stage in which a call has to wait its turn, or inHand if it need not. A request for which there is
+// no room does not wait, but is refused.
 func (s *Server) turnOf(c *call) stage {
 	if !s.hasBacklog() && s.logHasRoom() {
 		return inHand

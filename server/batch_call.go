@@ -55,6 +55,8 @@ func (s *Server) startItems(b *batch) {
 			t := &ticket{BatchItem: item, batch: b, index: i}
 			if item.Action == HoldTicket {
 				t.order = lockset.Order(item.Names)
+			} else { // it may outlast its call in the backlog, and nothing bounds the fields that it does not use
+				t.Hold, t.Names = Hold{Ticket: item.Ticket, Token: item.Token}, nil
 			}
 			b.items[i] = s.calls.add(Call{Request: t, From: b.call.From}, new(item.traits()))
 			s.dispatch(b.items[i])

@@ -31,6 +31,7 @@ func (c *cluster) requireNothingInFlight() {
 	s := c.leader().server
 	require.Zero(c.t, s.calls.lists)
 	require.Empty(c.t, s.calls.byID)
+	require.Zero(c.t, [...]int{s.calls.inFlight, s.calls.blocking, s.calls.pages})
 }
 
 func (c *cluster) requireDeferred(code ItemCode, h Hold) {

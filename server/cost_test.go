@@ -2,10 +2,12 @@ package server
 
 import (
 	"math"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -22,7 +24,7 @@ func TestALockCostsNoMoreAllocations(t *testing.T) {
 	}{
 		{"one client", 1, false, 38},
 		{"64 clients with a lock each", 64, false, 17.7},
-		{"ten clients in one queue", 10, true, 35},
+		{"ten clients in one queue", 10, true, 28.1},
 	} {
 		t.Run(load.name, func(t *testing.T) {
 			const pairs = 2000
@@ -55,7 +57,7 @@ func newClosedLoop(t *testing.T, clients int, queue bool) *closedLoop {
 	for i := range clients {
 		name := "queue"
 		if !queue {
-			name = string(rune('0' + i))
+			name = "own-" + strconv.Itoa(i)
 		}
 		l.clients = append(l.clients, loopClient{Request: lockfsm.Request{Session: l.open(lockfsm.MaxTTL)}, name: name})
 	}
@@ -99,6 +101,7 @@ func (l *closedLoop) turn(m *member) {
 		m.server.Step(l.now, input)
 	}
 	m.inbox = m.inbox[:0]
+	m.server.Step(l.now, operation.Unobserved{})
 	m.server.Drain(&l.output)
 	if sequence := l.output.Record.Sequence; sequence != 0 {
 		m.inbox = append(m.inbox, raft.Persisted{Sequence: sequence})

@@ -22,7 +22,8 @@
 //
 // A query waits until consensus has confirmed how far the node must have applied the log, and is then answered from the
 // lock machine. Every member answers queries: a follower has its leader confirm the read. A query may rest on the
-// leader's lease instead. That saves a round of messages, and trusts the clocks.
+// leader's lease instead. That saves a round of messages, and trusts the clocks. A follower that nobody asks applies
+// entries in batches (collect.go).
 //
 // A ticket combines commands for clients that want to know few rules (ticket.go). It is answered from the lock machine
 // when its renewal is applied. A HoldBatch carries many tickets (batch_call.go), and a Hold or an Unhold one.

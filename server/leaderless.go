@@ -7,7 +7,7 @@ import (
 	"lockd/raft"
 )
 
-// leaderless says for how long commands are held that arrive between two leaders. When a leader fails, thousands of
+// leaderless says how long to hold commands that arrive between two leaders. When a leader fails, thousands of
 // clients turn to the other members at once. If they were all refused, they would try again and again until a leader is
 // elected, and the election would have to wait for the processor.
 type leaderless struct {

@@ -7,9 +7,9 @@ import (
 
 // proposals are this leader's commands that are in the log and not applied yet.
 type proposals struct {
-	pending []proposal // in the order of their entries
-	growth  int64      // bounds what they add to the lock machine's bytes
-	bytes   int        // their size in the log, without renewals and the node's own commands
+	pending fifo[proposal] // in the order of their entries
+	growth  int64          // bounds what they add to the lock machine's bytes
+	bytes   int            // their size in the log, without renewals and the node's own commands
 }
 
 // proposal is one entry. Its calls have ended if their callers have hung up.
@@ -25,28 +25,24 @@ type proposal struct {
 }
 
 func (all *proposals) add(p *proposal) {
-	all.pending = append(all.pending, *p)
+	all.pending.push(*p)
 	all.growth += p.growth
 	all.bytes += p.bytes
 }
 
 // lastIndex returns the index of the newest proposal.
-func (all *proposals) lastIndex() raft.Index { return all.pending[len(all.pending)-1].index }
+func (all *proposals) lastIndex() raft.Index { return all.pending.last().index }
 
 // take removes the proposal at an index, if there is one. It must be the first.
 func (all *proposals) take(index raft.Index, p *proposal) (found bool) {
-	if len(all.pending) == 0 || all.pending[0].index > index {
+	if all.pending.len() == 0 || all.pending.first().index > index {
 		return false
 	}
-	if all.pending[0].index < index {
+	if all.pending.first().index < index {
 		panic("server: an entry that calls wait for was passed over")
 	}
-	*p, all.pending[0] = all.pending[0], proposal{}
-	if len(all.pending) == 1 {
-		all.pending = all.pending[:0] // the next one needs no new memory
-	} else {
-		all.pending = all.pending[1:]
-	}
+	*p = *all.pending.first()
+	all.pending.pop()
 	all.growth -= p.growth
 	all.bytes -= p.bytes
 	return true

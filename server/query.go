@@ -44,7 +44,7 @@ func (s *Server) answerQueries() {
 	s.confirmed = reads[:0]
 	for _, r := range reads {
 		if uint64(r.Index) > s.machine.Revision() {
-			if len(s.unapplied) == 0 {
+			if s.unapplied.len() == 0 {
 				panic("server: a read was confirmed at an index that is not committed")
 			}
 			s.confirmed = append(s.confirmed, r)

@@ -82,6 +82,7 @@ func (s *Server) hangup(c *call) {
 		s.calls.detach(c)
 		return
 	case forRead: // consensus still holds the read, so callers that hang up and call again could exceed the bound
+		c.Request = nil // it may be large, and its connection no longer counts it
 		s.calls.detach(c)
 		return
 	case forLock:

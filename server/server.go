@@ -3,10 +3,12 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"time"
 
 	"lockd/internal/product/access"
 	"lockd/internal/product/autojoin"
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -84,14 +86,15 @@ type Server struct {
 	appliedTerm        raft.Term // of the last entry that the machine has applied
 	statistics         Statistics
 
-	unapplied []raft.Entry // committed, and left to the next Drain
-	confirmed []raft.Read  // reads that wait for those entries
-	followsUp bool         // the last Drain has proposed or withdrawn something after it had drained the node
+	unapplied fifo[raft.Entry] // committed, and left to a later Drain
+	confirmed []raft.Read      // reads that wait for those entries
+	followsUp bool             // the last Drain has proposed or withdrawn something after it had drained the node
 	pages     pages
+	collector collector
 
 	replies []Reply
 	queued  []Queued
-	events  []lockfsm.Event // of the present Drain
+	events  []lockfsm.Event // since the last Drain
 	output  raft.Output
 	applied lockfsm.Applied
 	encoded []byte // buffer for encoded commands
@@ -156,7 +159,10 @@ func (s *Server) Step(now time.Duration, input Input) {
 	}
 	switch in := input.(type) {
 	case Call:
+		s.applyCollected()
 		s.handleCall(in)
+	case operation.Unobserved:
+		s.collector.unobserved = true
 	case Hangup:
 		s.hangup(s.calls.byID[in.ID])
 	case raft.Room:
@@ -176,7 +182,7 @@ func (s *Server) Step(now time.Duration, input Input) {
 	case raft.Input:
 		s.stepNode(in)
 	default:
-		panic(fmt.Sprintf("server: %T is no input", input))
+		panic(fmt.Sprintf("server: %v is no input", reflect.TypeOf(input))) // %T would move each call to the heap
 	}
 }
 
@@ -236,7 +242,7 @@ func (s *Server) Drain(out *Output) {
 	out.Send = s.output.Send
 	out.Replies = append(out.Replies[:0], s.replies...)
 	out.Queued = append(out.Queued[:0], s.queued...)
-	out.Events = s.events
+	out.Events = s.takeEvents()
 	out.Denied, s.gate.denied = s.gate.denied, nil
 	out.Administrative, s.gate.administrative = s.gate.administrative, nil
 	out.Overrides, s.gate.overrides = s.gate.overrides, nil
@@ -248,7 +254,7 @@ func (s *Server) Drain(out *Output) {
 
 // checkCalls panics if a call was neither answered nor left to wait for something.
 func (s *Server) checkCalls() {
-	if s.calls.len(inHand) > 0 || s.calls.len(forEntry) > 0 && len(s.proposals.pending) == 0 {
+	if s.calls.len(inHand) > 0 || s.calls.len(forEntry) > 0 && s.proposals.pending.len() == 0 {
 		panic("server: a call waits for nothing")
 	}
 	s.watchers.check(s.calls.len(forEvents), s.handover.stopping)
@@ -256,10 +262,13 @@ func (s *Server) checkCalls() {
 
 // Deadline is when the next raft.Timeout is due.
 func (s *Server) Deadline() time.Duration {
-	if len(s.unapplied) > 0 || s.followsUp || s.backlogDue() {
+	if s.unapplied.len() > 0 && s.collector.until == 0 || s.followsUp || s.backlogDue() {
 		return s.now
 	}
 	due := s.pages.next(s.now, s.node.Deadline())
+	if s.collector.until != 0 {
+		due = min(due, s.collector.until)
+	}
 	if s.leads() {
 		due = min(due, s.nextExpiry(), s.nextUnsupported())
 		if s.calls.len(forOtherRenewals) > 0 {
@@ -341,7 +350,7 @@ func (s *Server) noteCommitted(e raft.Envelope) {
 // Behind is the number of entries that are committed, as far as this node has heard, and that it has not applied yet.
 func (s *Server) Behind() uint64 {
 	status := s.node.Status()
-	return uint64(max(s.leaderCommit, status.Commit)-status.Applied) + uint64(len(s.unapplied))
+	return uint64(max(s.leaderCommit, status.Commit)-status.Applied) + uint64(s.unapplied.len())
 }
 
 // Machine is the lock machine as this node has applied it. Callers must only read it.

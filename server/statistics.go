@@ -46,5 +46,5 @@ func (s *Server) Statistics() Statistics { return s.statistics }
 
 // Depths returns the present lengths of the queues.
 func (s *Server) Depths() Depths {
-	return Depths{Proposed: len(s.proposals.pending), Waiting: len(s.calls.byPlace), Reading: s.calls.len(forRead)}
+	return Depths{Proposed: s.proposals.pending.len(), Waiting: len(s.calls.byPlace), Reading: s.calls.len(forRead)}
 }

@@ -53,8 +53,8 @@ const (
 	ended // it is in no list
 )
 
-// table holds the calls in flight. Each is in the list of its stage, in the order of arrival, and only move changes
-// that. So the counters follow from the calls.
+// table holds the calls in flight. Each is in the list of its stage, in the order of arrival, and only add and move
+// change that. So the counters follow from the calls.
 type table struct {
 	byID    map[CallID]*call
 	lists   [ended]callList

@@ -77,6 +77,7 @@ type knobs struct {
 	batches       bool // it then has several tickets, and mostly calls by HoldBatch
 	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
 	aimsRot       bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
+	collects      bool // followers may collect committed entries, because nobody observes them
 	retunes       bool // members restart with other election timeouts
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
@@ -111,6 +112,7 @@ func drawKnobs(c Config) knobs {
 	k.drawSharing(c)
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	k.drawShaping(c)
+	k.drawCollecting(c)
 	return k
 }
 
@@ -198,6 +200,15 @@ func (k *knobs) drawCopying(c Config) {
 	switch c.Profile {
 	case Default, Swarm, Slow, Disks:
 		k.Enabled[schedule.FullCOWDisk] = some && k.Enabled != [schedule.Faults]bool{}
+	}
+}
+
+// drawCollecting lets followers collect entries in half of the runs of some profiles. In the others, the oracles see
+// each entry applied as early as it can be.
+func (k *knobs) drawCollecting(c Config) {
+	switch c.Profile {
+	case Swarm, Revocations, Access, Shapes, Versions, CatchUp:
+		k.collects = draw.New(c.Seed, "collecting").Chance(draw.Million / 2)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -106,6 +107,9 @@ func (m *member) Input(input any) {
 // Output drains the server, which exits if it has met a version that it does not support.
 func (m *member) Output(out *cluster.Output) bool {
 	m.knowsDeadline = false
+	if m.world.knobs.collects {
+		m.server.Step(m.Now(), operation.Unobserved{})
+	}
 	m.server.Drain(&m.output)
 	m.world.judge.CheckOutdated(m, &m.output, m.metLaterVersion)
 	if m.output.Outdated != nil {

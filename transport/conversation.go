@@ -39,26 +39,26 @@ type conversation struct {
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
 	replies      []wire.Reply
-	replyWeight  int                        // the sum over replies
-	pages        []wire.Reply               // replies that are pages of listings
-	open         map[server.CallID]callCost // calls that the node has not answered
-	used         callCost                   // the sum over open
+	replyWeight  int           // the sum over replies
+	pages        []wire.Reply  // replies that are pages of listings
+	open         []*streamCall // calls that the node has not answered
+	used         callCost      // the sum over open
 	memory       connlimit.Meter
 	ended        bool             // the client has disconnected
 	unsentGrants map[uint64]grant // by clientID: locks granted without a sequence number, until the reply is sent
 }
 
 func (c *Clients) newConversation(slot *connlimit.Slot, from server.Origin, wake func()) *conversation {
-	t := &conversation{clients: c, slot: slot, from: from, wake: wake, open: map[server.CallID]callCost{}}
+	t := &conversation{clients: c, slot: slot, from: from, wake: wake}
 	t.sent.L = &t.mutex
 	return t
 }
 
-// take decodes a frame of calls and returns those that are admitted. The caller hands them to the node.
-func (t *conversation) take(frame []byte) ([]Call, error) {
+// take decodes a frame of calls and appends those that are admitted. The caller hands them to the node.
+func (t *conversation) take(calls []Call, frame []byte) ([]Call, error) {
 	requests, refused, err := wire.DecodeCalls(frame)
 	if err != nil {
-		return nil, err
+		return calls, err
 	}
 	noteFrame(t.slot, frame)
 	if refusal, denied := t.proof.refusal(); denied {
@@ -67,7 +67,7 @@ func (t *conversation) take(frame []byte) ([]Call, error) {
 		}
 		requests = nil
 	}
-	calls, overloaded := t.admit(requests)
+	calls, overloaded := t.admit(calls, requests)
 	t.reply(append(refused, overloaded...)...)
 	return calls, nil
 }
@@ -142,10 +142,10 @@ func (t *conversation) hangUpLate(calls []Call) {
 }
 
 // admit turns requests into calls, and refuses those beyond the limits.
-func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire.Reply) {
+func (t *conversation) admit(calls []Call, requests []wire.Call) (_ []Call, refused []wire.Reply) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	calls = make([]Call, 0, len(requests))
+	calls = slices.Grow(calls, len(requests))
 	for _, r := range requests {
 		if t.ended {
 			break
@@ -157,21 +157,26 @@ func (t *conversation) admit(requests []wire.Call) (calls []Call, refused []wire
 			}})
 			continue
 		}
-		id := t.clients.nextCall()
-		t.open[id] = claim
-		t.countWaits(claim.waits)
-		t.used.calls += claim.calls
-		t.used.renewals += claim.renewals
-		t.used.pages += claim.pages
-		t.used.bytes += claim.bytes
-		call := Call{ID: id, Request: r.Request, From: t.from, Caller: &streamCall{t, id, r.ID}}
+		open := &streamCall{conversation: t, id: t.clients.nextCall(), clientID: r.ID, cost: claim, index: len(t.open)}
+		t.open = append(t.open, open)
+		t.count(claim, 1)
+		call := Call{ID: open.id, Request: r.Request, From: t.from, Caller: open}
 		if acquire, is := r.Request.(lockfsm.Acquire); is && acquire.Sequence == 0 {
-			call.Caller = &unsequencedCall{streamCall{t, id, r.ID}, acquire.Name}
+			call.Caller = &unsequencedCall{open, acquire.Name}
 		}
 		calls = append(calls, call)
 	}
 	t.chargeMemory()
 	return calls, refused
+}
+
+// count adds the cost of a call if change is 1, and takes it off if change is -1. The caller holds the mutex.
+func (t *conversation) count(cost callCost, change int) {
+	t.countWaits(change * cost.waits)
+	t.used.calls += change * cost.calls
+	t.used.renewals += change * cost.renewals
+	t.used.pages += change * cost.pages
+	t.used.bytes += change * cost.bytes
 }
 
 // chargeMemory charges the connection with the open calls and the queued replies. The caller holds the mutex.
@@ -212,18 +217,17 @@ type streamCall struct {
 	conversation *conversation
 	id           server.CallID
 	clientID     uint64 // the client's number of the call
+	cost         callCost
+	index        int // in conversation.open
 }
 
 func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	t := s.conversation
 	t.mutex.Lock()
-	claim := t.open[s.id]
-	delete(t.open, s.id)
-	t.countWaits(-claim.waits)
-	t.used.calls -= claim.calls
-	t.used.renewals -= claim.renewals
-	t.used.pages -= claim.pages
-	t.used.bytes -= claim.bytes
+	last := len(t.open) - 1
+	t.open[s.index], t.open[last].index = t.open[last], s.index
+	t.open = slices.Delete(t.open, last, last+1)
+	t.count(s.cost, -1)
 	switch reply := (wire.Reply{ID: s.clientID, Answer: answer, Leader: leader}); {
 	case !isPage(answer):
 		t.replies = append(t.replies, reply)
@@ -233,7 +237,7 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	}
 	t.chargeMemory()
 	t.mutex.Unlock()
-	if _, refused := answer.(server.Refusal); claim.renewals > 0 && !refused {
+	if _, refused := answer.(server.Refusal); s.cost.renewals > 0 && !refused {
 		t.slot.Renewed()
 	}
 }
@@ -246,7 +250,7 @@ func (s *streamCall) Framed() bool { return s.conversation.framed }
 // unsequencedCall is an Acquire without a sequence number. The client can't ask for its grant again, so a grant that
 // can't be sent must be released.
 type unsequencedCall struct {
-	streamCall
+	*streamCall
 	name string
 }
 
@@ -389,8 +393,8 @@ func (t *conversation) hangUp() {
 	t.chargeMemory()
 	t.sent.Signal()
 	ids := make([]server.CallID, 0, len(t.open))
-	for id := range t.open {
-		ids = append(ids, id)
+	for _, call := range t.open {
+		ids = append(ids, call.id)
 	}
 	t.mutex.Unlock()
 	t.releaseUnsent()

@@ -107,10 +107,10 @@ func TestPagesAreLimitedAndEachEndsItsFrame(t *testing.T) {
 	for i := range requests {
 		requests[i] = wire.Call{ID: uint64(i), Request: server.List{}}
 	}
-	calls, refused := talk.admit(requests)
+	calls, refused := talk.admit(nil, requests)
 	require.Len(t, calls, maxPages)
 	require.Len(t, refused, 1)
-	_, refused = talk.admit([]wire.Call{{ID: 1, Request: server.Inspect{}}})
+	_, refused = talk.admit(nil, []wire.Call{{ID: 1, Request: server.Inspect{}}})
 	require.Empty(t, refused, "other calls have room")
 	for _, call := range calls {
 		call.Caller.Answer(server.Listed{}, wire.Address{})
@@ -129,7 +129,7 @@ func TestEachItemOfABatchCountsAsACallAndAsAReply(t *testing.T) {
 	for i := range requests {
 		requests[i] = wire.Call{ID: uint64(i), Request: server.HoldBatch{Items: make([]server.BatchItem, server.MaxBatch)}}
 	}
-	calls, _ := talk.admit(requests)
+	calls, _ := talk.admit(nil, requests)
 	require.Len(t, calls, fitting)
 	answer := server.BatchAnswered{Items: make([]server.ItemAnswer, server.MaxBatch)}
 	for i := range answer.Items {
@@ -142,7 +142,7 @@ func TestEachItemOfABatchCountsAsACallAndAsAReply(t *testing.T) {
 	require.NoError(t, talk.flush())
 	require.False(t, talk.full())
 	require.Len(t, sheet.sent, fitting*server.MaxBatch/maxFrameReplies)
-	calls, _ = talk.admit(requests)
+	calls, _ = talk.admit(nil, requests)
 	require.Len(t, calls, fitting)
 }
 
@@ -164,7 +164,7 @@ func TestOtherRepliesAreSentWhileAPageWaitsForItsTurn(t *testing.T) {
 		sheet := &fakeStream{}
 		talk := newTestStream(sheet, ClientsConfig{MaxStreamCalls: 4})
 		talk.clients.pageTurn <- struct{}{}
-		calls, _ := talk.admit([]wire.Call{{ID: 1, Request: server.List{}}, {ID: 2, Request: lockfsm.Renew{}}})
+		calls, _ := talk.admit(nil, []wire.Call{{ID: 1, Request: server.List{}}, {ID: 2, Request: lockfsm.Renew{}}})
 		calls[0].Caller.Answer(server.Listed{}, wire.Address{})
 		calls[1].Caller.Answer(lockfsm.Result{Status: lockfsm.OK}, wire.Address{})
 		talk.wake()

@@ -78,11 +78,12 @@ func (s *framedService) serve(connection net.Conn, client *clientConn, slot *con
 	return nil
 }
 
-// gather keeps calls until every connection with new data was read. Then post hands them over together.
-func (s *framedService) gather(calls []Call) {
+// gather keeps the calls of a frame until every connection with new data was read. Then post hands them over together.
+func (s *framedService) gather(from *conversation, frame []byte) (err error) {
 	s.posting.Lock()
 	defer s.posting.Unlock()
-	s.gathered = append(s.gathered, calls...)
+	s.gathered, err = from.take(s.gathered, frame)
+	return err
 }
 
 // post hands the gathered calls to the node.
@@ -211,8 +212,7 @@ func (f *framedConnection) receive(data []byte) error {
 		if err := f.authenticate(frame); err != nil {
 			return err
 		}
-		calls, err := f.take(frame)
-		f.service.gather(calls)
+		err := f.service.gather(f.conversation, frame)
 		if len(frame) == 0 {
 			f.pinged.Store(true)
 			f.wake()

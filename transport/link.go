@@ -59,6 +59,16 @@ type outgoingConnection struct {
 	net.Conn
 	writeTimeout time.Duration   // how long a write may make no progress
 	supports     lockfsm.Version // the latest version that the member can read, from its hello
+	deadline     time.Time       // of writes
+}
+
+// extendDeadline gives the next write its timeout, or nearly all of it, so that few writes have to change a timer.
+func (c *outgoingConnection) extendDeadline() error {
+	if time.Until(c.deadline) > c.writeTimeout/16*15 {
+		return nil
+	}
+	c.deadline = time.Now().Add(c.writeTimeout)
+	return c.SetWriteDeadline(c.deadline)
 }
 
 func newLink(peers *Peers, member raft.ID, address string) *link {
@@ -249,7 +259,7 @@ func (l *link) connect() (connected bool, err error) {
 	if l.peers.config.Reached != nil {
 		l.peers.config.Reached(l.member, l.dialledAddress())
 	}
-	err = l.send(outgoingConnection{connection, writeTimeout, other.Supports})
+	err = l.send(&outgoingConnection{Conn: connection, writeTimeout: writeTimeout, supports: other.Supports})
 	l.setConnected(false)
 	l.peers.config.Lost(l.member)
 	return true, err
@@ -304,7 +314,7 @@ func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error
 }
 
 // send writes queued messages until the connection ends.
-func (l *link) send(to outgoingConnection) error {
+func (l *link) send(to *outgoingConnection) error {
 	ended := l.watch(to)
 	var batch []raft.Envelope
 	var b buffers
@@ -327,7 +337,7 @@ type buffers struct{ frames, payload []byte }
 
 // writeBatch writes messages in as few writes as batchBytes allows. So the first chunks of a snapshot are on their way
 // while the next ones are encoded. Messages that the member can't read are left out.
-func (l *link) writeBatch(to outgoingConnection, batch []raft.Envelope, b *buffers) error {
+func (l *link) writeBatch(to *outgoingConnection, batch []raft.Envelope, b *buffers) error {
 	b.frames = b.frames[:0]
 	messages, v := 0, l.peers.versionFor(to.supports)
 	for i := range batch {
@@ -367,9 +377,9 @@ func (l *link) watch(connection net.Conn) <-chan error {
 
 // write fails if the member takes nothing for writeTimeout. Slow progress, over a thin link, may take as long as it
 // needs.
-func (l *link) write(to outgoingConnection, frames []byte, messages int) error {
+func (l *link) write(to *outgoingConnection, frames []byte, messages int) error {
 	for piece := range slices.Chunk(frames, maxWrite) {
-		if err := to.SetWriteDeadline(time.Now().Add(to.writeTimeout)); err != nil {
+		if err := to.extendDeadline(); err != nil {
 			return err
 		}
 		if _, err := to.Write(piece); err != nil {

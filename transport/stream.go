@@ -60,7 +60,7 @@ func (s *stream) read() error {
 		if err != nil {
 			return err
 		}
-		calls, err := s.take(frame)
+		calls, err := s.take(nil, frame)
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}

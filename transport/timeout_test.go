@@ -35,7 +35,7 @@ func TestAWriteThatMakesNoProgressTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connection, _ := net.Pipe()
 		began := time.Now()
-		err := newLink(idlePeers(), 2, "two:1").write(outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, []byte("a frame"), 1)
+		err := newLink(idlePeers(), 2, "two:1").write(&outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, []byte("a frame"), 1)
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 		require.Equal(t, 3*time.Second, time.Since(began))
 	})
@@ -53,7 +53,7 @@ func TestASlowWriteDoesNotTimeOut(t *testing.T) {
 			}
 		})
 		began := time.Now()
-		require.NoError(t, newLink(idlePeers(), 2, "two:1").write(outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, make([]byte, 10*maxWrite), 1))
+		require.NoError(t, newLink(idlePeers(), 2, "two:1").write(&outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, make([]byte, 10*maxWrite), 1))
 		require.Equal(t, 20*time.Second, time.Since(began))
 		reader.Wait()
 	})

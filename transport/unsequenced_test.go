@@ -97,7 +97,7 @@ func TestAConversationTakesBackOnlyGrantsThatItDoesNotSend(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			clients, releases := grantingClients()
 			talk := clients.newConversation(nil, server.Origin{}, func() {})
-			calls, _ := talk.admit([]wire.Call{{ID: 1, Request: lockfsm.Acquire{Name: "a"}}})
+			calls, _ := talk.admit(nil, []wire.Call{{ID: 1, Request: lockfsm.Acquire{Name: "a"}}})
 			talk.post(calls)
 			replies, _ := talk.next(true)
 			if c.hangUpFirst {

@@ -48,6 +48,7 @@ func checksum(length, payload []byte) uint32 {
 // FrameReader reads frames from a stream.
 type FrameReader struct {
 	stream *bufio.Reader
+	header [frameHeader]byte
 }
 
 // NewFrameReader returns a reader of frames from r. It reads ahead.
@@ -59,11 +60,11 @@ func NewFrameReader(r io.Reader) *FrameReader {
 // between two frames, one that wraps ErrFrameTruncated, ErrFrameOversized or ErrFrameCorrupt if the frame is invalid,
 // or else that of the stream.
 func (f *FrameReader) Next() ([]byte, error) {
-	var header [frameHeader]byte
-	if _, err := io.ReadFull(f.stream, header[:]); err != nil {
+	header := f.header[:]
+	if _, err := io.ReadFull(f.stream, header); err != nil {
 		return nil, cutShort(err, "in its header")
 	}
-	length, err := claimedLength(header[:], MaxFrame)
+	length, err := claimedLength(header, MaxFrame)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,7 @@ func (f *FrameReader) Next() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := verify(header[:], payload); err != nil {
+	if err := verify(header, payload); err != nil {
 		return nil, err
 	}
 	return payload, nil

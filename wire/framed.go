@@ -48,17 +48,20 @@ const pieceBytes = 4 << 10
 // Split adds data, and calls take with the payload of each frame that is now complete. The payload may be used until
 // take returns. Split returns the first error: one from take, or one that wraps ErrFrameOversized or ErrFrameCorrupt.
 func (s *Splitter) Split(data []byte, take func(payload []byte) error) (err error) {
-	s.partial = append(s.partial, data...)
-	if s.missing -= len(data); s.missing > 0 {
-		if len(s.partial) >= pieceBytes {
-			s.pieces, s.partial = append(s.pieces, s.partial), nil
+	rest, continues := data, len(s.partial) > 0 || s.pieces != nil
+	if continues {
+		s.partial = append(s.partial, data...)
+		if s.missing -= len(data); s.missing > 0 {
+			if len(s.partial) >= pieceBytes {
+				s.pieces, s.partial = append(s.pieces, s.partial), nil
+			}
+			return nil
 		}
-		return nil
+		if s.pieces != nil {
+			s.pieces, s.partial = nil, bytes.Join(append(s.pieces, s.partial), nil)
+		}
+		rest = s.partial
 	}
-	if s.pieces != nil {
-		s.pieces, s.partial = nil, bytes.Join(append(s.pieces, s.partial), nil)
-	}
-	rest := s.partial
 	for err == nil {
 		var payload []byte
 		if payload, rest, err = cutFrame(rest, s.Most); payload == nil {
@@ -66,8 +69,9 @@ func (s *Splitter) Split(data []byte, take func(payload []byte) error) (err erro
 		}
 		err = take(payload)
 	}
-	if len(rest) < len(s.partial) {
-		s.partial = bytes.Clone(rest) // nothing is left in most cases, and an idle connection then needs no memory
+	if !continues || len(rest) < len(s.partial) {
+		// Nothing is left in most cases, and an idle connection then needs no memory.
+		s.partial = append([]byte(nil), rest...)
 	}
 	if s.missing = 0; err == nil && len(rest) >= frameHeader {
 		length, _ := claimedLength(rest, s.Most) // cutFrame has checked it

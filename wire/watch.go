@@ -27,12 +27,10 @@ func watchFromProto(m *lockdv1.WatchRequest) (server.Watch, error) {
 }
 
 // cursorText returns the cluster in hexadecimal, the entry and the index, with hyphens between them.
-func cursorText(c server.Cursor) string { return string(appendCursor(make([]byte, 0, 48), c)) }
-
-func appendCursor(text []byte, c server.Cursor) []byte {
-	text = strconv.AppendUint(text, c.Cluster, 16)
+func cursorText(c server.Cursor) string {
+	text := strconv.AppendUint(make([]byte, 0, 48), c.Cluster, 16)
 	text = strconv.AppendUint(append(text, '-'), c.Revision, 10)
-	return strconv.AppendUint(append(text, '-'), uint64(c.Index), 10)
+	return string(strconv.AppendUint(append(text, '-'), uint64(c.Index), 10))
 }
 
 func cursorAfter(cluster uint64, e *lockfsm.Event) server.Cursor {
@@ -74,6 +72,9 @@ func WatchEvents(a server.Watched) *lockdv1.WatchResponse {
 	events[len(events)-1].Cursor = resumeCursor(&a.Next)
 	return &lockdv1.WatchResponse{Events: events}
 }
+
+// EncodeWatched returns the encoding of WatchEvents.
+func EncodeWatched(a server.Watched) Frame { return marshal(nil, WatchEvents(a)) }
 
 func eventToProto(e *lockfsm.Event) *lockdv1.Event {
 	return &lockdv1.Event{

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -44,20 +43,6 @@ func TestAnEventFillsEveryFieldOfItsMessage(t *testing.T) {
 	shared := eventToProto(&lockfsm.Event{Shape: lockfsm.Shared}).ProtoReflect()
 	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len(); i++ {
 		require.True(t, m.Has(fields.Get(i)) || shared.Has(fields.Get(i)), fields.Get(i).Name())
-	}
-}
-
-func TestEventsAreEncodedAsByTheGeneratedCode(t *testing.T) {
-	full := fieldtest.Fill(fieldtest.NewFiller(lockfsm.EventRevoked, lockfsm.CauseRevoked, &lockfsm.Revocation{}), lockfsm.Event{})
-	odd := lockfsm.Event{Kind: 99, Value: []byte("\xff"), At: -1, GrantedAt: 1 << 60, Duration: -1500 * time.Millisecond}
-	next := server.Watch{From: server.Cursor{Cluster: 0xab, Revision: 9}}
-	for _, events := range [][]lockfsm.Event{nil, {full}, {{}, odd, full, {Kind: lockfsm.EventLeft, Shape: lockfsm.Shared}}} {
-		for _, a := range []server.Watched{
-			{Next: next}, {Next: next, Synced: true}, {Next: next, Reset: server.ResetStart}, {Next: server.Watch{From: next.From, Listing: true}},
-		} {
-			a.Events = events
-			require.Equal(t, Frame(marshal(nil, WatchEvents(a))), EncodeWatched(a))
-		}
 	}
 }
 

@@ -4,25 +4,25 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"lockd/lockfsm"
 )
 
 // steadied is a session whose servers answer at once, so that only its own work is measured.
 type steadied struct {
-	*testing.B
+	testing.TB
 	session *Session
 	output  Output
 	token   lockfsm.Token
 }
 
-func newSteadied(b *testing.B) *steadied {
-	s := &steadied{B: b, session: New(Config{
+func newSteadied(t testing.TB) *steadied {
+	s := &steadied{TB: t, session: New(Config{
 		Endpoints: 3, TTL: storyTTL, Nonce: 7, Drift: DefaultDrift,
 		Resend: DefaultResend, Pause: DefaultPause, LongestPause: DefaultLongestPause, Random: steady{},
 	}, 0)}
 	s.exchange(lockfsm.Result{Status: lockfsm.OK, Session: 1, TTL: storyTTL})
-	b.ReportAllocs()
-	b.ResetTimer()
 	return s
 }
 
@@ -42,6 +42,22 @@ func (s *steadied) acquire(handle Handle, name string) {
 	s.exchange(grant(s.token))
 }
 
+func (s *steadied) pair(handle Handle) {
+	s.acquire(handle, "lock")
+	s.session.Step(s.session.now, Release{Handle: handle})
+	s.exchange(lockfsm.Result{Status: lockfsm.OK, Session: 1})
+}
+
+// This is the client's half of the test with the same name in package server.
+func TestALockCostsNoMoreAllocations(t *testing.T) {
+	s, handle := newSteadied(t), Handle(0)
+	perPair := testing.AllocsPerRun(1000, func() {
+		handle++
+		s.pair(handle)
+	})
+	require.EqualValues(t, 10, perPair, "allocations for an Acquire and its Release")
+}
+
 // BenchmarkPair measures an Acquire and its Release, with their answers, in a session that holds a number of other
 // locks.
 func BenchmarkPair(b *testing.B) {
@@ -51,12 +67,10 @@ func BenchmarkPair(b *testing.B) {
 			for i := range held {
 				s.acquire(Handle(i+1), fmt.Sprint("held-", i))
 			}
+			b.ReportAllocs()
 			b.ResetTimer()
 			for n := range b.N {
-				handle := Handle(held + n + 1)
-				s.acquire(handle, "lock")
-				s.session.Step(s.session.now, Release{Handle: handle})
-				s.exchange(lockfsm.Result{Status: lockfsm.OK, Session: 1})
+				s.pair(Handle(held + n + 1))
 			}
 		})
 	}
@@ -65,7 +79,8 @@ func BenchmarkPair(b *testing.B) {
 // BenchmarkRenewal measures an idle session.
 func BenchmarkRenewal(b *testing.B) {
 	s := newSteadied(b)
-	for range b.N {
+	b.ReportAllocs()
+	for b.Loop() {
 		s.session.Step(s.session.Deadline(), Timeout{})
 		s.exchange(lockfsm.Result{Status: lockfsm.OK, Session: 1, TTL: storyTTL})
 	}

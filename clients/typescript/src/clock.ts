@@ -29,13 +29,32 @@ export const steady: () => number = isNode
 export const usesUptime: boolean = workerData?.lockdUsesUptime ?? (isNode && platform() === "linux");
 
 // A new context has a Date that nobody has replaced.
-const sleepless: () => number = usesUptime ? fromSeconds(uptime) : runInNewContext("Date.now");
+const timeOfDay: () => number = runInNewContext("Date.now");
+
+const sleepless = usesUptime ? extrapolated(fromSeconds(uptime), steady, timeOfDay) : timeOfDay;
+
+/**
+ * Returns a clock that seldom reads `costly`, which takes three system calls, and adds the steady time since then. A
+ * suspension moves the time of day but not the steady clock, so it causes a new reading at once.
+ */
+export function extrapolated(costly: () => number, steady: () => number, timeOfDay: () => number): () => number {
+  const [maxAgeMs, maxReadingMs, roundingMs] = [100, 0.25, 2];
+  let last = { reading: 0, at: -Infinity, day: 0 };
+  return () => {
+    const [at, day] = [steady(), timeOfDay()];
+    const age = at - last.at;
+    if (age < maxAgeMs && Math.abs(day - last.day - age) < roundingMs) return last.reading + age;
+    const reading = costly();
+    last = { reading, at: steady() - at < maxReadingMs ? at : -Infinity, day };
+    return reading;
+  };
+}
 
 function fromSeconds(clock: () => number): () => number {
   return () => clock() * 1000;
 }
 
-/** The present time. The sleepless clock takes system calls, so it is read at its first use. */
+/** The present time. The sleepless clock may take system calls, so it is read at its first use. */
 export class Now implements Instant {
   readonly steady: number;
   #sleepless: number | undefined;

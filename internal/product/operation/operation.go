@@ -90,3 +90,7 @@ func Of(request any) Traits {
 	}
 	return Traits{}
 }
+
+// Unobserved is an input of the server. With it a shell says that it will not report on the lock machine after the next
+// Drain, so that a follower may leave committed entries for a later one.
+type Unobserved struct{}

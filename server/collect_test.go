@@ -1,0 +1,51 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+)
+
+// collecting returns a follower that has left some pairs for later.
+func collecting(t *testing.T) (*closedLoop, *member) {
+	l := newClosedLoop(t, 1, false)
+	l.run(10)
+	follower := l.followers()[0]
+	require.Greater(t, follower.server.Behind(), uint64(15))
+	require.Greater(t, follower.server.Deadline(), l.now, "nothing is due")
+	return l, follower
+}
+
+func TestACallSeesTheEntriesThatAFollowerHasCollected(t *testing.T) {
+	l, follower := collecting(t)
+	follower.server.Step(l.now, Call{ID: 1, Request: Inspect{}})
+	follower.server.Drain(&l.output)
+	require.EqualValues(t, 10, l.output.Replies[0].Answer.(Inspected).Counts.Grants)
+	require.GreaterOrEqual(t, len(l.output.Events), 19, "the shell is told of them")
+}
+
+func TestAFollowerCollectsNothingWhileACallWaits(t *testing.T) {
+	l, follower := collecting(t)
+	from := Cursor{Cluster: follower.server.config.Cluster, Revision: follower.server.machine.Revision() + 1}
+	follower.inbox = append(follower.inbox, Call{ID: 1, Request: Watch{Prefix: "quiet", From: from}})
+	l.run(10)
+	require.Zero(t, follower.server.Behind())
+}
+
+func TestAFollowerCollectsForAHeartbeatIntervalAtMost(t *testing.T) {
+	l, follower := collecting(t)
+	due := follower.server.Deadline()
+	require.LessOrEqual(t, due-l.now, follower.server.config.Raft.Heartbeat)
+	require.NotEqual(t, due, l.followers()[1].server.Deadline(), "the other follower goes on meanwhile")
+	l.now, follower.inbox = due, append(follower.inbox, raft.Timeout{})
+	l.turn(follower)
+	require.Zero(t, follower.server.Behind())
+}
+
+func TestAFollowerCollectsABoundedNumberOfEntries(t *testing.T) {
+	l, follower := collecting(t)
+	l.run(maxCollected)
+	require.Less(t, follower.server.Behind(), uint64(maxCollected))
+}
