@@ -83,17 +83,25 @@ func classify(e event) (l lane, weight int) {
 		return memberLane, len(e)
 	case []transport.Call:
 		for i := range e {
-			traits := operation.Of(e[i].Request)
-			weight += traits.Weight()
-			if caller, is := e[i].Caller.(interface{ Framed() bool }); is && caller.Framed() {
-				l = framedLane
-			} else if traits.Renews {
-				l = renewalLane
-			}
+			itsLane, itsWeight := classifyCall(&e[i])
+			l, weight = max(l, itsLane), weight+itsWeight
 		}
 		return l, weight
 	}
 	return otherLane, 1
+}
+
+func classifyCall(c *transport.Call) (l lane, weight int) {
+	if caller, is := c.Caller.(interface{ Framed() (bool, int) }); is {
+		if framed, weight := caller.Framed(); framed {
+			return framedLane, weight
+		}
+	}
+	traits := operation.Of(c.Request)
+	if traits.Renews {
+		l = renewalLane
+	}
+	return l, traits.Weight()
 }
 
 // persisted records up to which record the disk is durable.

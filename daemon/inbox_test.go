@@ -32,7 +32,7 @@ func TestAFullInboxBlocksPosts(t *testing.T) {
 
 type framedCaller struct{ transport.Caller }
 
-func (framedCaller) Framed() bool { return true }
+func (framedCaller) Framed() (bool, int) { return true, 1 }
 
 func TestNoKindOfEventKeepsAnotherOutOfTheInbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

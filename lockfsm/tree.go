@@ -5,9 +5,9 @@ import "iter"
 // A node holds at most maxItems pairs, and at least minItems unless it is the root. A split leaves half of them in each
 // node. That is more than minItems, or pairs that come and go would split and merge the same nodes again and again.
 const (
-	maxItems = 31
+	maxItems = 63
 	half     = maxItems / 2
-	minItems = half - 3
+	minItems = half - 5
 )
 
 // key is what a tree is sorted by. compare returns a negative number, zero or a positive one if the receiver is before,

@@ -129,6 +129,9 @@ func (s *Server) answer(index raft.Index) {
 	if p.renewals == nil {
 		s.answerProposal(&p)
 	}
+	if p.call != nil && p.call.stage == ended {
+		s.calls.recycle(p.call)
+	}
 }
 
 func (s *Server) answerRenewal(c *call, by asker, status lockfsm.Status) {

@@ -22,9 +22,9 @@ func TestALockCostsNoMoreAllocations(t *testing.T) {
 		queue    bool
 		recorded float64
 	}{
-		{"one client", 1, false, 38},
-		{"64 clients with a lock each", 64, false, 17.7},
-		{"ten clients in one queue", 10, true, 28.1},
+		{"one client", 1, false, 36.1},
+		{"64 clients with a lock each", 64, false, 15.3},
+		{"ten clients in one queue", 10, true, 27.1},
 	} {
 		t.Run(load.name, func(t *testing.T) {
 			const pairs = 2000

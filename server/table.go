@@ -59,6 +59,7 @@ type table struct {
 	byID    map[CallID]*call
 	lists   [ended]callList
 	byPlace map[lockfsm.Place][]*call // the stage forLock; a repeated Acquire waits beside the first one
+	unused  *call                     // a list of records for further calls
 
 	arrivals uint64
 	inFlight int // the weight of the calls that count towards Config.MaxCalls
@@ -78,12 +79,26 @@ func newTable() table {
 // add makes the record of a call whose request has these traits.
 func (t *table) add(asked Call, traits *operation.Traits) *call {
 	_, acquires := asked.Request.(lockfsm.Acquire)
-	c := &call{Call: asked, weight: traits.Weight(), isPage: traits.Page, mayWait: acquires && traits.MayWait}
+	if t.unused == nil {
+		t.unused = new(call)
+	}
+	c := t.unused
+	t.unused = c.next
+	*c = call{Call: asked, weight: traits.Weight(), isPage: traits.Page, mayWait: acquires && traits.MayWait}
 	if c.ID != 0 {
 		t.byID[c.ID] = c
 	}
 	t.link(c)
 	return c
+}
+
+// recycle keeps the record of an ended call for another one, after its proposal was taken. A ticket's batch may still
+// point to its record, and the records of a burst are not kept either.
+func (t *table) recycle(c *call) {
+	if _, isTicket := c.Request.(*ticket); !isTicket && len(t.byID) < maxIdleItems {
+		*c = call{stage: ended, next: t.unused}
+		t.unused = c
+	}
 }
 
 // move puts a call at the end of a stage.

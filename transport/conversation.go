@@ -34,7 +34,8 @@ type conversation struct {
 	from    server.Origin
 	proof   *proof
 	framed  bool
-	wake    func() // called when there are replies to send; must not block
+	wake    func()       // called when there are replies to send; must not block
+	spare   []wire.Reply // an empty buffer for replies, which the goroutine that sends them may leave here
 
 	mutex        sync.Mutex
 	sent         sync.Cond // signalled when replies were sent, or never will be
@@ -244,8 +245,9 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 
 func (s *streamCall) Wake() { s.conversation.wake() }
 
-// Framed tells the node's inbox which calls come from the goroutine that reads all framed connections.
-func (s *streamCall) Framed() bool { return s.conversation.framed }
+// Framed tells the node's inbox which calls come from the goroutine that reads all framed connections, and what they
+// weigh.
+func (s *streamCall) Framed() (is bool, weight int) { return s.conversation.framed, s.cost.calls }
 
 // unsequencedCall is an Acquire without a sequence number. The client can't ask for its grant again, so a grant that
 // can't be sent must be released.
@@ -344,7 +346,7 @@ func (t *conversation) idle() bool {
 func (t *conversation) next(withPage bool) (replies []wire.Reply, more bool) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	replies, t.replies, t.replyWeight = t.replies, nil, 0
+	replies, t.replies, t.spare, t.replyWeight = t.replies, t.spare, nil, 0
 	if withPage && len(t.pages) > 0 {
 		replies = append(replies, t.pages[0])
 		t.pages = slices.Delete(t.pages, 0, 1)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,8 @@ const (
 	// client that is silent for more than maxIdleChecks in a row is gone, and its connection is closed.
 	idleCheckInterval = 5 * time.Second
 	maxIdleChecks     = 6
+	// maxKeptCalls and maxKeptReplies bound the buffers that the service and each connection keep after a burst.
+	maxKeptCalls, maxKeptReplies = 1024, 4
 	// maxUnsent bounds the bytes that wait to be written to a connection. Replies alone never reach it, because the
 	// next ones are written only after the client has taken the last.
 	maxUnsent = 2 * wire.MaxFrame
@@ -91,9 +94,18 @@ func (s *framedService) post() {
 	s.posting.Lock()
 	defer s.posting.Unlock()
 	if len(s.gathered) > 0 {
-		s.clients.config.Call(s.gathered)
-		s.gathered = nil // the node keeps it
+		s.clients.config.Call(slices.Clone(s.gathered)) // the node keeps it
+		s.gathered = emptied(s.gathered, maxKeptCalls)
 	}
+}
+
+// emptied returns a buffer for its next use, unless a burst has made it larger than the limit.
+func emptied[T any](buffer []T, limit int) []T {
+	if cap(buffer) > limit {
+		return nil
+	}
+	clear(buffer)
+	return buffer[:0]
 }
 
 // watch closes the connections of clients that vanished without closing them.
@@ -271,6 +283,7 @@ func (f *framedConnection) write(b *buffers, withPage bool) (written int, more b
 			return err
 		})
 	}
+	f.spare = emptied(replies, maxKeptReplies)
 	if cap(b.frames) > maxKeptBuffer {
 		*b = buffers{}
 	}
