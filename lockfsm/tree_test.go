@@ -85,10 +85,10 @@ type clones struct {
 func (o *clones) step(t *rapid.T) {
 	at := rapid.IntRange(0, len(o.trees)-1).Draw(t, "tree")
 	from, many := tokenKey(rapid.Uint64Range(0, 8000).Draw(t, "from")), tokenKey(rapid.Uint64Range(1, 1200).Draw(t, "many"))
-	stride := tokenKey(rapid.SampledFrom([]uint64{1, 1, 7, 1999}).Draw(t, "stride"))
+	stride := tokenKey(rapid.SampledFrom([]uint64{1, 1, 7, 7999}).Draw(t, "stride"))
 	kind := rapid.IntRange(0, 6).Draw(t, "what")
 	for i := range many {
-		o.change(t, at, kind, (from+i*stride)%2000, int(i))
+		o.change(t, at, kind, (from+i*stride)%8000, int(i))
 	}
 	k := tokenKey(rapid.Uint64Range(0, 8400).Draw(t, "probe"))
 	switch kind {
