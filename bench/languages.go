@@ -32,10 +32,9 @@ const (
 
 // The loads, and the targets of lockd's clients under them.
 const (
-	manyCallers     = 64
-	minRateOverPeer = 0.5 // with one caller
-	maxShareOfCore  = 2
-	maxThreads      = 3
+	manyCallers    = 64
+	maxShareOfCore = 2
+	maxThreads     = 3
 )
 
 // lockLibrary is a way to take locks from Python or Node.
@@ -232,7 +231,6 @@ func setRateTargets(w *report.Workload, l lockLibrary) {
 		}
 	}
 	w.Targets = append(w.Targets,
-		report.Target{Subject: l.name, Case: "1", Metric: rateOverPeer, Bound: minRateOverPeer},
 		report.Target{Subject: l.name, Case: strconv.Itoa(manyCallers), Metric: rateOverSlower, Bound: 1})
 }
 

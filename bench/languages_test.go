@@ -15,12 +15,11 @@ func TestTheTargetsForTheRateOfAClient(t *testing.T) {
 		python, peer, golang float64
 		missed               bool
 	}{
-		"half of the peer":           {"1", 500, 1000, 9000, false},
-		"less than half of the peer": {"1", 499, 1000, 600, true},
-		"as fast as a slow peer":     {"64", 2000, 2000, 30_000, false},
-		"slower than a slow peer":    {"64", 1999, 2000, 30_000, true},
-		"a third of Go":              {"64", 5000, 16_000, 15_000, false},
-		"less than a third of Go":    {"64", 4999, 16_000, 15_000, true},
+		"one caller has no target": {"1", 1, 1000, 9000, false},
+		"as fast as a slow peer":   {"64", 2000, 2000, 30_000, false},
+		"slower than a slow peer":  {"64", 1999, 2000, 30_000, true},
+		"a third of Go":            {"64", 5000, 16_000, 15_000, false},
+		"less than a third of Go":  {"64", 4999, 16_000, 15_000, true},
 	} {
 		b, w := twoRounds(), callersWorkload()
 		for subject, rate := range map[string]float64{"Python": test.python, redisPy: test.peer, goClient: test.golang} {

@@ -43,7 +43,7 @@ type stream struct {
 	pending          map[uint64]pendingCall // by the number of the call
 	waits            int                    // pending calls that may wait for a lock
 	delivering       bool                   // answers are being delivered; calls queued meanwhile are sent afterwards
-	framed           *framed                // the channel, once it is open; nil if it is gRPC
+	framed           *framed                // the channel, if callers may write to it; else nil
 	sharedAt         uint64                 // value of calls when there last were several in flight
 	askedSince       time.Duration          // since when an answer is due, by the client's clock; zero: none is, or the server sent something
 }
@@ -98,9 +98,7 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	if s.link.kind != toEndpoint || s.link.denied.Load() == nil {
 		s.link.streamOpened()
 	}
-	s.link.mutex.Lock()
-	s.framed, _ = to.(*framed)
-	s.link.mutex.Unlock()
+	s.allowDirectWrites(to)
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -128,7 +126,17 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	}
 }
 
-// callsUntilAlone is how many calls in a row must have been the only one in flight, until a stream is taken to have a
+// allowDirectWrites enables sendAlone if the channel is a socket of the kernel. A connection from the user's own dialer
+// may be a tunnel, whose writes can block at any time.
+func (s *stream) allowDirectWrites(to channel) {
+	s.link.mutex.Lock()
+	defer s.link.mutex.Unlock()
+	if s.link.client.settings.dial == nil {
+		s.framed, _ = to.(*framed)
+	}
+}
+
+// callsUntilAlone is how many calls in a row must have been the only one in flight, before a stream is taken to have a
 // single caller. The first of several callers should wait for the others, so that their calls share an fsync.
 const callsUntilAlone = 8
 

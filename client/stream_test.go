@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"net"
 	"testing"
 
@@ -20,10 +21,18 @@ func (c *countedWrites) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// A write behind an unanswered call could block, and with it the step of a session.
+func TestNoCallerWritesToATunnel(t *testing.T) {
+	tunnelled := &stream{link: &link{client: new(Client)}}
+	WithDialer(func(context.Context, string) (net.Conn, error) { return nil, nil })(&tunnelled.link.client.settings)
+	tunnelled.allowDirectWrites(new(framed))
+	require.Nil(t, tunnelled.framed)
+}
+
+// A write after an unanswered call could block, and with it the step of a session.
 func TestOnlyASingleCallerWritesItsOwnCalls(t *testing.T) {
-	connection, l := new(countedWrites), new(link)
-	s := &stream{link: l, framed: &framed{Conn: connection}, wake: make(chan struct{}, 1), pending: map[uint64]pendingCall{}}
+	connection, l := new(countedWrites), &link{client: new(Client)}
+	s := &stream{link: l, wake: make(chan struct{}, 1), pending: map[uint64]pendingCall{}}
+	s.allowDirectWrites(&framed{Conn: connection})
 	l.streams = []*stream{s}
 	call := func() (queued bool) {
 		l.send(0, nil, session.Send{Command: lockfsm.Release{Name: "a", Token: 1}})

@@ -179,11 +179,11 @@ func (l *loop) sleep(now time.Duration) {
 	}
 	if until := max(l.deadline, l.graceUntil); l.timerAt <= now || until < l.timerAt || until > l.timerAt+l.heartbeat/2 {
 		l.timerAt = until
-		l.timer.Reset(until - now)
+		l.timer.Reset(until - l.clock())
 	}
 	<-l.inbox.wake
-	// Many sockets may have become readable at once, and the first of their readers has signalled. Let the other readers
-	// run, so that the next turn handles the events of all.
+	// Many sockets may have become readable at once, and the first of their readers has signalled. Let the other
+	// readers run, so that the next turn handles the events of all.
 	runtime.Gosched()
 }
 

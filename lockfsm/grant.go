@@ -30,7 +30,7 @@ type holding struct {
 type grantState uint8
 
 const (
-	noGrant      grantState = iota // the zero grant, returned when a search finds nothing
+	noGrant      grantState = iota // returned when a search finds nothing
 	grantHeld                      // it counts for its session
 	grantRevoked                   // its holder may still be working, and its session can still give it back
 	grantKept                      // nobody holds it, and its lock stays taken for the rest of its minimum time

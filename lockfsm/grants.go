@@ -64,7 +64,7 @@ func (m *Machine) byDue(state grantState) *tree[deadlineKey, string] {
 	return &m.revocationsByTime
 }
 
-// The searches return the zero grant if they find none.
+// The searches return a grant in the state noGrant if they find none.
 
 func (m *Machine) grantAt(at queueKey) grant {
 	if h, found := m.grants.get(at); found {

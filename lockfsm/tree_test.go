@@ -207,6 +207,21 @@ func TestTreeEmptiedFromEitherEnd(t *testing.T) {
 	}
 }
 
+func TestKeysAreDeletedFromTheRootOfADeepTree(t *testing.T) {
+	deep := &numbers{}
+	for k := range tokenKey(5000) {
+		deep.set(k, int(k))
+	}
+	for deep.len() > 0 {
+		k := deep.root.keys[0]
+		value, _ := deep.delete(k)
+		require.EqualValues(t, k, value)
+		if deep.len()%50 == 1 {
+			requireShape(t, deep.root, true)
+		}
+	}
+}
+
 // If only one lock is used, each release empties its tree. That must not allocate.
 func TestTreeThatEmptiesOftenAllocatesNothing(t *testing.T) {
 	tree := &numbers{}

@@ -46,6 +46,23 @@ func TestAFollowerCollectsForAHeartbeatIntervalAtMost(t *testing.T) {
 
 func TestAFollowerCollectsABoundedNumberOfEntries(t *testing.T) {
 	l, follower := collecting(t)
-	l.run(maxCollected)
-	require.Less(t, follower.server.Behind(), uint64(maxCollected))
+	for range maxCollected / entryOverhead {
+		l.run(1)
+		require.Less(t, follower.server.Behind(), uint64(maxCollected/entryOverhead))
+	}
+}
+
+func TestEntriesThatAreOverdueAreNotCollectedAgain(t *testing.T) {
+	l, follower := collecting(t)
+	follower.server.config.DrainWork = 2
+	l.now = follower.server.Deadline()
+	l.run(1)
+	require.NotZero(t, follower.server.Behind())
+	require.Equal(t, l.now, follower.server.Deadline())
+}
+
+func TestAFollowerThatIsObservedAppliesEverything(t *testing.T) {
+	l, follower := collecting(t)
+	follower.server.Drain(&l.output)
+	require.Zero(t, follower.server.Behind())
 }

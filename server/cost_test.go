@@ -29,7 +29,12 @@ func TestALockCostsNoMoreAllocations(t *testing.T) {
 		t.Run(load.name, func(t *testing.T) {
 			const pairs = 2000
 			l := newClosedLoop(t, load.clients, load.queue)
-			perPair := testing.AllocsPerRun(5, func() { l.run(pairs) }) / pairs
+			perPair := testing.AllocsPerRun(5, func() {
+				l.run(pairs)
+				for _, m := range l.followers() {
+					m.server.applyCollected()
+				}
+			}) / pairs
 			require.InDelta(t, load.recorded, perPair, 0.25, "allocations for an Acquire and its Release")
 		})
 	}

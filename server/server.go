@@ -257,6 +257,7 @@ func (s *Server) checkCalls() {
 	if s.calls.len(inHand) > 0 || s.calls.len(forEntry) > 0 && s.proposals.pending.len() == 0 {
 		panic("server: a call waits for nothing")
 	}
+	s.calls.check()
 	s.watchers.check(s.calls.len(forEvents), s.handover.stopping)
 }
 

@@ -92,8 +92,8 @@ func (t *table) add(asked Call, traits *operation.Traits) *call {
 	return c
 }
 
-// recycle keeps the record of an ended call for another one, after its proposal was taken. A ticket's batch may still
-// point to its record, and the records of a burst are not kept either.
+// recycle keeps the record of an ended call for another one, after its proposal was taken. It leaves out those of a
+// burst, and those of tickets, to which their batches may still point.
 func (t *table) recycle(c *call) {
 	if _, isTicket := c.Request.(*ticket); !isTicket && len(t.byID) < maxIdleItems {
 		*c = call{stage: ended, next: t.unused}
@@ -177,6 +177,13 @@ func (t *table) count(c *call, change int) {
 	}
 	if c.stage == forRead && c.isPage && !c.hungUp {
 		t.pages += change
+	}
+}
+
+// check panics if a counter has more calls than its stages.
+func (t *table) check() {
+	if t.blocking > t.len(forLock)+t.len(forEntry) || t.pages > t.len(forRead) {
+		panic("server: a call that has ended is still counted")
 	}
 }
 

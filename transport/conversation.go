@@ -226,6 +226,9 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 	t := s.conversation
 	t.mutex.Lock()
 	last := len(t.open) - 1
+	if s.index > last || t.open[s.index] != s {
+		panic("transport: a call is answered twice")
+	}
 	t.open[s.index], t.open[last].index = t.open[last], s.index
 	t.open = slices.Delete(t.open, last, last+1)
 	t.count(s.cost, -1)

@@ -42,8 +42,8 @@ func (p *Peers) acceptPeers(handshakes *connlimit.Pool) {
 // its slot only until the handshake ends, so that no member is evicted.
 func (p *Peers) serveIncoming(connection net.Conn, slot *connlimit.Slot, arrival uint64) {
 	setAckTimeout(connection, p.config.Patience)
-	raw := socket.Raw(connection)
-	if connection = raw; p.config.TLS != nil {
+	connection = socket.Raw(connection)
+	if p.config.TLS != nil {
 		connection = tls.Server(connection, p.config.TLS)
 	}
 	introductions, ok := p.track(connection)
@@ -52,7 +52,7 @@ func (p *Peers) serveIncoming(connection net.Conn, slot *connlimit.Slot, arrival
 		p.closeTracked(connection)
 		return
 	}
-	in := &incoming{peers: p, connection: connection, raw: raw}
+	in := &incoming{peers: p, connection: connection}
 	in.frames = wire.NewFrameReader(in)
 	hello, err := in.handshake()
 	slot.Release()
@@ -128,24 +128,16 @@ type inbound struct {
 type incoming struct {
 	peers       *Peers
 	connection  net.Conn
-	raw         net.Conn // the same without TLS
-	reads       int
 	frames      *wire.FrameReader
 	member      raft.ID
 	incarnation uint64 // of the member's data directory: its messages count for no other
 	batch       []raft.Envelope
 }
 
-// readsBetweenDelays is how often a connection is told again to delay its acknowledgements.
-const readsBetweenDelays = 16
-
 // Read delivers the messages decoded so far before it waits for more data. So messages that arrive together are
 // delivered together, and none waits for the next.
 func (in *incoming) Read(p []byte) (int, error) {
 	in.deliver()
-	if in.reads++; in.reads%readsBetweenDelays == 0 {
-		socket.DelayAcks(in.raw)
-	}
 	return in.connection.Read(p)
 }
 

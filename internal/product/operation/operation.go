@@ -91,6 +91,7 @@ func Of(request any) Traits {
 	return Traits{}
 }
 
-// Unobserved is an input of the server. With it a shell says that it will not report on the lock machine after the next
-// Drain, so that a follower may leave committed entries for a later one.
+// Unobserved is an input of the server. With it a shell says that nobody waits for a report on the lock machine,
+// so that a follower's next Drain may leave committed entries for later. What the shell logs is then late by up to a
+// heartbeat interval, and it must read Output.Events before the next Step.
 type Unobserved struct{}

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // maxRawBytes is how much one unannounced call may copy. Until it is over, Go can neither run anything else on that
@@ -119,17 +117,6 @@ func (c *rawConn) Write(data []byte) (int, error) {
 		err = c.failure("write", failed)
 	}
 	return n, err
-}
-
-// DelayAcks is for a connection from Raw that only receives. Linux acknowledges each small message on it with a packet
-// of its own, and from now on does so for every second one. It forgets that when the connection has been idle.
-func DelayAcks(connection net.Conn) {
-	if c, is := connection.(*rawConn); is {
-		_ = c.handle.Control(func(file uintptr) { // a failure costs only speed
-			var off int32
-			_, _, _ = syscall.RawSyscall6(unix.SYS_SETSOCKOPT, file, unix.IPPROTO_TCP, unix.TCP_QUICKACK, uintptr(unsafe.Pointer(&off)), 4, 0)
-		})
-	}
 }
 
 func (c *rawConn) failure(call string, err syscall.Errno) error {
