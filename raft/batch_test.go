@@ -93,3 +93,62 @@ func TestADeposedLeaderRecordsItsBatch(t *testing.T) {
 	require.Len(t, s.writing, 2)
 	require.Equal(t, Index(4), s.writing[1].Entries[0].Index)
 }
+
+const testSpareDelay = 4 * time.Millisecond
+
+// withSpare returns a leader that has committed an entry without member 3, and has sent the next one only to member 2.
+func withSpare(t *testing.T) *solo {
+	s := established(t, 3, func(c *Config) { c.SpareDelay = testSpareDelay })
+	s.wait(testSpareDelay)
+	require.Len(t, s.propose("a"), 2)
+	s.saved()
+	s.appended(2, 3)
+	s.appended(3, 3)
+	sent := s.propose("b")
+	require.Len(t, sent, 1)
+	one[*Append](t, sent, 2)
+	s.saved()
+	return s
+}
+
+func TestASpareFollowerGetsItsEntriesWithALaterCommand(t *testing.T) {
+	s := withSpare(t)
+	s.appended(2, 4)
+	s.clock += testSpareDelay / 2
+	require.Len(t, one[*Append](t, s.propose("c"), 3).Entries, 2)
+}
+
+func TestASpareFollowerTakesOverFromOneThatStalls(t *testing.T) {
+	s := withSpare(t)
+	require.Equal(t, s.clock+testSpareDelay, s.Deadline())
+	require.Len(t, one[*Append](t, s.wait(testSpareDelay), 3).Entries, 1)
+	s.appended(3, 4)
+	require.Equal(t, Index(4), s.committed())
+	require.Len(t, one[*Append](t, s.propose("c"), 3).Entries, 1, "it is no longer spare")
+}
+
+func TestNoFollowerIsSpareWhileTheLeadersDiskIsSlower(t *testing.T) {
+	s := established(t, 3, func(c *Config) { c.SpareDelay = testSpareDelay })
+	s.wait(testSpareDelay)
+	s.propose("a")
+	s.appended(2, 3)
+	s.appended(3, 3)
+	require.Len(t, s.propose("b"), 2)
+}
+
+// A follower serves a read only when it has the entries, and campaigns only then.
+func TestNeitherAReadNorATransferWaitsForASpareFollower(t *testing.T) {
+	s := withSpare(t)
+	s.read(1)
+	require.Equal(t, Index(5), s.lead.peer(3).next)
+
+	s = withSpare(t)
+	s.lead.peer(2).leaseUntil = s.clock + time.Second
+	s.hear(3, &ReadIndex{Term: s.Term(), Ask: 1, Lease: true})
+	require.Empty(t, s.lead.peer(3).readRequests, "it is answered by the lease")
+	require.Equal(t, Index(5), s.lead.peer(3).next)
+
+	s = withSpare(t)
+	require.NoError(t, s.Transfer(s.clock, 3))
+	require.Len(t, one[*Append](t, s.drain(), 3).Entries, 1)
+}

@@ -102,6 +102,8 @@ var notInState = map[string]string{
 	"leaderState.leaseAsked":       "time",
 	"peer.transferBackoffUntil":    "time",
 	"peer.lostAt":                  "time",
+	"peer.restsUntil":              "time: explorations have no SpareDelay",
+	"peer.spare":                   "time: explorations have no SpareDelay",
 	"peer.pausedUntil":             "time: explorations lose no message on the sender's side",
 	"peer.leaseUntil":              "time",
 	"Lease.Sent":                   "time",

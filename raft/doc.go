@@ -33,16 +33,15 @@
 // # How soon
 //
 // These bounds stay when the package is tuned. The election timeout is Node.ElectionTimeout, and a round is the time
-// until a record is durable at two members and the first one knows it.
+// until a record is durable at two members and the first one knows it, plus Config.SpareDelay.
 //
 //   - A voter that hears no leader campaigns after one to two election timeouts, or within one after Closed. A promise
 //     of a lease delays that until its end. A restart delays it by Stored.Lease, or by up to a second if that is
 //     longer.
 //   - A leader that hears no quorum steps down after an election timeout, and at most a heartbeat interval later.
 //   - A request is answered as soon as the disk is idle. A heartbeat does not wait for entries that are being written.
-//   - No timer delays replication: a follower that lacks entries gets more every two rounds. A probe or a chunk may
-//     take a heartbeat interval and twice Config.ChunkPause longer. After a loss, the leader resumes within an election
-//     timeout.
+//   - A follower that lacks entries gets more every two rounds. A probe or a chunk may take a heartbeat interval and
+//     twice Config.ChunkPause longer. After a loss, the leader resumes within an election timeout.
 //   - A leader with a working quorum serves a read within two rounds and a heartbeat interval. Any other member serves
 //     or refuses it within two election timeouts.
 //   - A transfer to a member that has caught up takes four rounds, and one more for each entry that is on its way.

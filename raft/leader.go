@@ -120,11 +120,15 @@ func (n *Node) tickHeartbeat() {
 	}
 }
 
-// deadline is when the next heartbeat or the next chunk of a snapshot is due.
-func (l *leaderState) deadline(c *Config) time.Duration {
-	due := l.heartbeatDue
-	for i := range l.peers {
-		if at, some := l.peers[i].chunkDue(c); some {
+// leaderDeadline is when the next heartbeat, the next chunk of a snapshot or the entries for a spare follower are due.
+func (n *Node) leaderDeadline() time.Duration {
+	due := n.lead.heartbeatDue
+	for i := range n.lead.peers {
+		p := &n.lead.peers[i]
+		if at, some := p.chunkDue(&n.config); some {
+			due = min(due, at)
+		}
+		if at, some := n.restDue(p); some {
 			due = min(due, at)
 		}
 	}
@@ -211,6 +215,7 @@ func (n *Node) advanceCommit() {
 	}
 	n.lead.uncommitted -= cost(n.log.slice(n.commit+1, index))
 	n.commitTo(index)
+	n.noteSpares()
 	n.advanceMembershipChange()
 	n.releaseReads()
 }

@@ -38,6 +38,9 @@ type peer struct {
 	// lostAt is when a message to the follower was last lost on this side. Until pausedUntil it is sent only
 	// heartbeats.
 	lostAt, pausedUntil time.Duration
+	// A spare follower gets no entries until restsUntil: see batch.go.
+	spare      bool
+	restsUntil time.Duration
 
 	heard                time.Duration // when it last answered; at first, when this leader was elected
 	answered             bool          // it has answered this leader
@@ -106,7 +109,7 @@ func (n *Node) replicateTo(p *peer) {
 	case probing:
 		sent = n.now >= p.pausedUntil && n.sendProbe(p)
 	case streaming:
-		sent = n.now >= p.pausedUntil && n.sendEntries(p)
+		sent = n.now >= p.pausedUntil && !n.rests(p) && n.sendEntries(p)
 		prev = p.next - 1
 	case installing:
 		if !n.sendChunks(p) && n.lead.heartbeatPending {
@@ -144,6 +147,9 @@ func (n *Node) sendEntries(p *peer) bool {
 		p.next += Index(len(entries))
 		p.flow.sent(sentBytes{uint64(p.next - 1), dataBytes(entries), n.lead.round, n.now})
 		sent = true
+	}
+	if sent && p.next > edge { // a follower that is catching up does not rest
+		p.restsUntil = n.now + n.config.SpareDelay/2
 	}
 	return sent
 }

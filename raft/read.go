@@ -48,6 +48,7 @@ func (n *Node) onReadIndex(from ID, m *ReadIndex) {
 	case p == nil:
 	case m.Lease && n.useLease():
 		n.answerReadRequest(from, m.Ask, n.commit)
+		p.restsUntil = 0 // it needs those entries now
 	case len(p.readRequests) < n.config.MaxInflight:
 		p.readRequests = append(p.readRequests, n.newPendingRead(m.Ask))
 	}

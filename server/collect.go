@@ -25,9 +25,7 @@ type collector struct {
 func (s *Server) collect() bool {
 	c, fresh := &s.collector, s.output.Commit
 	if c.until == 0 && len(s.output.Record.Entries) > 0 && len(fresh) > 0 && len(fresh) == s.unapplied.len() {
-		// Each member has its own interval, so that the others commit while one of them applies.
-		config := &s.config.Raft
-		c.until = s.now + config.Heartbeat - config.Heartbeat/16*time.Duration(config.ID%8)
+		c.until = s.now + s.config.Raft.Heartbeat
 	}
 	for i := range fresh {
 		c.bytes += entryOverhead + len(fresh[i].Data)

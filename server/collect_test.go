@@ -38,7 +38,6 @@ func TestAFollowerCollectsForAHeartbeatIntervalAtMost(t *testing.T) {
 	l, follower := collecting(t)
 	due := follower.server.Deadline()
 	require.LessOrEqual(t, due-l.now, follower.server.config.Raft.Heartbeat)
-	require.NotEqual(t, due, l.followers()[1].server.Deadline(), "the other follower goes on meanwhile")
 	l.now, follower.inbox = due, append(follower.inbox, raft.Timeout{})
 	l.turn(follower)
 	require.Zero(t, follower.server.Behind())

@@ -35,6 +35,7 @@ type knobs struct {
 	leastBytes          int // that may always be in flight to a follower
 	chunkBytes          int
 	keepBytes           int
+	spareDelay          time.Duration
 	chunkPause          time.Duration
 	snapshotBytes       int
 	calls               int // maximum in flight at a server
@@ -112,7 +113,7 @@ func drawKnobs(c Config) knobs {
 	k.drawSharing(c)
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	k.drawShaping(c)
-	k.drawCollecting(c)
+	k.drawBatching(c)
 	return k
 }
 
@@ -203,12 +204,14 @@ func (k *knobs) drawCopying(c Config) {
 	}
 }
 
-// drawCollecting lets followers collect entries in half of the runs of some profiles. In the others, the oracles see
-// each entry applied as early as it can be.
-func (k *knobs) drawCollecting(c Config) {
+// drawBatching lets followers collect entries, and spare followers rest, in half of the runs of some profiles. In the
+// others, the oracles see each entry replicated and applied as early as it can be.
+func (k *knobs) drawBatching(c Config) {
 	switch c.Profile {
 	case Swarm, Revocations, Access, Shapes, Versions, CatchUp:
-		k.collects = draw.New(c.Seed, "collecting").Chance(draw.Million / 2)
+		if d := draw.New(c.Seed, "collecting"); d.Chance(draw.Million / 2) {
+			k.collects, k.spareDelay = true, draw.Pick(d, 10*millisecond, 40*millisecond)
+		}
 	}
 }
 
@@ -321,6 +324,7 @@ func (k *knobs) raft(id raft.ID, incarnation uint64, election time.Duration, sou
 		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
 		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: k.uncommittedBytes, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,
+		SpareDelay: k.spareDelay,
 	}
 }
 

@@ -43,7 +43,11 @@ func (c *Monitor) Round() time.Duration {
 	for i := range c.views {
 		sync = max(sync, c.views[i].LongestSync())
 	}
-	return c.Trip() + 4*sync + 2*c.config.Linger
+	round := c.Trip() + 4*sync + 2*c.config.Linger
+	if delay := c.config.Raft.SpareDelay; delay > 0 {
+		round += c.Slowest(delay)
+	}
+	return round
 }
 
 // Slowest returns the true time that the slowest clock needs to count a duration.
