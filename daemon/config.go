@@ -261,12 +261,12 @@ func (c *Config) raft(incarnation uint64) raft.Config {
 	config := raft.DefaultConfig(c.Member, incarnation, randomNonzero())
 	config.ElectionTimeout, config.Heartbeat = c.ElectionTimeout, c.Heartbeat
 	config.MaxElectionTimeout, config.MeasureInterval = c.maxElectionTimeout, time.Second
-	config.Budget, config.SpareDelay = c.Limits.StateBytes, spareDelay
+	config.Budget, config.RestDelay = c.Limits.StateBytes, restDelay
 	return config
 }
 
-// spareDelay is raft.Config.SpareDelay. It matters only with hundreds of commits a second.
-const spareDelay = 10 * time.Millisecond
+// restDelay is raft.Config.RestDelay. It concerns only commands that are less than half of it apart.
+const restDelay = 10 * time.Millisecond
 
 // clockInterval is how often an idle leader writes the time into the log. It is at most the shortest TTL, so that dead
 // sessions end even if the leader changes again and again.

@@ -94,12 +94,12 @@ func TestADeposedLeaderRecordsItsBatch(t *testing.T) {
 	require.Equal(t, Index(4), s.writing[1].Entries[0].Index)
 }
 
-const testSpareDelay = 4 * time.Millisecond
+const testRestDelay = 4 * time.Millisecond
 
-// withSpare returns a leader that has committed an entry without member 3, and has sent the next one only to member 2.
-func withSpare(t *testing.T) *solo {
-	s := established(t, 3, func(c *Config) { c.SpareDelay = testSpareDelay })
-	s.wait(testSpareDelay)
+// withResting returns a leader that has committed an entry without member 3, and has sent the next one only to member 2.
+func withResting(t *testing.T) *solo {
+	s := established(t, 3, func(c *Config) { c.RestDelay = testRestDelay })
+	s.wait(testRestDelay)
 	require.Len(t, s.propose("a"), 2)
 	s.saved()
 	s.appended(2, 3)
@@ -111,25 +111,28 @@ func withSpare(t *testing.T) *solo {
 	return s
 }
 
-func TestASpareFollowerGetsItsEntriesWithALaterCommand(t *testing.T) {
-	s := withSpare(t)
+func TestARestingFollowerGetsItsEntriesWithALaterCommand(t *testing.T) {
+	s := withResting(t)
 	s.appended(2, 4)
-	s.clock += testSpareDelay / 2
+	s.clock += testRestDelay / 2
 	require.Len(t, one[*Append](t, s.propose("c"), 3).Entries, 2)
+	require.Equal(t, s.lead.heartbeatDue, s.Deadline())
 }
 
-func TestASpareFollowerTakesOverFromOneThatStalls(t *testing.T) {
-	s := withSpare(t)
-	require.Equal(t, s.clock+testSpareDelay, s.Deadline())
-	require.Len(t, one[*Append](t, s.wait(testSpareDelay), 3).Entries, 1)
+func TestARestingFollowerTakesOverFromOneThatStalls(t *testing.T) {
+	s := withResting(t)
+	require.Equal(t, s.clock+testRestDelay, s.Deadline())
+	require.Len(t, one[*Append](t, s.wait(testRestDelay), 3).Entries, 1)
 	s.appended(3, 4)
 	require.Equal(t, Index(4), s.committed())
-	require.Len(t, one[*Append](t, s.propose("c"), 3).Entries, 1, "it is no longer spare")
+	require.Len(t, one[*Append](t, s.propose("c"), 3).Entries, 1, "it is needed now")
+	s.saved()
+	require.Len(t, s.propose("d"), 1, "and the other one rests")
 }
 
-func TestNoFollowerIsSpareWhileTheLeadersDiskIsSlower(t *testing.T) {
-	s := established(t, 3, func(c *Config) { c.SpareDelay = testSpareDelay })
-	s.wait(testSpareDelay)
+func TestNoFollowerRestsWhileTheLeadersDiskIsSlower(t *testing.T) {
+	s := established(t, 3, func(c *Config) { c.RestDelay = testRestDelay })
+	s.wait(testRestDelay)
 	s.propose("a")
 	s.appended(2, 3)
 	s.appended(3, 3)
@@ -137,18 +140,35 @@ func TestNoFollowerIsSpareWhileTheLeadersDiskIsSlower(t *testing.T) {
 }
 
 // A follower serves a read only when it has the entries, and campaigns only then.
-func TestNeitherAReadNorATransferWaitsForASpareFollower(t *testing.T) {
-	s := withSpare(t)
+func TestNeitherAReadNorATransferWaitsForARestingFollower(t *testing.T) {
+	s := withResting(t)
 	s.read(1)
 	require.Equal(t, Index(5), s.lead.peer(3).next)
 
-	s = withSpare(t)
+	s = withResting(t)
 	s.lead.peer(2).leaseUntil = s.clock + time.Second
+	s.appended(2, 4)
 	s.hear(3, &ReadIndex{Term: s.Term(), Ask: 1, Lease: true})
 	require.Empty(t, s.lead.peer(3).readRequests, "it is answered by the lease")
 	require.Equal(t, Index(5), s.lead.peer(3).next)
 
-	s = withSpare(t)
+	s = withResting(t)
 	require.NoError(t, s.Transfer(s.clock, 3))
 	require.Len(t, one[*Append](t, s.drain(), 3).Entries, 1)
+}
+
+func TestAMemberCampaignsSoonerWhenARestingFollowerCannotWin(t *testing.T) {
+	s := newSolo(t, withLog(3, 1), func(c *Config) { c.RestDelay = testRestDelay }).afterGrace()
+	s.leaderAppends(2, 1)
+	waitAfterPreVote := func() (before, after time.Duration) {
+		before = s.Deadline() - s.clock
+		s.hear(3, &PreVote{Term: s.Term(), LastIndex: 1, LastTerm: 1, Attempt: 1})
+		return before, s.Deadline() - s.clock
+	}
+	before, after := waitAfterPreVote()
+	require.Equal(t, before, after, "it still hears its leader")
+
+	s.step(Closed{Member: 2})
+	before, after = waitAfterPreVote()
+	require.Less(t, after, before/3)
 }

@@ -47,10 +47,11 @@ type Config struct {
 	// ChunkPause is the minimum time between two Chunks to one follower. Together with ChunkBytes it limits the rate at
 	// which a snapshot is sent. If it is zero, Chunks are sent as fast as they are acknowledged.
 	ChunkPause time.Duration
-	// SpareDelay is how long a busy leader may hold entries back from a follower that the last commit did not need, so
+	// RestDelay is how long a busy leader may hold entries back from a follower that the last commit did not need, so
 	// that this follower gets fewer and larger Appends. If a member of the faster quorum stalls, a commit takes up to
-	// that much longer. If it is zero, all followers get each entry at once.
-	SpareDelay time.Duration
+	// that much longer. Heartbeats, reads and transfers end a rest, and KeepBytes should cover its entries. If
+	// RestDelay is zero, all followers get each entry at once.
+	RestDelay time.Duration
 }
 
 // DefaultConfig returns a configuration for members on one network whose fsyncs take up to about 50 ms. For slower
@@ -85,7 +86,7 @@ func (c *Config) check() {
 		{"ChunkBytes", c.ChunkBytes, 1},
 		{"KeepBytes", c.KeepBytes, 0},
 		{"ChunkPause", int(c.ChunkPause), 0},
-		{"SpareDelay", int(c.SpareDelay), 0},
+		{"RestDelay", int(c.RestDelay), 0},
 	} {
 		assert(bound.value >= bound.least, "Config.%s is %d, and must be at least %d: DefaultConfig has a value", bound.name, bound.value, bound.least)
 	}

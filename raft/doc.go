@@ -33,7 +33,7 @@
 // # How soon
 //
 // These bounds stay when the package is tuned. The election timeout is Node.ElectionTimeout, and a round is the time
-// until a record is durable at two members and the first one knows it, plus Config.SpareDelay.
+// until a record is durable at two members and the first one knows it, plus Config.RestDelay.
 //
 //   - A voter that hears no leader campaigns after one to two election timeouts, or within one after Closed. A promise
 //     of a lease delays that until its end. A restart delays it by Stored.Lease, or by up to a second if that is

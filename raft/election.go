@@ -89,10 +89,23 @@ func (n *Node) startPreVote() {
 
 func (n *Node) onPreVote(from ID, m *PreVote) {
 	granted := m.Term >= n.term && !n.protectsLeader() && n.upToDate(m.LastIndex, m.LastTerm)
+	if !granted && m.Term == n.term && n.config.RestDelay > 0 {
+		n.campaignSooner()
+	}
 	if granted && n.yields(from) {
 		n.stepDown(n.term)
 	}
 	n.sendWhenDurable(from, &PreVoteReply{Term: n.term, Attempt: m.Attempt, Granted: granted})
+}
+
+// campaignSooner is called when this member refuses a pre-vote. If it has lost its leader too, the sender was probably
+// a resting follower, whose log is too short to win, and the election would have to wait for this member's timer. A part
+// of that random wait stays, because other members may do the same.
+func (n *Node) campaignSooner() {
+	leaderClosed := n.randomizedTimeout < n.config.ElectionTimeout
+	if n.role == Follower && !n.protectsLeader() && (n.leader != 0 || leaderClosed) {
+		n.randomizedTimeout -= max(0, n.timerStart+n.randomizedTimeout-n.now) / 4 * 3
+	}
 }
 
 // yields tells whether this member gives up its own pre-vote for that of another one. Over long links two members often

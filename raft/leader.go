@@ -120,16 +120,16 @@ func (n *Node) tickHeartbeat() {
 	}
 }
 
-// leaderDeadline is when the next heartbeat, the next chunk of a snapshot or the entries for a spare follower are due.
-func (n *Node) leaderDeadline() time.Duration {
-	due := n.lead.heartbeatDue
-	for i := range n.lead.peers {
-		p := &n.lead.peers[i]
-		if at, some := p.chunkDue(&n.config); some {
+// deadline is when the next heartbeat, the next chunk of a snapshot or the entries for a resting follower are due.
+func (l *leaderState) deadline(c *Config) time.Duration {
+	due := l.heartbeatDue
+	for i := range l.peers {
+		p := &l.peers[i]
+		if at, some := p.chunkDue(c); some {
 			due = min(due, at)
 		}
-		if at, some := n.restDue(p); some {
-			due = min(due, at)
+		if p.resting {
+			due = min(due, p.restsUntil+c.RestDelay/2)
 		}
 	}
 	return due
@@ -215,7 +215,7 @@ func (n *Node) advanceCommit() {
 	}
 	n.lead.uncommitted -= cost(n.log.slice(n.commit+1, index))
 	n.commitTo(index)
-	n.noteSpares()
+	n.noteUnneeded()
 	n.advanceMembershipChange()
 	n.releaseReads()
 }

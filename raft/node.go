@@ -123,7 +123,7 @@ func (n *Node) Step(now time.Duration, input Input) {
 // Deadline returns the time at which the next Timeout is due.
 func (n *Node) Deadline() time.Duration {
 	if n.role == Leader {
-		return n.leaderDeadline()
+		return n.lead.deadline(&n.config)
 	}
 	if len(n.followerReads.reads) > 0 {
 		return min(n.electionDeadline(), n.followerReadDeadline())

@@ -38,9 +38,10 @@ type peer struct {
 	// lostAt is when a message to the follower was last lost on this side. Until pausedUntil it is sent only
 	// heartbeats.
 	lostAt, pausedUntil time.Duration
-	// A spare follower gets no entries until restsUntil: see batch.go.
-	spare      bool
-	restsUntil time.Duration
+
+	unneeded   bool          // the last commit did not wait for it
+	restsUntil time.Duration // if it is unneeded: see batch.go
+	resting    bool          // the last Drain has held entries back from it
 
 	heard                time.Duration // when it last answered; at first, when this leader was elected
 	answered             bool          // it has answered this leader
@@ -104,12 +105,13 @@ func (n *Node) replicateTo(p *peer) {
 	if n.lead.heartbeatPending {
 		n.tellRollback(p)
 	}
+	p.resting = n.rests(p)
 	sent, prev := false, p.next-1
 	switch p.mode {
 	case probing:
 		sent = n.now >= p.pausedUntil && n.sendProbe(p)
 	case streaming:
-		sent = n.now >= p.pausedUntil && !n.rests(p) && n.sendEntries(p)
+		sent = n.now >= p.pausedUntil && !p.resting && n.sendEntries(p)
 		prev = p.next - 1
 	case installing:
 		if !n.sendChunks(p) && n.lead.heartbeatPending {
@@ -149,7 +151,7 @@ func (n *Node) sendEntries(p *peer) bool {
 		sent = true
 	}
 	if sent && p.next > edge { // a follower that is catching up does not rest
-		p.restsUntil = n.now + n.config.SpareDelay/2
+		p.restsUntil = n.now + n.config.RestDelay/2
 	}
 	return sent
 }

@@ -11,9 +11,9 @@ import (
 // fsync. It goes on applying before it handles a call, when its shell wants to report on the machine, and at the latest
 // after a heartbeat interval.
 
-// maxCollected bounds the collected entries, by their size in the log. That is about 2,000 small ones, which take a few
-// milliseconds to apply.
-const maxCollected = 192 << 10
+// maxCollected bounds the collected entries, by their size in the log. That is about 1,000 small ones, which take a
+// millisecond to apply. A commit may have to wait for that.
+const maxCollected = 96 << 10
 
 type collector struct {
 	unobserved bool          // the shell has stepped operation.Unobserved since the last Drain

@@ -35,7 +35,7 @@ type knobs struct {
 	leastBytes          int // that may always be in flight to a follower
 	chunkBytes          int
 	keepBytes           int
-	spareDelay          time.Duration
+	restDelay           time.Duration
 	chunkPause          time.Duration
 	snapshotBytes       int
 	calls               int // maximum in flight at a server
@@ -204,13 +204,13 @@ func (k *knobs) drawCopying(c Config) {
 	}
 }
 
-// drawBatching lets followers collect entries, and spare followers rest, in half of the runs of some profiles. In the
+// drawBatching lets followers collect entries, and rest between Appends, in half of the runs of some profiles. In the
 // others, the oracles see each entry replicated and applied as early as it can be.
 func (k *knobs) drawBatching(c Config) {
 	switch c.Profile {
 	case Swarm, Revocations, Access, Shapes, Versions, CatchUp:
 		if d := draw.New(c.Seed, "collecting"); d.Chance(draw.Million / 2) {
-			k.collects, k.spareDelay = true, draw.Pick(d, 10*millisecond, 40*millisecond)
+			k.collects, k.restDelay = true, draw.Pick(d, 0, 10*millisecond, 10*millisecond, 40*millisecond)
 		}
 	}
 }
@@ -324,7 +324,7 @@ func (k *knobs) raft(id raft.ID, incarnation uint64, election time.Duration, sou
 		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
 		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: k.uncommittedBytes, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,
-		SpareDelay: k.spareDelay,
+		RestDelay: k.restDelay,
 	}
 }
 

@@ -44,7 +44,7 @@ func (c *Monitor) Round() time.Duration {
 		sync = max(sync, c.views[i].LongestSync())
 	}
 	round := c.Trip() + 4*sync + 2*c.config.Linger
-	if delay := c.config.Raft.SpareDelay; delay > 0 {
+	if delay := min(c.config.Raft.RestDelay, c.config.Raft.Heartbeat); delay > 0 {
 		round += c.Slowest(delay)
 	}
 	return round
