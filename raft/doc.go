@@ -66,8 +66,9 @@
 // within a window for each follower that shrinks when replies are late (flow.go). After a mismatch or a lost message,
 // the leader probes with one message at a time. The follower reports where its conflicting term begins, so one probe
 // skips a whole term. The leader and the followers write to their disks in parallel. While the leader's disk is busy,
-// new commands are batched into one record and one message (batch.go). A follower whose next entry has been compacted
-// gets the snapshot in chunks (install.go, snapshot.go).
+// new commands are batched into one record and one message, and a follower that commits do not need may get them
+// later (batch.go). A follower whose next entry has been compacted gets the snapshot in chunks (install.go,
+// snapshot.go).
 //
 // A leader transfers leadership (transfer.go) if its disk hangs (transfer_stalled.go), or if it is clearly slower than
 // another member (transfer_faster.go).
