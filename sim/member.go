@@ -100,6 +100,9 @@ func (m *member) Input(input any) {
 		m.dropForged(f)
 	} else {
 		m.server.Step(m.Now(), input)
+		if m.world.knobs.collects { // a step before the drain would tell the server a time that no oracle has seen
+			m.server.Step(m.Now(), operation.Unobserved{})
+		}
 	}
 	m.world.judge.AfterInput(m, input)
 }
@@ -107,9 +110,6 @@ func (m *member) Input(input any) {
 // Output drains the server, which exits if it has met a version that it does not support.
 func (m *member) Output(out *cluster.Output) bool {
 	m.knowsDeadline = false
-	if m.world.knobs.collects {
-		m.server.Step(m.Now(), operation.Unobserved{})
-	}
 	m.server.Drain(&m.output)
 	m.world.judge.CheckOutdated(m, &m.output, m.metLaterVersion)
 	if m.output.Outdated != nil {
