@@ -117,7 +117,7 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	if due {
 		l.server.Step(now, raft.Timeout{})
 	}
-	if len(l.observers) == 0 {
+	if len(l.observers) == 0 && !l.stopping {
 		l.server.Step(now, operation.Unobserved{})
 	}
 	l.carryOut()

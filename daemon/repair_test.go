@@ -42,15 +42,24 @@ func (c *cluster) flipBit(id raft.ID, pattern string, offset int64) {
 	}
 }
 
+// writeRecords takes locks, each in a record of its own on every member. A follower that lags writes several into one.
+func (c *cluster) writeRecords(session, locks uint64) {
+	for sequence := range locks {
+		require.NotZero(c.t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
+		last := c.status(c.leader()).GetLast()
+		for id := range c.Nodes {
+			await(c.t, func() bool { return c.status(id).GetStable() >= last })
+		}
+	}
+}
+
 // A bit flips in the middle of a member's log. The member comes back, gets the missing entries from the leader, and
 // logs both.
 func TestADamagedLogIsRepaired(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
-	for sequence := range uint64(20) {
-		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
-	}
+	c.writeRecords(session, 20)
 	id := c.leader()%3 + 1
 	c.StopMember(id)
 	c.flipBit(id, firstSegment, 6*512+100)
@@ -70,9 +79,7 @@ func TestADamagedSnapshotIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
-	for sequence := range uint64(20) {
-		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
-	}
+	c.writeRecords(session, 20)
 	id := c.leader()%3 + 1
 	c.StopMember(id)
 	c.flipBit(id, "snapshot-*", -1)
@@ -91,7 +98,7 @@ func TestAMemberWithoutItsLogAbstains(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
-	require.NotZero(t, c.acquire("a", session, 1))
+	c.writeRecords(session, 1)
 	id := c.leader()%3 + 1
 	c.StopMember(id)
 	other := c.leader()%3 + 1
@@ -124,7 +131,7 @@ func TestAMemberComesBackWithItsIdentityAlone(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
-	require.NotZero(t, c.acquire("a", session, 1))
+	c.writeRecords(session, 1)
 	id := c.leader()%3 + 1
 	c.StopMember(id)
 	for _, pattern := range []string{"*.segment", "snapshot-*"} {
@@ -148,9 +155,7 @@ func TestTwoDamagedLogsRepairEachOther(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	session := c.session(c.clients[c.leader()])
-	for sequence := range uint64(20) {
-		require.NotZero(t, c.acquire(string(rune('a'+sequence)), session, sequence+1))
-	}
+	c.writeRecords(session, 20)
 	for id := raft.ID(1); id <= 3; id++ {
 		c.StopMember(id)
 	}

@@ -96,7 +96,7 @@ func TestADeposedLeaderRecordsItsBatch(t *testing.T) {
 
 const testRestDelay = 4 * time.Millisecond
 
-// withResting returns a leader that has committed an entry without member 3, and has sent the next one only to member 2.
+// withResting returns a leader that has committed an entry without member 3, and sent the next only to member 2.
 func withResting(t *testing.T) *solo {
 	s := established(t, 3, func(c *Config) { c.RestDelay = testRestDelay })
 	s.wait(testRestDelay)

@@ -99,8 +99,8 @@ func (n *Node) onPreVote(from ID, m *PreVote) {
 }
 
 // campaignSooner is called when this member refuses a pre-vote. If it has lost its leader too, the sender was probably
-// a resting follower, whose log is too short to win, and the election would have to wait for this member's timer. A part
-// of that random wait stays, because other members may do the same.
+// a resting follower, whose log is too short to win, and the election would have to wait for this member's timer. A
+// part of that random wait stays, because other members may do the same.
 func (n *Node) campaignSooner() {
 	leaderClosed := n.randomizedTimeout < n.config.ElectionTimeout
 	if n.role == Follower && !n.protectsLeader() && (n.leader != 0 || leaderClosed) {
