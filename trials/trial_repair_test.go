@@ -50,7 +50,7 @@ func (d damage) isRepaired(t *testing.T, binary string) {
 		enough := l.history.Grants() + more
 		require.Eventually(t, func() bool { return l.history.Grants() >= enough }, time.Minute, 10*time.Millisecond)
 	}
-	awaitGrants(200)
+	awaitGrants(1000) // they fill more than 40 sectors, however many of them share a record
 	victim := c.Node(2)
 	victim.Kill()
 	if !d.running {
