@@ -130,6 +130,27 @@ func TestARestingFollowerTakesOverFromOneThatStalls(t *testing.T) {
 	require.Len(t, s.propose("d"), 1, "and the other one rests")
 }
 
+func TestTwoOfFourFollowersRest(t *testing.T) {
+	s := established(t, 5, func(c *Config) { c.RestDelay = testRestDelay })
+	s.wait(testRestDelay)
+	require.Len(t, s.propose("a"), 4)
+	s.saved()
+	for _, follower := range []ID{5, 2, 3, 4} {
+		s.appended(follower, 3)
+	}
+	sent := s.propose("b")
+	require.Len(t, sent, 2)
+	one[*Append](t, sent, 2)
+	one[*Append](t, sent, 5)
+
+	s.saved()
+	s.appended(2, 4)
+	require.Equal(t, Index(3), s.committed(), "member 5 stalls")
+	require.Len(t, s.wait(testRestDelay), 2)
+	s.appended(4, 4)
+	require.Equal(t, Index(4), s.committed())
+}
+
 func TestNoFollowerRestsWhileTheLeadersDiskIsSlower(t *testing.T) {
 	s := established(t, 3, func(c *Config) { c.RestDelay = testRestDelay })
 	s.wait(testRestDelay)

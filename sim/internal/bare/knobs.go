@@ -36,6 +36,7 @@ func drawKnobs(seed uint64, members int) *knobs {
 	d := draw.New(seed, "bare knobs")
 	k := &knobs{heartbeats: 200, tick: draw.Pick(d, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond)}
 	k.drawSettings(d)
+	k.raft.RestDelay = k.tick * draw.Pick[time.Duration](draw.New(seed, "rest delay"), 0, 0, 1, 4)
 	k.drawLinks(d, members)
 	k.first = draw.Pick[raft.Index](d, 1, 1, 1000, 1<<40+1000)
 	k.initial = min(members, draw.Pick(d, 1, 2, 2, 3, 3, 4, members, members))

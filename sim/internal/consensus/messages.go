@@ -107,6 +107,10 @@ func (j *Judge) NoteReceived(m Member, envelope raft.Envelope) {
 		if had := &j.view(m).acknowledged[envelope.From-1]; s.Term == node.Term() && node.Role() == raft.Leader && j.views[envelope.From-1].rollback == nil && (had.term < s.Term || had.index < s.Match) {
 			*had = acknowledged{s.Term, s.Match, j.views[envelope.From-1].rollbacks}
 		}
+	case *raft.Lost: // the member itself asks for these entries again
+		if had := &j.view(m).acknowledged[envelope.From-1]; s.Term == had.term {
+			had.index = min(had.index, s.Last)
+		}
 	case *raft.TimeoutNow:
 		j.view(m).toldToCampaign = s.Term
 	case *raft.Vote:
