@@ -190,6 +190,22 @@ func TestAMemberCampaignsSoonerWhenARestingFollowerCannotWin(t *testing.T) {
 	require.Equal(t, before, after, "it still hears its leader")
 
 	s.step(Closed{Member: 2})
+	s.randomizedTimeout = 2 * s.config.Heartbeat // the longest that can be drawn
 	before, after = waitAfterPreVote()
 	require.Less(t, after, before/3)
+	before, after = waitAfterPreVote()
+	require.Equal(t, before, after, "a shorter wait would split the votes of five members")
+}
+
+func TestAPreCandidateAsksARestingFollowerAgainWhenThatHasLostItsLeader(t *testing.T) {
+	s := newSolo(t, withLog(3, 1), func(c *Config) { c.RestDelay = testRestDelay }).afterGrace()
+	s.leaderAppends(2, 1)
+	s.saved()
+	s.waitForTimeout()
+	s.hear(3, &PreVoteReply{Term: s.Term(), Attempt: s.attempt})
+	shortLog := &PreVote{Term: s.Term(), LastIndex: 1, LastTerm: 1, Attempt: 1}
+	again := one[*PreVote](t, s.hear(3, shortLog), 3)
+	require.Empty(t, only[*PreVote](s.hear(3, shortLog), 3), "once for each refusal")
+	s.hear(3, &PreVoteReply{Term: s.Term(), Attempt: again.Attempt, Granted: true})
+	require.Equal(t, Candidate, s.Role())
 }

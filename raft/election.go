@@ -2,6 +2,7 @@ package raft
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -82,15 +83,19 @@ func (n *Node) startPreVote() {
 	n.attempt++
 	n.ballot = ballot{}
 	n.resetElectionTimer()
-	n.sendToVoters(&PreVote{Term: n.term, LastIndex: n.log.last(), LastTerm: n.log.lastTerm(), Attempt: n.attempt})
+	n.sendToVoters(n.preVote())
 	n.ballot.count(n.id, true)
 	n.countPreVotes()
+}
+
+func (n *Node) preVote() *PreVote {
+	return &PreVote{Term: n.term, LastIndex: n.log.last(), LastTerm: n.log.lastTerm(), Attempt: n.attempt}
 }
 
 func (n *Node) onPreVote(from ID, m *PreVote) {
 	granted := m.Term >= n.term && !n.protectsLeader() && n.upToDate(m.LastIndex, m.LastTerm)
 	if !granted && m.Term == n.term && n.config.RestDelay > 0 {
-		n.campaignSooner()
+		n.campaignSooner(from)
 	}
 	if granted && n.yields(from) {
 		n.stepDown(n.term)
@@ -101,10 +106,15 @@ func (n *Node) onPreVote(from ID, m *PreVote) {
 // campaignSooner is called when this member refuses a pre-vote. If it has lost its leader too, the sender was probably
 // a resting follower, whose log is too short to win, and the election would have to wait for this member's timer. A
 // part of that random wait stays, because other members may do the same.
-func (n *Node) campaignSooner() {
-	leaderClosed := n.randomizedTimeout < n.config.ElectionTimeout
-	if n.role == Follower && !n.protectsLeader() && (n.leader != 0 || leaderClosed) {
-		n.randomizedTimeout -= max(0, n.timerStart+n.randomizedTimeout-n.now) / 4 * 3
+func (n *Node) campaignSooner(sender ID) {
+	leaderClosed, left := n.randomizedTimeout < n.config.ElectionTimeout, n.timerStart+n.randomizedTimeout-n.now
+	switch refusal := slices.Index(n.ballot.refused, sender); {
+	case n.protectsLeader():
+	case n.role == Follower && (n.leader != 0 || leaderClosed) && left > n.config.Heartbeat/2:
+		n.randomizedTimeout -= left / 4 * 3
+	case n.role == PreCandidate && refusal >= 0: // the sender still had its leader when it was asked
+		n.ballot.refused = slices.Delete(n.ballot.refused, refusal, refusal+1)
+		n.sendWhenDurable(sender, n.preVote())
 	}
 }
 

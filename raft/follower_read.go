@@ -57,6 +57,9 @@ func (n *Node) onReadIndexReply(m *ReadIndexReply) {
 		n.restartGraceUntil = 0
 	}
 	n.limitClaim(m.Last)
+	if n.logIntact() && n.log.matches(m.Index, m.Term) {
+		n.commitTo(m.Index) // after an answer by the lease, the next Append may be a heartbeat away
+	}
 	// An older request that reached the leader late is answered with a later index. Reads are served in order, so those
 	// behind it wait as well.
 	index := m.Index

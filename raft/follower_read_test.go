@@ -218,3 +218,14 @@ func TestReadRequestsInFlightAreBounded(t *testing.T) {
 	s.hear(3, &ReadIndex{Term: 2, Ask: 11})
 	require.Len(t, only[*ReadIndexReply](s.confirm(2, 5), 3), 1, "there is room again")
 }
+
+func TestAFollowerLearnsTheCommitFromTheAnswerToItsRead(t *testing.T) {
+	for leaderTerm, served := range map[Term]int{1: 1, 2: 0} { // a later leader may have another entry there
+		s := newSolo(t, withLog(3, 1)).afterGrace()
+		s.hear(2, &Append{Term: leaderTerm, PrevIndex: 1, PrevTerm: 1, Commit: 1})
+		s.saved()
+		require.NoError(t, s.Read(s.clock, 1, ByLease))
+		s.readIndexReply(one[*ReadIndex](t, s.drain(), 2).Ask, 2)
+		require.Len(t, s.output.Reads, served)
+	}
+}

@@ -209,7 +209,7 @@ func (n *Node) receive(envelope Envelope) {
 		}
 		return
 	case *Append, *Chunk, *TimeoutNow, *ReadIndex, *ReadIndexReply, *Lease, *RolledBack: // from any node, as all that follow
-	case *PreVote: // changes nothing, not even the term
+	case *PreVote: // changes neither the term nor the vote
 		n.onPreVote(from, m)
 		n.tellRemoved(from, envelope.Incarnation)
 		return
