@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	_ "lockd/client/clienttest" // the examples import it, so go.mod must have its dependencies
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/objectfence"
 	"lockd/fence/s3fence/s3test"
