@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"lockd/transport/internal/webpage"
+	"lockd/internal/product/webpage"
 )
 
 // certificateCheck refuses requests without a client certificate, except on public paths. The TLS handshake can't do

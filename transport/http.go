@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/internal/product/socket"
-	"lockd/transport/internal/webpage"
+	"lockd/internal/product/webpage"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
 )
