@@ -72,12 +72,15 @@ type Event struct {
 	Duration   time.Duration
 	Left       time.Duration // how long a lock that is kept or revoked stays unavailable at most
 	Revocation *Revocation   // set if the grant was revoked, also at the EventEnded that follows
+
+	Identity string // as in Holder; empty for a waiter
 }
 
 func eventOf(m *lockdv1.Event) Event {
 	e := Event{
 		Kind: EventKind(m.GetKind()), Cause: m.GetCause(), Cursor: m.GetCursor(), Name: m.GetName(), Place: m.GetPlace(),
 		Token: m.GetToken(), Session: m.GetSession(), Owner: m.GetOwner(), Value: m.GetValue(), Kept: m.GetKept(),
+		Identity: m.GetIdentity(),
 		Revision: m.GetRevision(), At: timeIn(m.GetAt()), GrantedAt: timeIn(m.GetGrantedAt()),
 		Duration: m.GetDuration().AsDuration(), Left: m.GetLeft().AsDuration(),
 		Seats: int(m.GetSeats()), Shared: m.GetShared(), Seat: int(m.GetSeat()),

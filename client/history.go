@@ -32,6 +32,8 @@ type PastGrant struct {
 	Seats  int  // what the request has asked for with the option Seats; else zero
 	Shared bool // the request has the option Shared
 	Seat   int  // of the holder of a semaphore, from 1; else zero
+
+	Identity string // as in Holder
 }
 
 // History returns the last grants of the lock name. Members keep histories in bounded memory, so the result says from
@@ -47,6 +49,7 @@ func (c *Client) History(ctx context.Context, name string) (History, error) {
 	for _, g := range listed.Grants {
 		past := PastGrant{
 			Token: uint64(g.Token), Session: uint64(g.Session), Owner: g.Owner, GrantedAt: timeOfDay(g.GrantedAt),
+			Identity: g.Identity,
 			Duration: g.Duration, Revocation: revocationOf(g.Revocation), Cause: g.Cause.String(), EndedAt: timeOfDay(g.EndedAt),
 			Seats: g.Shape.Seats(), Shared: g.Shape == lockfsm.Shared, Seat: int(g.Seat),
 		}

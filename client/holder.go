@@ -33,6 +33,8 @@ type Holder struct {
 	Seat    int    // of the holder of a semaphore, from 1; else zero
 	Place   uint64 // identifies a seat or a shared grant; zero for an exclusive one
 	Holders int    // how many grants a semaphore or a shared lock has, this one included; zero for an exclusive lock
+
+	Identity string // the holder's, under access rules; empty from servers before 0.4.0
 }
 
 // Holder returns the current holder of the lock name, or the oldest one if it has several.
@@ -68,6 +70,7 @@ func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 func holderOf(l lockfsm.LockView, page *server.Shown) Holder {
 	holder := Holder{
 		Token: uint64(l.Token), Owner: l.Owner, Value: string(l.Value), Left: l.Left, Kept: l.Kept, Waiters: page.Lock.Waiters,
+		Identity:  l.Identity,
 		GrantedAt: timeOfDay(l.GrantedAt), AtMost: l.AtMost, Revocation: revocationOf(l.Revocation),
 		Seats: l.Shape.Seats(), Shared: l.Shape == lockfsm.Shared, Seat: int(l.Seat), Place: uint64(l.Place), Holders: page.Lock.Holders,
 	}

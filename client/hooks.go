@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"lockd/client/session"
 	"lockd/internal/product/clienthook"
 )
@@ -20,6 +22,12 @@ func init() {
 		return c.(*Client).awaitRoomForSet(ctx, size, err, retry)
 	}
 	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
+	clienthook.Connections = func(c any) (all []grpc.ClientConnInterface) {
+		for _, l := range c.(*Client).links {
+			all = append(all, l.connection)
+		}
+		return all
+	}
 	clienthook.Denial = func(s any) error {
 		if denial := s.(*Session).denial.Load(); denial != nil {
 			return denial

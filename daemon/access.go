@@ -6,12 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"lockd/internal/product/access"
-	"lockd/internal/product/certificates"
 	"lockd/internal/product/credentials"
 	"lockd/internal/product/operation"
 	"lockd/server"
@@ -34,9 +32,11 @@ func (c *Config) validateAccess() error {
 
 // gatekeeper holds the access rules of a running node. It is nil if the node has none.
 type gatekeeper struct {
-	files   *credentials.Reloader
-	audit   *auditLog
-	reloads chan struct{}
+	files    *credentials.Reloader
+	keys     *credentials.KeyFetcher
+	expiries credentials.Expiries
+	audit    *auditLog
+	reloads  chan struct{}
 
 	// certified says that the node is configured to serve only clients with certificates. Rules let others connect, so
 	// that they can show a credential. Rules that only report must not open the node to everybody.
@@ -66,16 +66,33 @@ func (d *Daemon) ReloadAccessRules() {
 	}
 }
 
+// savedKeysName is the file in the data directory that has the fetched keys of issuers.
+const savedKeysName = "issuer-keys.json"
+
+// startGatekeeper must come after the data directory was opened, and before the first call.
+func (d *Daemon) startGatekeeper() {
+	g, saved := d.gatekeeper, ""
+	if d.config.Files == nil {
+		saved = filepath.Join(d.config.Directory, savedKeysName)
+	}
+	g.keys = credentials.NewKeyFetcher(saved, d.logger)
+	g.files.FetchKeys(g.keys)
+	d.writers.Go(func() { g.keys.Run(d.closing) })
+	go g.follow(d.closing)
+}
+
 // follow reloads the rules until the node closes. The node does not wait for it, because a file system may hang.
 func (g *gatekeeper) follow(closing <-chan struct{}) {
-	ticker := time.NewTicker(certificates.PollInterval)
+	ticker := time.NewTicker(credentials.PollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-g.reloads:
 			g.files.Reload()
+		case <-g.keys.Changed():
+			g.files.UseFetchedKeys()
 		case now := <-ticker.C:
-			g.files.Poll()
+			g.files.Poll(time.Now()) // a tick may have waited
 			g.audit.flush(now)
 		case <-closing:
 			return
@@ -95,9 +112,13 @@ var errAnonymous = errors.New(access.Identified().Denial(""))
 
 func (g *gatekeeper) authenticate(address string, certificate *x509.Certificate, credential string) (string, func() bool, error) {
 	policy, now := g.files.Current(), time.Now()
-	identity, until, err := policy.Authenticate(credentials.Shown{Certificate: certificate, Bearer: credential}, now)
+	shown := credentials.Shown{Certificate: certificate, Bearer: credential}
+	identity, until, err := policy.Authenticate(shown, now)
+	g.expiries.NoteUse(address, shown, identity, until, now)
 	if err != nil {
 		until = now.Add(time.Second) // a JWT may not be valid yet
+	} else if soon := now.Add(time.Hour); until.After(soon) {
+		until = soon // so that the credential of a long connection stays in use
 	}
 	stands := func() bool { return g.files.Current() == policy && (until.IsZero() || time.Now().Before(until)) }
 	served := policy.Rules.ReportOnly && (certificate != nil || !g.certified)
@@ -135,42 +156,16 @@ func (g *gatekeeper) allowsInit(call transport.Call) (_ server.Refusal, allowed 
 	return server.Refusal{}, true
 }
 
-// metrics stay at zero on a node without rules.
-func (g *gatekeeper) metrics() []prometheus.Collector {
-	none := func() uint64 { return 0 }
-	denials, failures := none, none
-	if g != nil {
-		denials, failures = g.audit.denials, g.files.Failures
-	}
-	counter := func(name, help string, count func() uint64) prometheus.Collector {
-		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(count()) })
-	}
-	return []prometheus.Collector{
-		counter("lockd_access_denials_total",
-			"Calls that the access rules do not allow, refusals at a quota, and failed authentications. "+
-				"It also counts while the rules only report.", denials),
-		counter("lockd_access_reload_failures_total",
-			"Reloads of the access rules that failed because the new files were unusable. The old rules stay in force.", failures),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "lockd_access_rules_stale",
-			Help: "1 while the rules file or one of its key sets can't be used, so that older rules are in force.",
-		}, func() float64 {
-			if g != nil && g.files.Stale() {
-				return 1
-			}
-			return 0
-		}),
-	}
-}
-
 // followRules gives the server the present rules, before the calls of a turn.
 func (l *loop) followRules(now time.Duration) {
 	if l.gatekeeper == nil {
 		return
 	}
 	if policy := l.gatekeeper.files.Current(); policy != l.policy {
+		if l.policy == nil || l.policy.Rules != policy.Rules { // else only the keys are new
+			l.server.Step(now, policy.Rules)
+		}
 		l.policy = policy
-		l.server.Step(now, policy.Rules)
 	}
 }
 

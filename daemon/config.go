@@ -80,6 +80,8 @@ type Config struct {
 
 	// PublicMetrics makes /metrics answer clients without a certificate, as the health probes do.
 	PublicMetrics bool
+	// IdentityMetrics makes /metrics name identities, to everybody who can read it.
+	IdentityMetrics bool
 	// HTTPHosts lists additional host names that the node accepts if it serves HTTP on a loopback address without TLS.
 	// IP addresses, names without a dot, and the hosts of HTTPAddress and AdvertiseHTTP are always accepted.
 	HTTPHosts []string

@@ -207,6 +207,8 @@ func (l *loop) step(now time.Duration, e event) {
 		l.observers = append(l.observers, e)
 	case queuesRequest:
 		e.answer <- l.server.Machine().Queues(e.after, queuesPerTurn)
+	case usageRequest:
+		e.answer <- l.server.Machine().Usage(e.from, e.limit)
 	case server.Stop:
 		l.stopping = true
 		l.server.Step(now, e)

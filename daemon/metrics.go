@@ -71,6 +71,13 @@ func measured(name, help string, read func(*view) uint64) gauge {
 	return gauge{prometheus.NewDesc("lockd_"+name, help, nil, nil), prometheus.GaugeValue, read}
 }
 
+func oneIf(condition bool) uint64 {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
 var gauges = []gauge{
 	counted("calls_total", "Calls that reached the server.", func(v *view) uint64 { return v.statistics.Calls }),
 	counted("renewals_total", "Renewals asked for.", func(v *view) uint64 { return v.renewals }),
@@ -87,24 +94,12 @@ var gauges = []gauge{
 
 	measured("term", "The current term.", func(v *view) uint64 { return uint64(v.status.Term) }),
 	measured("leader", "The number of the leader, 0 when none is known.", func(v *view) uint64 { return uint64(v.status.Leader) }),
-	measured("is_leader", "1 while this node leads.", func(v *view) uint64 {
-		if v.status.Role == raft.Leader {
-			return 1
-		}
-		return 0
-	}),
-	measured("disk_full", "1 while the disk has no free space for more records.", func(v *view) uint64 {
-		if v.status.Full {
-			return 1
-		}
-		return 0
-	}),
-	measured("disk_stalled", "1 while the disk has been busy with one record for more than half the time of an election.", func(v *view) uint64 {
-		if v.status.Stalled {
-			return 1
-		}
-		return 0
-	}),
+	measured("is_leader", "1 while this node leads.",
+		func(v *view) uint64 { return oneIf(v.status.Role == raft.Leader) }),
+	measured("disk_full", "1 while the disk has no free space for more records.",
+		func(v *view) uint64 { return oneIf(v.status.Full) }),
+	measured("disk_stalled", "1 while the disk has been busy with one record for more than half the time of an election.",
+		func(v *view) uint64 { return oneIf(v.status.Stalled) }),
 	measured("commit_index", "The highest entry known to be committed.", func(v *view) uint64 { return uint64(v.status.Commit) }),
 	measured("applied_index", "The highest entry applied.", func(v *view) uint64 { return uint64(v.status.Applied) }),
 	measured("apply_lag", "Entries that are committed here and not applied yet.", func(v *view) uint64 { return uint64(v.status.Commit - v.status.Applied) }),
@@ -116,28 +111,16 @@ var gauges = []gauge{
 	measured("log_missing_last", "The last entry that may be missing from the log, 0 when none is missing.", func(v *view) uint64 { return uint64(v.status.Hole.Last) }),
 	measured("version", "The version in force, in which the cluster writes its data.", func(v *view) uint64 { return uint64(v.version) }),
 	measured("version_supported", "The latest version that this node's binary can read.", func(*view) uint64 { return uint64(supported) }),
-	measured("in_doubt", "1 while the node abstains from votes, because it may have forgotten one. This ends when it has heard from all other voters.", func(v *view) uint64 {
-		if v.status.Doubt {
-			return 1
-		}
-		return 0
-	}),
-	measured("rolled_back", "1 if this process was started on an old copy of its data directory, which lacked entries that it had acknowledged.", func(v *view) uint64 {
-		if v.status.RolledBack {
-			return 1
-		}
-		return 0
-	}),
+	measured("in_doubt", "1 while the node abstains from votes, because it may have forgotten one. This ends when it has heard from all other voters.",
+		func(v *view) uint64 { return oneIf(v.status.Doubt) }),
+	measured("rolled_back", "1 if this process was started on an old copy of its data directory, which lacked entries that it had acknowledged.",
+		func(v *view) uint64 { return oneIf(v.status.RolledBack) }),
 	measured("state_bytes", "An estimate of the memory that sessions, locks, waiters and stored answers take.", func(v *view) uint64 { return uint64(v.stateBytes) }),
 	measured("state_limit_bytes", "Beyond this size of the state, new sessions and locks are refused: the smallest budget of any voter, 0 when there is none.", func(v *view) uint64 { return uint64(v.stateLimit) }),
 	counted("repaired_entries_total", "Entries that were missing from the log and came back from other members.",
 		func(v *view) uint64 { return v.statistics.Repaired }),
-	measured("removed", "1 when the node was removed from the cluster.", func(v *view) uint64 {
-		if v.status.Removed != 0 {
-			return 1
-		}
-		return 0
-	}),
+	measured("removed", "1 when the node was removed from the cluster.",
+		func(v *view) uint64 { return oneIf(v.status.Removed != 0) }),
 	counted("messages_rejected_total", "Messages of other members that were dropped because no correct member sends them.",
 		func(v *view) uint64 { return v.status.Rejected }),
 	measured("sessions", "Open sessions.", func(v *view) uint64 { return uint64(v.counts.Sessions) }),
@@ -209,6 +192,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	emit(evictedDesc, prometheus.CounterValue, connlimit.Process().Clients.Evictions()+connlimit.Process().Handshakes.Evictions())
 	emit(heldDesc, prometheus.GaugeValue, uint64(connlimit.Process().Clients.Memory()))
 	c.collectPeers(emit)
+	d.gatekeeper.collect(emit)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	v, err := d.observe(ctx)
@@ -221,6 +205,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	collectDelays(out, &v.status)
 	v.locks.collect(out)
 	c.collectAges(ctx, out, &v)
+	d.collectIdentities(ctx, out)
 	for reason := server.NotLeader; reason <= server.Unknown; reason++ {
 		emit(refusedDesc, prometheus.CounterValue, v.statistics.Refused[reason], reasonNames[reason])
 	}

@@ -106,6 +106,9 @@ const leaderTimeouts = 5
 
 // serve starts the node's goroutines. The server is nil while the cluster is not formed.
 func (d *Daemon) serve(node *server.Server) {
+	if d.gatekeeper != nil {
+		d.startGatekeeper()
+	}
 	first, _ := d.peerAddresses.dialTargets()
 	d.peers = transport.NewPeers(transport.PeersConfig{
 		Self: d.config.Member, Listener: d.peerListener,
@@ -116,16 +119,14 @@ func (d *Daemon) serve(node *server.Server) {
 		Patience: max(4*d.config.ElectionTimeout, time.Second), Logger: d.logger,
 	})
 	d.clients = transport.NewClients(transport.ClientsConfig{
-		Listener: d.clientListener, TLS: d.config.ClientTLS, Authenticate: d.gatekeeper.authenticator(),
+		Listener: d.clientListener, TLS: d.gatekeeper.observing(d.config.ClientTLS),
+		Authenticate: d.gatekeeper.authenticator(), DescribeAccess: d.describeAccess,
 		Call: d.call, Hangup: d.hangup, MaxStreamCalls: d.config.Limits.StreamCalls,
 		Peers: d.peers, LeaderTimeout: leaderTimeouts * d.config.ElectionTimeout, MaxRelayed: d.config.Limits.Calls,
 	})
 	d.serveHTTP()
 	d.loops.Go(d.dialMembers)
 	d.loops.Go(d.reportMoves)
-	if d.gatekeeper != nil {
-		go d.gatekeeper.follow(d.closing)
-	}
 
 	if node != nil {
 		d.startLoop(node)
@@ -158,7 +159,6 @@ func (d *Daemon) admit(hello wire.Hello) error {
 
 func (d *Daemon) serveHTTP() {
 	d.meters.registry.MustRegister(collector{d})
-	d.meters.registry.MustRegister(d.gatekeeper.metrics()...)
 	if d.config.Metrics != nil {
 		d.meters.registry.MustRegister(d.config.Metrics)
 	}
@@ -166,7 +166,8 @@ func (d *Daemon) serveHTTP() {
 		return
 	}
 	d.http = transport.NewHTTP(transport.HTTPConfig{
-		Listener: d.httpListener, TLS: d.config.HTTPTLS, PublicMetrics: d.config.PublicMetrics, Clients: d.clients,
+		Listener: d.httpListener, TLS: d.gatekeeper.observing(d.config.HTTPTLS),
+		PublicMetrics: d.config.PublicMetrics, Clients: d.clients,
 		Metrics: promhttp.HandlerFor(d.meters.registry, promhttp.HandlerOpts{}),
 		Healthy: d.healthy, Ready: d.Ready, Remarks: d.delayWarnings, Leads: d.checkLeader, Logger: d.logger,
 		Hosts: append([]string{d.config.HTTPAddress, d.config.AdvertiseHTTP}, d.config.HTTPHosts...),

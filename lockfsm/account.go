@@ -11,23 +11,29 @@ type account struct {
 }
 
 // accounts has the account of each identity that has anything.
-type accounts map[string]*account
+type accounts struct{ tree[nameKey, *account] }
+
+// find returns nil if an identity has nothing.
+func (all *accounts) find(identity string) *account {
+	a, _ := all.get(nameKey(identity))
+	return a
+}
 
 // of returns the account of an identity, or nil if that is empty. The caller must charge it.
-func (all accounts) of(identity string) *account {
+func (all *accounts) of(identity string) *account {
 	if identity == "" {
 		return nil
 	}
-	a := all[identity]
+	a := all.find(identity)
 	if a == nil {
 		a = &account{identity: identity}
-		all[identity] = a
+		all.set(nameKey(identity), a)
 	}
 	return a
 }
 
 // charge changes an account, unless that is nil.
-func (all accounts) charge(a *account, change usage) {
+func (all *accounts) charge(a *account, change usage) {
 	if a == nil {
 		return
 	}
@@ -37,7 +43,7 @@ func (all accounts) charge(a *account, change usage) {
 	}
 	assert(min(a.sessions, a.ending, a.locks, a.waiters, a.notices) >= 0, "an identity gives back only what it was charged")
 	if a.usage == (usage{}) {
-		delete(all, a.identity)
+		all.delete(nameKey(a.identity))
 	}
 }
 
@@ -59,7 +65,7 @@ func (a *account) name() string {
 
 // accountOf returns the account of the identity of a session that lives or is ending, or nil.
 func (m *Machine) accountOf(id SessionID) *account {
-	if len(m.accounts) == 0 { // also while a snapshot is read, which must charge nothing
+	if m.accounts.len() == 0 { // also while a snapshot is read, which must charge nothing
 		return nil
 	}
 	if ended, ending := m.ending.get(sessionKey(id)); ending {
@@ -74,7 +80,7 @@ func (m *Machine) accountOf(id SessionID) *account {
 // holderAccount returns the account that a held, revoked or kept lock is on, or nil.
 func (m *Machine) holderAccount(g *grant) *account {
 	if g.state == grantKept {
-		return m.accounts[m.holderIdentity(g)]
+		return m.accounts.find(m.holderIdentity(g))
 	}
 	return m.accountOf(g.session)
 }

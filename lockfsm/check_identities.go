@@ -8,14 +8,14 @@ import (
 // checkIdentities verifies who the sessions belong to, and counts again what each identity has.
 func (m *Machine) checkIdentities() error {
 	for id, owner := range m.ownedSessions {
-		if !validIdentity(owner.identity) || owner != m.accounts[owner.identity] {
+		if !validIdentity(owner.identity) || owner != m.accounts.find(owner.identity) {
 			return fmt.Errorf("session %d has an identity that is not allowed, or not the account of that identity", id)
 		}
 	}
 	recounted := m.countInto(accounts{})
-	agree := len(recounted) == len(m.accounts)
+	agree := recounted.len() == m.accounts.len()
 	m.eachCharge(func(identity string, _ usage) {
-		agree = agree && m.accounts[identity].used() == recounted[identity].used()
+		agree = agree && m.accounts.find(identity).used() == recounted.find(identity).used()
 	})
 	if !agree {
 		return errors.New("the sessions, locks, waiters or notices of an identity are miscounted")

@@ -29,6 +29,8 @@ type Event struct {
 	// Revocation is set if the grant was revoked, also in the EventEnded that follows. If a Revoke passes the lock
 	// on at once, the EventEnded or EventFreed names that one.
 	Revocation *Revocation
+	// Identity is the one that the grant belongs to, if any. It is empty for a waiter.
+	Identity string
 }
 
 // EventKind says what has happened to a lock. Later releases may add kinds.
@@ -128,6 +130,7 @@ func (m *Machine) describeGrant(e *Event, g *grant) {
 	e.Name, e.Place, e.Session, e.Owner, e.Value = g.name, g.place, g.session, m.ownerOfGrant(g), g.value
 	e.Token, e.Shape, e.Seat, e.GrantedAt, e.Duration = g.token, g.shape, g.seat, g.sinceAt, m.time-g.since
 	e.Kept, e.Left, e.Revocation = g.state == grantKept, m.timeLeft(g), g.terms.read().revocation
+	e.Identity = m.holderAccount(g).name()
 }
 
 // ownerOfGrant returns the owner of a grant's session, or of its last holder's.

@@ -56,6 +56,7 @@ func (m *Machine) grant(at queueKey, w *waiter, first *grant) Result {
 	m.totals.grants++
 	e := m.record(EventGranted, 0)
 	e.Token, e.Seat, e.GrantedAt = g.token, g.seat, g.sinceAt
+	e.Identity = m.accountOf(w.session).name()
 	m.describeWait(e, at, w)
 	return Result{Status: OK, Session: w.session, Token: g.token, Seat: g.seat, Place: at.place}
 }

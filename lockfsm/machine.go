@@ -27,7 +27,7 @@ const maxTime = time.Duration(1) << 62
 // New returns the machine of a new cluster, before its first entry.
 func New() *Machine {
 	m := &Machine{}
-	m.version, m.accounts, m.groups, m.queued = Oldest, accounts{}, map[string]group{}, map[string]int{}
+	m.version, m.groups, m.queued = Oldest, map[string]group{}, map[string]int{}
 	return m
 }
 

@@ -101,7 +101,7 @@ func (m *Machine) callerAccount(session SessionID) *account {
 	if m.caller.OfSession {
 		return m.accountOf(session)
 	}
-	return m.accounts[m.caller.Identity]
+	return m.accounts.find(m.caller.Identity)
 }
 
 // identityOf returns the identity that has opened a session which lives or is ending, if any.

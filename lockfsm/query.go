@@ -106,6 +106,7 @@ func (m *Machine) grantView(g *grant) LockView {
 	if g.shape != Exclusive {
 		view.Shape, view.Seat, view.Place, view.Holders = g.shape, g.seat, g.place, m.groups[g.name].holders
 	}
+	view.Identity = m.holderAccount(g).name()
 	holder, lives := m.sessions.get(sessionKey(g.session))
 	switch {
 	case !lives:

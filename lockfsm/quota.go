@@ -14,7 +14,7 @@ func (m *Machine) OverQuota(command Command, by Caller) Objections {
 	case Acquire:
 		s, _ := m.sessions.get(sessionKey(c.Session))
 		if !by.OfSession {
-			s.account = m.accounts[by.Identity]
+			s.account = m.accounts.find(by.Identity)
 		}
 		if over := m.quotaOfAcquire(c, by.Quota, s.account); over != 0 && !m.isDecided(c.Request) {
 			return over
@@ -24,7 +24,7 @@ func (m *Machine) OverQuota(command Command, by Caller) Objections {
 }
 
 func (m *Machine) quotaOfOpen(by Caller) Objections {
-	if exceeds(m.accounts[by.Identity].used().sessions+1, by.Quota.Sessions) {
+	if exceeds(m.accounts.find(by.Identity).used().sessions+1, by.Quota.Sessions) {
 		return SessionQuota
 	}
 	return 0
@@ -35,8 +35,7 @@ func (m *Machine) quotaOfOpen(by Caller) Objections {
 // never has more locks than both quotas together.
 func (m *Machine) quotaOfAcquire(c Acquire, quota Quota, of *account) Objections {
 	used := of.used()
-	// A notice outlasts its lock. A client that acknowledges none could fill any memory with maximum times.
-	used.locks += max(0, used.notices-MaxNotices)
+	used.locks += used.excessNotices()
 	if !exceeds(used.locks+1, quota.Locks) && !exceeds(used.waiters+1, quota.Waiters) {
 		return 0
 	}
@@ -49,6 +48,21 @@ func (m *Machine) quotaOfAcquire(c Acquire, quota Quota, of *account) Objections
 		return WaiterQuota
 	}
 	return 0
+}
+
+// excessNotices count as locks. A notice outlasts its lock, so a client that acknowledges none could fill any memory
+// with maximum times.
+func (u usage) excessNotices() int { return max(0, u.notices-MaxNotices) }
+
+// Usage lists at most limit identities that have anything, in byte order, beginning with from or the next one after it.
+func (m *Machine) Usage(from string, limit int) (views []UsageView) {
+	for _, a := range m.accounts.from(nameKey(from)) {
+		if len(views) >= limit {
+			break
+		}
+		views = append(views, UsageView{a.identity, a.sessions, a.locks + a.excessNotices(), a.waiters})
+	}
+	return views
 }
 
 func exceeds(count, limit int) bool { return limit > 0 && count > limit }

@@ -76,14 +76,14 @@ func (m *Machine) readHeader(r *reader) {
 // sessionReader reads the owners of the sessions, and then the sessions.
 type sessionReader struct {
 	*Machine
-	owners    accounts
+	owners    *accounts
 	unclaimed map[sessionKey]*account // of the sessions that are yet to be read
 }
 
 // readSessions returns the accounts that the sessions point to. The machine must not get them before all records are
 // read, so that reading charges nothing.
 func (m *Machine) readSessions(r *reader) accounts {
-	sessions := sessionReader{m, accounts{}, map[sessionKey]*account{}}
+	sessions := sessionReader{m, new(accounts), map[sessionKey]*account{}}
 	if r.version >= version8 {
 		readTree(r, sessions.readOwner)
 	}
@@ -94,7 +94,7 @@ func (m *Machine) readSessions(r *reader) accounts {
 	if len(sessions.unclaimed) > 0 {
 		r.fail(ErrInvariant)
 	}
-	return sessions.owners
+	return *sessions.owners
 }
 
 func (m sessionReader) readOwner(r *reader) (sessionKey, bool) {

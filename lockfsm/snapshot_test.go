@@ -157,7 +157,7 @@ func TestSnapshotStaysWhileEverythingInItEnds(t *testing.T) {
 		require.Zero(t, s.machine.sessions.len())
 		require.Zero(t, s.machine.ending.len())
 		require.Zero(t, s.machine.grants.len())
-		require.Empty(t, s.machine.accounts)
+		require.Zero(t, s.machine.accounts.len())
 		require.Equal(t, expected, <-encoded)
 		require.Equal(t, expected, snapshot.Encode())
 	}

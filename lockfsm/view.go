@@ -31,6 +31,8 @@ type LockView struct {
 	Seat    Seat
 	Place   Place
 	Holders int // how many grants the lock has, including kept and revoked ones
+
+	Identity string // that the grant belongs to; empty: its session was opened without access rules
 }
 
 // WaiterView is one waiter in a lock's queue.
@@ -54,6 +56,12 @@ type SessionView struct {
 	Waiting int           // its queued Acquires
 
 	Identity string // that the session belongs to; empty: it was opened without access rules
+}
+
+// UsageView is what one identity has, as its quota counts it.
+type UsageView struct {
+	Identity                 string
+	Sessions, Locks, Waiters int
 }
 
 // Counts are the present sizes of the machine and totals since its first entry. The totals are part of the state.

@@ -91,9 +91,9 @@ func (g *gate) rightsOf(identity string) *access.Rights {
 }
 
 // visible returns the names with a prefix that a caller may see.
-func (g *gate) visible(from Origin, prefix string) access.Prefixes {
+func (g *gate) visible(from Origin, prefix string) access.Names {
 	if !g.enforces() {
-		return access.Prefixes{prefix}
+		return access.Names{{First: prefix}}
 	}
 	return g.rightsOf(from.Identity).Visible(prefix)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // The bytes that a lock's history and each of its grants count as beside their texts, by transport/README.md.
-const lockOverhead, grantOverhead = 160, 80
+const lockOverhead, grantOverhead = 160, 96
 
 // families are how the names of a drill begin. A member shares the memory for histories fairly among such groups.
 var families = []string{"video/", "nightly-", "Zone.", "étage/"}

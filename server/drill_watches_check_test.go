@@ -15,7 +15,7 @@ const (
 	lateAnswersPerSecond = 4000 // to watchers that have waited long, or whose events are about to leave the buffer
 	eventsPerSecond      = 90_000
 	burst                = 2 * time.Second // of these rates
-	eventOverhead        = 160             // bytes that an event counts as, beside its texts
+	eventOverhead        = 176             // bytes that an event counts as, beside its texts
 )
 
 // rate follows until when the answers to watchers have used up a member's rate. The manual says "about", so there are

@@ -11,7 +11,7 @@ const (
 	// defaultEventBytes is the default of Config.EventBytes. It holds about 90,000 events.
 	defaultEventBytes = 16 << 20
 	// eventOverhead is the size of an event in memory, beside its texts.
-	eventOverhead = 160
+	eventOverhead = 176
 )
 
 // logPosition is the position of an event in the log: its entry, and its index among the events of that entry.
@@ -37,7 +37,7 @@ type eventBuffer struct {
 }
 
 func eventBytes(e *lockfsm.Event) int {
-	bytes := eventOverhead + len(e.Name) + len(e.Owner) + len(e.Value)
+	bytes := eventOverhead + len(e.Name) + len(e.Owner) + len(e.Identity) + len(e.Value)
 	if e.Revocation != nil {
 		bytes += len(e.Revocation.By) + len(e.Revocation.Reason)
 	}

@@ -50,6 +50,8 @@ type Grant struct {
 	Cause         lockfsm.Cause
 	EndedAt       lockfsm.UnixTime
 	EndedRevision uint64
+
+	Identity string // as in lockfsm.LockView
 }
 
 func (s *Server) history(q History) HistoryListed {
@@ -71,7 +73,7 @@ func (s *Server) history(q History) HistoryListed {
 // describe fills in a zero Grant from an EventEnded or an EventPresent.
 func (g *Grant) describe(e *lockfsm.Event) {
 	g.Token, g.Session, g.Owner, g.GrantedAt, g.Duration, g.Revocation = e.Token, e.Session, e.Owner, e.GrantedAt, e.Duration, e.Revocation
-	g.Shape, g.Seat = e.Shape, e.Seat
+	g.Shape, g.Seat, g.Identity = e.Shape, e.Seat, e.Identity
 	if e.Kind == lockfsm.EventEnded {
 		g.Cause, g.EndedAt, g.EndedRevision = e.Cause, e.At, e.Revision
 	}

@@ -4,7 +4,7 @@ import "lockd/lockfsm"
 
 // The sizes in memory of a Grant and of a lock's history, beside their texts.
 const (
-	grantOverhead   = 80
+	grantOverhead   = 96
 	historyOverhead = 160
 )
 
@@ -40,9 +40,9 @@ type lockHistory struct {
 
 func grantTextBytes(g *Grant) int {
 	if g.Revocation == nil {
-		return len(g.Owner)
+		return len(g.Owner) + len(g.Identity)
 	}
-	return len(g.Owner) + grantOverhead + len(g.Revocation.By) + len(g.Revocation.Reason)
+	return len(g.Owner) + len(g.Identity) + grantOverhead + len(g.Revocation.By) + len(g.Revocation.Reason)
 }
 
 // skipTo is called for a machine that was restored from a snapshot. What has ended until then is not known here.

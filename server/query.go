@@ -1,6 +1,7 @@
 package server
 
 import (
+	"lockd/internal/product/access"
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -95,8 +96,8 @@ func (s *Server) show(q Show) Shown {
 // list looks only at the names that the caller may see, so the others cost it nothing, however many they are.
 func (s *Server) list(from Origin, q List) Listed {
 	answer := Listed{Last: s.machine.Last(), Revision: s.machine.Revision(), Time: s.machine.Time()}
-	for _, prefix := range s.gate.visible(from, q.Prefix).From(q.After) {
-		locks, more := s.machine.Locks(prefix, q.After, page(q.Limit)-len(answer.Locks))
+	for _, names := range s.gate.visible(from, q.Prefix).From(q.After) {
+		locks, more := s.locksIn(names, q.After, page(q.Limit)-len(answer.Locks))
 		if answer.Locks != nil { // a page of one prefix, which is the usual case, is not copied
 			locks = append(answer.Locks, locks...)
 		}
@@ -105,6 +106,17 @@ func (s *Server) list(from Origin, q List) Listed {
 		}
 	}
 	return answer
+}
+
+// locksIn is lockfsm.Machine.Locks for a range of names.
+func (s *Server) locksIn(names access.Range, after string, limit int) (locks []lockfsm.LockView, more bool) {
+	if !names.Exact {
+		return s.machine.Locks(names.First, after, limit)
+	}
+	if lock := s.machine.Lock(names.First); lock.Token != 0 && lock.Name > after {
+		locks = append(locks, lock)
+	}
+	return locks[:min(len(locks), limit)], len(locks) > limit
 }
 
 func (s *Server) sessions(q Sessions) SessionsListed {

@@ -71,7 +71,7 @@ type watcher struct {
 	reset ResetCause
 	room  int // for events in its answer
 
-	visible access.Prefixes // the names that its caller may see, if it has a sight
+	visible access.Names // the names that its caller may see, if it has a sight
 
 	found     []uint64 // the numbers in the buffer of the events for its answer
 	bytes     int      // of those
@@ -126,7 +126,8 @@ func (s *Server) restrict(w *watcher) {
 	}
 	before := w.sight
 	w.visible = s.gate.visible(w.call.From, w.Prefix)
-	if w.sight = "\n" + strings.Join(w.visible, "\n"); before != "" && before != w.sight {
+	prefixes, exact := w.visible.Split()
+	if w.sight = strings.Join(prefixes, "\n") + "\t" + strings.Join(exact, "\n"); before != "" && before != w.sight {
 		w.reset = ResetUnknownCursor
 	}
 }
@@ -200,12 +201,15 @@ func (s *Server) resetWatcher(w *watcher) int {
 
 // listPresent fills an answer that has events of the given size with the next part of the state that a watcher may see.
 func (s *Server) listPresent(answer *Watched, w *watcher, bytes int) {
-	next, prefixes := &answer.Next, w.visible
+	next, visible := &answer.Next, w.visible
 	if w.sight == "" {
-		prefixes = access.Prefixes{w.Prefix}
+		visible = access.Names{{First: w.Prefix}}
 	}
-	for _, prefix := range prefixes.From(next.AfterName) {
-		for e := range s.machine.Present(prefix, next.AfterName, next.AfterPlace) {
+	for _, names := range visible.From(next.AfterName) {
+		for e := range s.machine.Present(names.First, next.AfterName, next.AfterPlace) {
+			if !names.Covers(e.Name) {
+				break
+			}
 			if len(answer.Events) >= w.room || bytes >= maxWatchBytes {
 				return
 			}

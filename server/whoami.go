@@ -1,11 +1,5 @@
 package server
 
-import (
-	"slices"
-
-	"lockd/internal/product/access"
-)
-
 // WhoAmI asks a member for the caller's identity, and for the rights that the member's own access rules give it.
 type WhoAmI struct{}
 
@@ -17,14 +11,17 @@ type Caller struct {
 
 	// The sorted prefixes of the names on which the caller has each right. The empty prefix stands for all names.
 	Lock, See, Revoke []string
-	Truncated         bool // a right has more prefixes than are listed
+	Truncated         bool // a right has more prefixes and names than are listed
 	Manage            bool
 
 	// The quotas of the identity. Zero sets no limit.
 	MaxSessions, MaxLocks, MaxWaiters int
+
+	// The sorted names on which the caller has each right, beside those with the prefixes.
+	LockNames, SeeNames, RevokeNames []string
 }
 
-// maxCallerPrefixes bounds the prefixes of each right in a Caller. The rules may have a megabyte of them.
+// maxCallerPrefixes bounds the prefixes and names of each right in a Caller. The rules may have a megabyte of them.
 const maxCallerPrefixes = 256
 
 func (s *Server) whoAmI(from Origin, _ WhoAmI) Caller {
@@ -34,15 +31,13 @@ func (s *Server) whoAmI(from Origin, _ WhoAmI) Caller {
 	rights := s.gate.rightsOf(from.Identity)
 	lock, see, revoke := rights.OnNames()
 	quota := rights.Quota()
-	return Caller{
+	c := Caller{
 		Identity: from.Identity, HasRules: true, Enforced: !s.gate.rules.ReportOnly,
-		Lock: firstPrefixes(lock), See: firstPrefixes(see), Revoke: firstPrefixes(revoke),
 		Truncated: max(len(lock), len(see), len(revoke)) > maxCallerPrefixes, Manage: rights.Meet(toManage),
 		MaxSessions: quota.Sessions, MaxLocks: quota.Locks, MaxWaiters: quota.Waiters,
 	}
-}
-
-// firstPrefixes returns a copy, so that whoever gets the answer can't change the rights.
-func firstPrefixes(all access.Prefixes) []string {
-	return slices.Clone(all[:min(len(all), maxCallerPrefixes)])
+	c.Lock, c.LockNames = lock[:min(len(lock), maxCallerPrefixes)].Split()
+	c.See, c.SeeNames = see[:min(len(see), maxCallerPrefixes)].Split()
+	c.Revoke, c.RevokeNames = revoke[:min(len(revoke), maxCallerPrefixes)].Split()
+	return c
 }

@@ -95,6 +95,9 @@ type ClientsConfig struct {
 	// willing to wait for its lock waits longer. MaxRelayed bounds the calls that are relayed at one time.
 	LeaderTimeout time.Duration
 	MaxRelayed    int
+	// DescribeAccess, if not nil, returns this member's identities and access warnings for the call Overview, as far as
+	// the caller may know them. It is called only if the member has access rules.
+	DescribeAccess func(context.Context, server.Caller) (*lockdv1.OverviewResponse, error)
 }
 
 // Clients is the service lockd.v1. Create it with NewClients.
@@ -222,6 +225,9 @@ func (c *Clients) Close(ctx context.Context) {
 		c.Withdraw()
 		close(c.closing)
 		c.SetLeader(0) // ends relayed calls
+		if c.relay != nil {
+			c.relay.others.close()
+		}
 	})
 	cut := context.AfterFunc(ctx, func() {
 		for _, s := range c.servers {

@@ -63,7 +63,7 @@ func minEncodedSize(page server.Answer) (bytes int) {
 		}
 	case server.Listed:
 		for i := range p.Locks {
-			bytes += len(p.Locks[i].Name) + len(p.Locks[i].Value) + len(p.Locks[i].Owner)
+			bytes += len(p.Locks[i].Name) + len(p.Locks[i].Value) + len(p.Locks[i].Owner) + len(p.Locks[i].Identity)
 		}
 	case server.SessionsListed:
 		for i := range p.Sessions {

@@ -44,6 +44,8 @@ type relay struct {
 
 	mutex   sync.Mutex
 	current *leadership
+
+	others otherMembers
 }
 
 // leadership is the time during which one member leads, as this node sees it.
@@ -56,7 +58,10 @@ type leadership struct {
 }
 
 func newRelay(peers *Peers, most int, closing <-chan struct{}) *relay {
-	return &relay{peers: peers, limit: int64(most), closing: closing, current: &leadership{ended: make(chan struct{})}}
+	return &relay{
+		peers: peers, limit: int64(most), closing: closing, current: &leadership{ended: make(chan struct{})},
+		others: otherMembers{peers: peers, connections: map[raft.ID]*relayConnection{}},
+	}
 }
 
 // leaderWait is how long a call waits for a leader.
@@ -141,7 +146,8 @@ func (r *leadership) closeDrained() {
 	}
 }
 
-// relayConnection is the connection to one leader. gRPC dials at first use, and again when the connection broke.
+// relayConnection is the connection to a leader, or to any member for an overview. gRPC dials at first use, and again
+// when the connection broke.
 type relayConnection struct {
 	*grpc.ClientConn
 	peers  *Peers

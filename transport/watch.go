@@ -98,7 +98,7 @@ func (c *Clients) nextEvents(ctx context.Context, request server.Request) (serve
 func watchedBytes(a *server.Watched) (bytes int) {
 	for i := range a.Events {
 		e := &a.Events[i]
-		bytes += eventBytes + jsonFactor*(len(e.Name)+len(e.Owner)+len(e.Value))
+		bytes += eventBytes + jsonFactor*(len(e.Name)+len(e.Owner)+len(e.Identity)+len(e.Value))
 	}
 	return bytes
 }

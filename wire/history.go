@@ -37,7 +37,7 @@ func grantToProto(g server.Grant) *lockdv1.Grant {
 		Token: uint64(g.Token), Session: uint64(g.Session), Owner: readable(g.Owner), GrantedAt: timestamp(g.GrantedAt),
 		Duration: duration(g.Duration), Revocation: revocationToProto(g.Revocation),
 		Cause: g.Cause.String(), EndedAt: timestamp(g.EndedAt), EndedRevision: g.EndedRevision,
-		Seats: seatsToProto(g.Shape), Shared: g.Shape == lockfsm.Shared, Seat: uint32(g.Seat),
+		Seats: seatsToProto(g.Shape), Shared: g.Shape == lockfsm.Shared, Seat: uint32(g.Seat), Identity: readable(g.Identity),
 	}
 }
 
@@ -46,7 +46,7 @@ func grantFromProto(m *lockdv1.Grant) server.Grant {
 		Token: lockfsm.Token(m.GetToken()), Session: lockfsm.SessionID(m.GetSession()), Owner: m.GetOwner(),
 		GrantedAt: unixTime(m.GetGrantedAt()), Duration: m.GetDuration().AsDuration(), Revocation: revocationFromProto(m.GetRevocation()),
 		Cause: causeNamed(m.GetCause()), EndedAt: unixTime(m.GetEndedAt()), EndedRevision: m.GetEndedRevision(),
-		Shape: shapeFromProto(m), Seat: lockfsm.Seat(m.GetSeat()),
+		Shape: shapeFromProto(m), Seat: lockfsm.Seat(m.GetSeat()), Identity: m.GetIdentity(),
 	}
 }
 

@@ -15,7 +15,7 @@ func lockToProto(l lockfsm.LockView) *lockdv1.Lock {
 		Value: readable(string(l.Value)), Since: duration(l.Since), Left: duration(l.Left), Waiters: count(l.Waiters),
 		Kept: l.Kept, GrantedAt: timestamp(l.GrantedAt), AtMost: duration(l.AtMost), Revocation: revocationToProto(l.Revocation),
 		Seats: seatsToProto(l.Shape), Shared: l.Shape == lockfsm.Shared, Seat: uint32(l.Seat),
-		Place: uint64(l.Place), Holders: count(l.Holders),
+		Place: uint64(l.Place), Holders: count(l.Holders), Identity: readable(l.Identity),
 	}
 }
 
@@ -24,8 +24,8 @@ func lockFromProto(m *lockdv1.Lock) lockfsm.LockView {
 		Name: m.GetName(), Token: lockfsm.Token(m.GetToken()), Session: lockfsm.SessionID(m.GetSession()), Owner: m.GetOwner(),
 		Since: m.GetSince().AsDuration(), Left: m.GetLeft().AsDuration(), Waiters: size(m.GetWaiters()),
 		Kept: m.GetKept(), GrantedAt: unixTime(m.GetGrantedAt()), AtMost: m.GetAtMost().AsDuration(),
-		Revocation: revocationFromProto(m.GetRevocation()),
-		Shape:      shapeFromProto(m), Seat: lockfsm.Seat(m.GetSeat()), Place: lockfsm.Place(m.GetPlace()), Holders: size(m.GetHolders()),
+		Revocation: revocationFromProto(m.GetRevocation()), Identity: m.GetIdentity(),
+		Shape: shapeFromProto(m), Seat: lockfsm.Seat(m.GetSeat()), Place: lockfsm.Place(m.GetPlace()), Holders: size(m.GetHolders()),
 	}
 	if m.GetValue() != "" {
 		l.Value = []byte(m.GetValue())

@@ -81,7 +81,7 @@ func eventToProto(e *lockfsm.Event) *lockdv1.Event {
 		Kind: e.Kind.String(), Cause: e.Cause.String(), Name: e.Name, Place: uint64(e.Place), Token: uint64(e.Token),
 		Session: uint64(e.Session), Owner: e.Owner, Value: readable(string(e.Value)), Kept: e.Kept, Revision: e.Revision,
 		At: timestamp(e.At), GrantedAt: timestamp(e.GrantedAt), Duration: duration(e.Duration), Left: duration(e.Left),
-		Revocation: revocationToProto(e.Revocation),
-		Seats:      seatsToProto(e.Shape), Shared: e.Shape == lockfsm.Shared, Seat: uint32(e.Seat),
+		Revocation: revocationToProto(e.Revocation), Identity: e.Identity,
+		Seats: seatsToProto(e.Shape), Shared: e.Shape == lockfsm.Shared, Seat: uint32(e.Seat),
 	}
 }

@@ -9,6 +9,7 @@ func callerToProto(a server.Caller) *lockdv1.WhoAmIResponse {
 	return &lockdv1.WhoAmIResponse{
 		Identity: readable(a.Identity), HasRules: a.HasRules, Enforced: a.Enforced,
 		Lock: each(a.Lock, readable), See: each(a.See, readable), Revoke: each(a.Revoke, readable),
+		LockNames: each(a.LockNames, readable), SeeNames: each(a.SeeNames, readable), RevokeNames: each(a.RevokeNames, readable),
 		Truncated: a.Truncated, Manage: a.Manage,
 		MaxSessions: uint32(a.MaxSessions), MaxLocks: uint32(a.MaxLocks), MaxWaiters: uint32(a.MaxWaiters),
 	}
@@ -18,6 +19,7 @@ func callerFromProto(m *lockdv1.WhoAmIResponse) server.Caller {
 	return server.Caller{
 		Identity: m.GetIdentity(), HasRules: m.GetHasRules(), Enforced: m.GetEnforced(),
 		Lock: m.GetLock(), See: m.GetSee(), Revoke: m.GetRevoke(),
+		LockNames: m.GetLockNames(), SeeNames: m.GetSeeNames(), RevokeNames: m.GetRevokeNames(),
 		Truncated: m.GetTruncated(), Manage: m.GetManage(),
 		MaxSessions: int(m.GetMaxSessions()), MaxLocks: int(m.GetMaxLocks()), MaxWaiters: int(m.GetMaxWaiters()),
 	}

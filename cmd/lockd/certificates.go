@@ -75,6 +75,8 @@ func (r certificateReloaders) uses() (all []certificates.Use) {
 var (
 	expiryDesc = prometheus.NewDesc("lockd_certificate_expiry_timestamp_seconds",
 		"When the certificate in use expires, as Unix time. For a bundle of CA certificates, that of the CA which expires last, so that a retiring CA raises no alert.", []string{"setting"}, nil)
+	lifetimeDesc = prometheus.NewDesc("lockd_certificate_lifetime_seconds",
+		"For how long the certificate in use was issued.", []string{"setting"}, nil)
 	reloadDesc = prometheus.NewDesc("lockd_certificate_reload_failures_total",
 		"Reloads that failed because the new files were unusable. The old certificate stays in use.", []string{"setting"}, nil)
 )
@@ -82,6 +84,7 @@ var (
 // Describe announces the metrics.
 func (r certificateReloaders) Describe(out chan<- *prometheus.Desc) {
 	out <- expiryDesc
+	out <- lifetimeDesc
 	out <- reloadDesc
 }
 
@@ -90,6 +93,7 @@ func (r certificateReloaders) Collect(out chan<- prometheus.Metric) {
 	for _, use := range r.uses() {
 		setting := strings.TrimPrefix(use.Setting, "--")
 		out <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(use.Expires.Unix()), setting)
+		out <- prometheus.MustNewConstMetric(lifetimeDesc, prometheus.GaugeValue, use.Lifetime.Seconds(), setting)
 		out <- prometheus.MustNewConstMetric(reloadDesc, prometheus.CounterValue, float64(use.Failures), setting)
 	}
 }

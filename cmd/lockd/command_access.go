@@ -15,8 +15,8 @@ import (
 )
 
 func newAccess() *cobra.Command {
-	return newGroup("access", "Test access rules, show your rights, or turn rules off", "lockd access whoami",
-		newAccessTest(), newAccessWhoAmI(), newAccessDisable())
+	return newGroup("access", "Add a team, test access rules, and show rights and usage", "lockd access whoami",
+		newAccessAdd(), newAccessTest(), newAccessWhoAmI(), newAccessUsage(), newAccessDisable())
 }
 
 func newAccessTest() *cobra.Command {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/overview"
 	"lockd/server"
 )
 
@@ -35,13 +36,17 @@ identity and enforces its rules.`,
 
 // callerRights is the result of lockd access whoami.
 type callerRights struct {
-	Identity  string     `json:"identity"`
-	Access    accessMode `json:"access"`
-	Lock      []string   `json:"lock"`
-	See       []string   `json:"see"`
-	Revoke    []string   `json:"revoke"`
-	Truncated bool       `json:"truncated"`
-	Manage    bool       `json:"manage"`
+	Identity  string        `json:"identity"`
+	Access    overview.Mode `json:"access"`
+	Lock      []string      `json:"lock"`
+	See       []string      `json:"see"`
+	Revoke    []string      `json:"revoke"`
+	Truncated bool          `json:"truncated"`
+	Manage    bool          `json:"manage"`
+	// The exact names, beside the prefixes above.
+	LockNames   []string `json:"lock_names,omitempty"`
+	SeeNames    []string `json:"see_names,omitempty"`
+	RevokeNames []string `json:"revoke_names,omitempty"`
 	// The quotas; zero: no limit.
 	MaxSessions int `json:"max_sessions,omitempty"`
 	MaxLocks    int `json:"max_locks,omitempty"`
@@ -51,27 +56,30 @@ type callerRights struct {
 func callerRightsOf(a server.Caller) callerRights {
 	neverNull := func(prefixes []string) []string { return append([]string{}, prefixes...) }
 	rights := callerRights{
-		Identity: a.Identity, Access: accessOpen, Truncated: a.Truncated, Manage: a.Manage,
+		Identity: a.Identity, Access: overview.Open, Truncated: a.Truncated, Manage: a.Manage,
 		Lock: neverNull(a.Lock), See: neverNull(a.See), Revoke: neverNull(a.Revoke),
+		LockNames: a.LockNames, SeeNames: a.SeeNames, RevokeNames: a.RevokeNames,
 		MaxSessions: a.MaxSessions, MaxLocks: a.MaxLocks, MaxWaiters: a.MaxWaiters,
 	}
 	if a.Enforced {
-		rights.Access = accessEnforced
+		rights.Access = overview.Enforced
 	} else if a.HasRules {
-		rights.Access = accessReportOnly
+		rights.Access = overview.ReportOnly
 	}
 	return rights
 }
 
+const noIdentities = "The server has no access rules, so clients have no identities."
+
 func (r callerRights) text(table io.Writer) {
-	if r.Access == accessOpen {
-		row(table, "The server has no access rules, so clients have no identities.")
+	if r.Access == overview.Open {
+		row(table, noIdentities)
 		return
 	}
 	row(table, "identity", cmp.Or(r.Identity, "none"))
-	prefixRows(table, "lock", r.Lock)
-	prefixRows(table, "see", r.See)
-	prefixRows(table, "revoke", r.Revoke)
+	rightRows(table, "lock", r.Lock, r.LockNames)
+	rightRows(table, "see", r.See, r.SeeNames)
+	rightRows(table, "revoke", r.Revoke, r.RevokeNames)
 	row(table, "manage", map[bool]string{true: "yes", false: "no"}[r.Manage])
 	quotaRow(table, r.MaxSessions, "session")
 	quotaRow(table, r.MaxLocks, "lock")
@@ -79,7 +87,7 @@ func (r callerRights) text(table io.Writer) {
 	if r.Truncated {
 		row(table, "The rules have more prefixes for this identity than the server lists.")
 	}
-	if r.Access == accessReportOnly {
+	if r.Access == overview.ReportOnly {
 		row(table, "The rules only report: the server also serves the calls that they don't allow, and logs them.")
 	}
 }
@@ -90,9 +98,9 @@ func quotaRow(table io.Writer, limit int, noun string) {
 	}
 }
 
-// prefixRows prints a line for each prefix on which a right is given.
-func prefixRows(table io.Writer, right string, prefixes []string) {
-	if len(prefixes) == 0 {
+// rightRows prints a line for each prefix and name on which a right is given.
+func rightRows(table io.Writer, right string, prefixes, names []string) {
+	if len(prefixes)+len(names) == 0 {
 		row(table, right, "no name")
 	}
 	for _, prefix := range prefixes {
@@ -101,5 +109,8 @@ func prefixRows(table io.Writer, right string, prefixes []string) {
 		} else {
 			row(table, right, "names that begin with "+strconv.Quote(prefix))
 		}
+	}
+	for _, name := range names {
+		row(table, right, "the name "+strconv.Quote(name))
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -26,9 +28,9 @@ files. For a new cluster, lockd setup does all of it at once.
 To replace the CAs in the directory old while the cluster runs:
 
   lockd cert ca new
-  lockd cert trust --ca old,new DIRECTORY...
-  lockd cert renew --ca new --new-key DIRECTORY...
-  lockd cert trust --ca new DIRECTORY...
+  lockd cert trust --ca old,new .
+  lockd cert renew --ca new --new-key .
+  lockd cert trust --ca new .
 
 After each of the last three commands, copy the files to all members and clients, and wait until all use them.`
 	return group
@@ -83,7 +85,8 @@ func newCertClient() *cobra.Command {
 		Example: "lockd cert client billing --ca ca",
 		Long: `Write the certificate and key of a client to DIRECTORY, with the CA certificate that verifies the members. The
 certificate is named after the directory: that in teams/billing has the identity cert:billing in access rules. All
-certificates with the same name have the same rights. No file is overwritten.`,
+certificates with the same name have the same rights. No file is overwritten. lockd access add also writes the
+client's settings and its rule.`,
 	}
 	signing := newSigningFlags(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -124,10 +127,10 @@ func clientName(directory string) (string, error) {
 
 func newCertRenew() *cobra.Command {
 	command := &cobra.Command{
-		Use: "renew DIRECTORY...", Short: "Renew the certificates of members and clients", Args: takesMany("DIRECTORY"),
-		Example: "lockd cert renew --ca ca member-* admin app",
-		Long: `Replace the certificates in the directories of members and clients with new ones for the same hosts. The keys stay,
-unless --new-key is given. If a directory does not trust the CAs yet, nothing is changed.`,
+		Use: "renew .", Short: "Renew the certificates of members and clients", Args: takesMany("DIRECTORY"),
+		Example: "lockd cert renew --ca ca .",
+		Long: `Replace the certificates of all members and clients in or below each DIRECTORY with new ones for the same hosts. The
+keys stay, unless --new-key is given. If a directory does not trust the CAs yet, nothing is changed.`,
 	}
 	signing := newSigningFlags(command)
 	newKey := command.Flags().Bool("new-key", false, "replace the private keys too")
@@ -144,8 +147,8 @@ unless --new-key is given. If a directory does not trust the CAs yet, nothing is
 func newCertTrust() *cobra.Command {
 	command := &cobra.Command{
 		Use: "trust DIRECTORY...", Short: "Set the CAs that members and clients trust", Args: takesMany("DIRECTORY"),
-		Example: "lockd cert trust --ca ca,new-ca member-* admin app",
-		Long: `Replace the CA certificates in the directories of members and clients with those of --ca. If a directory has a
+		Example: "lockd cert trust --ca ca,new-ca .",
+		Long: `Replace the CA certificates of all members and clients in or below each DIRECTORY with those of --ca. If one has a
 certificate that none of these CAs has signed, nothing is changed. lockd help cert shows how to replace the CAs.`,
 	}
 	sources := command.Flags().StringSlice("ca", nil, "`directories` of the CAs to trust, as old,new; required")
@@ -177,7 +180,15 @@ func create(command *cobra.Command, add func(pki.Files) error) error {
 }
 
 // update replaces files in all directories, or in none if add refuses one of them.
-func update(command *cobra.Command, directories []string, add func(files pki.Files, directory string) error) error {
+func update(command *cobra.Command, roots []string, add func(files pki.Files, directory string) error) error {
+	var directories []string
+	for _, root := range roots {
+		found, err := pki.Find(root)
+		if err != nil {
+			return fmt.Errorf("%w; nothing was changed", err)
+		}
+		directories = append(directories, found...)
+	}
 	files := pki.Files{}
 	for _, directory := range directories {
 		switch err := add(files, directory); {
@@ -189,7 +200,22 @@ func update(command *cobra.Command, directories []string, add func(files pki.Fil
 			return fmt.Errorf("%w; nothing was changed", err)
 		}
 	}
+	if others := othersBeside(directories); len(roots) > 1 && len(others) > 0 {
+		say(command, "these are not changed, because they were not given: "+strings.Join(others, ", "))
+	}
 	return writeAndList(command, files, pki.Files.Replace)
+}
+
+// othersBeside returns the members and clients that a list of directories has left out, beside its first one.
+func othersBeside(directories []string) (others []string) {
+	parent := filepath.Dir(directories[0])
+	entries, _ := os.ReadDir(parent) // it is only for a hint
+	for _, entry := range entries {
+		if path := filepath.Join(parent, entry.Name()); pki.IsMemberOrClient(path) && !slices.Contains(directories, path) {
+			others = append(others, path)
+		}
+	}
+	return others
 }
 
 func createFiles(files pki.Files) error {

@@ -17,6 +17,7 @@ type grantRow struct {
 	Token      number         `json:"token"`
 	Session    number         `json:"session"`
 	Owner      string         `json:"owner"`
+	Identity   string         `json:"identity,omitzero"`
 	GrantedAt  moment         `json:"grantedAt"`
 	Duration   length         `json:"duration"`
 	Cause      string         `json:"cause"` // empty: the grant has not ended
@@ -78,7 +79,7 @@ func historyOf(name string, answer client.History) history {
 		h.Grants = append(h.Grants, grantRow{
 			Token: number(g.Token), Session: number(g.Session), Owner: g.Owner, GrantedAt: moment(g.GrantedAt),
 			Duration: length(g.Duration), Cause: g.Cause, EndedAt: moment(g.EndedAt), Revocation: revocationOf(g.Revocation),
-			shapeRow: shapeRow{g.Seats, g.Shared, g.Seat},
+			shapeRow: shapeRow{g.Seats, g.Shared, g.Seat}, Identity: g.Identity,
 		})
 	}
 	return h
@@ -89,7 +90,7 @@ func (h history) text(table io.Writer) {
 		shapes := shapeColumn(slices.ContainsFunc(h.Grants, grantRow.hasShape))
 		row(table, shapes.cells("TOKEN", "SHAPE", "GRANTED", "HELD", "OWNER", "END")...)
 		for _, g := range h.Grants {
-			row(table, shapes.cells(g.Token, g.shapeText(), g.GrantedAt, g.Duration, dash(g.Owner), g.end())...)
+			row(table, shapes.cells(g.Token, g.shapeText(), g.GrantedAt, g.Duration, ownerText(g.Owner, g.Identity), g.end())...)
 		}
 		row(table)
 	}

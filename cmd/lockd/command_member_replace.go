@@ -11,6 +11,7 @@ import (
 
 	"lockd/client"
 	"lockd/internal/product/commandline"
+	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -83,11 +84,11 @@ func (r replacement) next(v memberView) (replaceStep, error) {
 	case taken && !joined && r.old != r.added.ID:
 		return replaceStep{}, usageError("member %d belongs to the cluster already, with the incarnation %016x: correct NEW or --incarnation, or remove that member",
 			existing.ID, existing.Incarnation)
-	case remains && v.health(r.old) == memberSilent:
+	case remains && v.health(r.old) == overview.Silent:
 		return r.removal("is silent", false), nil
 	case joined:
 		return r.afterJoin(v, existing, remains)
-	case remains && v.health(r.old) == memberUncertain:
+	case remains && v.health(r.old) == overview.Uncertain:
 		return waitStep("the leader can't tell yet whether member %d is healthy", r.old), nil
 	case remains && r.old == r.added.ID:
 		return replaceStep{}, usageError("member %d is healthy, so its number is taken: stop it first, or give the new member another number", r.old)
@@ -96,7 +97,7 @@ func (r replacement) next(v memberView) (replaceStep, error) {
 	if voters := v.votersAfter(*step.change); !remains && len(v.down(voters)) > 0 && v.spare(voters) <= 0 {
 		// This is no interrupted run but a mistyped OLD, and the dead member would stay a voter.
 		return replaceStep{}, usageError("no member %d belongs to the cluster, and the leader does not hear %s: is OLD the right number?",
-			r.old, listed(v.down(voters)))
+			r.old, overview.Listed(v.down(voters)))
 	}
 	return step, nil
 }
@@ -108,11 +109,11 @@ func (r replacement) afterJoin(v memberView, joined raft.Member, oldRemains bool
 	switch {
 	case votes && !oldRemains:
 		return replaceStep{last: true}, nil
-	case votes && state == memberHealthy:
+	case votes && state == overview.Healthy:
 		return r.removal("is no longer needed", true), nil
-	case !votes && state == memberSilent && joined.Address != r.added.Address:
+	case !votes && state == overview.Silent && joined.Address != r.added.Address:
 		return r.addition(), nil // an earlier run was given a wrong address
-	case votes || state == memberSilent:
+	case votes || state == overview.Silent:
 		return waitStep("the leader does not hear member %d: does it run at %s, with --join and this incarnation?", joined.ID, joined.Address), nil
 	case progress.Slow:
 		return replaceStep{}, fail(exitLater, "member %d is too slow to catch up: make it a voter with lockd member promote, and run this command again", joined.ID)

@@ -34,6 +34,7 @@ type serveFlags struct {
 	renewals                       certificateReloaders   // of these files
 	peerTLS, clientTLS             *certificates.Reloader // the same by their use; nil without TLS
 	insecure, join, publicMetrics  bool
+	identityMetrics                bool
 	awaitInit, autoJoin            bool
 	electionTimeout, heartbeat     *durationFlag
 	timed                          func() bool // one of these two was given, by a flag, a variable or the file
@@ -107,6 +108,8 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate, or with --access-rules a credential")
 	flags.StringVar(&s.accessRules, "access-rules", "", "`file` that says who may do what; without it, whoever may connect may do everything")
 	flags.BoolVar(&s.publicMetrics, "public-metrics", false, "with --client-ca: serve /metrics without a client certificate, too")
+	flags.BoolVar(&s.identityMetrics, "identity-metrics", false,
+		"name up to 100 identities in /metrics; every client certificate can read them there, and with --public-metrics or without --client-ca, everybody")
 	flags.BoolVar(&s.insecure, "insecure", false, "allow non-loopback addresses without TLS; anyone who can connect can then acquire and release all locks")
 	s.electionTimeout = addDurationFlag(flags, "election-timeout", 300*time.Millisecond,
 		"how long a follower waits for the leader before it starts an election; must be the same on all members. The default adapts to slow links and disks, unless --heartbeat is given")
@@ -165,7 +168,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 		PeerAddress: s.peerListen, ClientAddress: s.listen, HTTPAddress: s.httpListen,
 		AdvertiseClient: s.advertise, AdvertiseHTTP: s.advertiseHTTP,
 		ScrubInterval: time.Duration(*s.scrubInterval), Logger: logger, LogAllEvents: s.logEvents.String() == "all",
-		PublicMetrics: s.publicMetrics, HTTPHosts: *s.httpHosts, AccessRules: s.accessRules,
+		PublicMetrics: s.publicMetrics, IdentityMetrics: s.identityMetrics, HTTPHosts: *s.httpHosts, AccessRules: s.accessRules,
 	}
 	if s.timed() {
 		c.ElectionTimeout, c.Heartbeat = time.Duration(*s.electionTimeout), time.Duration(*s.heartbeat)

@@ -39,7 +39,7 @@ one with the keys of the certificate authorities (CAs). All connections use TLS.
 only what the members' access.yaml allows. The command contacts no machine, and overwrites no file.`,
 	}
 	flags, days := command.Flags(), addDaysFlag(command)
-	into := flags.String("into", "lockd-cluster", "`directory` to write to")
+	into := flags.String("into", clusterName, "`directory` to write to")
 	base := flags.Uint16("base-port", devBasePort, "gRPC `port` of each member; the next two are for the other members and for HTTP")
 	extra := addAddressListFlag(flags, "extra-hosts", nil, "further `hosts` for every member's certificate, such as that of a load balancer")
 	awaitInit := flags.Bool("await-init", false, "make empty members wait for lockd init, so that lost or misplaced data never restarts the tokens; recommended")
@@ -95,7 +95,7 @@ func (p clusterPlan) check() error {
 	return nil
 }
 
-func (p clusterPlan) authorityDirectory() string { return filepath.Join(p.directory, "ca") }
+func (p clusterPlan) authorityDirectory() string { return filepath.Join(p.directory, authorityName) }
 
 func (p clusterPlan) clientConfigPath(name string) string {
 	return filepath.Join(p.directory, name, configName)
@@ -151,11 +151,11 @@ Take a lock as the example application, which may use the names that begin with 
 
   lockd lock --config %s app/demo -- echo it works
 
-With %s you may do everything, so give it to no application. Each further application
-needs a certificate from lockd cert client, and a rule in /etc/lockd/%s on every member.
+With %s you may do everything, so give it to no application. Use it with lockd ui
+to open the web page. Add each team or application with lockd access add.
 
 Keep %s secret and off these machines. You need it to renew the certificates, which expire on %s.
-`, &copies, &starts, shellWord(p.clientConfigPath(exampleApplication)), p.clientConfigPath(administrator), rulesName,
+`, &copies, &starts, shellWord(p.clientConfigPath(exampleApplication)), p.clientConfigPath(administrator),
 		p.authorityDirectory(), time.Now().Add(p.lifetime).Format(time.DateOnly))
 }
 

@@ -1,12 +1,13 @@
 # Who may do what in this cluster. Whatever no rule allows is denied.
 #
-# All members need the same file. They read it again within 10 s of a change, and "lockd status" warns while their rules
+# All members need the same file. They read it again within 3 s of a change, and "lockd status" warns while their rules
 # differ. Try a change before you copy it, because a member does not start with a file that it can't use:
 #
 #   lockd access test cert:app lock app/demo --access-rules access.yaml
 #
-# The certificate from "lockd cert client NAME" has the identity cert:NAME. In an identity, * stands for any text.
+# "lockd access add NAME" adds a team with the identity cert:NAME. In an identity, * stands for any text.
 # A rule gives its rights on all names that begin with one of its prefixes, and "" stands for all names.
+# For single locks, write names: [...] instead of prefixes.
 #
 #   lock     take locks
 #   see      show, list and watch locks, and read their histories

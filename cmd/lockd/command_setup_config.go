@@ -11,6 +11,12 @@ import (
 // configName is the name of the configuration files that lockd setup writes.
 const configName = "lockd.yaml"
 
+// The names of the directory that lockd setup writes by default, and of that of the CAs in it.
+const (
+	clusterName   = "lockd-cluster"
+	authorityName = "ca"
+)
+
 // rulesName is the name of a member's access rules.
 const rulesName = "access.yaml"
 
@@ -78,14 +84,23 @@ func (p clusterPlan) listenConfig(host string) string {
 }
 
 func (p clusterPlan) clientConfig() string {
-	var endpoints strings.Builder
+	var endpoints []string
 	for _, host := range p.hosts {
-		fmt.Fprintf(&endpoints, "  - %q\n", p.address(host, grpcPortOffset))
+		endpoints = append(endpoints, p.address(host, grpcPortOffset))
+	}
+	return clientConfig(endpoints, certificateConfig)
+}
+
+const certificateConfig = "tls-cert: $CONFIG_DIR/client.pem\ntls-key: $CONFIG_DIR/client.key\n"
+
+// clientConfig returns the settings of a client, which end with those for its identity.
+func clientConfig(endpoints []string, identity string) string {
+	var list strings.Builder
+	for _, endpoint := range endpoints {
+		fmt.Fprintf(&list, "  - %q\n", endpoint)
 	}
 	return fmt.Sprintf(`# How commands such as lockd lock and lockd status reach the cluster. $CONFIG_DIR is the directory of this file.
 endpoints:
 %stls-ca: $CONFIG_DIR/member-ca.pem
-tls-cert: $CONFIG_DIR/client.pem
-tls-key: $CONFIG_DIR/client.key
-`, &endpoints)
+%s`, &list, identity)
 }

@@ -27,6 +27,7 @@ type lockRow struct {
 	Kept    bool   `json:"kept"` // nobody holds the lock any more, and Left is the rest of its minimum time
 	Waiters int    `json:"waiters"`
 
+	Identity   string         `json:"identity,omitzero"`
 	GrantedAt  moment         `json:"grantedAt"`
 	AtMost     length         `json:"atMost"`     // zero unless the grant has a maximum time and is not revoked yet
 	Revocation *revocationRow `json:"revocation"` // if it is set, Left is how long the lock stays unavailable at most
@@ -58,7 +59,7 @@ func lockOf(view lockfsm.LockView, now time.Duration) lockRow {
 	l := lockRow{
 		Name: view.Name, Token: number(view.Token), Session: number(view.Session), Owner: view.Owner,
 		Value: string(view.Value), Left: length(view.Left), Kept: view.Kept, Waiters: view.Waiters, AtMost: length(view.AtMost),
-		shapeRow: shapeOf(view.Shape, view.Seat), Place: number(view.Place), Holders: view.Holders,
+		shapeRow: shapeOf(view.Shape, view.Seat), Place: number(view.Place), Holders: view.Holders, Identity: view.Identity,
 	}
 	if view.GrantedAt != 0 {
 		l.GrantedAt = moment(time.UnixMilli(int64(view.GrantedAt)))
@@ -161,8 +162,16 @@ func (s shownLock) grantsText(table io.Writer) {
 			row(table)
 			row(table, "PLACE", "SHAPE", "TOKEN", "SESSION", "HELD", "LEFT", "OWNER", "VALUE", "STATE")
 		}
-		row(table, g.Place, g.shapeText(), g.Token, g.Session, g.HeldFor, g.Left, dash(g.Owner), dash(g.Value), g.state())
+		row(table, g.Place, g.shapeText(), g.Token, g.Session, g.HeldFor, g.Left, ownerText(g.Owner, g.Identity), dash(g.Value), g.state())
 	}
+}
+
+// ownerText begins with the identity, if there is one, because a client can choose any owner.
+func ownerText(owner, identity string) string {
+	if identity == "" {
+		return dash(owner)
+	}
+	return identity + " (" + dash(owner) + ")"
 }
 
 func (l lockRow) state() string {
@@ -195,6 +204,9 @@ func (s shownLock) holderText(table io.Writer) {
 	} else {
 		row(table, "holder", dash(s.Owner))
 		row(table, "session", s.Session)
+	}
+	if s.Identity != "" {
+		row(table, "identity", s.Identity)
 	}
 	row(table, "token", s.Token)
 	s.timesText(table)

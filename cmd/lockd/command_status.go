@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -54,8 +55,8 @@ type nodeRow struct {
 	Links           []measuredLink `json:"links,omitempty"`
 	ElectionTimeout measured       `json:"election_timeout,omitempty"`
 	// Access is what the member does about access rules, and AccessRules their digest.
-	Access      accessMode `json:"access,omitempty"`
-	AccessRules string     `json:"access_rules,omitempty"`
+	Access      overview.Mode `json:"access,omitempty"`
+	AccessRules string        `json:"access_rules,omitempty"`
 	// RulesStale says that the member can't use its present rules file.
 	RulesStale bool `json:"rules_stale,omitempty"`
 }
@@ -85,12 +86,15 @@ type clusterStatus struct {
 	// Slow says which disks and links are slow, what that means, and what to do.
 	Slow []string `json:"slow,omitempty"`
 	// Access is what the members that have answered do about access rules; empty: none has answered.
-	Access        accessMode `json:"access,omitempty"`
-	RulesRequired bool       `json:"rules_required"`
+	Access        overview.Mode `json:"access,omitempty"`
+	RulesRequired bool          `json:"rules_required"`
+	// AccessWarnings are about rules, keys and identities. The caller may not read the hidden ones.
+	AccessWarnings []string `json:"access_warnings,omitempty"`
+	HiddenWarnings uint32   `json:"hidden_warnings,omitempty"`
 
-	accessText  string // says the same to people
-	denial      error  // why the servers do not tell their status; nil if one does
-	leaderError error  // of asking a leader that is not among the endpoints
+	statuses    overview.Statuses
+	denial      error // why the servers do not tell their status; nil if one does
+	leaderError error // of asking a leader that is not among the endpoints
 }
 
 func newStatus() *cobra.Command {
@@ -100,7 +104,8 @@ func newStatus() *cobra.Command {
 lockd status --await-spare 5m   # before you stop a member`,
 		Long: `Show the leader, and the state of each server at --endpoints. The other members follow, as the leader sees them.
 Warnings name members that can't be reached, damaged logs, and slow disks and links. A line says whether the servers
-have access rules and enforce them, or warns that their rules differ.
+have access rules and enforce them. Warnings follow if the rules of any members differ or look mistyped, if keys can't
+be fetched, and if an identity is near its quota or has to renew its certificate.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the
@@ -186,9 +191,18 @@ func summarize(endpoints []string, inspections []inspection) clusterStatus {
 		found.Nodes = append(found.Nodes, nodeOf(endpoint, inspections[i], lags))
 	}
 	found.listOthers(best, lags)
-	found.Slow, found.denial = explainSlow(inspections), denialOf(inspections)
-	found.describeAccess(inspections)
+	found.denial = denialOf(inspections)
+	found.assess(statusesOf(inspections))
 	return found
+}
+
+func statusesOf(inspections []inspection) (all overview.Statuses) {
+	for _, i := range inspections {
+		if i.err == nil {
+			all = all.With(i.answer)
+		}
+	}
+	return all
 }
 
 // count sets the counts from the leader or, without it, from a follower that knows one.
@@ -234,7 +248,7 @@ func nodeOf(endpoint string, i inspection, lags map[raft.ID]number) nodeRow {
 		MissingFirst: number(node.Hole.First), MissingLast: number(node.Hole.Last), InDoubt: node.Doubt, RolledBack: node.RolledBack, Removed: number(node.Removed),
 		Version: int(i.answer.Version), Supports: int(i.answer.Supports),
 		Disk: measured(node.Sync), Links: linksOf(&node), ElectionTimeout: measured(node.ElectionTimeout),
-		Access: accessOf(i.answer), AccessRules: i.answer.AccessRules, RulesStale: i.answer.RulesStale,
+		Access: overview.ModeOf(i.answer), AccessRules: i.answer.AccessRules, RulesStale: i.answer.RulesStale,
 	}
 	if lag, known := lags[node.ID]; known {
 		r.Lag = &lag

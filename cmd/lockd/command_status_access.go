@@ -1,101 +1,64 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
-	"strings"
 
-	"lockd/lockfsm"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/client"
+	"lockd/internal/product/clienthook"
+	"lockd/internal/product/overview"
 	"lockd/server"
+	"lockd/wire/lockdv1"
 )
 
-// accessMode is what members do about access rules.
-type accessMode string
-
-const (
-	accessOpen       accessMode = "none"
-	accessMissing    accessMode = "missing" // the cluster requires rules
-	accessReportOnly accessMode = "report-only"
-	accessEnforced   accessMode = "enforced"
-	accessMixed      accessMode = "mixed" // of a cluster whose members differ in their mode or their rules
-)
-
-var accessSentences = map[accessMode]string{
-	accessOpen:       "access rules: none; the cluster serves whoever may connect",
-	accessReportOnly: "access rules: report only; the cluster logs what they would deny, and serves it",
-	accessMissing:    "warning: the cluster requires access rules, and serves no client: restart its members with --access-rules",
-	accessEnforced:   "access rules: enforced",
+var accessSentences = map[overview.Mode]string{
+	overview.Open:       "access rules: none; the cluster serves whoever may connect",
+	overview.ReportOnly: "access rules: report only; the cluster logs what they would deny, and serves it",
+	overview.Enforced:   "access rules: enforced",
 }
 
-func accessOf(seen server.Inspected) accessMode {
-	switch {
-	case seen.AccessRules == "" && seen.RulesRequired:
-		return accessMissing
-	case seen.AccessRules == "":
-		return accessOpen
-	case seen.ReportOnly:
-		return accessReportOnly
+// askOverview asks the endpoints that have told their status, until one answers. It returns nil if there is none.
+func (s clusterStatus) askOverview(ctx context.Context, reached *client.Client) (whole *lockdv1.OverviewResponse, err error) {
+	for i, connection := range clienthook.Connections(reached) {
+		if node := s.Nodes[i]; whole == nil && node.Error == "" && node.Access != overview.Missing && node.Removed == 0 {
+			whole, err = lockdv1.NewOperationsClient(connection).Overview(ctx, &lockdv1.OverviewRequest{})
+		}
 	}
-	return accessEnforced
+	return whole, err
 }
 
-// describeAccess sets the mode of the members that have answered, and its text. Each member enforces only its own file,
-// so any difference is worth a warning.
-func (s *clusterStatus) describeAccess(inspections []inspection) {
-	var descriptions []string
-	var version lockfsm.Version
-	members := map[string][]number{}
-	for _, i := range inspections {
-		if i.err != nil {
-			continue
-		}
-		description, id := describeRules(i.answer), number(i.answer.Node.ID)
-		if members[description] == nil {
-			descriptions = append(descriptions, description)
-		}
-		if !slices.Contains(members[description], id) { // several endpoints may lead to one member
-			members[description] = append(members[description], id)
-		}
-		s.Access, version = accessOf(i.answer), max(version, i.answer.Version)
-		s.RulesRequired = s.RulesRequired || i.answer.RulesRequired
-	}
-	s.accessText = accessSentences[s.Access]
-	if s.Access == accessEnforced && version < lockfsm.AccessVersion {
-		s.accessText += fmt.Sprintf("\nwarning: sessions have no owners and no quotas until all members run, and support cluster version %d",
-			lockfsm.AccessVersion)
-	}
-	if len(descriptions) > 1 {
-		lines := []string{"warning: the access rules of the members differ; give all of them the same file"}
-		for _, description := range descriptions {
-			lines = append(lines, listed(members[description])+": "+description)
-		}
-		s.Access, s.accessText = accessMixed, strings.Join(lines, "\n")
+// addOverview adds the warnings of all members, also of those that are not among the endpoints.
+func (s *clusterStatus) addOverview(ctx context.Context, reached *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, longestStatus)
+	defer cancel()
+	whole, err := s.askOverview(ctx, reached)
+	s.assess(s.statuses.WithMembers(whole))
+	s.AccessWarnings, s.HiddenWarnings = append(s.AccessWarnings, whole.GetAccessWarnings()...), whole.GetHiddenWarnings()
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		s.AccessWarnings = append(s.AccessWarnings, "further warnings could not be read: "+status.Convert(err).Message())
 	}
 }
 
-func describeRules(seen server.Inspected) string {
-	switch accessOf(seen) {
-	case accessMissing:
-		return "no rules, although the cluster requires them, so no client is served"
-	case accessOpen:
-		return "no rules, so whoever may connect is served"
-	}
-	return fmt.Sprintf("rules %s, %s", seen.AccessRules, accessOf(seen))
+// assess sets what follows from the statuses of all members together.
+func (s *clusterStatus) assess(all overview.Statuses) {
+	s.statuses, s.Slow, s.Access, s.AccessWarnings = all, all.Slow(), all.Mode(), all.RuleWarnings()
+	s.RulesRequired = slices.ContainsFunc(all, func(seen server.Inspected) bool { return seen.RulesRequired })
 }
 
-func (s clusterStatus) accessNotes() []string {
-	if s.accessText == "" {
-		return nil
+func (s clusterStatus) accessNotes() (notes []string) {
+	if sentence := accessSentences[s.Access]; sentence != "" {
+		notes = append(notes, sentence)
 	}
-	var stale []number
-	for _, node := range s.Nodes {
-		if node.RulesStale && !slices.Contains(stale, node.Member) {
-			stale = append(stale, node.Member)
-		}
+	for _, warning := range s.AccessWarnings {
+		notes = append(notes, "warning: "+warning)
 	}
-	if len(stale) == 0 {
-		return []string{s.accessText}
+	if s.HiddenWarnings > 0 {
+		notes = append(notes, fmt.Sprintf("%s about the access rules can be read only with the right to see all names",
+			counted(int(s.HiddenWarnings), "warning")))
 	}
-	return []string{s.accessText, "warning: " + listed(stale) + " can't use the present rules file, so older rules and " +
-		"credentials are in force; the log says why"}
+	return notes
 }

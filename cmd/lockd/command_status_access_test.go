@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/overview"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -16,18 +17,18 @@ func TestTheStatusWarnsWhereRulesProtectLessThanExpected(t *testing.T) {
 	lacking.AccessRules = ""
 	for _, c := range []struct {
 		first, second server.Inspected
-		mode          accessMode
+		mode          overview.Mode
 		text          string
 	}{
-		{ruled, early, accessEnforced, `^access rules: enforced$`},
-		{early, early, accessEnforced, `warning: sessions have no owners`},
-		{ruled, lacking, accessMixed, `no rules, although the cluster requires them`},
-		{lacking, lacking, accessMissing, `restart its members with --access-rules`},
+		{ruled, early, overview.Enforced, `^access rules: enforced$`},
+		{early, early, overview.Enforced, `warning: sessions have no owners`},
+		{ruled, lacking, overview.Mixed, `no rules, although the cluster requires them`},
+		{lacking, lacking, overview.Missing, `restart its members with --access-rules`},
 	} {
 		var status clusterStatus
-		status.describeAccess([]inspection{{answer: c.first}, {answer: c.second}})
+		status.assess(overview.Statuses{c.first, c.second})
 		require.Equal(t, c.mode, status.Access)
-		require.Regexp(t, c.text, status.accessText)
+		require.Regexp(t, c.text, strings.Join(status.accessNotes(), "\n"))
 		require.Equal(t, c.first.RulesRequired, status.RulesRequired)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"lockd/client"
 	"lockd/internal/product/commandline"
+	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -34,6 +35,7 @@ func (f *serverFlags) awaitSpare(wait time.Duration) (clusterStatus, error) {
 	defer reached.Close()
 	for end := time.Now().Add(wait); ; {
 		if found := f.status(ctx, reached); found.hasSpare() || found.denial != nil || time.Now().After(end) {
+			found.addOverview(ctx, reached)
 			return found, nil
 		}
 		select {
@@ -94,7 +96,7 @@ func (s *clusterStatus) listOthers(seen server.Inspected, lags map[raft.ID]numbe
 		}
 		other := otherMember{Member: number(m.ID), Learner: slices.Contains(seen.Node.Membership.Learners, m)}
 		if seen.Node.Role == raft.Leader {
-			other.Silent = new(memberView{seen}.health(m.ID) == memberSilent || memberView{seen}.isUnreached(m.ID))
+			other.Silent = new(overview.HealthOf(m.ID, seen) == overview.Silent || overview.IsUnreached(m.ID, seen))
 		}
 		if lag, known := lags[m.ID]; known {
 			other.Lag = &lag

@@ -13,6 +13,7 @@ import (
 
 	"lockd/daemon"
 	"lockd/internal/harness/lockdtest"
+	"lockd/internal/product/overview"
 	"lockd/raft"
 )
 
@@ -205,12 +206,12 @@ func TestStatusWarnsIfRulesDiffer(t *testing.T) {
 	}
 	for says, c := range map[string]struct {
 		second inspection
-		mode   accessMode
+		mode   overview.Mode
 	}{
-		"access rules: report only":       {member(2, "aa", true), accessReportOnly},
-		"member 2: rules bb, report-only": {member(2, "bb", true), accessMixed},
-		"member 2: rules aa, enforced":    {member(2, "aa", false), accessMixed},
-		"member 2: no rules":              {member(2, "", false), accessMixed},
+		"access rules: report only":       {member(2, "aa", true), overview.ReportOnly},
+		"member 2: rules bb, report-only": {member(2, "bb", true), overview.Mixed},
+		"member 2: rules aa, enforced":    {member(2, "aa", false), overview.Mixed},
+		"member 2: no rules":              {member(2, "", false), overview.Mixed},
 	} {
 		status := summarize([]string{"a:1", "b:1"}, []inspection{member(1, "aa", true), c.second})
 		require.Equal(t, c.mode, status.Access)

@@ -66,7 +66,8 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 	root.SetFlagErrorFunc(explainFlag)
 	root.PersistentFlags().String(configSetting, "", "read settings from this YAML `file`")
 	commandline.AddGroup(root, "Commands for users", newDev(), newLock(environment),
-		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newHistory(), newWatch(), newSessions())
+		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newHistory(), newWatch(), newSessions(),
+		newUI())
 	commandline.AddGroup(root, "Commands for operators",
 		newRevoke(), newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover(),
 		newAccess())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -48,32 +49,7 @@ func viewMembers(ctx context.Context, reached *client.Client, timeout time.Durat
 	return view, found, denialOf(all)
 }
 
-// health is what a view knows of a member.
-type health int
-
-const (
-	memberSilent health = iota
-	memberHealthy
-	// memberUncertain lasts for an election timeout after a member has failed, or after a new leader has presumed it
-	// alive, and for as long as a member receives its first snapshot.
-	memberUncertain
-)
-
-func (v memberView) health(id raft.ID) health {
-	unreached := v.isUnreached(id)
-	progress, known := v.progress(id)
-	switch {
-	case known && !progress.Active, !known && unreached:
-		return memberSilent
-	case known && (unreached || progress.Match == 0 || progress.Full):
-		return memberUncertain
-	}
-	return memberHealthy
-}
-
-func (v memberView) isUnreached(id raft.ID) bool {
-	return slices.ContainsFunc(v.Unreached, func(u server.Unreached) bool { return u.Member == id })
-}
+func (v memberView) health(id raft.ID) overview.Health { return overview.HealthOf(id, v.Inspected) }
 
 func (v memberView) progress(id raft.ID) (server.Progress, bool) {
 	at := slices.IndexFunc(v.Members, func(p server.Progress) bool { return p.Member == id })
@@ -92,12 +68,7 @@ func (v memberView) member(id raft.ID) (raft.Member, bool) {
 	return all[at], true
 }
 
-func (v memberView) voters() (ids []raft.ID) {
-	for _, m := range v.Node.Membership.Members {
-		ids = append(ids, m.ID)
-	}
-	return ids
-}
+func (v memberView) voters() []raft.ID { return overview.Voters(v.Inspected) }
 
 // votersAfter returns the voters after a change, once the added members have caught up.
 func (v memberView) votersAfter(change raft.Change) []raft.ID {
@@ -111,19 +82,16 @@ func (v memberView) votersAfter(change raft.Change) []raft.ID {
 }
 
 // down returns those of the members that can't be counted on. A member that is yet to be added is presumed healthy.
-func (v memberView) down(members []raft.ID) (ids []number) {
+func (v memberView) down(members []raft.ID) (ids []raft.ID) {
 	for _, id := range members {
-		if v.health(id) != memberHealthy {
-			ids = append(ids, number(id))
+		if v.health(id) != overview.Healthy {
+			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// spare returns how many more of these voters may fail. It is negative if no majority of them is healthy.
-func (v memberView) spare(voters []raft.ID) int {
-	return len(voters) - len(v.down(voters)) - (len(voters)/2 + 1)
-}
+func (v memberView) spare(voters []raft.ID) int { return overview.Spare(voters, v.Inspected) }
 
 // spareWarning returns the warning for a change of the voters that leaves no spare one, and "" for any other change.
 func (v memberView) spareWarning(change raft.Change) string {
@@ -133,7 +101,7 @@ func (v memberView) spareWarning(change raft.Change) string {
 	}
 	parts := []string{fmt.Sprintf("warning: this change leaves no spare voter: with the voters %v, one more failure stops the cluster", voters)}
 	if down := v.down(voters); len(down) > 0 {
-		parts = append(parts, "the leader does not hear "+listed(down))
+		parts = append(parts, "the leader does not hear "+overview.Listed(down))
 		if len(change.Remove) == 0 {
 			parts = append(parts, "remove a dead member first, as lockd member replace does")
 		}

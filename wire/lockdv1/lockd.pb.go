@@ -125,7 +125,7 @@ func (x HoldResponse_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use HoldResponse_State.Descriptor instead.
 func (HoldResponse_State) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21, 0}
 }
 
 type TicketRequest_Action int32
@@ -177,7 +177,7 @@ func (x TicketRequest_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketRequest_Action.Descriptor instead.
 func (TicketRequest_Action) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23, 0}
 }
 
 // A second enum with the name State would change the name of the first in the OpenAPI document.
@@ -244,7 +244,7 @@ func (x TicketResponse_Standing) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TicketResponse_Standing.Descriptor instead.
 func (TicketResponse_Standing) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25, 0}
 }
 
 // The numbers never change. Up to 2 they are successes; the others changed nothing.
@@ -386,7 +386,7 @@ func (x Result_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Result_Status.Descriptor instead.
 func (Result_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36, 0}
 }
 
 // All but UNKNOWN mean: not executed.
@@ -454,7 +454,7 @@ func (x Refusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Reason.Descriptor instead.
 func (Refusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38, 0}
 }
 
 // Why access rules have refused a call.
@@ -511,7 +511,7 @@ func (x Refusal_Denial) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refusal_Denial.Descriptor instead.
 func (Refusal_Denial) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34, 1}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38, 1}
 }
 
 type StatusResponse_Role int32
@@ -566,7 +566,7 @@ func (x StatusResponse_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StatusResponse_Role.Descriptor instead.
 func (StatusResponse_Role) EnumDescriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48, 0}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52, 0}
 }
 
 // AcquireStrictRequest has the fields of an AcquireRequest, and those that later releases have added.
@@ -1034,9 +1034,13 @@ type WhoAmIResponse struct {
 	Truncated bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	Manage    bool `protobuf:"varint,8,opt,name=manage,proto3" json:"manage,omitempty"`
 	// The quotas of the identity. Zero sets no limit.
-	MaxSessions   uint32 `protobuf:"varint,9,opt,name=max_sessions,json=maxSessions,proto3" json:"max_sessions,omitempty"`
-	MaxLocks      uint32 `protobuf:"varint,10,opt,name=max_locks,json=maxLocks,proto3" json:"max_locks,omitempty"`
-	MaxWaiters    uint32 `protobuf:"varint,11,opt,name=max_waiters,json=maxWaiters,proto3" json:"max_waiters,omitempty"`
+	MaxSessions uint32 `protobuf:"varint,9,opt,name=max_sessions,json=maxSessions,proto3" json:"max_sessions,omitempty"`
+	MaxLocks    uint32 `protobuf:"varint,10,opt,name=max_locks,json=maxLocks,proto3" json:"max_locks,omitempty"`
+	MaxWaiters  uint32 `protobuf:"varint,11,opt,name=max_waiters,json=maxWaiters,proto3" json:"max_waiters,omitempty"`
+	// The exact names on which the caller has each right, beside the prefixes. They count towards the 256.
+	LockNames     []string `protobuf:"bytes,12,rep,name=lock_names,json=lockNames,proto3" json:"lock_names,omitempty"`
+	SeeNames      []string `protobuf:"bytes,13,rep,name=see_names,json=seeNames,proto3" json:"see_names,omitempty"`
+	RevokeNames   []string `protobuf:"bytes,14,rep,name=revoke_names,json=revokeNames,proto3" json:"revoke_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1148,6 +1152,325 @@ func (x *WhoAmIResponse) GetMaxWaiters() uint32 {
 	return 0
 }
 
+func (x *WhoAmIResponse) GetLockNames() []string {
+	if x != nil {
+		return x.LockNames
+	}
+	return nil
+}
+
+func (x *WhoAmIResponse) GetSeeNames() []string {
+	if x != nil {
+		return x.SeeNames
+	}
+	return nil
+}
+
+func (x *WhoAmIResponse) GetRevokeNames() []string {
+	if x != nil {
+		return x.RevokeNames
+	}
+	return nil
+}
+
+type OverviewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OverviewRequest) Reset() {
+	*x = OverviewRequest{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewRequest) ProtoMessage() {}
+
+func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
+func (*OverviewRequest) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+}
+
+type OverviewResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Members []*MemberOverview      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// What an operator should know about the members, as sentences for people.
+	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The same about access rules, the keys of issuers, and the identities below.
+	AccessWarnings []string `protobuf:"bytes,3,rep,name=access_warnings,json=accessWarnings,proto3" json:"access_warnings,omitempty"`
+	// How many warnings about rules and keys are left out, because the caller may not see all names.
+	HiddenWarnings uint32 `protobuf:"varint,4,opt,name=hidden_warnings,json=hiddenWarnings,proto3" json:"hidden_warnings,omitempty"`
+	// Up to 500 identities that are in use, the most urgent first. Only the caller's own, unless it may see all names.
+	Identities     []*IdentityUsage `protobuf:"bytes,5,rep,name=identities,proto3" json:"identities,omitempty"`
+	MoreIdentities bool             `protobuf:"varint,6,opt,name=more_identities,json=moreIdentities,proto3" json:"more_identities,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *OverviewResponse) Reset() {
+	*x = OverviewResponse{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewResponse) ProtoMessage() {}
+
+func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
+func (*OverviewResponse) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *OverviewResponse) GetMembers() []*MemberOverview {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetAccessWarnings() []string {
+	if x != nil {
+		return x.AccessWarnings
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetHiddenWarnings() uint32 {
+	if x != nil {
+		return x.HiddenWarnings
+	}
+	return 0
+}
+
+func (x *OverviewResponse) GetIdentities() []*IdentityUsage {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetMoreIdentities() bool {
+	if x != nil {
+		return x.MoreIdentities
+	}
+	return false
+}
+
+type MemberOverview struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Where the other members reach it, as host:port. Empty: not known.
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// Absent: it has not answered.
+	Status        *StatusResponse `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberOverview) Reset() {
+	*x = MemberOverview{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberOverview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberOverview) ProtoMessage() {}
+
+func (x *MemberOverview) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberOverview.ProtoReflect.Descriptor instead.
+func (*MemberOverview) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MemberOverview) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *MemberOverview) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *MemberOverview) GetStatus() *StatusResponse {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+// IdentityUsage is what one identity has, and what it may have.
+type IdentityUsage struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Identity string                 `protobuf:"bytes,1,opt,name=identity,proto3" json:"identity,omitempty"`
+	Sessions uint32                 `protobuf:"varint,2,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	Locks    uint32                 `protobuf:"varint,3,opt,name=locks,proto3" json:"locks,omitempty"`
+	Waiters  uint32                 `protobuf:"varint,4,opt,name=waiters,proto3" json:"waiters,omitempty"`
+	// Zero sets no limit.
+	MaxSessions uint32 `protobuf:"varint,5,opt,name=max_sessions,json=maxSessions,proto3" json:"max_sessions,omitempty"`
+	MaxLocks    uint32 `protobuf:"varint,6,opt,name=max_locks,json=maxLocks,proto3" json:"max_locks,omitempty"`
+	MaxWaiters  uint32 `protobuf:"varint,7,opt,name=max_waiters,json=maxWaiters,proto3" json:"max_waiters,omitempty"`
+	// When the first of its certificates or JWTs in use expires. Absent: never, or not known.
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// It uses a certificate that should have been renewed.
+	Expiring      bool `protobuf:"varint,9,opt,name=expiring,proto3" json:"expiring,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IdentityUsage) Reset() {
+	*x = IdentityUsage{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IdentityUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IdentityUsage) ProtoMessage() {}
+
+func (x *IdentityUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IdentityUsage.ProtoReflect.Descriptor instead.
+func (*IdentityUsage) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *IdentityUsage) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *IdentityUsage) GetSessions() uint32 {
+	if x != nil {
+		return x.Sessions
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetLocks() uint32 {
+	if x != nil {
+		return x.Locks
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetWaiters() uint32 {
+	if x != nil {
+		return x.Waiters
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetMaxSessions() uint32 {
+	if x != nil {
+		return x.MaxSessions
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetMaxLocks() uint32 {
+	if x != nil {
+		return x.MaxLocks
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetMaxWaiters() uint32 {
+	if x != nil {
+		return x.MaxWaiters
+	}
+	return 0
+}
+
+func (x *IdentityUsage) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *IdentityUsage) GetExpiring() bool {
+	if x != nil {
+		return x.Expiring
+	}
+	return false
+}
+
 type HistoryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1159,7 +1482,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1171,7 +1494,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[7]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1184,7 +1507,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{7}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HistoryRequest) GetName() string {
@@ -1216,7 +1539,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1228,7 +1551,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[8]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1241,7 +1564,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{8}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HistoryResponse) GetGrants() []*Grant {
@@ -1292,14 +1615,16 @@ type Grant struct {
 	Seats  uint32 `protobuf:"varint,10,opt,name=seats,proto3" json:"seats,omitempty"`
 	Shared bool   `protobuf:"varint,11,opt,name=shared,proto3" json:"shared,omitempty"`
 	// The seat that the holder of a semaphore has, from 1. Else zero.
-	Seat          uint32 `protobuf:"varint,12,opt,name=seat,proto3" json:"seat,omitempty"`
+	Seat uint32 `protobuf:"varint,12,opt,name=seat,proto3" json:"seat,omitempty"`
+	// As in Lock.
+	Identity      string `protobuf:"bytes,13,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1311,7 +1636,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[9]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1324,7 +1649,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{9}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Grant) GetToken() uint64 {
@@ -1411,6 +1736,13 @@ func (x *Grant) GetSeat() uint32 {
 	return 0
 }
 
+func (x *Grant) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty: all locks.
@@ -1423,7 +1755,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1435,7 +1767,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[10]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1448,7 +1780,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{10}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WatchRequest) GetPrefix() string {
@@ -1474,7 +1806,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1486,7 +1818,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[11]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1499,7 +1831,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{11}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WatchResponse) GetEvents() []*Event {
@@ -1556,14 +1888,16 @@ type Event struct {
 	Seats  uint32 `protobuf:"varint,17,opt,name=seats,proto3" json:"seats,omitempty"`
 	Shared bool   `protobuf:"varint,18,opt,name=shared,proto3" json:"shared,omitempty"`
 	// The seat that the holder of a semaphore has, from 1. Else zero.
-	Seat          uint32 `protobuf:"varint,19,opt,name=seat,proto3" json:"seat,omitempty"`
+	Seat uint32 `protobuf:"varint,19,opt,name=seat,proto3" json:"seat,omitempty"`
+	// As in Lock. Empty for a waiter.
+	Identity      string `protobuf:"bytes,20,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1575,7 +1909,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[12]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1588,7 +1922,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{12}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Event) GetKind() string {
@@ -1724,6 +2058,13 @@ func (x *Event) GetSeat() uint32 {
 	return 0
 }
 
+func (x *Event) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
 type InitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A token of an earlier cluster, which all new tokens must exceed. Zero: there was none.
@@ -1734,7 +2075,7 @@ type InitRequest struct {
 
 func (x *InitRequest) Reset() {
 	*x = InitRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +2087,7 @@ func (x *InitRequest) String() string {
 func (*InitRequest) ProtoMessage() {}
 
 func (x *InitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[13]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +2100,7 @@ func (x *InitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitRequest.ProtoReflect.Descriptor instead.
 func (*InitRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{13}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *InitRequest) GetAbove() uint64 {
@@ -1779,7 +2120,7 @@ type InitResponse struct {
 
 func (x *InitResponse) Reset() {
 	*x = InitResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1791,7 +2132,7 @@ func (x *InitResponse) String() string {
 func (*InitResponse) ProtoMessage() {}
 
 func (x *InitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[14]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1804,7 +2145,7 @@ func (x *InitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitResponse.ProtoReflect.Descriptor instead.
 func (*InitResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{14}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *InitResponse) GetLastToken() uint64 {
@@ -1836,7 +2177,7 @@ type HoldRequest struct {
 
 func (x *HoldRequest) Reset() {
 	*x = HoldRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +2189,7 @@ func (x *HoldRequest) String() string {
 func (*HoldRequest) ProtoMessage() {}
 
 func (x *HoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[15]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +2202,7 @@ func (x *HoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
 func (*HoldRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{15}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HoldRequest) GetName() string {
@@ -1922,7 +2263,7 @@ type UnholdRequest struct {
 
 func (x *UnholdRequest) Reset() {
 	*x = UnholdRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2275,7 @@ func (x *UnholdRequest) String() string {
 func (*UnholdRequest) ProtoMessage() {}
 
 func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[16]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2288,7 @@ func (x *UnholdRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnholdRequest.ProtoReflect.Descriptor instead.
 func (*UnholdRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{16}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UnholdRequest) GetTicket() uint64 {
@@ -1976,7 +2317,7 @@ type HoldResponse struct {
 
 func (x *HoldResponse) Reset() {
 	*x = HoldResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2329,7 @@ func (x *HoldResponse) String() string {
 func (*HoldResponse) ProtoMessage() {}
 
 func (x *HoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[17]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2342,7 @@ func (x *HoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldResponse.ProtoReflect.Descriptor instead.
 func (*HoldResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{17}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HoldResponse) GetState() HoldResponse_State {
@@ -2059,7 +2400,7 @@ type HoldBatchRequest struct {
 
 func (x *HoldBatchRequest) Reset() {
 	*x = HoldBatchRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2412,7 @@ func (x *HoldBatchRequest) String() string {
 func (*HoldBatchRequest) ProtoMessage() {}
 
 func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[18]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2425,7 @@ func (x *HoldBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchRequest.ProtoReflect.Descriptor instead.
 func (*HoldBatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{18}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *HoldBatchRequest) GetTickets() []*TicketRequest {
@@ -2129,7 +2470,7 @@ type TicketRequest struct {
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2482,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[19]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2495,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{19}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TicketRequest) GetName() string {
@@ -2260,7 +2601,7 @@ type HoldBatchResponse struct {
 
 func (x *HoldBatchResponse) Reset() {
 	*x = HoldBatchResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2613,7 @@ func (x *HoldBatchResponse) String() string {
 func (*HoldBatchResponse) ProtoMessage() {}
 
 func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[20]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2626,7 @@ func (x *HoldBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldBatchResponse.ProtoReflect.Descriptor instead.
 func (*HoldBatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{20}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *HoldBatchResponse) GetTickets() []*TicketResponse {
@@ -2329,7 +2670,7 @@ type TicketResponse struct {
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2341,7 +2682,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[21]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2354,7 +2695,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{21}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TicketResponse) GetState() TicketResponse_Standing {
@@ -2447,7 +2788,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2800,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[22]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2813,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{22}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClientFrame) GetCalls() []*Call {
@@ -2489,8 +2830,7 @@ func (x *ClientFrame) GetCredential() string {
 	return ""
 }
 
-// Call is one request on a Connect stream. SaveSnapshot is not among them: a snapshot does
-// not fit into a frame.
+// Call is one request on a Connect stream. SaveSnapshot, Watch and Overview are not among them.
 type Call struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Chosen by the client, fresh for each call of the stream; the Reply carries it back.
@@ -2527,7 +2867,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2539,7 +2879,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[23]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2552,7 +2892,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{23}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2929,7 +3269,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2941,7 +3281,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[24]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2954,7 +3294,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{24}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ServerFrame) GetReplies() []*Reply {
@@ -2992,7 +3332,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3004,7 +3344,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[25]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3017,7 +3357,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{25}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -3280,7 +3620,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3632,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[26]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3645,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{26}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OpenSessionRequest) GetTtl() *durationpb.Duration {
@@ -3342,7 +3682,7 @@ type RenewSessionRequest struct {
 
 func (x *RenewSessionRequest) Reset() {
 	*x = RenewSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3354,7 +3694,7 @@ func (x *RenewSessionRequest) String() string {
 func (*RenewSessionRequest) ProtoMessage() {}
 
 func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[27]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3367,7 +3707,7 @@ func (x *RenewSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSessionRequest.ProtoReflect.Descriptor instead.
 func (*RenewSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{27}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RenewSessionRequest) GetSession() uint64 {
@@ -3395,7 +3735,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3747,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[28]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3760,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{28}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CloseSessionRequest) GetSession() uint64 {
@@ -3462,7 +3802,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3474,7 +3814,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[29]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3487,7 +3827,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{29}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AcquireRequest) GetName() string {
@@ -3558,7 +3898,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3570,7 +3910,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[30]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3583,7 +3923,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{30}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReleaseRequest) GetName() string {
@@ -3643,7 +3983,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3655,7 +3995,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[31]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3668,7 +4008,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{31}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CancelRequest) GetSession() uint64 {
@@ -3732,7 +4072,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +4084,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[32]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +4097,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{32}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Result) GetStatus() Result_Status {
@@ -3847,7 +4187,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +4199,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[33]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +4212,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{33}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Notices) GetRevocations() []*Revocation {
@@ -3906,7 +4246,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4258,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[34]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4271,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{34}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Refusal) GetCause() isRefusal_Cause {
@@ -4027,7 +4367,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4039,7 +4379,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[35]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4052,7 +4392,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{35}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -4089,7 +4429,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4441,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[36]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4454,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{36}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CheckRequest) GetName() string {
@@ -4153,7 +4493,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4165,7 +4505,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[37]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4178,7 +4518,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{37}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckResponse) GetValid() bool {
@@ -4224,7 +4564,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4236,7 +4576,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[38]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4249,7 +4589,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{38}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ShowRequest) GetName() string {
@@ -4301,7 +4641,7 @@ type ShowResponse struct {
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4313,7 +4653,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[39]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4326,7 +4666,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{39}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ShowResponse) GetLock() *Lock {
@@ -4393,7 +4733,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4745,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[40]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4758,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{40}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -4465,7 +4805,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4477,7 +4817,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[41]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4490,7 +4830,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{41}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListResponse) GetLocks() []*Lock {
@@ -4542,7 +4882,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4554,7 +4894,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[42]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4567,7 +4907,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{42}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListSessionsRequest) GetAfter() uint64 {
@@ -4603,7 +4943,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4955,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[43]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4968,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{43}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -4686,15 +5026,17 @@ type Lock struct {
 	// The seat that the holder of a semaphore has, from 1. Else zero.
 	Seat uint32 `protobuf:"varint,15,opt,name=seat,proto3" json:"seat,omitempty"`
 	// The place of this grant, and how many grants the lock has. Both are zero for an exclusive lock.
-	Place         uint64 `protobuf:"varint,16,opt,name=place,proto3" json:"place,omitempty"`
-	Holders       uint32 `protobuf:"varint,17,opt,name=holders,proto3" json:"holders,omitempty"`
+	Place   uint64 `protobuf:"varint,16,opt,name=place,proto3" json:"place,omitempty"`
+	Holders uint32 `protobuf:"varint,17,opt,name=holders,proto3" json:"holders,omitempty"`
+	// The identity that the grant belongs to. Empty: its session was opened without access rules.
+	Identity      string `protobuf:"bytes,18,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +5048,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[44]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +5061,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{44}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Lock) GetName() string {
@@ -4841,6 +5183,13 @@ func (x *Lock) GetHolders() uint32 {
 	return 0
 }
 
+func (x *Lock) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
 // Waiter is one place in a lock's queue.
 type Waiter struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -4860,7 +5209,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +5221,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[45]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +5234,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{45}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Waiter) GetPlace() uint64 {
@@ -4957,7 +5306,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4969,7 +5318,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[46]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4982,7 +5331,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{46}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Session) GetSession() uint64 {
@@ -5042,7 +5391,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5054,7 +5403,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[47]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5067,7 +5416,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{47}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{51}
 }
 
 type StatusResponse struct {
@@ -5144,7 +5493,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5505,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[48]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5518,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{48}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StatusResponse) GetId() uint64 {
@@ -5445,7 +5794,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5457,7 +5806,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[49]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5470,7 +5819,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{49}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -5507,7 +5856,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5519,7 +5868,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[50]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5532,7 +5881,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{50}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -5570,7 +5919,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5582,7 +5931,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[51]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5595,7 +5944,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{51}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Member) GetId() uint64 {
@@ -5638,7 +5987,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5650,7 +5999,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[52]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5663,7 +6012,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{52}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -5753,7 +6102,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5765,7 +6114,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5778,7 +6127,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -5847,7 +6196,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +6208,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +6221,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -5892,7 +6241,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +6253,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +6266,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -5941,7 +6290,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6302,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6315,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -6001,7 +6350,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6013,7 +6362,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6026,7 +6375,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -6051,7 +6400,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6412,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6425,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{62}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -6102,7 +6451,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6463,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6476,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{59}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -6232,7 +6581,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\aat_most\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06atMost\x12\x14\n" +
 	"\x05place\x18\a \x01(\x04R\x05place\"\x15\n" +
 	"\x13DisableRulesRequest\"\x0f\n" +
-	"\rWhoAmIRequest\"\xba\x02\n" +
+	"\rWhoAmIRequest\"\x99\x03\n" +
 	"\x0eWhoAmIResponse\x12\x1a\n" +
 	"\bidentity\x18\x01 \x01(\tR\bidentity\x12\x1b\n" +
 	"\thas_rules\x18\x02 \x01(\bR\bhasRules\x12\x1a\n" +
@@ -6246,7 +6595,37 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\tmax_locks\x18\n" +
 	" \x01(\rR\bmaxLocks\x12\x1f\n" +
 	"\vmax_waiters\x18\v \x01(\rR\n" +
-	"maxWaiters\":\n" +
+	"maxWaiters\x12\x1d\n" +
+	"\n" +
+	"lock_names\x18\f \x03(\tR\tlockNames\x12\x1b\n" +
+	"\tsee_names\x18\r \x03(\tR\bseeNames\x12!\n" +
+	"\frevoke_names\x18\x0e \x03(\tR\vrevokeNames\"\x11\n" +
+	"\x0fOverviewRequest\"\x96\x02\n" +
+	"\x10OverviewResponse\x122\n" +
+	"\amembers\x18\x01 \x03(\v2\x18.lockd.v1.MemberOverviewR\amembers\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12'\n" +
+	"\x0faccess_warnings\x18\x03 \x03(\tR\x0eaccessWarnings\x12'\n" +
+	"\x0fhidden_warnings\x18\x04 \x01(\rR\x0ehiddenWarnings\x127\n" +
+	"\n" +
+	"identities\x18\x05 \x03(\v2\x17.lockd.v1.IdentityUsageR\n" +
+	"identities\x12'\n" +
+	"\x0fmore_identities\x18\x06 \x01(\bR\x0emoreIdentities\"l\n" +
+	"\x0eMemberOverview\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x120\n" +
+	"\x06status\x18\x03 \x01(\v2\x18.lockd.v1.StatusResponseR\x06status\"\xaf\x02\n" +
+	"\rIdentityUsage\x12\x1a\n" +
+	"\bidentity\x18\x01 \x01(\tR\bidentity\x12\x1a\n" +
+	"\bsessions\x18\x02 \x01(\rR\bsessions\x12\x14\n" +
+	"\x05locks\x18\x03 \x01(\rR\x05locks\x12\x18\n" +
+	"\awaiters\x18\x04 \x01(\rR\awaiters\x12!\n" +
+	"\fmax_sessions\x18\x05 \x01(\rR\vmaxSessions\x12\x1b\n" +
+	"\tmax_locks\x18\x06 \x01(\rR\bmaxLocks\x12\x1f\n" +
+	"\vmax_waiters\x18\a \x01(\rR\n" +
+	"maxWaiters\x129\n" +
+	"\n" +
+	"expires_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x1a\n" +
+	"\bexpiring\x18\t \x01(\bR\bexpiring\":\n" +
 	"\x0eHistoryRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05local\x18\x02 \x01(\bR\x05local\"\xd1\x01\n" +
@@ -6254,7 +6633,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06grants\x18\x01 \x03(\v2\x0f.lockd.v1.GrantR\x06grants\x126\n" +
 	"\x17complete_after_revision\x18\x02 \x01(\x04R\x15completeAfterRevision\x12A\n" +
 	"\x0ecomplete_after\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rcompleteAfter\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"\xbf\x03\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\"\xdb\x03\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x14\n" +
@@ -6271,13 +6650,14 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05seats\x18\n" +
 	" \x01(\rR\x05seats\x12\x16\n" +
 	"\x06shared\x18\v \x01(\bR\x06shared\x12\x12\n" +
-	"\x04seat\x18\f \x01(\rR\x04seatB\r\n" +
+	"\x04seat\x18\f \x01(\rR\x04seat\x12\x1a\n" +
+	"\bidentity\x18\r \x01(\tR\bidentityB\r\n" +
 	"\v_revocation\">\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"8\n" +
 	"\rWatchResponse\x12'\n" +
-	"\x06events\x18\x01 \x03(\v2\x0f.lockd.v1.EventR\x06events\"\xd8\x04\n" +
+	"\x06events\x18\x01 \x03(\v2\x0f.lockd.v1.EventR\x06events\"\xf4\x04\n" +
 	"\x05Event\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
@@ -6301,7 +6681,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"revocation\x88\x01\x01\x12\x14\n" +
 	"\x05seats\x18\x11 \x01(\rR\x05seats\x12\x16\n" +
 	"\x06shared\x18\x12 \x01(\bR\x06shared\x12\x12\n" +
-	"\x04seat\x18\x13 \x01(\rR\x04seatB\r\n" +
+	"\x04seat\x18\x13 \x01(\rR\x04seat\x12\x1a\n" +
+	"\bidentity\x18\x14 \x01(\tR\bidentityB\r\n" +
 	"\v_revocation\"#\n" +
 	"\vInitRequest\x12\x14\n" +
 	"\x05above\x18\x01 \x01(\x04R\x05above\"-\n" +
@@ -6606,7 +6987,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x14ListSessionsResponse\x12-\n" +
 	"\bsessions\x18\x01 \x03(\v2\x11.lockd.v1.SessionR\bsessions\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"\xaf\x04\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xcb\x04\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x18\n" +
@@ -6628,7 +7009,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06shared\x18\x0e \x01(\bR\x06shared\x12\x12\n" +
 	"\x04seat\x18\x0f \x01(\rR\x04seat\x12\x14\n" +
 	"\x05place\x18\x10 \x01(\x04R\x05place\x12\x18\n" +
-	"\aholders\x18\x11 \x01(\rR\aholdersB\r\n" +
+	"\aholders\x18\x11 \x01(\rR\aholders\x12\x1a\n" +
+	"\bidentity\x18\x12 \x01(\tR\bidentityB\r\n" +
 	"\v_revocation\"\xde\x01\n" +
 	"\x06Waiter\x12\x14\n" +
 	"\x05place\x18\x01 \x01(\x04R\x05place\x12\x18\n" +
@@ -6773,7 +7155,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05Holds\x12J\n" +
 	"\x04Hold\x12\x15.lockd.v1.HoldRequest\x1a\x16.lockd.v1.HoldResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/hold\x12P\n" +
 	"\x06Unhold\x12\x17.lockd.v1.UnholdRequest\x1a\x16.lockd.v1.HoldResponse\"\x15\x82\xd3\xe4\x93\x02\x0f:\x01*\"\n" +
-	"/v1/unhold2\xa3\x05\n" +
+	"/v1/unhold2\xfc\x05\n" +
 	"\n" +
 	"Operations\x12J\n" +
 	"\x04Init\x12\x15.lockd.v1.InitRequest\x1a\x16.lockd.v1.InitResponse\"\x13\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/init\x12Y\n" +
@@ -6784,7 +7166,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\aHistory\x12\x18.lockd.v1.HistoryRequest\x1a\x19.lockd.v1.HistoryResponse\"\x13\x82\xd3\xe4\x93\x02\r\x12\v/v2/history\x12:\n" +
 	"\x05Watch\x12\x16.lockd.v1.WatchRequest\x1a\x17.lockd.v1.WatchResponse0\x01\x12O\n" +
 	"\x06WhoAmI\x12\x17.lockd.v1.WhoAmIRequest\x1a\x18.lockd.v1.WhoAmIResponse\"\x12\x82\xd3\xe4\x93\x02\f\x12\n" +
-	"/v2/whoami\x12]\n" +
+	"/v2/whoami\x12W\n" +
+	"\bOverview\x12\x19.lockd.v1.OverviewRequest\x1a\x1a.lockd.v1.OverviewResponse\"\x14\x82\xd3\xe4\x93\x02\x0e\x12\f/v2/overview\x12]\n" +
 	"\fDisableRules\x12\x1d.lockd.v1.DisableRulesRequest\x1a\x10.lockd.v1.Result\"\x1c\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/v2/disable-rulesB\x1cZ\x1alockd/wire/lockdv1;lockdv1b\x06proto3"
 
 var (
@@ -6800,7 +7183,7 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 }
 
 var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
 	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
@@ -6816,231 +7199,241 @@ var file_lockd_v1_lockd_proto_goTypes = []any{
 	(*DisableRulesRequest)(nil),    // 11: lockd.v1.DisableRulesRequest
 	(*WhoAmIRequest)(nil),          // 12: lockd.v1.WhoAmIRequest
 	(*WhoAmIResponse)(nil),         // 13: lockd.v1.WhoAmIResponse
-	(*HistoryRequest)(nil),         // 14: lockd.v1.HistoryRequest
-	(*HistoryResponse)(nil),        // 15: lockd.v1.HistoryResponse
-	(*Grant)(nil),                  // 16: lockd.v1.Grant
-	(*WatchRequest)(nil),           // 17: lockd.v1.WatchRequest
-	(*WatchResponse)(nil),          // 18: lockd.v1.WatchResponse
-	(*Event)(nil),                  // 19: lockd.v1.Event
-	(*InitRequest)(nil),            // 20: lockd.v1.InitRequest
-	(*InitResponse)(nil),           // 21: lockd.v1.InitResponse
-	(*HoldRequest)(nil),            // 22: lockd.v1.HoldRequest
-	(*UnholdRequest)(nil),          // 23: lockd.v1.UnholdRequest
-	(*HoldResponse)(nil),           // 24: lockd.v1.HoldResponse
-	(*HoldBatchRequest)(nil),       // 25: lockd.v1.HoldBatchRequest
-	(*TicketRequest)(nil),          // 26: lockd.v1.TicketRequest
-	(*HoldBatchResponse)(nil),      // 27: lockd.v1.HoldBatchResponse
-	(*TicketResponse)(nil),         // 28: lockd.v1.TicketResponse
-	(*ClientFrame)(nil),            // 29: lockd.v1.ClientFrame
-	(*Call)(nil),                   // 30: lockd.v1.Call
-	(*ServerFrame)(nil),            // 31: lockd.v1.ServerFrame
-	(*Reply)(nil),                  // 32: lockd.v1.Reply
-	(*OpenSessionRequest)(nil),     // 33: lockd.v1.OpenSessionRequest
-	(*RenewSessionRequest)(nil),    // 34: lockd.v1.RenewSessionRequest
-	(*CloseSessionRequest)(nil),    // 35: lockd.v1.CloseSessionRequest
-	(*AcquireRequest)(nil),         // 36: lockd.v1.AcquireRequest
-	(*ReleaseRequest)(nil),         // 37: lockd.v1.ReleaseRequest
-	(*CancelRequest)(nil),          // 38: lockd.v1.CancelRequest
-	(*Result)(nil),                 // 39: lockd.v1.Result
-	(*Notices)(nil),                // 40: lockd.v1.Notices
-	(*Refusal)(nil),                // 41: lockd.v1.Refusal
-	(*Failure)(nil),                // 42: lockd.v1.Failure
-	(*CheckRequest)(nil),           // 43: lockd.v1.CheckRequest
-	(*CheckResponse)(nil),          // 44: lockd.v1.CheckResponse
-	(*ShowRequest)(nil),            // 45: lockd.v1.ShowRequest
-	(*ShowResponse)(nil),           // 46: lockd.v1.ShowResponse
-	(*ListRequest)(nil),            // 47: lockd.v1.ListRequest
-	(*ListResponse)(nil),           // 48: lockd.v1.ListResponse
-	(*ListSessionsRequest)(nil),    // 49: lockd.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),   // 50: lockd.v1.ListSessionsResponse
-	(*Lock)(nil),                   // 51: lockd.v1.Lock
-	(*Waiter)(nil),                 // 52: lockd.v1.Waiter
-	(*Session)(nil),                // 53: lockd.v1.Session
-	(*StatusRequest)(nil),          // 54: lockd.v1.StatusRequest
-	(*StatusResponse)(nil),         // 55: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 56: lockd.v1.Link
-	(*Unreached)(nil),              // 57: lockd.v1.Unreached
-	(*Member)(nil),                 // 58: lockd.v1.Member
-	(*Counts)(nil),                 // 59: lockd.v1.Counts
-	(*Progress)(nil),               // 60: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 61: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 62: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 63: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 64: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 65: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 66: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 67: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 68: google.protobuf.Timestamp
+	(*OverviewRequest)(nil),        // 14: lockd.v1.OverviewRequest
+	(*OverviewResponse)(nil),       // 15: lockd.v1.OverviewResponse
+	(*MemberOverview)(nil),         // 16: lockd.v1.MemberOverview
+	(*IdentityUsage)(nil),          // 17: lockd.v1.IdentityUsage
+	(*HistoryRequest)(nil),         // 18: lockd.v1.HistoryRequest
+	(*HistoryResponse)(nil),        // 19: lockd.v1.HistoryResponse
+	(*Grant)(nil),                  // 20: lockd.v1.Grant
+	(*WatchRequest)(nil),           // 21: lockd.v1.WatchRequest
+	(*WatchResponse)(nil),          // 22: lockd.v1.WatchResponse
+	(*Event)(nil),                  // 23: lockd.v1.Event
+	(*InitRequest)(nil),            // 24: lockd.v1.InitRequest
+	(*InitResponse)(nil),           // 25: lockd.v1.InitResponse
+	(*HoldRequest)(nil),            // 26: lockd.v1.HoldRequest
+	(*UnholdRequest)(nil),          // 27: lockd.v1.UnholdRequest
+	(*HoldResponse)(nil),           // 28: lockd.v1.HoldResponse
+	(*HoldBatchRequest)(nil),       // 29: lockd.v1.HoldBatchRequest
+	(*TicketRequest)(nil),          // 30: lockd.v1.TicketRequest
+	(*HoldBatchResponse)(nil),      // 31: lockd.v1.HoldBatchResponse
+	(*TicketResponse)(nil),         // 32: lockd.v1.TicketResponse
+	(*ClientFrame)(nil),            // 33: lockd.v1.ClientFrame
+	(*Call)(nil),                   // 34: lockd.v1.Call
+	(*ServerFrame)(nil),            // 35: lockd.v1.ServerFrame
+	(*Reply)(nil),                  // 36: lockd.v1.Reply
+	(*OpenSessionRequest)(nil),     // 37: lockd.v1.OpenSessionRequest
+	(*RenewSessionRequest)(nil),    // 38: lockd.v1.RenewSessionRequest
+	(*CloseSessionRequest)(nil),    // 39: lockd.v1.CloseSessionRequest
+	(*AcquireRequest)(nil),         // 40: lockd.v1.AcquireRequest
+	(*ReleaseRequest)(nil),         // 41: lockd.v1.ReleaseRequest
+	(*CancelRequest)(nil),          // 42: lockd.v1.CancelRequest
+	(*Result)(nil),                 // 43: lockd.v1.Result
+	(*Notices)(nil),                // 44: lockd.v1.Notices
+	(*Refusal)(nil),                // 45: lockd.v1.Refusal
+	(*Failure)(nil),                // 46: lockd.v1.Failure
+	(*CheckRequest)(nil),           // 47: lockd.v1.CheckRequest
+	(*CheckResponse)(nil),          // 48: lockd.v1.CheckResponse
+	(*ShowRequest)(nil),            // 49: lockd.v1.ShowRequest
+	(*ShowResponse)(nil),           // 50: lockd.v1.ShowResponse
+	(*ListRequest)(nil),            // 51: lockd.v1.ListRequest
+	(*ListResponse)(nil),           // 52: lockd.v1.ListResponse
+	(*ListSessionsRequest)(nil),    // 53: lockd.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),   // 54: lockd.v1.ListSessionsResponse
+	(*Lock)(nil),                   // 55: lockd.v1.Lock
+	(*Waiter)(nil),                 // 56: lockd.v1.Waiter
+	(*Session)(nil),                // 57: lockd.v1.Session
+	(*StatusRequest)(nil),          // 58: lockd.v1.StatusRequest
+	(*StatusResponse)(nil),         // 59: lockd.v1.StatusResponse
+	(*Link)(nil),                   // 60: lockd.v1.Link
+	(*Unreached)(nil),              // 61: lockd.v1.Unreached
+	(*Member)(nil),                 // 62: lockd.v1.Member
+	(*Counts)(nil),                 // 63: lockd.v1.Counts
+	(*Progress)(nil),               // 64: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 65: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 66: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 67: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 68: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 69: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 70: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 71: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 72: google.protobuf.Timestamp
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	67,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
-	67,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
-	67,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
-	67,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
-	67,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
-	16,  // 5: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
-	68,  // 6: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
-	68,  // 7: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
-	67,  // 8: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
-	10,  // 9: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
-	68,  // 10: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	19,  // 11: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	68,  // 12: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	68,  // 13: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	67,  // 14: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	67,  // 15: lockd.v1.Event.left:type_name -> google.protobuf.Duration
-	10,  // 16: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	67,  // 17: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
-	0,   // 18: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	10,  // 19: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
-	26,  // 20: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
-	1,   // 21: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	28,  // 22: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
-	2,   // 23: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
-	10,  // 24: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
-	30,  // 25: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	33,  // 26: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	34,  // 27: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	35,  // 28: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	36,  // 29: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	37,  // 30: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	38,  // 31: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	43,  // 32: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	45,  // 33: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	47,  // 34: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	49,  // 35: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	54,  // 36: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	61,  // 37: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	63,  // 38: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	36,  // 39: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	22,  // 40: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	23,  // 41: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	20,  // 42: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	25,  // 43: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
-	7,   // 44: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
-	8,   // 45: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
-	14,  // 46: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
-	12,  // 47: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
-	11,  // 48: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
-	32,  // 49: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	39,  // 50: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	44,  // 51: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	46,  // 52: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	48,  // 53: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	50,  // 54: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	55,  // 55: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	62,  // 56: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	64,  // 57: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	24,  // 58: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	21,  // 59: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	27,  // 60: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	9,   // 61: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
-	15,  // 62: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
-	13,  // 63: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
-	41,  // 64: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	67,  // 65: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	67,  // 66: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	67,  // 67: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	3,   // 68: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	67,  // 69: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	40,  // 70: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
-	10,  // 71: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
-	4,   // 72: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	39,  // 73: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	5,   // 74: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
-	41,  // 75: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	51,  // 76: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	52,  // 77: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	67,  // 78: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
-	51,  // 79: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
-	51,  // 80: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	67,  // 81: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
-	53,  // 82: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	67,  // 83: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	67,  // 84: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	68,  // 85: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	67,  // 86: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
-	10,  // 87: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	67,  // 88: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	67,  // 89: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	67,  // 90: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	67,  // 91: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	6,   // 92: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	58,  // 93: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	67,  // 94: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	59,  // 95: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	60,  // 96: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	58,  // 97: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	58,  // 98: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	57,  // 99: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	67,  // 100: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	67,  // 101: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	56,  // 102: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	67,  // 103: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	67,  // 104: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	67,  // 105: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	58,  // 106: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	58,  // 107: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	58,  // 108: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	67,  // 109: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	58,  // 110: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	58,  // 111: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	58,  // 112: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	33,  // 113: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	34,  // 114: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	35,  // 115: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	36,  // 116: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	37,  // 117: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	38,  // 118: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	43,  // 119: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	45,  // 120: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	47,  // 121: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	49,  // 122: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	54,  // 123: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	61,  // 124: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	63,  // 125: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	65,  // 126: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	29,  // 127: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	22,  // 128: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	23,  // 129: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	20,  // 130: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	25,  // 131: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 132: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 133: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	14,  // 134: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	17,  // 135: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	12,  // 136: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	11,  // 137: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
-	39,  // 138: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	39,  // 139: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	39,  // 140: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	39,  // 141: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	39,  // 142: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	39,  // 143: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	44,  // 144: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	46,  // 145: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	48,  // 146: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	50,  // 147: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	55,  // 148: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	62,  // 149: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	64,  // 150: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	66,  // 151: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	31,  // 152: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	24,  // 153: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	24,  // 154: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	21,  // 155: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	27,  // 156: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	39,  // 157: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 158: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	15,  // 159: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	18,  // 160: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	13,  // 161: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	39,  // 162: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
-	138, // [138:163] is the sub-list for method output_type
-	113, // [113:138] is the sub-list for method input_type
-	113, // [113:113] is the sub-list for extension type_name
-	113, // [113:113] is the sub-list for extension extendee
-	0,   // [0:113] is the sub-list for field type_name
+	71,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
+	71,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
+	71,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
+	71,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	71,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	16,  // 5: lockd.v1.OverviewResponse.members:type_name -> lockd.v1.MemberOverview
+	17,  // 6: lockd.v1.OverviewResponse.identities:type_name -> lockd.v1.IdentityUsage
+	59,  // 7: lockd.v1.MemberOverview.status:type_name -> lockd.v1.StatusResponse
+	72,  // 8: lockd.v1.IdentityUsage.expires_at:type_name -> google.protobuf.Timestamp
+	20,  // 9: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
+	72,  // 10: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	72,  // 11: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 12: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	10,  // 13: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
+	72,  // 14: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	23,  // 15: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	72,  // 16: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	72,  // 17: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 18: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	71,  // 19: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	10,  // 20: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
+	71,  // 21: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	0,   // 22: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
+	10,  // 23: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
+	30,  // 24: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	1,   // 25: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
+	32,  // 26: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	2,   // 27: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
+	10,  // 28: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
+	34,  // 29: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	37,  // 30: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	38,  // 31: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	39,  // 32: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	40,  // 33: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	41,  // 34: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	42,  // 35: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	47,  // 36: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	49,  // 37: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	51,  // 38: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	53,  // 39: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	58,  // 40: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	65,  // 41: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	67,  // 42: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	40,  // 43: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	26,  // 44: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	27,  // 45: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	24,  // 46: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	29,  // 47: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	7,   // 48: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
+	8,   // 49: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
+	18,  // 50: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	12,  // 51: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
+	11,  // 52: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
+	36,  // 53: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	43,  // 54: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	48,  // 55: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	50,  // 56: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	52,  // 57: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	54,  // 58: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	59,  // 59: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	66,  // 60: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	68,  // 61: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	28,  // 62: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	25,  // 63: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	31,  // 64: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	9,   // 65: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	19,  // 66: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	13,  // 67: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
+	45,  // 68: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	71,  // 69: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	71,  // 70: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	71,  // 71: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,   // 72: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	71,  // 73: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	44,  // 74: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	10,  // 75: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	4,   // 76: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	43,  // 77: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	5,   // 78: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
+	45,  // 79: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	55,  // 80: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	56,  // 81: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	71,  // 82: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	55,  // 83: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
+	55,  // 84: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	71,  // 85: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	57,  // 86: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	71,  // 87: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	71,  // 88: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	72,  // 89: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 90: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	10,  // 91: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	71,  // 92: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	71,  // 93: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	71,  // 94: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	71,  // 95: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	6,   // 96: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	62,  // 97: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	71,  // 98: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	63,  // 99: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	64,  // 100: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	62,  // 101: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	62,  // 102: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	61,  // 103: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	71,  // 104: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	71,  // 105: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	60,  // 106: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	71,  // 107: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	71,  // 108: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	71,  // 109: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	62,  // 110: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	62,  // 111: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	62,  // 112: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	71,  // 113: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	62,  // 114: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	62,  // 115: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	62,  // 116: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	37,  // 117: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	38,  // 118: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	39,  // 119: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	40,  // 120: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	41,  // 121: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	42,  // 122: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	47,  // 123: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	49,  // 124: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	51,  // 125: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	53,  // 126: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	58,  // 127: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	65,  // 128: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	67,  // 129: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	69,  // 130: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	33,  // 131: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	26,  // 132: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	27,  // 133: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	24,  // 134: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	29,  // 135: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 136: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 137: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	18,  // 138: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	21,  // 139: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 140: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	14,  // 141: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
+	11,  // 142: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	43,  // 143: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	43,  // 144: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	43,  // 145: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	43,  // 146: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	43,  // 147: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	43,  // 148: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	48,  // 149: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	50,  // 150: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	52,  // 151: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	54,  // 152: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	59,  // 153: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	66,  // 154: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	68,  // 155: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	70,  // 156: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	35,  // 157: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	28,  // 158: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	28,  // 159: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	25,  // 160: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	31,  // 161: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	43,  // 162: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 163: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	19,  // 164: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	22,  // 165: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 166: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	15,  // 167: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
+	43,  // 168: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	143, // [143:169] is the sub-list for method output_type
+	117, // [117:143] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -7048,12 +7441,12 @@ func file_lockd_v1_lockd_proto_init() {
 	if File_lockd_v1_lockd_proto != nil {
 		return
 	}
-	file_lockd_v1_lockd_proto_msgTypes[9].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[12].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[17].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[13].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[16].OneofWrappers = []any{}
 	file_lockd_v1_lockd_proto_msgTypes[21].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[22].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[23].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[25].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[26].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[27].OneofWrappers = []any{
 		(*Call_OpenSession)(nil),
 		(*Call_RenewSession)(nil),
 		(*Call_CloseSession)(nil),
@@ -7078,7 +7471,7 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Call_WhoAmI)(nil),
 		(*Call_DisableRules)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[25].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[29].OneofWrappers = []any{
 		(*Reply_Result)(nil),
 		(*Reply_Check)(nil),
 		(*Reply_Show)(nil),
@@ -7095,19 +7488,19 @@ func file_lockd_v1_lockd_proto_init() {
 		(*Reply_WhoAmI)(nil),
 		(*Reply_Refusal)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[32].OneofWrappers = []any{}
-	file_lockd_v1_lockd_proto_msgTypes[34].OneofWrappers = []any{
+	file_lockd_v1_lockd_proto_msgTypes[36].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[38].OneofWrappers = []any{
 		(*Refusal_Reason_)(nil),
 		(*Refusal_Result)(nil),
 	}
-	file_lockd_v1_lockd_proto_msgTypes[44].OneofWrappers = []any{}
+	file_lockd_v1_lockd_proto_msgTypes[48].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   60,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -899,6 +899,7 @@ const (
 	Operations_History_FullMethodName       = "/lockd.v1.Operations/History"
 	Operations_Watch_FullMethodName         = "/lockd.v1.Operations/Watch"
 	Operations_WhoAmI_FullMethodName        = "/lockd.v1.Operations/WhoAmI"
+	Operations_Overview_FullMethodName      = "/lockd.v1.Operations/Overview"
 	Operations_DisableRules_FullMethodName  = "/lockd.v1.Operations/DisableRules"
 )
 
@@ -930,6 +931,9 @@ type OperationsClient interface {
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
+	// Overview asks all members how they are, and tells what each identity uses. It needs no right and no leader, and
+	// waits up to two seconds for a silent member.
+	Overview(ctx context.Context, in *OverviewRequest, opts ...grpc.CallOption) (*OverviewResponse, error)
 	// DisableRules records that members may serve clients without access rules. The leader's rules must only report, and
 	// must give the caller the right to manage all the same.
 	DisableRules(ctx context.Context, in *DisableRulesRequest, opts ...grpc.CallOption) (*Result, error)
@@ -1022,6 +1026,16 @@ func (c *operationsClient) WhoAmI(ctx context.Context, in *WhoAmIRequest, opts .
 	return out, nil
 }
 
+func (c *operationsClient) Overview(ctx context.Context, in *OverviewRequest, opts ...grpc.CallOption) (*OverviewResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OverviewResponse)
+	err := c.cc.Invoke(ctx, Operations_Overview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *operationsClient) DisableRules(ctx context.Context, in *DisableRulesRequest, opts ...grpc.CallOption) (*Result, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Result)
@@ -1060,6 +1074,9 @@ type OperationsServer interface {
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
+	// Overview asks all members how they are, and tells what each identity uses. It needs no right and no leader, and
+	// waits up to two seconds for a silent member.
+	Overview(context.Context, *OverviewRequest) (*OverviewResponse, error)
 	// DisableRules records that members may serve clients without access rules. The leader's rules must only report, and
 	// must give the caller the right to manage all the same.
 	DisableRules(context.Context, *DisableRulesRequest) (*Result, error)
@@ -1093,6 +1110,9 @@ func (UnimplementedOperationsServer) Watch(*WatchRequest, grpc.ServerStreamingSe
 }
 func (UnimplementedOperationsServer) WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WhoAmI not implemented")
+}
+func (UnimplementedOperationsServer) Overview(context.Context, *OverviewRequest) (*OverviewResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Overview not implemented")
 }
 func (UnimplementedOperationsServer) DisableRules(context.Context, *DisableRulesRequest) (*Result, error) {
 	return nil, status.Error(codes.Unimplemented, "method DisableRules not implemented")
@@ -1237,6 +1257,24 @@ func _Operations_WhoAmI_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Operations_Overview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OverviewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).Overview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_Overview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).Overview(ctx, req.(*OverviewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Operations_DisableRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DisableRulesRequest)
 	if err := dec(in); err != nil {
@@ -1285,6 +1323,10 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WhoAmI",
 			Handler:    _Operations_WhoAmI_Handler,
+		},
+		{
+			MethodName: "Overview",
+			Handler:    _Operations_Overview_Handler,
 		},
 		{
 			MethodName: "DisableRules",

@@ -33,7 +33,7 @@ func (m *Model) grantEvent(kind lockfsm.EventKind, h *Holder) lockfsm.Event {
 	return lockfsm.Event{
 		Kind: kind, Revision: m.Revision, At: m.TimeOfDay(), Name: h.Name, Place: h.Place, Session: h.Session, Owner: h.Owner,
 		Value: h.Value, Token: h.Token, GrantedAt: h.grantedAt, Duration: m.Time - h.since, Revocation: h.Revocation,
-		Shape: h.Shape, Seat: h.Seat,
+		Shape: h.Shape, Seat: h.Seat, Identity: h.Identity,
 	}
 }
 

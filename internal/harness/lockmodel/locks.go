@@ -212,7 +212,7 @@ func (m *Model) grant(w *Waiter) *Holder {
 	}
 	m.Holders = append(m.Holders, h)
 	event := m.waitEvent(lockfsm.EventGranted, w)
-	event.Token, event.Seat, event.GrantedAt = h.Token, h.Seat, h.grantedAt
+	event.Token, event.Seat, event.GrantedAt, event.Identity = h.Token, h.Seat, h.grantedAt, h.Identity
 	m.note(event, 0)
 	m.observer.Granted(h)
 	return h

@@ -87,7 +87,7 @@ func (m *Model) LockView(name string) lockfsm.LockView {
 func (m *Model) viewOf(h *Holder) lockfsm.LockView {
 	view := lockfsm.LockView{
 		Name: h.Name, Token: h.Token, Session: h.Session, Owner: h.Owner, Value: h.Value, Since: h.since, GrantedAt: h.grantedAt,
-		Waiters: len(m.WaiterViews(h.Name, 0, len(m.Queue))),
+		Waiters: len(m.WaiterViews(h.Name, 0, len(m.Queue))), Identity: h.Identity,
 	}
 	if h.Shape != lockfsm.Exclusive {
 		view.Shape, view.Seat, view.Place, view.Holders = h.Shape, h.Seat, h.Place, len(m.HoldersOf(h.Name))

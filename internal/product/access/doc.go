@@ -2,8 +2,8 @@
 // rules from their file.
 //
 // An Identity names a caller, and the source that vouches for it. A Rule gives the identities that match its patterns
-// some rights on the names that begin with its prefixes. Rules only add rights, so their order makes no difference to a
-// decision, and whatever no rule gives is denied.
+// some rights on its names, and on those that begin with its prefixes. Rules only add rights, so their order makes no
+// difference to a decision, and whatever no rule gives is denied.
 //
 // Each request has a Need, which the table of operations states (server/operations.go). A member collects the Rights of
 // an identity once, and then decides each call with a binary search, however many rules there are.

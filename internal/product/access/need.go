@@ -46,14 +46,14 @@ func (r *Rights) Meet(n Need) bool {
 		n.anyOf&Manage != 0 && r.manage
 }
 
-func (n Need) isMetOn(prefixes Prefixes) bool {
-	if len(prefixes) == 0 {
+func (n Need) isMetOn(names Names) bool {
+	if len(names) == 0 {
 		return false
 	}
 	if n.scope == underPrefix {
-		return prefixes.Cover(n.name) || len(prefixes.within(n.name)) > 0
+		return names.Cover(n.name) || len(names.within(n.name)) > 0
 	}
-	return prefixes.Cover(n.name) // only the empty prefix covers the empty name
+	return names.Cover(n.name) // only the empty prefix covers the empty name
 }
 
 // maxQuoted is more characters than a valid name has. Rights are checked first, so a name may still have megabytes.

@@ -11,9 +11,9 @@ type QuotaRule struct {
 	Quota
 }
 
-// quotaOf decides each limit by the most specific pattern that sets it, so a default can have exceptions in both
+// QuotaOf decides each limit by the most specific pattern that sets it, so a default can have exceptions in both
 // directions, and the order of the rules makes no difference.
-func (r *Rules) quotaOf(identity Identity) Quota {
+func (r *Rules) QuotaOf(identity Identity) Quota {
 	var sessions, locks, waiters bestLimit
 	for _, rule := range r.Quotas {
 		for _, pattern := range rule.Identities {

@@ -93,8 +93,8 @@ func (c *credential) validAt(now time.Time) bool {
 	return !now.Before(c.begins) && !now.After(c.expires)
 }
 
-// warnBefore is how long before its expiry a certificate should have been renewed: a month, or a quarter of its
+// RenewBefore is how long before its expiry a certificate should have been renewed: a month, or a quarter of its
 // lifetime if that is less.
-func (c *credential) warnBefore() time.Duration {
-	return min(30*24*time.Hour, c.expires.Sub(c.begins)/4)
+func RenewBefore(begins, expires time.Time) time.Duration {
+	return min(30*24*time.Hour, expires.Sub(begins)/4)
 }

@@ -46,6 +46,7 @@ type state struct {
 type Use struct {
 	Setting  string // of its file, with the prefix
 	Expires  time.Time
+	Lifetime time.Duration
 	Failures uint64 // how often new files could not be used
 }
 
@@ -140,7 +141,9 @@ func (r *Reloader) publish() {
 	for _, s := range r.sources {
 		s.used.apply(next.config)
 		next.authorities = append(next.authorities, s.used.authorities...)
-		next.uses = append(next.uses, Use{Setting: s.settings[0], Expires: s.used.expires, Failures: s.failures})
+		next.uses = append(next.uses, Use{
+			Setting: s.settings[0], Expires: s.used.expires, Lifetime: s.used.expires.Sub(s.used.begins), Failures: s.failures,
+		})
 	}
 	r.current.Store(next)
 }

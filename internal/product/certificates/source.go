@@ -133,7 +133,7 @@ func (s *source) warnOfExpiry(logger *slog.Logger, now time.Time) {
 	if left <= 7*day {
 		pause = day
 	}
-	if left > s.used.warnBefore() || !s.warned.IsZero() && now.Sub(s.warned) < pause {
+	if left > RenewBefore(s.used.begins, s.used.expires) || !s.warned.IsZero() && now.Sub(s.warned) < pause {
 		return
 	}
 	s.warned = now

@@ -5,6 +5,8 @@ package clienthook
 import (
 	"context"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 var (
@@ -22,6 +24,8 @@ var (
 	// returns the IDs of those that are lost or closed, and that the servers may still have. open is false if the
 	// client is closed, and so has forgotten its sessions.
 	NoticeExpiry func(client any) (sessions []uint64, open bool)
+	// Connections returns the connections of a *client.Client, with its credentials, in the order of its endpoints.
+	Connections func(client any) []grpc.ClientConnInterface
 	// Denial returns why the servers have not authenticated a *client.Session since their last answer, or nil.
 	Denial func(session any) error
 )

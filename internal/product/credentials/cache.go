@@ -27,13 +27,18 @@ func (c *cache) put(sum hash, proven proof) {
 	if c.proofs == nil {
 		c.proofs = map[hash]proof{}
 	}
-	for evicted := range c.proofs {
-		if len(c.proofs) < maxCached {
+	makeRoom(c.proofs, maxCached)
+	c.proofs[sum] = proven
+}
+
+// makeRoom deletes arbitrary entries until a map has fewer than limit.
+func makeRoom[K comparable, V any](m map[K]V, limit int) {
+	for evicted := range m {
+		if len(m) < limit {
 			break
 		}
-		delete(c.proofs, evicted)
+		delete(m, evicted)
 	}
-	c.proofs[sum] = proven
 }
 
 // inherit fills a cache that is not in use yet with those proofs of an earlier policy whose bases still hold. After a

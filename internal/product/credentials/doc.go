@@ -16,10 +16,11 @@
 //	    rights: [lock, see, revoke, manage]
 //	    prefixes: [""]
 //
-// The files hold only hashes and public keys, so whoever reads them gains no identity. Keys are never fetched: a lock
-// service must keep working while an issuer is down.
+// The files hold only hashes and public keys, so whoever reads them gains no identity. A KeyFetcher gets the keys
+// of issuers that have an address in the background, and saves them: a lock service must keep working while an issuer
+// is down.
 //
 // A Reloader has no goroutine: its owner calls Poll at intervals, and Reload when a user asks for it. New contents are
-// used when two polls in a row have found the same, because the first half of a rules file is often valid by itself.
+// used when they have stayed the same for a while, because the first half of a rules file is often valid by itself.
 // If the new files can't be used, the old policy stays in force, and one error is logged.
 package credentials

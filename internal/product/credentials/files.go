@@ -30,9 +30,16 @@ func (f *files) read(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	return strings.ToValidUTF8(string(text), string(utf8.RuneError)), err
+	return validText(decode(content)), nil
 }
+
+// decode removes a byte-order mark, and converts UTF-16.
+func decode(content []byte) string {
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), content) // it replaces what is invalid
+	return string(text)
+}
+
+func validText(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
 
 // changed reports whether reading the files again gives another result.
 func (f files) changed() bool {

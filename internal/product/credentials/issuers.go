@@ -16,6 +16,9 @@ type issuer struct {
 	name, audience string
 	keys           []key
 	warnings       []error // about its key set
+
+	address keyAddress
+	demands chan<- struct{} // asks for a fetch; nil if its keys are not fetched
 }
 
 type issuers []*issuer
@@ -23,14 +26,14 @@ type issuers []*issuer
 // prefix begins all identities that the issuer vouches for. If its name ends in a slash, the prefix ends in two.
 func (i *issuer) prefix() string { return access.FromJWT + i.name + "/" }
 
-func parseIssuers(file fields, read readFunc) (issuers, error) {
+func parseIssuers(file fields, beside neighbours) (issuers, error) {
 	items, err := file.boundedList("issuers", maxIssuers)
 	if err != nil {
 		return nil, err
 	}
 	var all issuers
 	for _, item := range items {
-		next, err := parseIssuer(item, read)
+		next, err := parseIssuer(item, beside)
 		if err != nil {
 			return nil, err
 		}
@@ -43,8 +46,8 @@ func parseIssuers(file fields, read readFunc) (issuers, error) {
 	return all, nil
 }
 
-func parseIssuer(node *yaml.Node, read readFunc) (*issuer, error) {
-	f, err := parseFields(node, "an issuer", "issuer", "audience", "keys")
+func parseIssuer(node *yaml.Node, beside neighbours) (*issuer, error) {
+	f, err := parseFields(node, "an issuer", "issuer", "audience", "keys", "keys-ca", "keys-bearer-file")
 	if err != nil {
 		return nil, err
 	}
@@ -58,18 +61,21 @@ func parseIssuer(node *yaml.Node, read readFunc) (*issuer, error) {
 	if i.audience, err = f.required("audience"); err != nil {
 		return nil, err
 	}
-	return i, i.readKeys(f, read)
+	return i, i.readKeys(f, beside)
 }
 
-func (i *issuer) readKeys(f fields, read readFunc) error {
+func (i *issuer) readKeys(f fields, beside neighbours) error {
 	path, err := f.required("keys")
 	if err != nil {
 		return err
 	}
 	if strings.Contains(path, "://") {
-		return at(f.values["keys"], "keys must be a file, not a URL; download the key set, and keep it up to date")
+		return i.parseAddress(path, f, beside)
 	}
-	text, err := read(path)
+	if f.has("keys-ca") || f.has("keys-bearer-file") {
+		return at(f.values["keys"], "with keys-ca or keys-bearer-file, keys must be an address that begins with https://")
+	}
+	text, err := beside.seen.read(beside.locate(path))
 	if err != nil {
 		return at(f.values["keys"], "%w", err)
 	}
@@ -82,6 +88,24 @@ func (i *issuer) readKeys(f fields, read readFunc) error {
 		i.warnings = append(i.warnings, at(f.values["keys"], "key set %s: %w", path, warning))
 	}
 	return nil
+}
+
+func (i *issuer) parseAddress(url string, f fields, beside neighbours) (err error) {
+	if err := checkURL(url); err != nil {
+		return at(f.values["keys"], "%w", err)
+	}
+	optionalFile := func(key string) (string, error) {
+		if !f.has(key) {
+			return "", nil
+		}
+		path, err := f.required(key)
+		return beside.locate(path), err
+	}
+	i.address.url = url
+	if i.address.caFile, err = optionalFile("keys-ca"); err == nil {
+		i.address.bearerFile, err = optionalFile("keys-bearer-file")
+	}
+	return err
 }
 
 func (i *issuer) overlaps(other *issuer) bool { return oneBeginsOther(i.prefix(), other.prefix()) }

@@ -67,6 +67,9 @@ func (all issuers) verify(bearer string) (proof, error) {
 		return proof{}, errors.New("the claims of the JWT are malformed")
 	}
 	from := all.named(claims.Issuer)
+	if claims.Issuer == "" {
+		return proof{}, errors.New("the JWT has no issuer (claim iss); SPIRE adds one if its setting jwt_issuer is given")
+	}
 	if from == nil {
 		return proof{}, errors.New("the JWT has an unknown issuer: its claim iss must equal an issuer in the access rules")
 	}
@@ -90,6 +93,7 @@ func (i *issuer) checkSignature(signed *jwt.JSONWebToken) (key, error) {
 			return k, nil
 		}
 	}
+	signal(i.demands)
 	if !known {
 		return key{}, fmt.Errorf("the JWT is signed with an unknown key, so the key set of %s may be out of date", i.name)
 	}

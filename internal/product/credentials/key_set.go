@@ -46,9 +46,15 @@ func (t keyTraits) isSecret() bool {
 
 // parseKeySet returns the signature keys of a JSON Web Key Set. It skips the others, as RFC 7517, section 5, asks.
 func parseKeySet(text string) (keys []key, warnings []error, _ error) {
-	var set struct{ Keys []json.RawMessage }
+	var set struct {
+		Keys    []json.RawMessage
+		Address any `json:"jwks_uri"`
+	}
 	if err := json.Unmarshal([]byte(text), &set); err != nil {
 		return nil, nil, fmt.Errorf(`it is not a JSON Web Key Set, {"keys": [...]}: %w`, err)
+	}
+	if set.Keys == nil && set.Address != nil {
+		return nil, nil, fmt.Errorf("it is a discovery document; the keys are at its jwks_uri, %.200q", fmt.Sprint(set.Address))
 	}
 	if set.Keys == nil {
 		return nil, nil, errors.New(`it has no keys: it must list them as {"keys": [...]}`)

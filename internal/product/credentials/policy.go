@@ -13,9 +13,9 @@ import (
 type Policy struct {
 	Rules *access.Rules
 	// Digest is 12 hex digits by which members compare their policies. It covers the rules, the secrets, the issuers
-	// and their keys, but not comments, layout, the order of lists, or the paths of files.
+	// and their keys, but not comments, layout, the order of lists, the paths of files, or fetched keys.
 	Digest string
-	// Warnings name the parts that have no effect, each with its line. They grant nothing, so they are no errors: an
+	// Warnings name the parts that have no effect or look mistyped, each with its line. They are no errors: an
 	// error would keep the old policy in force, and with it the credential that was just withdrawn.
 	Warnings []error
 
@@ -35,24 +35,29 @@ func load(path string, seen *files) (*Policy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("access rules: %w", err)
 	}
-	directory, _ := filepath.Split(path) // Dir would remove a "..", which is wrong after a symbolic link
-	policy, err := parsePolicy(text, func(keySet string) (string, error) {
-		if !filepath.IsAbs(keySet) {
-			keySet = directory + keySet
-		}
-		return seen.read(keySet)
-	})
+	policy, err := parsePolicy(text, neighbours{path, seen})
 	if err != nil {
 		return nil, fmt.Errorf("access rules %s, %w", path, err)
 	}
 	return policy, nil
 }
 
-// readFunc returns the text of a file that the rules file names.
-type readFunc func(path string) (string, error)
+// neighbours finds the files that a rules file names, and records those that are read.
+type neighbours struct {
+	rulesFile string
+	seen      *files
+}
+
+func (n neighbours) locate(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	directory, _ := filepath.Split(n.rulesFile) // Dir would remove a "..", which is wrong after a symbolic link
+	return directory + path
+}
 
 // parsePolicy returns errors that begin with their line.
-func parsePolicy(text string, read readFunc) (*Policy, error) {
+func parsePolicy(text string, beside neighbours) (*Policy, error) {
 	root, err := parseDocument(text)
 	if err != nil {
 		return nil, err
@@ -68,7 +73,7 @@ func parsePolicy(text string, read readFunc) (*Policy, error) {
 	if p.secrets, err = parseSecrets(file); err != nil {
 		return nil, err
 	}
-	if p.issuers, err = parseIssuers(file, read); err != nil {
+	if p.issuers, err = parseIssuers(file, beside); err != nil {
 		return nil, err
 	}
 	parser := ruleParser{secretNames: p.secrets.identities(), issuers: p.issuers}

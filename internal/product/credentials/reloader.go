@@ -4,10 +4,18 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 )
 
-// Reloader keeps the policy of a rules file up to date. Create one with Open. Only one goroutine may call Poll and
-// Reload; any may call Current, Failures and Stale.
+const (
+	// PollInterval is how often to call Poll.
+	PollInterval = 500 * time.Millisecond
+	// settleTime is how long changed files must stay the same before they are used.
+	settleTime = 2 * time.Second
+)
+
+// Reloader keeps the policy of a rules file up to date. Create one with Open. Any goroutine may call Current,
+// Failures and Stale, and only one the other methods.
 type Reloader struct {
 	path     string
 	logger   *slog.Logger
@@ -17,6 +25,9 @@ type Reloader struct {
 
 	used  files    // of the current policy
 	found *attempt // by the last poll, if the files had changed
+
+	foundAt time.Time
+	fetcher *KeyFetcher // nil: no keys are fetched
 }
 
 // attempt is the result of reading the files once.
@@ -38,7 +49,7 @@ func Open(path string, logger *slog.Logger) (*Reloader, error) {
 	return r, nil
 }
 
-// Current returns the policy in force. It is the same one for as long as the bytes of the files are the same.
+// Current returns the policy in force. It is the same one for as long as the files and the fetched keys are.
 func (r *Reloader) Current() *Policy { return r.current.Load() }
 
 // Failures returns how often new files could not be used.
@@ -48,22 +59,46 @@ func (r *Reloader) Failures() uint64 { return r.failures.Load() }
 func (r *Reloader) Stale() bool { return r.stale.Load() }
 
 // Poll starts to use new files once they no longer change.
-func (r *Reloader) Poll() {
+func (r *Reloader) Poll(now time.Time) {
 	switch {
 	case !r.used.changed():
 		r.found = nil
 		r.stale.Store(false)
 	case r.found == nil || r.found.files.changed():
-		r.found = r.read()
-	default:
+		r.found, r.foundAt = r.read(), now
+	case now.Sub(r.foundAt) >= settleTime:
 		r.settle()
 	}
 }
 
-// Reload starts to use new files at once, or logs why they can't be used.
+// Reload starts to use new files at once, or logs why they can't be used. It also has the keys fetched again.
 func (r *Reloader) Reload() {
+	for _, i := range r.Current().issuers {
+		signal(i.demands)
+	}
 	r.found = r.read()
 	r.settle()
+}
+
+// FetchKeys starts to fetch the keys of the issuers that have an address.
+func (r *Reloader) FetchKeys(with *KeyFetcher) {
+	r.fetcher = with
+	r.UseFetchedKeys()
+}
+
+// UseFetchedKeys puts the latest keys in force.
+func (r *Reloader) UseFetchedKeys() { r.publish(r.Current()) }
+
+// publish puts a copy of a policy in force, with the fetched keys.
+func (r *Reloader) publish(p *Policy) {
+	next := &Policy{Rules: p.Rules, Digest: p.Digest, Warnings: p.Warnings, secrets: p.secrets, issuers: p.issuers}
+	if r.fetcher != nil {
+		next.issuers = r.fetcher.complete(p.issuers)
+	}
+	if earlier := r.Current(); earlier != nil {
+		next.verified.inherit(&earlier.verified, next.issuers.bases())
+	}
+	r.current.Store(next)
 }
 
 func (r *Reloader) read() *attempt {
@@ -80,7 +115,6 @@ func (r *Reloader) settle() {
 		r.found = nil
 		r.report("access rules unchanged")
 	case found.err == nil:
-		found.policy.verified.inherit(&r.Current().verified, found.policy.issuers.bases())
 		r.use(found, "access rules reloaded")
 	case !found.reported:
 		found.reported = true
@@ -92,10 +126,10 @@ func (r *Reloader) settle() {
 
 func (r *Reloader) use(a *attempt, message string) {
 	r.used, r.found = a.files, nil
-	r.current.Store(a.policy)
+	r.publish(a.policy)
 	r.report(message)
 	for _, warning := range a.policy.Warnings {
-		r.logger.Warn("a part of the access rules has no effect", "file", r.path, "cause", warning)
+		r.logger.Warn("a part of the access rules has no effect, or looks mistyped", "file", r.path, "cause", warning)
 	}
 }
 

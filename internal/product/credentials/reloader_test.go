@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -19,6 +20,7 @@ type watched struct {
 	*Reloader
 	first *Policy
 	log   strings.Builder
+	now   time.Time
 }
 
 func watch(t *testing.T) *watched {
@@ -30,7 +32,8 @@ func watch(t *testing.T) *watched {
 
 func (w *watched) poll(times int) {
 	for range times {
-		w.Poll()
+		w.now = w.now.Add(settleTime)
+		w.Poll(w.now)
 	}
 }
 
@@ -45,14 +48,15 @@ func TestOpenRefusesABadFile(t *testing.T) {
 	require.ErrorContains(t, err, "no rules")
 }
 
-func TestNewRulesAreUsedAfterTwoEqualPolls(t *testing.T) {
+func TestNewRulesAreUsedWhenTheyHaveStayedTheSameForTwoSeconds(t *testing.T) {
 	w := watch(t)
 	for _, text := range []string{adminRule, twoRules, oneRule, twoRules} {
 		write(t, w.path, text)
-		w.Poll()
+		w.poll(1)
+		w.Poll(w.now.Add(1999 * time.Millisecond))
 		require.Same(t, w.first, w.Current())
 	}
-	w.Poll()
+	w.poll(1)
 	require.Len(t, w.Current().Rules.List, 2)
 	require.Contains(t, w.log.String(), w.Current().Digest)
 }
@@ -79,9 +83,9 @@ func TestTheSameBytesKeepTheSamePolicy(t *testing.T) {
 func TestARemovedKeyEndsItsCachedJWTs(t *testing.T) {
 	w, bearer := watch(t), signedByA(nil)
 	write(t, beside(w.path, "a.json"), keySet(publicKey(keyB, "b")))
-	w.Poll()
+	w.poll(1)
 	require.NoError(t, refusal(w.Current(), bearer, now))
-	w.Poll()
+	w.poll(1)
 	require.ErrorContains(t, refusal(w.Current(), bearer, now), "unknown key")
 }
 
@@ -95,7 +99,7 @@ func TestBadFilesLeaveTheOldPolicyAndAreReportedOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := watch(t)
 			require.NoError(t, spoil(w.path))
-			w.Poll()
+			w.poll(1)
 			w.requireFailures(t, 0)
 			w.poll(5)
 			w.requireFailures(t, 1)

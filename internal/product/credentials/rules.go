@@ -41,7 +41,7 @@ func parseEach[T any](items []*yaml.Node, parse func(*yaml.Node) (T, error)) (li
 }
 
 func (p *ruleParser) rule(node *yaml.Node) (rule access.Rule, err error) {
-	f, err := parseFields(node, "a rule", "identities", "rights", "prefixes")
+	f, err := parseFields(node, "a rule", "identities", "rights", "prefixes", "names")
 	if err != nil {
 		return rule, err
 	}
@@ -55,6 +55,9 @@ func (p *ruleParser) rule(node *yaml.Node) (rule access.Rule, err error) {
 	if rule.Prefixes, err = parseEach(f.list("prefixes"), p.prefix); err != nil {
 		return rule, err
 	}
+	if rule.Names, err = parseEach(f.list("names"), p.name); err != nil {
+		return rule, err
+	}
 	return rule, checkComplete(f, rule)
 }
 
@@ -64,10 +67,12 @@ func checkComplete(f fields, rule access.Rule) error {
 		return f.missing("identities")
 	case rule.Rights == 0:
 		return f.missing("rights")
-	case onNames != 0 && len(rule.Prefixes) == 0:
-		return at(f.node, `a rule with the right to %v needs prefixes; write prefixes: [""] for all names`, onNames)
+	case onNames != 0 && len(rule.Prefixes)+len(rule.Names) == 0:
+		return at(f.node, `a rule with the right to %v needs prefixes or names; write prefixes: [""] for all names`, onNames)
 	case onNames == 0 && len(rule.Prefixes) > 0:
 		return at(f.values["prefixes"], "manage is a right on the whole cluster, which prefixes can't limit; remove them")
+	case onNames == 0 && len(rule.Names) > 0:
+		return at(f.values["names"], "manage is a right on the whole cluster, which names can't limit; remove them")
 	}
 	return nil
 }
@@ -84,7 +89,9 @@ func (p *ruleParser) pattern(node *yaml.Node) (access.Pattern, error) {
 	if err != nil {
 		return "", at(node, "%w", err)
 	}
-	if err := p.checkCanMatch(string(pattern)); err != nil {
+	if mistake := mistakeInPattern(pattern); mistake != "" {
+		p.warnings = append(p.warnings, at(node, "%q %s", pattern, mistake))
+	} else if err := p.checkCanMatch(string(pattern)); err != nil {
 		p.warnings = append(p.warnings, at(node, "%w", err))
 	}
 	return pattern, nil
@@ -120,25 +127,42 @@ func parseRights(items []*yaml.Node) (rights access.Right, err error) {
 	return rights, nil
 }
 
-// prefix keeps white space: it may be part of a name, and a prefix without it would cover more names.
 func (p *ruleParser) prefix(node *yaml.Node) (string, error) {
-	if p.prefixes++; p.prefixes > maxPrefixes {
-		return "", at(node, "the rules have more than %d prefixes in all", maxPrefixes)
-	}
 	if isBlank(resolve(node)) {
 		return "", at(node, `a prefix has no value; write it in quotes, or "" for all names`)
 	}
-	prefix, err := parseText(node, "a prefix")
-	switch {
-	case err != nil:
-		return "", err
-	case len(prefix) > lockfsm.MaxName:
-		return "", at(node, "a prefix has %d bytes, but a name has at most %d", len(prefix), lockfsm.MaxName)
-	case strings.HasSuffix(prefix, "*"):
+	prefix, err := p.nameOrPrefix(node, "prefix")
+	if strings.HasSuffix(prefix, "*") {
 		return "", at(node, "the prefix %q ends in *, but prefixes are not patterns; write %q, which covers all names "+
 			"that begin with it", prefix, strings.TrimRight(prefix, "*"))
 	}
-	return prefix, nil
+	return prefix, err
+}
+
+func (p *ruleParser) name(node *yaml.Node) (string, error) {
+	name, err := p.nameOrPrefix(node, "name")
+	if err == nil && name == "" {
+		return "", at(node, `no lock has an empty name; write prefixes: [""] for all names`)
+	}
+	if strings.HasSuffix(name, "/") {
+		p.warnings = append(p.warnings, at(node, "the name %q stands for one lock; for all that begin with it, use prefixes", name))
+	}
+	return name, err
+}
+
+// nameOrPrefix keeps white space: it may be part of a name, and a prefix without it would cover more names.
+func (p *ruleParser) nameOrPrefix(node *yaml.Node, kind string) (string, error) {
+	if p.prefixes++; p.prefixes > maxPrefixes {
+		return "", at(node, "the rules have more than %d prefixes and names in all", maxPrefixes)
+	}
+	text, err := parseText(node, "a "+kind)
+	if len(text) > lockfsm.MaxName {
+		return "", at(node, "a %s has %d bytes, but a name has at most %d", kind, len(text), lockfsm.MaxName)
+	}
+	if mistake := mistakeInName(text); mistake != "" {
+		p.warnings = append(p.warnings, at(node, "the %s %q %s", kind, text, mistake))
+	}
+	return text, err
 }
 
 // isBlank reports whether a value is null, or empty without quotes. An omission must not give rights on all names.

@@ -60,13 +60,21 @@ func create(path string, content []byte) error {
 	return nil
 }
 
-// Replace replaces each file atomically, and keeps its permissions. It tries all files first, so that a read-only
-// certificate is not left beside a new key.
-func (f Files) Replace() error {
+// CheckWritable returns the error that Replace would meet, and changes nothing.
+func (f Files) CheckWritable() error {
 	for _, path := range f.Paths() {
 		if err := safefile.CheckWritable(path); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// Replace replaces each file atomically, and keeps its permissions. It tries all files first, so that a read-only
+// certificate is not left beside a new key.
+func (f Files) Replace() error {
+	if err := f.CheckWritable(); err != nil {
+		return err
 	}
 	for _, path := range f.Paths() {
 		err := safefile.Write(path, permissions(path), func(file io.Writer) error {

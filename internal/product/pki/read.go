@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"lockd/internal/product/safefile"
 )
@@ -49,9 +48,9 @@ func readCertificates(path string) (all []*x509.Certificate, err error) {
 	return all, nil
 }
 
-// readIssued returns the certificates in the directory of a member or a client.
+// readIssued returns the certificates in the directory of a member or a client. A client with a secret has none.
 func readIssued(directory string) (map[role]*x509.Certificate, error) {
-	if _, err := os.Stat(member.authorityStem(directory) + keyExtension); err == nil {
+	if isAuthorities(directory) {
 		return nil, fmt.Errorf("%s is the directory of CAs, not that of a member or a client", directory)
 	}
 	issued := map[role]*x509.Certificate{}
@@ -65,7 +64,7 @@ func readIssued(directory string) (map[role]*x509.Certificate, error) {
 		}
 		issued[r] = chain[0]
 	}
-	if len(issued) == 0 {
+	if len(issued) == 0 && !IsMemberOrClient(directory) {
 		return nil, fmt.Errorf("there is neither member.pem nor client.pem in %s", directory)
 	}
 	return issued, nil

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"lockd/internal/product/safefile"
 )
 
 // The errors of a step in the replacement of CAs that comes too early, and would lock a member or a client out.
@@ -64,6 +66,11 @@ func (f Files) AddTrust(directory string, trusted []*Authorities) error {
 	if err != nil {
 		return err
 	}
+	if len(issued) == 0 {
+		if err := checkTrustsOneOf(directory, trusted); err != nil {
+			return err
+		}
+	}
 	for _, r := range roles {
 		signed := func(a *Authorities) bool { return issued[r].CheckSignatureFrom(a.of[r].Certificate) == nil }
 		if issued[r] != nil && !slices.ContainsFunc(trusted, signed) {
@@ -78,6 +85,23 @@ func (f Files) AddTrust(directory string, trusted []*Authorities) error {
 		f[r.bundle(directory)] = bundle
 	}
 	return nil
+}
+
+// checkTrustsOneOf refuses the directory of a client with a secret that belongs to another cluster, or has missed a
+// step.
+func checkTrustsOneOf(directory string, next []*Authorities) error {
+	present, err := readCertificates(member.bundle(directory))
+	stays := func(a *Authorities) bool { return slices.ContainsFunc(present, a.of[member].Certificate.Equal) }
+	if err == nil && !slices.ContainsFunc(next, stays) {
+		err = fmt.Errorf("%s has none of these CAs", member.bundle(directory))
+	}
+	return err
+}
+
+// AddTrustOf makes the directory of a client trust the same CAs as that of another.
+func (f Files) AddTrustOf(other, directory string) (err error) {
+	f[member.bundle(directory)], err = safefile.Read(member.bundle(other), maxFileMiB)
+	return err
 }
 
 // verified returns the roles that the owner of these certificates verifies: a client only ever talks to members.

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/client"
+	"lockd/internal/product/overview"
+)
+
+func newAccessUsage() *cobra.Command {
+	command := &cobra.Command{
+		Use: "usage", Short: "Show what each identity uses of its quota, and when its credentials expire", Args: takes(),
+		Example: "lockd access usage --config lockd-cluster/admin/lockd.yaml",
+		Long: `Show the sessions, locks and waiters of each identity that is in use, beside its quota, the most urgent first. EXPIRES
+is when the first of its certificates or JWTs in use expires. Without the right to see all names, you get only your own
+identity.`,
+	}
+	printer, servers := newPrinter(command), newServerFlags(command)
+	command.RunE = func(*cobra.Command, []string) error {
+		return servers.ask(func(ctx context.Context, reached *client.Client) error {
+			list, err := readUsage(ctx, reached)
+			if err != nil {
+				return err
+			}
+			return printer.print(list, list.text)
+		})
+	}
+	return command
+}
+
+// usageList is the result of lockd access usage.
+type usageList struct {
+	Identities []usageRow `json:"identities"`
+	More       bool       `json:"more"`
+
+	hasRules bool
+}
+
+type usageRow struct {
+	Identity    string `json:"identity"`
+	Sessions    uint32 `json:"sessions"`
+	Locks       uint32 `json:"locks"`
+	Waiters     uint32 `json:"waiters"`
+	MaxSessions uint32 `json:"max_sessions,omitempty"`
+	MaxLocks    uint32 `json:"max_locks,omitempty"`
+	MaxWaiters  uint32 `json:"max_waiters,omitempty"`
+	ExpiresAt   moment `json:"expires_at"`
+	Expiring    bool   `json:"expiring"`
+
+	quotas [3]overview.Quota
+}
+
+func readUsage(ctx context.Context, reached *client.Client) (usageList, error) {
+	caller, err := reached.WhoAmI(ctx)
+	list := usageList{Identities: []usageRow{}, hasRules: caller.HasRules}
+	if err != nil || !caller.HasRules {
+		return list, err
+	}
+	whole, err := summarize(reached.Endpoints(), inspectAll(ctx, reached)).askOverview(ctx, reached)
+	switch {
+	case status.Code(err) == codes.Unimplemented:
+		return list, fail(exitUnavailable, "the servers are too old to tell the usage of identities; upgrade them to 0.4.0")
+	case whole == nil:
+		return list, fail(exitUnavailable, "no server has told the usage of identities; lockd status may say why")
+	}
+	for _, u := range whole.Identities {
+		r := usageRow{
+			Identity: u.Identity, Sessions: u.Sessions, Locks: u.Locks, Waiters: u.Waiters, Expiring: u.Expiring,
+			MaxSessions: u.MaxSessions, MaxLocks: u.MaxLocks, MaxWaiters: u.MaxWaiters, quotas: overview.QuotasOf(u),
+		}
+		if u.ExpiresAt != nil {
+			r.ExpiresAt = moment(u.ExpiresAt.AsTime())
+		}
+		list.Identities = append(list.Identities, r)
+	}
+	list.More = whole.MoreIdentities
+	return list, nil
+}
+
+func (l usageList) text(table io.Writer) {
+	if !l.hasRules {
+		row(table, noIdentities)
+		return
+	}
+	row(table, "IDENTITY", "SESSIONS", "LOCKS", "WAITERS", "EXPIRES")
+	for _, r := range l.Identities {
+		expires := r.ExpiresAt.String()
+		if r.Expiring {
+			expires += " (renew it)"
+		}
+		row(table, r.Identity, r.quotas[0], r.quotas[1], r.quotas[2], expires)
+	}
+	if l.More {
+		row(table, "Further identities use less of their quotas.")
+	}
+}

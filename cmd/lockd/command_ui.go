@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockd/client"
+	"lockd/internal/product/clienthook"
+	"lockd/internal/product/commandline"
+	"lockd/internal/product/webproxy"
+)
+
+func newUI() *cobra.Command {
+	command := &cobra.Command{
+		Use: "ui", Short: "Serve the web page on this machine, with this client's credentials", Args: takes(),
+		Example: "lockd ui --config lockd-cluster/admin/lockd.yaml",
+		Long: `Serve the web page on 127.0.0.1, and print its address. The page shows and does what this client may, so the browser
+needs no certificate. The command runs until it is interrupted.
+
+The address contains a random secret, without which other users of this machine get nothing. Paste it into the
+browser; on a command line, they could read it.`,
+	}
+	servers := newServerFlags(command)
+	port := command.Flags().Uint16("port", 0, "`port` to listen on (default: a free one)")
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		ctx, stop := untilInterrupted(commandline.EndingSignals)
+		defer stop()
+		reached, err := servers.dial()
+		if err != nil {
+			return err
+		}
+		defer reached.Close()
+		asking, cancel := servers.within(ctx)
+		defer cancel()
+		if _, err := reached.WhoAmI(asking); err != nil { // a terminal explains wrong credentials better than the page
+			return err
+		}
+		return servePage(ctx, command, reached, *port)
+	}
+	return command
+}
+
+func servePage(ctx context.Context, command *cobra.Command, reached *client.Client, port uint16) error {
+	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+	if err != nil {
+		return fail(exitSystem, "--port: %w", err)
+	}
+	secret := rand.Text()
+	page := &http.Server{Handler: webproxy.New(secret, clienthook.Connections(reached)), ReadHeaderTimeout: 5 * time.Second}
+	context.AfterFunc(ctx, func() { _ = page.Close() }) // Serve tells of an error
+	say(command, "open this address in a browser; Ctrl-C stops serving it")
+	fmt.Fprintf(command.OutOrStdout(), "http://%s/ui/#secret=%s\n", listener.Addr(), secret)
+	if err := page.Serve(listener); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}

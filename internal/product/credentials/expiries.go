@@ -1,0 +1,124 @@
+package credentials
+
+import (
+	"crypto/x509"
+	"maps"
+	"net"
+	"sync"
+	"time"
+
+	"lockd/internal/product/access"
+	"lockd/internal/product/certificates"
+)
+
+const (
+	// inUseFor is how long a credential counts after its last use. That of a nightly job always does.
+	inUseFor = 25 * time.Hour
+	// manualLifetime is that of a certificate which is probably renewed by hand.
+	manualLifetime = 120 * 24 * time.Hour
+
+	maxExpiryIdentities = 4096
+	maxExpiryHosts      = 16 // of each identity
+)
+
+// Expiries remembers when the certificates and JWTs expire that clients show to this member. For each identity it
+// keeps the latest one of each host, so a renewal ends a warning unless a machine was missed. The zero value is empty.
+// Any goroutine may use it.
+type Expiries struct {
+	mutex      sync.Mutex
+	identities map[access.Identity]map[string]Expiry // by host
+}
+
+// Expiry describes a certificate or a JWT.
+type Expiry struct {
+	Identity access.Identity
+	At       time.Time
+	Overdue  bool // a certificate was shown when it should have been renewed
+
+	forgetAt time.Time
+}
+
+// NoteHandshake records the verified certificate with which a client connects.
+func (e *Expiries) NoteHandshake(address string, certificate *x509.Certificate, now time.Time) {
+	if identity, _, err := identifyCertificate(certificate, now); err == nil {
+		e.note(address, Expiry{Identity: identity, At: certificate.NotAfter, Overdue: isOverdue(certificate, now)}, now)
+	}
+}
+
+// NoteUse records a result of Authenticate. A connection keeps its certificate after that was renewed, so one that is
+// renewed often is judged only at handshakes.
+func (e *Expiries) NoteUse(address string, shown Shown, identity access.Identity, until, now time.Time) {
+	switch c := shown.Certificate; {
+	case until.IsZero():
+	case shown.Bearer != "":
+		e.note(address, Expiry{Identity: identity, At: until.Add(-leeway)}, now)
+	default:
+		overdue := c.NotAfter.Sub(c.NotBefore) > manualLifetime && isOverdue(c, now)
+		e.note(address, Expiry{Identity: identity, At: until, Overdue: overdue}, now)
+	}
+}
+
+func isOverdue(c *x509.Certificate, now time.Time) bool {
+	return c.NotAfter.Sub(now) < certificates.RenewBefore(c.NotBefore, c.NotAfter)
+}
+
+func (e *Expiries) note(address string, next Expiry, now time.Time) {
+	host, _, _ := net.SplitHostPort(address)
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	hosts := e.hostsOf(next.Identity)
+	known := hosts[host]
+	if known.At.After(next.At) { // an older connection of a host that has renewed
+		next = known
+	}
+	next.Overdue = next.Overdue || known.Overdue && known.At.Equal(next.At)
+	if next.forgetAt = now.Add(inUseFor); !next.Overdue && next.At.Before(next.forgetAt) {
+		next.forgetAt = next.At
+	}
+	if hosts[host] = next; len(hosts) > maxExpiryHosts {
+		delete(hosts, leastUrgent(hosts))
+	}
+}
+
+// hostsOf evicts an arbitrary identity if there is no room. One that is in use comes back.
+func (e *Expiries) hostsOf(identity access.Identity) map[string]Expiry {
+	if hosts := e.identities[identity]; hosts != nil {
+		return hosts
+	}
+	if e.identities == nil {
+		e.identities = map[access.Identity]map[string]Expiry{}
+	}
+	makeRoom(e.identities, maxExpiryIdentities)
+	e.identities[identity] = map[string]Expiry{}
+	return e.identities[identity]
+}
+
+// leastUrgent returns the host that would be forgotten first, and one that is overdue only if all are.
+func leastUrgent(hosts map[string]Expiry) (least string) {
+	for host, x := range hosts {
+		if y, found := hosts[least]; !found || y.Overdue && !x.Overdue || y.Overdue == x.Overdue && x.forgetAt.Before(y.forgetAt) {
+			least = host
+		}
+	}
+	return least
+}
+
+// InUse returns the credentials of one identity, or of all if only is empty.
+func (e *Expiries) InUse(only access.Identity, now time.Time) (all []Expiry) {
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	chosen := e.identities
+	if only != "" {
+		chosen = map[access.Identity]map[string]Expiry{only: e.identities[only]}
+	}
+	for identity, hosts := range chosen {
+		maps.DeleteFunc(hosts, func(_ string, x Expiry) bool { return now.After(x.forgetAt) })
+		for _, x := range hosts {
+			all = append(all, x)
+		}
+		if len(hosts) == 0 {
+			delete(e.identities, identity)
+		}
+	}
+	return all
+}

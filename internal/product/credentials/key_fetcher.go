@@ -1,0 +1,181 @@
+package credentials
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// fetchInterval bounds how long a key that its issuer has withdrawn stays in use.
+	fetchInterval = time.Minute
+	// fetchPause follows a fetch that has failed, or that a JWT has caused. Anybody can make up a key ID.
+	fetchPause = 5 * time.Second
+)
+
+// KeyFetcher fetches the keys of the issuers that have an address. Each has a goroutine of its own, so that no call and
+// no other issuer waits for it. Create one with NewKeyFetcher, and give it to Reloader.FetchKeys.
+type KeyFetcher struct {
+	file    string // keeps the keys for the next process; empty: none does
+	logger  *slog.Logger
+	fetch   func(keyAddress, context.Context) (string, error)
+	changed chan struct{}
+	unsaved chan struct{}
+	ctx     context.Context
+	stop    context.CancelFunc
+
+	mutex     sync.Mutex
+	sources   map[string]*keySource // by issuer
+	saveError error
+}
+
+// keySource is the state of one issuer.
+type keySource struct {
+	address keyAddress
+	demands chan struct{}
+	stop    context.CancelFunc // nil: the keys are those of an earlier process, and no goroutine runs yet
+
+	text string // of the last key set
+	keys []key
+	err  error // of the last fetch
+}
+
+// NewKeyFetcher begins with the keys that Run has saved in a file, if any.
+func NewKeyFetcher(file string, logger *slog.Logger) *KeyFetcher {
+	f := &KeyFetcher{
+		file: file, logger: logger, fetch: keyAddress.fetch, sources: map[string]*keySource{},
+		changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
+	}
+	f.ctx, f.stop = context.WithCancel(context.Background())
+	if err := f.restore(); err != nil {
+		logger.Warn("the saved keys of issuers can't be used, so their JWTs are refused until a fetch succeeds", "cause", err)
+	}
+	return f
+}
+
+// Changed signals that there are other keys, which Reloader.UseFetchedKeys puts in force.
+func (f *KeyFetcher) Changed() <-chan struct{} { return f.changed }
+
+// Warnings name the issuers whose keys may be out of date.
+func (f *KeyFetcher) Warnings() (warnings []string) {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(f.sources)) {
+		switch s := f.sources[name]; {
+		case s.err != nil && len(s.keys) > 0:
+			warnings = append(warnings, fmt.Sprintf("the keys of %s can't be fetched, so the last ones stay in use: %v", name, s.err))
+		case s.err != nil:
+			warnings = append(warnings, fmt.Sprintf("the keys of %s can't be fetched, so its JWTs are refused: %v", name, s.err))
+		case s.text != "" && len(s.keys) == 0:
+			warnings = append(warnings, fmt.Sprintf("%s publishes no usable signature key, so its JWTs are refused", name))
+		}
+	}
+	if f.saveError != nil {
+		warnings = append(warnings, fmt.Sprintf("the keys of issuers can't be saved for a restart: %v", f.saveError))
+	}
+	return warnings
+}
+
+// complete returns a copy of the issuers with their fetched keys. From now on, only their keys are fetched and kept.
+func (f *KeyFetcher) complete(all issuers) issuers {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	before, completed := f.sources, slices.Clone(all)
+	f.sources = map[string]*keySource{}
+	for n, i := range all {
+		if i.address.url != "" {
+			s := f.sourceOf(i, before[i.name])
+			f.sources[i.name], completed[n] = s, new(*i)
+			completed[n].keys, completed[n].demands = s.keys, s.demands
+		}
+	}
+	for name, s := range before {
+		if f.sources[name] != s {
+			s.end()
+		}
+		if next := f.sources[name]; next == nil || next.text != s.text {
+			signal(f.unsaved)
+		}
+	}
+	return completed
+}
+
+// sourceOf keeps the earlier keys of an issuer unless they are from another URL.
+func (f *KeyFetcher) sourceOf(i *issuer, earlier *keySource) *keySource {
+	if earlier != nil && earlier.stop != nil && earlier.address == i.address {
+		return earlier
+	}
+	ctx, stop := context.WithCancel(f.ctx)
+	s := &keySource{address: i.address, demands: make(chan struct{}, 1), stop: stop}
+	if earlier != nil && earlier.address.url == i.address.url {
+		s.text, s.keys = earlier.text, earlier.keys
+	}
+	go f.follow(ctx, s)
+	return s
+}
+
+func (s *keySource) end() {
+	if s.stop != nil {
+		s.stop()
+	}
+}
+
+func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
+	for demanded := false; ; {
+		text, err := f.fetch(s.address, ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		failed := !f.note(s, text, err)
+		if failed || demanded {
+			wait(ctx, fetchPause, nil)
+		}
+		demanded = !failed && wait(ctx, fetchInterval, s.demands)
+	}
+}
+
+// wait reports whether a demand has ended it.
+func wait(ctx context.Context, duration time.Duration, demands <-chan struct{}) bool {
+	select {
+	case <-demands:
+		return true
+	case <-time.After(duration):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// note records the result of a fetch, and reports whether that is a key set.
+func (f *KeyFetcher) note(s *keySource, text string, err error) bool {
+	var keys []key
+	if err == nil {
+		keys, _, err = parseKeySet(text) // an issuer may also publish keys for other purposes
+	}
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	switch {
+	case err != nil && s.err == nil:
+		f.logger.Warn("the keys of an issuer can't be fetched", "address", s.address.url, "cause", err, "keys_in_use", len(s.keys))
+	case err == nil && (s.text == "" || !slices.Equal(describeKeys(keys), describeKeys(s.keys))):
+		f.logger.Info("fetched new keys of an issuer", "address", s.address.url, "keys", len(keys))
+		s.text, s.keys = text, keys
+		signal(f.changed)
+		signal(f.unsaved)
+	case err == nil && s.err != nil:
+		f.logger.Info("the keys of an issuer can be fetched again", "address", s.address.url)
+	}
+	s.err = err
+	return err == nil
+}
+
+// signal never waits, and does nothing with a nil channel.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

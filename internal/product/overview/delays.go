@@ -1,0 +1,44 @@
+package overview
+
+import (
+	"cmp"
+	"slices"
+
+	"lockd/raft"
+	"lockd/server"
+)
+
+// reportedDelay is a delay, with the member that reports it.
+type reportedDelay struct {
+	server.Delay
+	by *raft.Status
+}
+
+// Slow describes the slow disks and links, the worst first: each once, though both ends report a link. A
+// member's own report of its disk comes first; the reports of others are used for members that were not asked.
+func (s Statuses) Slow() (lines []string) {
+	var reported []reportedDelay
+	for i := range s {
+		by := &s[i].Node
+		for _, d := range server.Delays(by) {
+			reported = append(reported, reportedDelay{d, by})
+		}
+		for _, l := range by.Links {
+			if !s.has(l.Member) {
+				reported = append(reported, reportedDelay{server.Delay{Member: l.Member, Time: l.Sync}, by})
+			}
+		}
+	}
+	slices.SortStableFunc(reported, func(a, b reportedDelay) int {
+		return cmp.Or(cmp.Compare(b.Severity(b.by), a.Severity(a.by)), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Peer, b.Peer))
+	})
+	known := map[server.Delay]bool{}
+	for _, d := range reported {
+		of := server.Delay{Member: d.Member, Peer: d.Peer}
+		if d.Severity(d.by) != server.Normal && !known[of] {
+			lines = append(lines, d.Explain(d.by))
+		}
+		known[of] = true
+	}
+	return lines
+}

@@ -1,0 +1,100 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"lockd/raft"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// The limits of an answer.
+const (
+	maxIdentities = 500
+	maxWarnings   = 20 // of one member, and again about identities
+)
+
+// SeesAll reports whether a caller may know of other identities, and what is in the rules.
+func SeesAll(caller server.Caller) bool { return !caller.Enforced || slices.Contains(caller.See, "") }
+
+// ForCaller returns as much of one member's sorted identities and of its warnings as a caller may know.
+func ForCaller(caller server.Caller, identities []*lockdv1.IdentityUsage, warnings []string) *lockdv1.OverviewResponse {
+	if !SeesAll(caller) {
+		isOther := func(u *lockdv1.IdentityUsage) bool { return u.Identity != caller.Identity }
+		return &lockdv1.OverviewResponse{Identities: slices.DeleteFunc(identities, isOther), HiddenWarnings: uint32(len(warnings))}
+	}
+	return &lockdv1.OverviewResponse{
+		AccessWarnings: shortened(warnings, "its log has them"),
+		Identities:     identities[:min(len(identities), maxIdentities)], MoreIdentities: len(identities) > maxIdentities,
+	}
+}
+
+func shortened(warnings []string, hint string) []string {
+	if len(warnings) <= maxWarnings {
+		return warnings
+	}
+	return append(warnings[:maxWarnings:maxWarnings], fmt.Sprintf("and %d more; %s", len(warnings)-maxWarnings, hint))
+}
+
+// Part is what one member has told.
+type Part struct {
+	Member *lockdv1.MemberOverview
+	Access *lockdv1.OverviewResponse // from ForCaller; nil if the member is silent, or too old
+}
+
+// Merge returns the overview of a cluster. The first part is that of the member that was called.
+func Merge(parts []Part) *lockdv1.OverviewResponse {
+	whole, identities := &lockdv1.OverviewResponse{}, Identities{}
+	for _, part := range parts {
+		for _, u := range part.Access.GetIdentities() {
+			identities.Add(u)
+		}
+		whole.HiddenWarnings = max(whole.HiddenWarnings, part.Access.GetHiddenWarnings())
+		whole.MoreIdentities = whole.MoreIdentities || part.Access.GetMoreIdentities() || len(identities) > maxIdentities
+	}
+	whole.Identities = identities.Sorted()[:min(len(identities), maxIdentities)]
+
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Member.Id, b.Member.Id) })
+	for _, part := range parts {
+		whole.Members = append(whole.Members, part.Member)
+	}
+	statuses := Statuses{}.WithMembers(whole)
+	whole.Warnings = append(statuses.Warnings(), statuses.RuleWarnings()...)
+	whole.AccessWarnings = accessWarnings(parts, whole.Identities)
+	return whole
+}
+
+func accessWarnings(parts []Part, identities []*lockdv1.IdentityUsage) (warnings []string) {
+	hasRules := slices.ContainsFunc(parts, func(p Part) bool { return p.Member.Status.GetAccessRules() != "" })
+	var by groups[string]
+	for _, part := range parts {
+		if hasRules && part.Member.Status == nil {
+			by.add("no answer, so the access rules there may differ", raft.ID(part.Member.Id))
+		}
+		for _, warning := range slices.Compact(part.Access.GetAccessWarnings()) {
+			by.add(warning, raft.ID(part.Member.Id))
+		}
+	}
+	for _, g := range by {
+		warnings = append(warnings, Listed(g.members)+": "+g.key)
+	}
+	var ofIdentities []string
+	for _, u := range identities {
+		ofIdentities = append(ofIdentities, identityWarnings(u)...)
+	}
+	return append(warnings, shortened(ofIdentities, "see lockd access usage")...)
+}
+
+// WithMembers adds the statuses in an overview, which may be nil.
+func (s Statuses) WithMembers(whole *lockdv1.OverviewResponse) Statuses {
+	for _, m := range whole.GetMembers() {
+		if m.Status != nil {
+			seen, _ := wire.AnswerIn(m.Status, nil)
+			s = s.With(seen.(server.Inspected))
+		}
+	}
+	return s
+}

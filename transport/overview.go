@@ -1,0 +1,133 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"lockd/internal/product/operation"
+	"lockd/internal/product/overview"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// overviewTimeout is how long an overview waits for another member.
+const overviewTimeout = 2 * time.Second
+
+// Overview is made of other calls, so it has no row in the table of operations. WhoAmI admits the caller. The other
+// members get the call as a relayed one, and answer only for themselves and by their own rules.
+func (s operationsService) Overview(ctx context.Context, _ *lockdv1.OverviewRequest) (*lockdv1.OverviewResponse, error) {
+	own, err := s.accessOverview(ctx)
+	if err != nil || isRelayed(ctx) {
+		return own, err
+	}
+	status, err := s.clients.Status(ctx, &lockdv1.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	parts := []overview.Part{{Member: &lockdv1.MemberOverview{Id: status.Id, Status: status}, Access: own}}
+	if r := s.clients.relay; r != nil {
+		slow := operation.Traits{MayWait: true} // so that overviews leave room for releases
+		if !r.admit(slow) {
+			return nil, refuse(server.Overloaded, "too many calls are relayed by this member")
+		}
+		defer r.finish(slow)
+		parts[0].Member.Address = r.peers.ownAddress()
+		parts = append(parts, r.others.ask(ctx, status)...)
+	}
+	return overview.Merge(parts), nil
+}
+
+func (s operationsService) accessOverview(ctx context.Context) (*lockdv1.OverviewResponse, error) {
+	rights, err := s.WhoAmI(ctx, &lockdv1.WhoAmIRequest{})
+	if err != nil || !rights.HasRules || s.clients.config.DescribeAccess == nil {
+		return &lockdv1.OverviewResponse{}, err
+	}
+	caller, _ := wire.AnswerIn(rights, nil)
+	own, err := s.clients.config.DescribeAccess(ctx, caller.(server.Caller))
+	if err != nil {
+		return nil, refuse(server.Overloaded, err.Error())
+	}
+	return own, nil
+}
+
+// ownAddress returns where this member tells the others to reach it.
+func (p *Peers) ownAddress() string {
+	hello := p.config.Hello(0)
+	for _, m := range hello.Membership.All() {
+		if m.ID == p.config.Self {
+			return m.Address
+		}
+	}
+	return ""
+}
+
+// otherMembers has the connections on which this member asks the others for their parts of an overview. They are made
+// at the first overview.
+type otherMembers struct {
+	peers       *Peers
+	mutex       sync.Mutex
+	connections map[raft.ID]*relayConnection // nil after close
+}
+
+// ask returns a part for each other member in this one's status.
+func (o *otherMembers) ask(ctx context.Context, own *lockdv1.StatusResponse) []overview.Part {
+	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(ctx, relayMetadata(ctx)), overviewTimeout)
+	defer cancel()
+	members := slices.Concat(own.Members, own.Former, own.Learners)
+	links := slices.DeleteFunc(o.peers.Statistics(), func(link PeerStatistics) bool {
+		return !slices.ContainsFunc(members, func(m *lockdv1.Member) bool { return raft.ID(m.Id) == link.Member })
+	})
+	parts, connections := make([]overview.Part, len(links)), o.connect(links)
+	var asked sync.WaitGroup
+	for i, link := range links {
+		part := &parts[i]
+		part.Member = &lockdv1.MemberOverview{Id: uint64(link.Member), Address: link.Address}
+		if to := connections[link.Member]; to != nil { // the overview shows a failure as a missing answer
+			asked.Go(func() { part.Member.Status, _ = lockdv1.NewLockdClient(to).Status(ctx, &lockdv1.StatusRequest{}) })
+			asked.Go(func() { part.Access, _ = lockdv1.NewOperationsClient(to).Overview(ctx, &lockdv1.OverviewRequest{}) })
+		}
+	}
+	asked.Wait()
+	return parts
+}
+
+// connect returns connections to the members whose links have not failed, and closes all others.
+func (o *otherMembers) connect(links []PeerStatistics) map[raft.ID]*relayConnection {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if o.connections == nil {
+		return nil
+	}
+	next := map[raft.ID]*relayConnection{}
+	for _, link := range links {
+		if !link.Connected && link.Trouble != "" {
+			continue
+		}
+		if next[link.Member] = o.connections[link.Member]; next[link.Member] == nil {
+			next[link.Member] = newRelayConnection(o.peers, link.Member)
+		}
+	}
+	o.replace(next)
+	return next
+}
+
+func (o *otherMembers) close() {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.replace(nil)
+}
+
+func (o *otherMembers) replace(next map[raft.ID]*relayConnection) {
+	for id, connection := range o.connections {
+		if next[id] == nil {
+			_ = connection.Close() // the only Close: it can't fail
+		}
+	}
+	o.connections = next
+}
