@@ -23,7 +23,7 @@ func init() {
 	}
 	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
 	clienthook.Connections = func(c any) (all []grpc.ClientConnInterface) {
-		for _, l := range c.(*Client).links {
+		for _, l := range c.(*Client).links[:len(c.(*Client).endpoints)] {
 			all = append(all, l.connection)
 		}
 		return all
