@@ -22,8 +22,8 @@ vulncheck: ## search all modules for known vulnerabilities; needs the internet
 		go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -C "$$module" ./... || status=1; \
 	done; exit $$status
 
-dist: ## build the artifacts of a release into dist/; TARGETS="linux/amd64 ..." builds fewer
-	packaging/build dist $(TARGETS)
+dist: ## build the artifacts of a release into dist/; ONLY="deb ..." and TARGETS="linux/amd64 ..." build fewer
+	packaging/build dist $(ONLY) $(TARGETS)
 
 baseline: ## record what a release promises: make baseline VERSION=0.3.0 COMMIT=...
 	GOFLAGS="-trimpath $$(go env GOFLAGS)" go run ./internal/harness/compat/baseline $(VERSION) $(COMMIT)

@@ -59,8 +59,7 @@ nfpms:
       - {src: charts/lockd/monitoring/*, dst: /usr/share/lockd/monitoring/}
       - {dst: /usr/share/lockd/monitoring, type: dir, file_info: {mode: 0755}}
       - {src: docs, dst: /usr/share/doc/lockd, type: tree}
-      - {src: packaging/systemd/*, dst: /lib/systemd/system/, packager: deb}
-      - {src: packaging/systemd/*, dst: /usr/lib/systemd/system/, packager: rpm}
+      - {src: packaging/systemd/*, dst: /usr/lib/systemd/system/}
       - {src: generated/doc/*, dst: /usr/share/doc/lockd/}
       - {src: generated/NEWS.gz, dst: /usr/share/doc/lockd/NEWS.gz}
       - {src: generated/changelog.gz, dst: /usr/share/doc/lockd/changelog.gz, packager: deb}
