@@ -20,7 +20,8 @@ skipUpgradeCheck: false
 # How long that Job waits for a spare voter.
 upgradeCheckSeconds: 60
 # How long a rollout waits after a pod has become ready. A new pod has a new address, which the other members can't
-# find until their DNS caches have expired. CoreDNS usually caches for 30 seconds.
+# find until their DNS caches have expired. CoreDNS usually caches for 30 seconds. Before Kubernetes 1.34, the time
+# counts from the start of the container, which is not ready until it has passed.
 minReadySeconds: 30
 
 # Each certificate comes from a Secret with tls.crt, tls.key and ca.crt (secretName), or from cert-manager (issuerRef,
@@ -39,7 +40,8 @@ tls:
   # than cluster.local.
   extraNames: []
 
-# Who may do what: see docs/operate/access.md. Only a change from or to the mode none restarts the members.
+# Who may do what: see docs/operate/access.md. Only a change from or to the mode none restarts the members, and
+# one that adds or removes the files of the service account.
 access:
   # enforced, report-only (log what would be denied, and serve it) or none. A running release changes between enforced
   # and none only by way of report-only.
@@ -49,7 +51,7 @@ access:
   # The identity of the certificate in tls.client, which gets the rights see and manage. Empty: cert:RELEASE-client with
   # issuerRef, and with secretName cert:member/*, which matches the client.pem of lockd cert member.
   jobIdentity: ""
-  # The rules for applications. Your list replaces this example.
+  # The rules for applications, each with prefixes, exact names, or both. Your list replaces this example.
   rules:
     - identities: ["cert:app"]
       rights: [lock, see]
@@ -62,7 +64,11 @@ access:
       waiters: 10000
   # The hashes of bearer credentials, as in [{name: cron, sha256: 2bb80d...}]. Never the credentials themselves.
   secrets: []
-  # The issuers of JWTs, each with issuer, audience and keySet: its JSON Web Key Set, as a map or as text.
+  # The issuers of JWTs, each with issuer, audience, and one of these:
+  # - keys, the HTTPS address of its JSON Web Key Set, with keys-ca and keys-bearer-file as in the rules file. The pods
+  #   get ca.crt and token in /var/run/secrets/kubernetes.io/serviceaccount only if an issuer names them. For another
+  #   CA, also a public one, give its certificates as text in caBundle.
+  # - keySet, the key set itself, as a map or as text.
   issuers: []
 
 # The volume of each member. Kubernetes refuses to change these values after the install.

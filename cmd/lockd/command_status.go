@@ -95,6 +95,8 @@ type clusterStatus struct {
 	statuses    overview.Statuses
 	denial      error // why the servers do not tell their status; nil if one does
 	leaderError error // of asking a leader that is not among the endpoints
+
+	leaderView memberView // from which Spare was computed
 }
 
 func newStatus() *cobra.Command {
@@ -116,8 +118,9 @@ may fail, and 75 otherwise.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	wait := addDurationFlag(command.Flags(), "await-spare", 0, "wait this long for a spare voter, and fail if there is none; 0s looks once")
+	check := newSpareCheck(command.Flags())
 	command.RunE = func(*cobra.Command, []string) error {
-		found, err := servers.awaitSpare(time.Duration(*wait))
+		found, err := servers.awaitSpare(time.Duration(*wait), check)
 		if err != nil {
 			return err
 		}
@@ -130,8 +133,8 @@ may fail, and 75 otherwise.`,
 			return fail(exitUnavailable, "%s", found.whyNoneAnswers())
 		case found.Leader == 0:
 			return quietExit(exitUnavailable)
-		case command.Flags().Changed("await-spare") && !found.hasSpare():
-			return fail(exitLater, "no spare voter within %v: %s", wait, found.whyNoSpare())
+		case command.Flags().Changed("await-spare") && !check.passed:
+			return fail(exitLater, "no spare voter within %v: %s", wait, check.whyFailed(found))
 		}
 		return nil
 	}
@@ -226,7 +229,7 @@ func (s *clusterStatus) measure(leader server.Inspected, lags map[raft.ID]number
 		}
 	}
 	if view := (memberView{leader}); !leader.Node.Membership.Joint() {
-		s.Spare = new(max(0, view.spare(view.voters())))
+		s.Spare, s.leaderView = new(max(0, view.spare(view.voters()))), view
 	}
 }
 

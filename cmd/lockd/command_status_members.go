@@ -24,8 +24,8 @@ type otherMember struct {
 	Lag     *number `json:"lag,omitempty"`
 }
 
-// awaitSpare returns the status as soon as the cluster has a spare voter, or when the wait is over.
-func (f *serverFlags) awaitSpare(wait time.Duration) (clusterStatus, error) {
+// awaitSpare returns the status as soon as it passes the check, or when the wait is over.
+func (f *serverFlags) awaitSpare(wait time.Duration, check *spareCheck) (clusterStatus, error) {
 	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
 	reached, err := f.dial()
@@ -34,7 +34,8 @@ func (f *serverFlags) awaitSpare(wait time.Duration) (clusterStatus, error) {
 	}
 	defer reached.Close()
 	for end := time.Now().Add(wait); ; {
-		if found := f.status(ctx, reached); found.hasSpare() || found.denial != nil || time.Now().After(end) {
+		found := f.status(ctx, reached)
+		if check.observe(found, time.Now()) || found.denial != nil || time.Now().After(end) {
 			found.addOverview(ctx, reached)
 			return found, nil
 		}

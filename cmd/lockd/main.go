@@ -57,7 +57,7 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 		SilenceUsage:  true,
 		Args:          refuseUnknownCommand,
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
-			return applySettings(command, environment)
+			return cmp.Or(applySettings(command, environment), skipNeedlessHook(command, environment))
 		},
 	}
 	commandline.AddVersion(root, "V").Args = takes()

@@ -60,8 +60,32 @@ spec:
   backoffLimit: 3
   # A pod that could not start in time must not bootstrap a cluster days later.
   activeDeadlineSeconds: 1200
+  # The copy below must have the same selector, which a generated one would not allow.
+  {{- $labels := dict "job-name" (include "lockd.initJob" .) }}
+  manualSelector: true
+  selector: {matchLabels: {{ toJson $labels }}}
   template:
-    {{- include "lockd.jobMetadata" . | nindent 4 }}
+    {{- include "lockd.jobMetadata" . | fromYaml | merge (dict "metadata" (dict "labels" $labels)) | toYaml | nindent 4 }}
     spec:
       {{- include "lockd.initPod" . | nindent 6 }}
+{{- end }}
+
+{{- if and .Release.IsUpgrade (hasPrefix "v3." .Capabilities.HelmVersion.Version) }}
+{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+{{- $labels := .metadata.labels | default dict }}
+{{- $isInit := and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (hasKey $labels "lockd/above") }}
+{{- if and $isInit .spec.manualSelector (dig "status" "succeeded" 0 .) }}
+---
+# Helm 3 can't roll back to a revision with a kept Job from one without it, so later revisions have a copy. It is
+# suspended, so that it bootstraps nothing if a rollback creates it again.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .metadata.name }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{ toJson $labels }}
+  annotations: {helm.sh/resource-policy: keep}
+spec: {{ set .spec "suspend" true | toJson }}
+{{- end }}
+{{- end }}
 {{- end }}

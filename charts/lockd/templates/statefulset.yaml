@@ -95,6 +95,10 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: {scheme: HTTPS, port: https, path: /readyz}
+            {{- if and .Values.minReadySeconds (semverCompare "<1.34.0-0" .Capabilities.KubeVersion.Version) }}
+            # This Kubernetes ignores minReadySeconds in a rollout of parallel pods, but it waits for readiness.
+            initialDelaySeconds: {{ .Values.minReadySeconds }}
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
@@ -103,6 +107,9 @@ spec:
             {{- include "lockd.certificateMounts" . | nindent 12 }}
             {{- if include "lockd.hasRules" . }}
             - {name: access, mountPath: /etc/lockd/access, readOnly: true}
+            {{- end }}
+            {{- if include "lockd.serviceAccountSources" . }}
+            - {name: service-account, mountPath: {{ include "lockd.serviceAccountPath" . }}, readOnly: true}
             {{- end }}
       volumes:
         - name: member-tls
@@ -114,6 +121,11 @@ spec:
         {{- if include "lockd.hasRules" . }}
         - name: access
           configMap: {name: {{ .Release.Name }}-access}
+        {{- end }}
+        {{- with include "lockd.serviceAccountSources" . }}
+        - name: service-account
+          projected:
+            sources: {{- trim . | nindent 14 }}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1

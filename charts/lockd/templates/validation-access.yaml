@@ -17,6 +17,15 @@
 {{- end }}
 {{- end }}
 
+{{- range .Values.access.issuers }}
+{{- if eq (empty .keys) (empty .keySet) }}
+{{- fail (printf "the issuer %s needs either keys, the address of its key set, or keySet" .issuer) }}
+{{- end }}
+{{- if and .caBundle (get . "keys-ca") }}
+{{- fail (printf "the issuer %s has both keys-ca and caBundle: set only one" .issuer) }}
+{{- end }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
   {{- $installed := dig "metadata" "annotations" "lockd/access" "none" . }}
   {{- if and (eq $installed "none") (eq $mode "enforced") }}

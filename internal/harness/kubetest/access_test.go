@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ func TestAccessRulesAreTurnedOnChangedAndTurnedOffUnderLoad(t *testing.T) {
 		{"they are enforced", 3, r.withoutRestart(r.enforce)},
 		{"unusable rules are refused", 3, r.withoutRestart(r.upgradeToUnusableRules)},
 		{"a service account and a secret get rights", 3, r.withoutRestart(r.admitCredentials)},
+		{"the members fetch the keys of the API server", 3, r.fetchKeys},
 		{"rules are turned off", 3, r.turnRulesOff},
 	})
 	w.finish(t)
@@ -106,6 +108,22 @@ func (r *release) admitCredentials() {
 		require.NoError(r, r.lockOnce(c, "video/a"))
 		require.ErrorIs(r, r.lockOnce(c, "app/a"), client.ErrDenied)
 	}
+}
+
+func (r *release) fetchKeys() {
+	const rules = ",access.rules[0].identities={cert:app},access.rules[0].rights={lock,see},access.rules[0].prefixes={app/}" +
+		",access.rules[1].identities={jwt:" + apiServerURL + "/*},access.rules[1].rights={lock},access.rules[1].names={backup}"
+	require.NoError(r, r.helm("upgrade", "--set="+fetchedKeys+clusterCA+bearerFile+rules))
+	r.awaitRollout()
+	c := r.connectWithCredential(r.kubectl("create token default --audience=lockd"))
+	require.NoError(r, r.lockOnce(c, "backup"))
+	require.ErrorIs(r, r.lockOnce(c, "backup-of-billing"), client.ErrDenied)
+
+	// The members have no cached keys of this address.
+	r.changeRules("access.mode=enforced", "--set="+fetchedKeys+"?again"+bearerFile+rules,
+		"--set-file=access.issuers[0].caBundle="+filepath.Join(r.plane.directory, "ca.pem"))
+	r.awaitRollout()
+	require.NoError(r, r.lockOnce(c, "backup"))
 }
 
 func (r *release) connectWithCredential(credential string) *client.Client {

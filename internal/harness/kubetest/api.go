@@ -82,11 +82,14 @@ type podObject struct {
 type condition struct{ Type, Status string }
 
 type container struct {
-	Name string
-	Args []string
-	Env  []struct {
+	Name, Image string
+	Args        []string
+	Env         []struct {
 		Name, Value string
-		ValueFrom   *struct{ FieldRef struct{ FieldPath string } }
+		ValueFrom   struct {
+			FieldRef        *struct{ FieldPath string }
+			ConfigMapKeyRef *struct{ Name, Key string } // always optional
+		}
 	}
 	Ports []struct {
 		Name          string
@@ -100,8 +103,8 @@ type container struct {
 }
 
 type probe struct {
-	HTTPGet                                         struct{ Scheme, Port, Path string }
-	PeriodSeconds, TimeoutSeconds, FailureThreshold int
+	HTTPGet                                                              struct{ Scheme, Port, Path string }
+	InitialDelaySeconds, PeriodSeconds, TimeoutSeconds, FailureThreshold int
 }
 
 type volume struct {
@@ -109,6 +112,12 @@ type volume struct {
 	PersistentVolumeClaim *struct{ ClaimName string }
 	Secret                *secretVolume
 	ConfigMap             *struct{ Name string }
+	Projected             *struct{ Sources []projection }
+}
+
+type projection struct {
+	ServiceAccountToken *struct{ Path string }
+	ConfigMap           *struct{ Name string }
 }
 
 type secretVolume struct {
@@ -123,4 +132,9 @@ type serviceObject struct {
 		PublishNotReadyAddresses bool
 		Selector                 map[string]string
 	}
+}
+
+type configMapObject struct {
+	Metadata struct{ ResourceVersion string }
+	Data     map[string]string
 }

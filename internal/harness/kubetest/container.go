@@ -28,7 +28,7 @@ func (p *pod) runContainer(ctx context.Context, c container) bool {
 		return false
 	}
 	running := &testbed.Process{Log: p.node.logFile(p.Metadata.Name)}
-	if err := running.Start(p.command(c)); err != nil {
+	if err := running.Start(p.command(c, p.variables(ctx, c))); err != nil {
 		p.node.logf("pod %s: %v", p.Metadata.Name, err)
 		return false
 	}
@@ -54,6 +54,9 @@ func (p *pod) isBroken() bool {
 // watch reports a container's readiness until it exits, or its pod is deleted or broken.
 func (p *pod) watch(ctx context.Context, c container, running *testbed.Process) {
 	ready, failures, nextProbe := false, 0, time.Now()
+	if c.ReadinessProbe != nil {
+		nextProbe = nextProbe.Add(time.Duration(c.ReadinessProbe.InitialDelaySeconds) * time.Second)
+	}
 	for pause(p.deleted, syncInterval) && running.Running() && !p.isBroken() {
 		if c.ReadinessProbe == nil || time.Now().Before(nextProbe) {
 			continue
@@ -85,25 +88,40 @@ func (p *pod) probe(c container, how probe) error {
 }
 
 // command returns the command that runs container.sh in the pod's network namespace.
-func (p *pod) command(c container) *exec.Cmd {
+func (p *pod) command(c container, variables map[string]string) *exec.Cmd {
 	command := exec.Command("nsenter", fmt.Sprintf("--net=/run/netns/%v", p.address), "unshare", "--mount",
-		"sh", "-c", containerScript, "container.sh", filepath.Join(p.node.directory, "root"), p.node.lockd)
+		"sh", "-c", containerScript, "container.sh", filepath.Join(p.node.directory, "root"), p.node.binary(c.Image))
 	command.Env = []string{"PATH=" + os.Getenv("PATH")}
 	command.Args = append(append(command.Args, p.mounts(c)...), "--")
 	var references []string
-	for _, variable := range c.Env {
-		value := variable.Value
-		if variable.ValueFrom != nil {
-			value = p.field(variable.ValueFrom.FieldRef.FieldPath)
-		}
-		command.Args = append(command.Args, variable.Name+"="+value)
-		references = append(references, "$("+variable.Name+")", value)
+	for name, value := range variables {
+		command.Args = append(command.Args, name+"="+value)
+		references = append(references, "$("+name+")", value)
 	}
 	command.Args = append(command.Args, "--")
 	for _, argument := range c.Args {
 		command.Args = append(command.Args, strings.NewReplacer(references...).Replace(argument))
 	}
 	return command
+}
+
+// variables returns the environment of a container.
+func (p *pod) variables(ctx context.Context, c container) map[string]string {
+	variables := map[string]string{}
+	for _, variable := range c.Env {
+		switch from := variable.ValueFrom; {
+		case from.FieldRef != nil:
+			variables[variable.Name] = p.field(from.FieldRef.FieldPath)
+		case from.ConfigMapKeyRef != nil:
+			configMap, _ := p.node.configMap(ctx, from.ConfigMapKeyRef.Name) // it may be missing
+			if value, found := configMap.Data[from.ConfigMapKeyRef.Key]; found {
+				variables[variable.Name] = value
+			}
+		default:
+			variables[variable.Name] = variable.Value
+		}
+	}
+	return variables
 }
 
 // mounts returns the mounts of a container, as container.sh takes them.

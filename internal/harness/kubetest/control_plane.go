@@ -21,11 +21,13 @@ import (
 )
 
 const (
-	apiServerURL = "https://127.0.0.1:26443"
-	etcdURL      = "http://127.0.0.1:26444"
-	etcdPeerURL  = "http://127.0.0.1:26445"
+	// apiServerName is for the pods, which reach the API server at the address of the node.
+	apiServerName = "kubernetes.default.svc"
+	apiServerURL  = "https://127.0.0.1"
+	etcdURL       = "http://127.0.0.1:26444"
+	etcdPeerURL   = "http://127.0.0.1:26445"
 	// controllers lacks those that look after nodes, which would delete the pods of a node that is not registered.
-	controllers = "statefulset,disruption,job,serviceaccount,garbagecollector,pvc-protection"
+	controllers = "statefulset,disruption,job,serviceaccount,garbagecollector,pvc-protection,root-ca-cert-publisher"
 	// patience bounds each wait. It is long because it only matters when a test fails.
 	patience = 3 * time.Minute
 )
@@ -51,20 +53,20 @@ func StartControlPlane(t *testing.T) *ControlPlane {
 	c.start(t, "/readyz",
 		[]string{"etcd", "--data-dir=etcd", "--listen-client-urls=" + etcdURL, "--advertise-client-urls=" + etcdURL,
 			"--listen-peer-urls=" + etcdPeerURL},
-		[]string{"kube-apiserver", "--etcd-servers=" + etcdURL, "--bind-address=127.0.0.1", "--secure-port=26443",
+		[]string{"kube-apiserver", "--etcd-servers=" + etcdURL, "--secure-port=443",
 			"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.27.0.0/24",
 			"--tls-cert-file=server.pem", "--tls-private-key-file=server.key", "--token-auth-file=tokens.csv",
 			"--authorization-mode=RBAC", "--service-account-issuer=" + apiServerURL, "--service-account-key-file=server.pem",
 			"--service-account-signing-key-file=server.key"})
 	c.start(t, namespacePath+"serviceaccounts/default",
 		[]string{"kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false",
-			"--controllers=" + controllers})
+			"--root-ca-file=ca.pem", "--controllers=" + controllers})
 	return c
 }
 
 func (c *ControlPlane) writeCredentials(t *testing.T) {
 	ca, token := fixture.NewAuthority(t, "kubernetes"), rand.Text()
-	certificate, key := ca.Issue(t, "kube-apiserver", time.Hour)
+	certificate, key := ca.Issue(t, "kube-apiserver", time.Hour, apiServerName)
 	for name, content := range map[string][]byte{
 		"ca.pem": ca.PEM, "server.pem": certificate, "server.key": key,
 		"tokens.csv": []byte(token + ",admin,admin,system:masters\n"),

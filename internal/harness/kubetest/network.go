@@ -59,7 +59,7 @@ func (n *Node) publishNames(ctx context.Context, pods []podObject) error {
 	if err := n.api.get(ctx, namespacePath+"services", &services); err != nil {
 		return err
 	}
-	var hosts []byte
+	hosts := fmt.Appendf(nil, "%v %s\n", nodeAddress, apiServerName)
 	for _, p := range pods {
 		if slices.ContainsFunc(services.Items, func(s serviceObject) bool { return s.publishes(p) }) {
 			name := p.Spec.Hostname + "." + p.Spec.Subdomain + ".default.svc"

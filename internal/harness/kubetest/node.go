@@ -19,7 +19,7 @@ const syncInterval = 200 * time.Millisecond
 type Node struct {
 	api       api
 	directory string
-	lockd     string // the binary of every image
+	lockd     string // the binary of every image that is not in images
 	logf      func(format string, arguments ...any)
 
 	pods        map[string]*pod // by UID
@@ -27,6 +27,7 @@ type Node struct {
 	running     sync.WaitGroup
 
 	addresses sync.Map // from a pod's DNS name to its address
+	images    sync.Map // from an image's name to its binary
 	broken    sync.Map // the names of the pods whose containers crash
 }
 
@@ -46,6 +47,14 @@ func StartNode(t *testing.T, plane *ControlPlane, lockd string) *Node {
 		}
 	})
 	return n
+}
+
+// AddImage makes the containers of an image run another binary.
+func (n *Node) AddImage(image, lockd string) { n.images.Store(image, lockd) }
+
+func (n *Node) binary(image string) string {
+	lockd, _ := n.images.LoadOrStore(image, n.lockd)
+	return lockd.(string)
 }
 
 // Break makes the containers of a pod crash, and of its successors with the same name, until repair is called.

@@ -120,15 +120,26 @@ func (r *release) connectWith(options ...client.Option) *client.Client {
 
 // pods returns the UIDs of the members' pods, and how many of them are ready.
 func (r *release) pods() (uids []string, ready int) {
+	uids, ready, err := r.listPods(r.Context())
+	require.NoError(r, err)
+	return uids, ready
+}
+
+func (r *release) listPods(ctx context.Context) (uids []string, ready int, err error) {
 	var pods struct{ Items []podObject }
-	require.NoError(r, r.plane.api.get(r.Context(), namespacePath+"pods?labelSelector=app.kubernetes.io/component=member", &pods))
+	err = r.plane.api.get(ctx, namespacePath+"pods?labelSelector=app.kubernetes.io/component=member", &pods)
 	for _, p := range pods.Items {
 		uids = append(uids, p.Metadata.UID)
 		if slices.Contains(p.Status.Conditions, condition{"Ready", "True"}) {
 			ready++
 		}
 	}
-	return uids, ready
+	return uids, ready, err
+}
+
+func (r *release) awaitRollout() {
+	r.Helper()
+	r.kubectl("rollout status statefulset/lockd --timeout=" + patience.String())
 }
 
 func (r *release) awaitPods(count, ready int) {
@@ -143,7 +154,7 @@ func (r *release) awaitPods(count, ready int) {
 // learner.
 func (r *release) requireVoters(c *client.Client, count int) {
 	r.Helper()
-	r.kubectl("rollout status statefulset/lockd --timeout=" + patience.String())
+	r.awaitRollout()
 	r.awaitPods(count, count)
 	await(r.T, fmt.Sprintf("there are %d voters", count), func() bool {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)

@@ -9,6 +9,14 @@ import (
 	"lockd/internal/harness/testbed"
 )
 
+const (
+	issuer      = "access.issuers[0].issuer=" + apiServerURL + ",access.issuers[0].audience=lockd"
+	fetchedKeys = issuer + ",access.issuers[0].keys=https://" + apiServerName + "/openid/v1/jwks"
+	clusterCA   = ",access.issuers[0].keys-ca=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
+	bearerFile  = ",access.issuers[0].keys-bearer-file=/var/run/secrets/kubernetes.io/serviceaccount/token"
+	caBundle    = ",access.issuers[0].caBundle=-----BEGIN CERTIFICATE-----"
+)
+
 // render renders the chart with values besides the required ones.
 func render(t *testing.T, values string) (string, error) { return renderRelease(t, "lockd", values) }
 
@@ -47,6 +55,12 @@ func TestBadValuesAreRefused(t *testing.T) {
 		"access.quotas[0].locks=0":           "locks",
 		"access.secrets[0].sha256=password":  "sha256",
 		"access.issuers[0].keySet=keys.json": "keySet",
+
+		issuer: "needs either keys",
+		issuer + ",access.issuers[0].keys=http://a":        "https",
+		issuer + ",access.issuers[0].keys-ca=/ca.pem":      "keys-ca",
+		fetchedKeys + ",access.issuers[0].keySet.keys={a}": "needs either keys",
+		fetchedKeys + clusterCA + caBundle:                 "both keys-ca and caBundle",
 	} {
 		printed, err := render(t, values)
 		require.Error(t, err, values)
@@ -103,7 +117,22 @@ func TestThePodsUseTheSecretsOfCertManager(t *testing.T) {
 	require.Contains(t, manifests, `"*.lockd-members.default.svc"`)
 	require.Regexp(t, `- lockd\s+- lockd.default\s+- lockd.default.svc\s[^:]*- locks.example\n`, manifests)
 	for _, secret := range []string{"lockd-member-tls", "lockd-client-tls"} {
-		require.Equal(t, 3, strings.Count(manifests, secret), "the Certificate, the members and the Job name %s", secret)
+		require.Equal(t, 4, strings.Count(manifests, secret), "the Certificate, the members and both Jobs name %s", secret)
+	}
+}
+
+func TestOnlyMembersGetTheFilesOfTheServiceAccountThatAnIssuerNames(t *testing.T) {
+	for values, want := range map[string]struct{ tokens, cas int }{
+		"replicas=3":                         {},
+		fetchedKeys + caBundle:               {},
+		fetchedKeys + clusterCA:              {cas: 1},
+		fetchedKeys + clusterCA + bearerFile: {tokens: 1, cas: 1},
+		fetchedKeys + clusterCA + bearerFile + ",access.mode=none": {},
+	} {
+		manifests, err := render(t, values)
+		require.NoError(t, err)
+		require.Equal(t, want.tokens, strings.Count(manifests, "serviceAccountToken:"), values)
+		require.Equal(t, want.cas, strings.Count(manifests, "kube-root-ca.crt"), values)
 	}
 }
 

@@ -3,6 +3,7 @@ package kubetest
 import (
 	"context"
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,6 +22,9 @@ func (p *pod) prepareVolumes(ctx context.Context) (err error) {
 		case v.Secret != nil:
 			p.volumes[v.Name] = filepath.Join(p.node.directory, p.Metadata.UID, v.Name)
 			err = p.node.writeSecret(ctx, *v.Secret, p.volumes[v.Name])
+		case v.Projected != nil:
+			p.volumes[v.Name] = filepath.Join(p.node.directory, p.Metadata.UID, v.Name)
+			err = p.node.project(ctx, v.Projected.Sources, p.volumes[v.Name])
 		case v.ConfigMap != nil:
 			p.volumes[v.Name] = filepath.Join(p.node.directory, p.Metadata.UID, v.Name)
 			err = p.node.writeConfigMap(ctx, v.ConfigMap.Name, p.volumes[v.Name])
@@ -64,6 +68,27 @@ func (n *Node) writeSecret(ctx context.Context, v secretVolume, directory string
 	return err
 }
 
+// project writes the files of a projected volume, which are never updated.
+func (n *Node) project(ctx context.Context, sources []projection, directory string) error {
+	err := os.MkdirAll(directory, 0o755)
+	for _, source := range sources {
+		if source.ConfigMap != nil {
+			err = errors.Join(err, n.writeConfigMap(ctx, source.ConfigMap.Name, directory))
+			continue
+		}
+		var answer struct{ Status struct{ Token string } }
+		err = errors.Join(err, n.api.call(ctx, http.MethodPost, namespacePath+"serviceaccounts/default/token", object{}, &answer))
+		file := filepath.Join(directory, source.ServiceAccountToken.Path)
+		err = errors.Join(err, os.WriteFile(file, []byte(answer.Status.Token), 0o600))
+	}
+	return err
+}
+
+func (n *Node) configMap(ctx context.Context, name string) (configMap configMapObject, err error) {
+	err = n.api.get(ctx, namespacePath+"configmaps/"+name, &configMap)
+	return configMap, err
+}
+
 // followConfigMaps updates their volumes until the pod is deleted. The files of a deleted ConfigMap stay.
 func (p *pod) followConfigMaps() {
 	for pause(p.deleted, refreshInterval) {
@@ -77,18 +102,15 @@ func (p *pod) followConfigMaps() {
 
 // writeConfigMap replaces all files at once, as a kubelet does: each is a link through the link ..data.
 func (n *Node) writeConfigMap(ctx context.Context, name, directory string) error {
-	var configMap struct {
-		Metadata struct{ ResourceVersion string }
-		Data     map[string]string
-	}
-	if err := n.api.get(ctx, namespacePath+"configmaps/"+name, &configMap); err != nil {
+	configMap, err := n.configMap(ctx, name)
+	if err != nil {
 		return err
 	}
 	version, data := ".."+configMap.Metadata.ResourceVersion, filepath.Join(directory, "..data")
 	if current, _ := os.Readlink(data); current == version {
 		return nil
 	}
-	err := os.MkdirAll(filepath.Join(directory, version), 0o755)
+	err = os.MkdirAll(filepath.Join(directory, version), 0o755)
 	for file, content := range configMap.Data {
 		err = errors.Join(err, os.WriteFile(filepath.Join(directory, version, file), []byte(content), 0o644))
 		_ = os.Symlink(filepath.Join("..data", file), filepath.Join(directory, file)) // it may exist already

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// skipNeedlessHook ends a command of the Helm chart's Job before a rollback, with success, if the rollback returns to
+// the StatefulSet that is applied already. The variables have the two checksums, and are no settings. The chart can't
+// compare them itself: Helm renders nothing for a rollback, and the image has no shell.
+func skipNeedlessHook(command *cobra.Command, environment []string) error {
+	for _, entry := range environment {
+		wanted, is := strings.CutPrefix(entry, "CHART_LOCKD_WANTED=")
+		if is && wanted != "" && slices.Contains(environment, "CHART_LOCKD_APPLIED="+wanted) {
+			say(command, command.Name()+" is skipped: this rollback changes no pod")
+			return quietExit(0)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAHookIsSkippedOnlyIfItsStatefulSetIsApplied(t *testing.T) {
+	for variables, code := range map[string]int{
+		"CHART_LOCKD_WANTED=a CHART_LOCKD_APPLIED=a": 0,
+		"CHART_LOCKD_WANTED=a CHART_LOCKD_APPLIED=b": exitUsage,
+		"CHART_LOCKD_WANTED= CHART_LOCKD_APPLIED=":   exitUsage,
+		"CHART_LOCKD_WANTED=a":                       exitUsage,
+	} {
+		require.Equal(t, code, lockd(strings.Fields(variables), "member", "remove", "nobody").code, variables)
+	}
+}

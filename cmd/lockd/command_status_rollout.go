@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"lockd/internal/product/overview"
+	"lockd/raft"
+)
+
+// spareCheck decides when lockd status --await-spare has waited long enough. Its flags are for the Helm chart, whose
+// rollbacks usually find a rollout that is stuck or still running.
+type spareCheck struct {
+	rolloutFrom uint64 // zero: any voter may be stopped next
+	steady      durationFlag
+
+	since  time.Time // of the first status in an unbroken series with a spare voter; zero: the last one had none
+	passed bool
+}
+
+func newSpareCheck(flags *pflag.FlagSet) *spareCheck {
+	c := &spareCheck{}
+	flags.Uint64Var(&c.rolloutFrom, "rollout-from", 0,
+		"with --await-spare: count only the voters up to this `ID`, and need no spare one if the highest is down")
+	flags.Var(&c.steady, "spare-for", "with --await-spare: the spare voter must last this long")
+	return c
+}
+
+// observe takes the latest status, and reports whether the check has passed.
+func (c *spareCheck) observe(s clusterStatus, now time.Time) bool {
+	spare, stuck := s.hasSpare(), false
+	if c.rolloutFrom != 0 && s.Spare != nil {
+		spare, stuck = s.leaderView.beforeRollout(raft.ID(c.rolloutFrom))
+	}
+	if !spare {
+		c.since = time.Time{}
+	} else if c.since.IsZero() {
+		c.since = now
+	}
+	c.passed = stuck || spare && now.Sub(c.since) >= time.Duration(c.steady)
+	return c.passed
+}
+
+func (c *spareCheck) whyFailed(s clusterStatus) string {
+	if !c.since.IsZero() {
+		return fmt.Sprintf("there is one now, but it has not lasted for %v", &c.steady)
+	}
+	return s.whyNoSpare()
+}
+
+// beforeRollout judges a rollout that removes the voters above first, and restarts the others from the highest ID down.
+// spare says that these have a spare voter. stuck says that they need none: the highest is down already, and the
+// rollout stops no other until that one is back. A removal always needs a spare voter, as in memberChange.shrink.
+func (v memberView) beforeRollout(first raft.ID) (spare, stuck bool) {
+	kept := slices.DeleteFunc(v.voters(), func(id raft.ID) bool { return id > first })
+	stuck = slices.Equal(kept, v.voters()) && v.spare(kept) >= 0 && v.health(slices.Max(kept)) == overview.Silent
+	return v.spare(kept) > 0, stuck
+}
