@@ -35,6 +35,7 @@ type gatekeeper struct {
 	files    *credentials.Reloader
 	keys     *credentials.KeyFetcher
 	expiries credentials.Expiries
+	scan     usageScan
 	audit    *auditLog
 	reloads  chan struct{}
 

@@ -61,7 +61,7 @@ func (d *Daemon) collectIdentities(ctx context.Context, out chan<- prometheus.Me
 	var all []*lockdv1.IdentityUsage
 	if d.gatekeeper != nil {
 		var err error
-		if all, err = d.identities(ctx, ""); err != nil {
+		if all, err = d.allIdentities(ctx); err != nil {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -66,15 +67,43 @@ func (d *Daemon) identities(ctx context.Context, only string) ([]*lockdv1.Identi
 	return all.Sorted(), nil
 }
 
+// usageScan is the last description of all identities. With many of them a scan is expensive, and any client can read
+// the metrics. So it is reused for a while.
+type usageScan struct {
+	mutex      sync.Mutex
+	identities []*lockdv1.IdentityUsage // must not be changed
+	until      time.Time
+}
+
+func (d *Daemon) allIdentities(ctx context.Context) ([]*lockdv1.IdentityUsage, error) {
+	scan := &d.gatekeeper.scan
+	scan.mutex.Lock()
+	defer scan.mutex.Unlock()
+	if time.Now().After(scan.until) {
+		all, err := d.identities(ctx, "")
+		if err != nil {
+			return nil, err
+		}
+		scan.identities = all
+		scan.until = time.Now().Add(time.Duration(len(scan.identities)) * reusePerIdentity)
+	}
+	return scan.identities, nil
+}
+
+// reusePerIdentity keeps scans to a few percent of a processor.
+const reusePerIdentity = 100 * time.Microsecond
+
 // describeAccess is transport.ClientsConfig.DescribeAccess.
 func (d *Daemon) describeAccess(ctx context.Context, caller server.Caller) (*lockdv1.OverviewResponse, error) {
-	only := caller.Identity
-	if overview.SeesAll(caller) {
-		only = ""
-	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	identities, err := d.identities(ctx, only)
+	var identities []*lockdv1.IdentityUsage
+	var err error
+	if overview.SeesAll(caller) {
+		identities, err = d.allIdentities(ctx)
+	} else {
+		identities, err = d.identities(ctx, caller.Identity)
+	}
 	warnings := d.gatekeeper.keys.Warnings()
 	for _, warning := range d.gatekeeper.files.Current().Warnings {
 		warnings = append(warnings, "access rules, "+warning.Error())

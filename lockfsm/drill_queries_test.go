@@ -67,6 +67,9 @@ func (d *drill) compareSessions(limit int) {
 	d.same("Sessions", both(m.Sessions(id, limit)), both(views, more))
 	for _, view := range views {
 		d.same("Session", both(m.Session(view.Session)), both(view, true))
+		if view.Identity != "" {
+			d.same("Usage", m.Usage(view.Identity, 1), []lockfsm.UsageView{d.UsageView(view.Identity)})
+		}
 	}
 	d.same("Notices", m.Notices(id), d.Notices(id))
 	_, found := m.Session(id)

@@ -63,6 +63,7 @@ func (r *rightsDrill) changeRules() {
 			Identities: []access.Pattern{draw.Pick(r.Draws, patterns...), draw.Pick(r.Draws, patterns...)},
 			Rights:     access.Right(1 + r.Below(15)),
 			Prefixes:   []string{draw.Pick(r.Draws, ruledPrefixes...), draw.Pick(r.Draws, ruledPrefixes[1:]...)},
+			Names:      []string{draw.Pick(r.Draws, ruledNames...)},
 		})
 	}
 	r.setRules(rules)
@@ -81,7 +82,8 @@ func (r *rightsDrill) has(rights access.Right, name string) bool {
 	return slices.ContainsFunc(r.rules.List, func(rule access.Rule) bool {
 		isCaller := func(p access.Pattern) bool { return slices.Contains(matched[p], r.caller) }
 		covers := func(prefix string) bool { return rights == access.Manage || strings.HasPrefix(name, prefix) }
-		return rule.Rights&rights != 0 && slices.ContainsFunc(rule.Identities, isCaller) && slices.ContainsFunc(rule.Prefixes, covers)
+		return rule.Rights&rights != 0 && slices.ContainsFunc(rule.Identities, isCaller) &&
+			(slices.ContainsFunc(rule.Prefixes, covers) || slices.Contains(rule.Names, name))
 	})
 }
 
@@ -218,16 +220,16 @@ func (r *rightsDrill) whoAmI() {
 	}
 	told, _ := answer.(server.Caller)
 	correct := told.Identity == r.caller && told.HasRules && told.Enforced != r.rules.ReportOnly && !told.Truncated &&
-		r.hasExactly(access.Lock, told.Lock) && r.hasExactly(access.See, told.See) &&
-		r.hasExactly(access.Revoke, told.Revoke) && told.Manage == r.has(access.Manage, "")
+		r.hasExactly(access.Lock, told.Lock, told.LockNames) && r.hasExactly(access.See, told.See, told.SeeNames) &&
+		r.hasExactly(access.Revoke, told.Revoke, told.RevokeNames) && told.Manage == r.has(access.Manage, "")
 	r.demand(correct, "the caller is told that it is %+v", answer)
 }
 
-// hasExactly reports whether the caller has a right on the names with these prefixes, and on no others.
-func (r *rightsDrill) hasExactly(right access.Right, prefixes []string) bool {
+// hasExactly reports whether the caller has a right on these names and prefixes, and on no others.
+func (r *rightsDrill) hasExactly(right access.Right, prefixes, names []string) bool {
 	return !slices.ContainsFunc(ruledNames, func(name string) bool {
 		covers := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		return r.has(right, name) != slices.ContainsFunc(prefixes, covers)
+		return r.has(right, name) != (slices.ContainsFunc(prefixes, covers) || slices.Contains(names, name))
 	})
 }
 

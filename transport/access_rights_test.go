@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -89,7 +90,8 @@ var publicServices = []string{
 
 func TestEveryMethodAndRouteHasAStatedRight(t *testing.T) {
 	messages := []string{"lockd.v1.ClientFrame", "lockd.v1.SaveSnapshotRequest", "lockd.v1.WatchRequest"} // the streams
-	var requests []*http.Request
+	messages = append(messages, "lockd.v1.OverviewRequest")
+	requests := []*http.Request{httptest.NewRequest(http.MethodGet, "/v2/overview", nil)}
 	for _, row := range allowedCallers {
 		call := newUnaryCall(t, row.request)
 		messages = append(messages, string(proto.MessageName(call.request)))
@@ -119,6 +121,7 @@ func (w *walk) rights(t *testing.T) {
 				c := w.caller(t, m, p)
 				w.calls(c, p, m == w.leader)
 				w.streams(c, p)
+				w.overview(c, p)
 				w.otherRoutes(c, p)
 				w.otherServices(c)
 				if p.rightsOf == "" && p.credential != "" {
@@ -174,6 +177,15 @@ func (w *walk) streams(c caller, p proof) {
 
 	require.Equal(c.t, httpCodes[mayWatch], c.get(ctx, "/v2/watch?prefix=team/").StatusCode, "server-sent events")
 	w.made.Add(3)
+}
+
+func (w *walk) overview(c caller, p proof) {
+	denial := p.expectedDenial(callers)
+	told, err := lockdv1.NewOperationsClient(c.connection()).Overview(within(c.t), &lockdv1.OverviewRequest{})
+	require.Equal(c.t, grpcCodes[denial], status.Code(err), "an overview: %v", err)
+	require.True(c.t, p.rightsOf == "reader" || len(told.GetIdentities()) <= 1, "it learns of %v", told.GetIdentities())
+	require.Equal(c.t, httpCodes[denial], c.get(within(c.t), "/v2/overview").StatusCode)
+	w.made.Add(2)
 }
 
 func (w *walk) otherRoutes(c caller, p proof) {

@@ -116,8 +116,9 @@ type Clients struct {
 
 	lacksRules atomic.Bool // see SetLacksRules
 
-	snapshotTurn chan struct{} // full while a snapshot is sent
-	pageTurn     chan struct{} // full while a page of a listing is encoded
+	snapshotTurn  chan struct{} // full while a snapshot is sent
+	pageTurn      chan struct{} // full while a page of a listing is encoded
+	overviewTurns chan struct{} // has an element for each overview that is collected
 }
 
 // served is a gRPC server with its listener.
@@ -130,7 +131,7 @@ type served struct {
 func NewClients(config ClientsConfig) *Clients {
 	c := &Clients{
 		config: config, health: health.NewServer(), closing: make(chan struct{}),
-		snapshotTurn: make(chan struct{}, 1), pageTurn: make(chan struct{}, 1),
+		snapshotTurn: make(chan struct{}, 1), pageTurn: make(chan struct{}, 1), overviewTurns: make(chan struct{}, maxOverviews),
 	}
 	c.SetServing(false)
 	if config.Peers != nil {

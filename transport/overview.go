@@ -6,9 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"lockd/internal/product/operation"
 	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
@@ -16,40 +18,58 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// overviewTimeout is how long an overview waits for another member.
-const overviewTimeout = 2 * time.Second
+const (
+	// overviewTimeout is how long an overview waits for another member.
+	overviewTimeout = 2 * time.Second
+	// maxOverviews bounds the overviews that a member collects at a time. Further ones wait.
+	maxOverviews = 16
+)
 
 // Overview is made of other calls, so it has no row in the table of operations. WhoAmI admits the caller. The other
-// members get the call as a relayed one, and answer only for themselves and by their own rules.
+// members get the call as a relayed one, and answer only for themselves.
 func (s operationsService) Overview(ctx context.Context, _ *lockdv1.OverviewRequest) (*lockdv1.OverviewResponse, error) {
-	own, err := s.accessOverview(ctx)
-	if err != nil || isRelayed(ctx) {
-		return own, err
-	}
-	status, err := s.clients.Status(ctx, &lockdv1.StatusRequest{})
+	rights, err := s.WhoAmI(ctx, &lockdv1.WhoAmIRequest{})
 	if err != nil {
 		return nil, err
 	}
-	parts := []overview.Part{{Member: &lockdv1.MemberOverview{Id: status.Id, Status: status}, Access: own}}
-	if r := s.clients.relay; r != nil {
-		slow := operation.Traits{MayWait: true} // so that overviews leave room for releases
-		if !r.admit(slow) {
-			return nil, refuse(server.Overloaded, "too many calls are relayed by this member")
-		}
-		defer r.finish(slow)
-		parts[0].Member.Address = r.peers.ownAddress()
-		parts = append(parts, r.others.ask(ctx, status)...)
+	caller, _ := wire.AnswerIn(rights, nil)
+	if isRelayed(ctx) {
+		return s.clients.describeAccess(ctx, caller.(server.Caller))
 	}
-	return overview.Merge(parts), nil
+	select {
+	case s.clients.overviewTurns <- struct{}{}:
+		defer func() { <-s.clients.overviewTurns }()
+	case <-ctx.Done():
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+	whole, err := s.clients.collectOverview(ctx, caller.(server.Caller))
+	if !slotIn(ctx).Queue(proto.Size(whole)) {
+		return nil, errEvicted
+	}
+	return whole, err
 }
 
-func (s operationsService) accessOverview(ctx context.Context) (*lockdv1.OverviewResponse, error) {
-	rights, err := s.WhoAmI(ctx, &lockdv1.WhoAmIRequest{})
-	if err != nil || !rights.HasRules || s.clients.config.DescribeAccess == nil {
-		return &lockdv1.OverviewResponse{}, err
+func (c *Clients) collectOverview(ctx context.Context, caller server.Caller) (*lockdv1.OverviewResponse, error) {
+	own, err := c.Status(ctx, &lockdv1.StatusRequest{})
+	if err != nil {
+		return nil, err
 	}
-	caller, _ := wire.AnswerIn(rights, nil)
-	own, err := s.clients.config.DescribeAccess(ctx, caller.(server.Caller))
+	parts := []overview.Part{{Member: &lockdv1.MemberOverview{Id: own.Id, Status: own}}}
+	if parts[0].Access, err = c.describeAccess(ctx, caller); err != nil {
+		return nil, err
+	}
+	if c.relay != nil {
+		parts[0].Member.Address = c.relay.peers.ownAddress()
+		parts = append(parts, c.relay.others.ask(ctx, own)...)
+	}
+	return overview.Merge(caller, parts), nil
+}
+
+func (c *Clients) describeAccess(ctx context.Context, caller server.Caller) (*lockdv1.OverviewResponse, error) {
+	if !caller.HasRules || c.config.DescribeAccess == nil {
+		return &lockdv1.OverviewResponse{}, nil
+	}
+	own, err := c.config.DescribeAccess(ctx, caller)
 	if err != nil {
 		return nil, refuse(server.Overloaded, err.Error())
 	}
@@ -90,11 +110,19 @@ func (o *otherMembers) ask(ctx context.Context, own *lockdv1.StatusResponse) []o
 		part.Member = &lockdv1.MemberOverview{Id: uint64(link.Member), Address: link.Address}
 		if to := connections[link.Member]; to != nil { // the overview shows a failure as a missing answer
 			asked.Go(func() { part.Member.Status, _ = lockdv1.NewLockdClient(to).Status(ctx, &lockdv1.StatusRequest{}) })
-			asked.Go(func() { part.Access, _ = lockdv1.NewOperationsClient(to).Overview(ctx, &lockdv1.OverviewRequest{}) })
+			asked.Go(func() { part.Access = askAccess(ctx, to) })
 		}
 	}
 	asked.Wait()
 	return parts
+}
+
+func askAccess(ctx context.Context, to *relayConnection) *lockdv1.OverviewResponse {
+	part, err := lockdv1.NewOperationsClient(to).Overview(ctx, &lockdv1.OverviewRequest{})
+	if status.Code(err) == codes.Unimplemented { // an older member has nothing more to tell
+		return &lockdv1.OverviewResponse{}
+	}
+	return part
 }
 
 // connect returns connections to the members whose links have not failed, and closes all others.

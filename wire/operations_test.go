@@ -15,8 +15,8 @@ import (
 // Package calltest demands a sample of each request, with which the tests of package transport try every way to it.
 func TestEveryMethodIsInTheTableOfOperations(t *testing.T) {
 	for name, method := range grpccall.Methods() {
-		if method.Name == lockdv1.Lockd_Connect_FullMethodName {
-			continue // it carries the others
+		if method.Name == lockdv1.Lockd_Connect_FullMethodName || method.Name == lockdv1.Operations_Overview_FullMethodName {
+			continue // they are made of the others
 		}
 		t.Run(method.Name, func(t *testing.T) {
 			message, err := protoregistry.GlobalTypes.FindMessageByName(name)

@@ -23,6 +23,9 @@ func TestEveryFieldOfEveryMessageIsConverted(t *testing.T) {
 		"lockd.v1.WatchRequest":           "watch_test.go covers the stream",
 		"lockd.v1.WatchResponse":          "watch_test.go covers the stream",
 		"lockd.v1.ClientFrame.credential": "credential_test.go covers it",
+		"lockd.v1.OverviewResponse":       "an overview is not converted to other Go types",
+		"lockd.v1.MemberOverview":         "an overview is not converted to other Go types",
+		"lockd.v1.IdentityUsage":          "an overview is not converted to other Go types",
 		"lockd.v1.Event":                  "watch_test.go covers the stream",
 		"lockd.v1.SnapshotChunk.offset":   "it is zero in a first chunk; the tests of SnapshotAssembly cover later ones",
 	})

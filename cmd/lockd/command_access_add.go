@@ -74,9 +74,9 @@ func (p teamPlan) path(elements ...string) string {
 }
 
 func (p teamPlan) check() error {
-	if name, err := clientName(p.Name); err != nil || name != p.Name {
+	if name, err := clientName(p.Name); err != nil || name != p.Name || strings.HasPrefix(name, ".") {
 		return usageError("%q can't be the name of a team: use at most %d printable characters, without * and /, "+
-			"and without spaces at the ends", p.Name, pki.MaxNameLength)
+			"without spaces at the ends, and without a dot at the start", p.Name, pki.MaxNameLength)
 	}
 	if !isLockName(p.LockPrefix()) {
 		return usageError("--prefix is too long, or has a control character")
@@ -118,6 +118,9 @@ func (p teamPlan) write(command *cobra.Command) error {
 	}
 	if err := rules.Replace(); err != nil {
 		return fmt.Errorf("%w; %s was written, and some rules files may lack the team", err, p.path(p.Name))
+	}
+	if p.rulesFile != "" {
+		say(command, fmt.Sprintf("only %s has the team; other copies of the rules are out of date, so give --access-rules next time too", p.rulesFile))
 	}
 	_, err = io.WriteString(command.OutOrStdout(), commandline.PlainLines(p.nextSteps(rules.Paths()[0], endpoints)))
 	return err

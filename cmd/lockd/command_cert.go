@@ -127,7 +127,7 @@ func clientName(directory string) (string, error) {
 
 func newCertRenew() *cobra.Command {
 	command := &cobra.Command{
-		Use: "renew .", Short: "Renew the certificates of members and clients", Args: takesMany("DIRECTORY"),
+		Use: "renew DIRECTORY...", Short: "Renew the certificates of members and clients", Args: takesMany("DIRECTORY"),
 		Example: "lockd cert renew --ca ca .",
 		Long: `Replace the certificates of all members and clients in or below each DIRECTORY with new ones for the same hosts. The
 keys stay, unless --new-key is given. If a directory does not trust the CAs yet, nothing is changed.`,

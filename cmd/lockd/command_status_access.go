@@ -33,8 +33,6 @@ func (s clusterStatus) askOverview(ctx context.Context, reached *client.Client) 
 
 // addOverview adds the warnings of all members, also of those that are not among the endpoints.
 func (s *clusterStatus) addOverview(ctx context.Context, reached *client.Client) {
-	ctx, cancel := context.WithTimeout(ctx, longestStatus)
-	defer cancel()
 	whole, err := s.askOverview(ctx, reached)
 	s.assess(s.statuses.WithMembers(whole))
 	s.AccessWarnings, s.HiddenWarnings = append(s.AccessWarnings, whole.GetAccessWarnings()...), whole.GetHiddenWarnings()

@@ -36,7 +36,9 @@ func (f *serverFlags) awaitSpare(wait time.Duration, check *spareCheck) (cluster
 	for end := time.Now().Add(wait); ; {
 		found := f.status(ctx, reached)
 		if check.observe(found, time.Now()) || found.denial != nil || time.Now().After(end) {
-			found.addOverview(ctx, reached)
+			asking, cancel := f.within(ctx)
+			found.addOverview(asking, reached)
+			cancel()
 			return found, nil
 		}
 		select {

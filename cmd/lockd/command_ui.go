@@ -52,7 +52,9 @@ func servePage(ctx context.Context, command *cobra.Command, reached *client.Clie
 		return fail(exitSystem, "--port: %w", err)
 	}
 	secret := rand.Text()
-	page := &http.Server{Handler: webproxy.New(secret, clienthook.Connections(reached)), ReadHeaderTimeout: 5 * time.Second}
+	page := &http.Server{
+		Handler: webproxy.New(secret, clienthook.Connections(reached)), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute,
+	}
 	context.AfterFunc(ctx, func() { _ = page.Close() }) // Serve tells of an error
 	say(command, "open this address in a browser; Ctrl-C stops serving it")
 	fmt.Fprintf(command.OutOrStdout(), "http://%s/ui/#secret=%s\n", listener.Addr(), secret)

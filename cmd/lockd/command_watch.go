@@ -28,6 +28,7 @@ type eventRow struct {
 	Token      number           `json:"token,omitzero"`
 	Session    number           `json:"session,omitzero"`
 	Owner      string           `json:"owner,omitzero"`
+	Identity   string           `json:"identity,omitzero"`
 	Value      string           `json:"value,omitzero"`
 	Kept       bool             `json:"kept,omitzero"`
 	Revision   number           `json:"revision,omitzero"`
@@ -43,7 +44,8 @@ func eventOf(e client.Event) eventRow {
 	return eventRow{
 		Kind: e.Kind, Cursor: e.Cursor, Cause: e.Cause, Name: e.Name, Place: number(e.Place), Token: number(e.Token),
 		Session: number(e.Session), Owner: e.Owner, Value: e.Value, Kept: e.Kept, Revision: number(e.Revision),
-		At: moment(e.At), GrantedAt: moment(e.GrantedAt), Duration: length(e.Duration), Left: length(e.Left),
+		Identity: e.Identity,
+		At:       moment(e.At), GrantedAt: moment(e.GrantedAt), Duration: length(e.Duration), Left: length(e.Left),
 		Revocation: revocationOf(e.Revocation), shapeRow: shapeRow{e.Seats, e.Shared, e.Seat},
 	}
 }
@@ -136,7 +138,7 @@ func (e eventRow) verb() string {
 }
 
 func (e eventRow) details() []string {
-	details := []string{dash(e.Owner)}
+	details := []string{ownerText(e.Owner, e.Identity)}
 	if e.Token != 0 {
 		details = append(details, fmt.Sprintf("token %d", e.Token))
 	}

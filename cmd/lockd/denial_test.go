@@ -80,7 +80,8 @@ func TestEveryDeniedCommandExitsWith77(t *testing.T) {
 		require.Contains(t, o.errors, "secret:revoke", command)
 		require.NotContains(t, o.errors, "--credential-file", command)
 	}
-	for _, command := range append(needRights, "status", "status --await-spare 1h", "member list", "renew 1", "release film 1", "revoke film --reason x") {
+	for _, command := range append(needRights, "status", "status --await-spare 1h", "member list", "access usage", "ui",
+		"renew 1", "release film 1", "revoke film --reason x") {
 		for _, right := range []string{"", "unknown"} {
 			o := g.ask(right, strings.Fields(command)...)
 			require.Equal(t, exitDenied, o.code, "%s: %s", command, o.errors)

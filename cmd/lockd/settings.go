@@ -80,8 +80,8 @@ func settingNames(root *cobra.Command) []string {
 
 // commandLineOnly are the flags that are no settings. Those of revoke and watch are about one call: a command under
 // lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe. Nor may one
-// let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named lockd,
-// and the last three describe one team.
+// let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named
+// lockd, and the last three describe one team.
 var commandLineOnly = []string{
 	"help", commandline.VersionFlag, "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
 	"port", "secret", "prefix", "quota",

@@ -365,14 +365,102 @@ tests:
     input_series:
       - {series: 'lockd_certificate_expiry_timestamp_seconds{job="lockd", instance="a", setting="peer-cert"}', values: 1209630x12}
     alert_rule_test:
-      - {alertname: LockdCertificateExpiring, eval_time: 10m}
+      - {alertname: LockdCertificateExpiring, eval_time: 2m}
       - alertname: LockdCertificateExpiring
-        eval_time: 11m
+        eval_time: 3m
         exp_alerts:
           - exp_labels: {job: lockd, instance: a, setting: peer-cert, severity: warning}
             exp_annotations:
-              summary: "a: peer-cert is valid for less than two more weeks"
+              summary: "a: peer-cert is about to expire"
               runbook: docs/runbook.md#lockdcertificateexpiring
+
+  - name: a certificate of one hour is not renewed
+    interval: 1m
+    input_series:
+      - {series: 'lockd_certificate_expiry_timestamp_seconds{job="lockd", instance="a", setting="peer-cert"}', values: 3600x60}
+      - {series: 'lockd_certificate_lifetime_seconds{job="lockd", instance="a", setting="peer-cert"}', values: 3600x60}
+    alert_rule_test:
+      - {alertname: LockdCertificateExpiring, eval_time: 44m}
+      - alertname: LockdCertificateExpiring
+        eval_time: 48m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, setting: peer-cert, severity: warning}
+            exp_annotations:
+              summary: "a: peer-cert is about to expire"
+              runbook: docs/runbook.md#lockdcertificateexpiring
+
+  - name: one member is missed when the rules change
+    interval: 1m
+    input_series:
+      - {series: 'lockd_access_rules_info{job="lockd", instance="a", digest="old"}', values: 1x19 stale}
+      - {series: 'lockd_access_rules_info{job="lockd", instance="a", digest="new"}', values: _x20 1x20}
+      - {series: 'lockd_access_rules_info{job="lockd", instance="b", digest="old"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: LockdAccessRulesDiffer, eval_time: 29m}
+      - alertname: LockdAccessRulesDiffer
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: "lockd: the members have different access rules"
+              runbook: docs/runbook.md#lockdaccessrulesdiffer
+
+  - name: the address of an issuer is down
+    interval: 1m
+    input_series:
+      - {series: 'lockd_access_keys_stale{job="lockd", instance="a"}', values: 0 1x20}
+    alert_rule_test:
+      - {alertname: LockdIssuerKeysStale, eval_time: 15m}
+      - alertname: LockdIssuerKeysStale
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a can't keep the keys of an issuer up to date"
+              runbook: docs/runbook.md#lockdissuerkeysstale
+
+  - name: one member sees an old client certificate
+    interval: 1m
+    input_series:
+      - {series: 'lockd_identity_certificate_overdue{job="lockd", instance="a"}', values: 0 0 1}
+      - {series: 'lockd_identity_certificate_overdue{job="lockd", instance="b"}', values: 0 0 0}
+    alert_rule_test:
+      - {alertname: LockdClientCertificateExpiring, eval_time: 1m}
+      - alertname: LockdClientCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: "lockd: an identity uses a certificate that is about to expire"
+              runbook: docs/runbook.md#lockdclientcertificateexpiring
+
+  - name: a team comes near its quota
+    interval: 1m
+    input_series:
+      - {series: 'lockd_identity_quota_ratio{job="lockd", instance="a", identity="cert:billing", quota="locks"}', values: 0.79x4 0.8x4}
+    alert_rule_test:
+      - {alertname: LockdQuotaNearLimit, eval_time: 6m}
+      - alertname: LockdQuotaNearLimit
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: lockd, identity: "cert:billing", quota: locks, severity: warning}
+            exp_annotations:
+              summary: "lockd: cert:billing uses 80% of its locks"
+              runbook: docs/runbook.md#lockdquotanearlimit
+
+  - name: a few denials, and then a burst
+    interval: 1m
+    input_series:
+      - {series: 'lockd_access_denials_total{job="lockd", instance="a"}', values: 0+10x10 300}
+    alert_rule_test:
+      - {alertname: LockdManyDenials, eval_time: 10m}
+      - alertname: LockdManyDenials
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: "lockd: more than 100 calls were denied within five minutes"
+              runbook: docs/runbook.md#lockdmanydenials
 
   - name: a rules file is unusable until it is corrected
     interval: 1m

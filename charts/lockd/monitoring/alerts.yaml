@@ -171,11 +171,14 @@ groups:
           runbook: docs/runbook.md#lockdconnectionsevicted
 
       - alert: LockdCertificateExpiring
-        expr: lockd_certificate_expiry_timestamp_seconds{job=~"lockd.*"} - time() < 14 * 86400
-        for: 10m
+        # In its last two weeks, and in the last quarter of its lifetime, because some certificates last only an hour.
+        expr: |
+          lockd_certificate_expiry_timestamp_seconds{job=~"lockd.*"} - time() < 14 * 86400
+          unless lockd_certificate_expiry_timestamp_seconds{job=~"lockd.*"} - time() > lockd_certificate_lifetime_seconds{job=~"lockd.*"} / 4
+        for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.setting }} is valid for less than two more weeks"
+          summary: "{{ $labels.instance }}: {{ $labels.setting }} is about to expire"
           runbook: docs/runbook.md#lockdcertificateexpiring
 
       - alert: LockdAccessRulesStale
@@ -185,6 +188,45 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't use its rules file, so older access rules are in force"
           runbook: docs/runbook.md#lockdaccessrulesstale
+
+      - alert: LockdAccessRulesDiffer
+        expr: count by (namespace, job) (count by (namespace, job, digest) (lockd_access_rules_info{job=~"lockd.*"})) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the members have different access rules"
+          runbook: docs/runbook.md#lockdaccessrulesdiffer
+
+      - alert: LockdIssuerKeysStale
+        expr: lockd_access_keys_stale{job=~"lockd.*"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't keep the keys of an issuer up to date"
+          runbook: docs/runbook.md#lockdissuerkeysstale
+
+      - alert: LockdClientCertificateExpiring
+        expr: max by (namespace, job, identity) (lockd_identity_certificate_overdue{job=~"lockd.*"}) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ or $labels.identity `an identity` }} uses a certificate that is about to expire"
+          runbook: docs/runbook.md#lockdclientcertificateexpiring
+
+      - alert: LockdQuotaNearLimit
+        expr: max by (namespace, job, identity, quota) (lockd_identity_quota_ratio{job=~"lockd.*"}) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ or $labels.identity `an identity` }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }}"
+          runbook: docs/runbook.md#lockdquotanearlimit
+
+      - alert: LockdManyDenials
+        # A client repeats a denied call for two seconds, so one mistake counts several times.
+        expr: sum by (namespace, job) (increase(lockd_access_denials_total{job=~"lockd.*"}[5m])) > 100
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: more than 100 calls were denied within five minutes"
+          runbook: docs/runbook.md#lockdmanydenials
 
       - alert: LockdLogLinesDropped
         expr: increase(lockd_log_lines_dropped_total{job=~"lockd.*"}[10m]) > 0

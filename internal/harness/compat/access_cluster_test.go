@@ -43,6 +43,8 @@ type securedCluster struct {
 	t        *testing.T
 	admin    *client.Client
 	commands *cluster
+
+	credentialFile string // which holders show, if any
 }
 
 // startSecured starts a cluster with these rules, or without any if they are empty.
@@ -127,6 +129,9 @@ func (c *securedCluster) holder(kind holderKind, lock, certificate string, membe
 	}
 	holder := kind.command(lock, addresses, 0)
 	holder.Env = append(append(holder.Env, c.variables(certificate)...), "NODE_EXTRA_CA_CERTS="+c.CA())
+	if c.credentialFile != "" {
+		holder.Env = append(holder.Env, "LOCKD_CREDENTIAL_FILE="+c.credentialFile)
+	}
 	return holder
 }
 

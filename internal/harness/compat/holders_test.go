@@ -58,6 +58,9 @@ func buildHolder(t *testing.T, root string, hasDo bool) string {
 	if hasDo {
 		arguments = append(arguments, scriptPath(t, "holder_do.go"))
 	}
+	if exists(filepath.Join(root, "client", "bearer.go")) {
+		arguments = append(arguments, scriptPath(t, "holder_credential.go"))
+	}
 	succeed(t, command(root, "go", arguments...))
 	return program
 }

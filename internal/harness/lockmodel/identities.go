@@ -84,14 +84,13 @@ func (m *Model) OverQuota(command lockfsm.Command, by lockfsm.Caller) lockfsm.Ob
 
 // quotaExceeded returns the quota that a request exceeds if it is new.
 func (m *Model) quotaExceeded(command lockfsm.Command, by lockfsm.Caller) lockfsm.Objections {
-	has, quota := m.Usage(by.Identity), by.Quota
+	has, quota := m.UsageView(by.Identity), by.Quota
 	switch c := command.(type) {
 	case lockfsm.Open:
 		if quota.Sessions > 0 && has.Sessions >= quota.Sessions {
 			return lockfsm.SessionQuota
 		}
 	case lockfsm.Acquire:
-		has.Locks += max(0, m.noticesOf(by.Identity)-lockfsm.MaxNotices)
 		free := m.Available(c.Name, c.Shape)
 		waits := !free && c.Wait != lockfsm.NoWait
 		if quota.Locks > 0 && (free && has.Locks >= quota.Locks || waits && has.Locks > quota.Locks) {
@@ -102,6 +101,13 @@ func (m *Model) quotaExceeded(command lockfsm.Command, by lockfsm.Caller) lockfs
 		}
 	}
 	return 0
+}
+
+// UsageView returns what Machine.Usage must list for an identity.
+func (m *Model) UsageView(identity string) lockfsm.UsageView {
+	has := m.Usage(identity)
+	has.Locks += max(0, m.noticesOf(identity)-lockfsm.MaxNotices)
+	return lockfsm.UsageView{Identity: identity, Sessions: has.Sessions, Locks: has.Locks, Waiters: has.Waiters}
 }
 
 func (m *Model) noticesOf(identity string) (count int) {

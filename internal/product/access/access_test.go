@@ -70,6 +70,7 @@ var anyRules = rapid.Custom(func(t *rapid.T) *Rules {
 			Identities: rapid.SliceOfN(rapid.SampledFrom([]Pattern{"cert:a", "cert:b", "cert:*", "secret:a"}), 1, 2).Draw(t, "identities"),
 			Rights:     Right(rapid.IntRange(1, 15).Draw(t, "rights")),
 			Prefixes:   rapid.SliceOfN(rapid.SampledFrom(words("ab", 3)), 0, 3).Draw(t, "prefixes"),
+			Names:      rapid.SliceOfN(rapid.SampledFrom(words("ab", 3)[1:]), 0, 3).Draw(t, "names"),
 		}
 	})
 	return &Rules{List: rapid.SliceOfN(rule, 0, 6).Draw(t, "rules")}
@@ -95,11 +96,11 @@ func TestCollectedRightsAgreeWithTheRules(t *testing.T) {
 	})
 }
 
-func TestFromKeepsExactlyThePrefixesWithNamesFromThereOn(t *testing.T) {
-	prefixes := newPrefixes([]string{"c/", "a/x", "a/", "b", "a/"})
-	require.Equal(t, Prefixes{"a/", "b", "c/"}, prefixes)
-	for name, want := range map[string]Prefixes{"": prefixes, "a/": prefixes, "a/z": prefixes, "a0": {"b", "c/"}, "c": {"c/"}, "d": {}} {
-		require.Equal(t, want, prefixes.From(name), name)
+func TestFromKeepsExactlyTheRangesWithNamesFromThereOn(t *testing.T) {
+	names := newNames((&Rule{Prefixes: []string{"c/", "a/x", "a/", "a/"}, Names: []string{"b", "a/y", "c/"}}).ranges())
+	require.Equal(t, Names{{"a/", false}, {"b", true}, {"c/", false}}, names)
+	for name, skipped := range map[string]int{"": 0, "a/": 0, "a/z": 0, "a0": 1, "b": 1, "bb": 2, "c": 2, "d": 3} {
+		require.Equal(t, names[skipped:], names.From(name), name)
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 )
 
 // Expiries remembers when the certificates and JWTs expire that clients show to this member. For each identity it
-// keeps the latest one of each host, so a renewal ends a warning unless a machine was missed. The zero value is empty.
+// keeps the last one of each host, so a renewal ends a warning unless a machine was missed. The zero value is empty.
 // Any goroutine may use it.
 type Expiries struct {
 	mutex      sync.Mutex
@@ -35,47 +35,59 @@ type Expiry struct {
 	At       time.Time
 	Overdue  bool // a certificate was shown when it should have been renewed
 
-	forgetAt time.Time
+	usedAt      time.Time
+	renewBefore time.Duration
 }
 
-// NoteHandshake records the verified certificate with which a client connects.
+// NoteHandshake records the verified certificate with which a client connects. It is the one that its host has now.
 func (e *Expiries) NoteHandshake(address string, certificate *x509.Certificate, now time.Time) {
 	if identity, _, err := identifyCertificate(certificate, now); err == nil {
-		e.note(address, Expiry{Identity: identity, At: certificate.NotAfter, Overdue: isOverdue(certificate, now)}, now)
+		e.update(address, identity, now, func(x *Expiry) { x.judge(certificate, now) })
 	}
 }
 
 // NoteUse records a result of Authenticate. A connection keeps its certificate after that was renewed, so one that is
 // renewed often is judged only at handshakes.
 func (e *Expiries) NoteUse(address string, shown Shown, identity access.Identity, until, now time.Time) {
-	switch c := shown.Certificate; {
-	case until.IsZero():
-	case shown.Bearer != "":
-		e.note(address, Expiry{Identity: identity, At: until.Add(-leeway)}, now)
-	default:
-		overdue := c.NotAfter.Sub(c.NotBefore) > manualLifetime && isOverdue(c, now)
-		e.note(address, Expiry{Identity: identity, At: until, Overdue: overdue}, now)
+	if until.IsZero() {
+		return
 	}
+	if shown.Bearer != "" {
+		until = until.Add(-leeway)
+	}
+	e.update(address, identity, now, func(x *Expiry) {
+		switch c := shown.Certificate; {
+		case x.Overdue, x.At.After(until): // a handshake has told more
+		case shown.Bearer == "" && c.NotAfter.Sub(c.NotBefore) > manualLifetime:
+			x.judge(c, now)
+		default:
+			x.At = until
+		}
+	})
 }
 
-func isOverdue(c *x509.Certificate, now time.Time) bool {
-	return c.NotAfter.Sub(now) < certificates.RenewBefore(c.NotBefore, c.NotAfter)
+func (x *Expiry) judge(c *x509.Certificate, now time.Time) {
+	x.At, x.renewBefore = c.NotAfter, certificates.RenewBefore(c.NotBefore, c.NotAfter)
+	x.Overdue = x.At.Sub(now) < x.renewBefore
 }
 
-func (e *Expiries) note(address string, next Expiry, now time.Time) {
+// isOver lets a warning outlast the certificate for a while, because its client can then no longer connect.
+func (x Expiry) isOver(now time.Time) bool {
+	if x.Overdue {
+		return now.Sub(x.usedAt) > min(inUseFor, x.renewBefore) || now.Sub(x.At) > inUseFor
+	}
+	return now.Sub(x.usedAt) > inUseFor || now.After(x.At)
+}
+
+func (e *Expiries) update(address string, identity access.Identity, now time.Time, change func(*Expiry)) {
 	host, _, _ := net.SplitHostPort(address)
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
-	hosts := e.hostsOf(next.Identity)
-	known := hosts[host]
-	if known.At.After(next.At) { // an older connection of a host that has renewed
-		next = known
-	}
-	next.Overdue = next.Overdue || known.Overdue && known.At.Equal(next.At)
-	if next.forgetAt = now.Add(inUseFor); !next.Overdue && next.At.Before(next.forgetAt) {
-		next.forgetAt = next.At
-	}
-	if hosts[host] = next; len(hosts) > maxExpiryHosts {
+	hosts := e.hostsOf(identity)
+	x := hosts[host]
+	change(&x)
+	x.Identity, x.usedAt = identity, now
+	if hosts[host] = x; len(hosts) > maxExpiryHosts {
 		delete(hosts, leastUrgent(hosts))
 	}
 }
@@ -93,10 +105,10 @@ func (e *Expiries) hostsOf(identity access.Identity) map[string]Expiry {
 	return e.identities[identity]
 }
 
-// leastUrgent returns the host that would be forgotten first, and one that is overdue only if all are.
+// leastUrgent returns the host that was idle for longest, and one that is overdue only if all are.
 func leastUrgent(hosts map[string]Expiry) (least string) {
 	for host, x := range hosts {
-		if y, found := hosts[least]; !found || y.Overdue && !x.Overdue || y.Overdue == x.Overdue && x.forgetAt.Before(y.forgetAt) {
+		if y, found := hosts[least]; !found || y.Overdue && !x.Overdue || y.Overdue == x.Overdue && x.usedAt.Before(y.usedAt) {
 			least = host
 		}
 	}
@@ -112,7 +124,7 @@ func (e *Expiries) InUse(only access.Identity, now time.Time) (all []Expiry) {
 		chosen = map[access.Identity]map[string]Expiry{only: e.identities[only]}
 	}
 	for identity, hosts := range chosen {
-		maps.DeleteFunc(hosts, func(_ string, x Expiry) bool { return now.After(x.forgetAt) })
+		maps.DeleteFunc(hosts, func(_ string, x Expiry) bool { return x.isOver(now) })
 		for _, x := range hosts {
 			all = append(all, x)
 		}

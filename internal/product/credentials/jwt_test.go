@@ -70,7 +70,7 @@ func TestForgedJWTsAreRefusedWithoutQuotingThem(t *testing.T) {
 		"unknown key":          {sign(jose.ES256, keyA, mark, marked), "unknown key"},
 		"unknown issuer":       {signedByA(claims{"iss": mark}), "unknown issuer"},
 		"similar issuer":       {signedByA(claims{"iss": "https://a.example/"}), "unknown issuer"},
-		"no issuer":            {signedByA(claims{"iss": nil}), "unknown issuer"},
+		"no issuer":            {signedByA(claims{"iss": nil}), "no issuer"},
 		"malformed claims":     {signedByA(claims{"exp": mark}), "malformed"},
 		"no JWT":               {mark + ".b.c", "well-formed JWT"},
 	} {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -13,8 +14,11 @@ import (
 const (
 	// fetchInterval bounds how long a key that its issuer has withdrawn stays in use.
 	fetchInterval = time.Minute
-	// fetchPause follows a fetch that has failed, or that a JWT has caused. Anybody can make up a key ID.
-	fetchPause = 5 * time.Second
+	// demandPause follows a fetch that a JWT has caused, because anybody can make up a key ID. It is shorter than the
+	// time for which clients repeat a denied call.
+	demandPause = time.Second
+	// failurePause follows a fetch that has failed.
+	failurePause = 5 * time.Second
 )
 
 // KeyFetcher fetches the keys of the issuers that have an address. Each has a goroutine of its own, so that no call and
@@ -39,9 +43,9 @@ type keySource struct {
 	demands chan struct{}
 	stop    context.CancelFunc // nil: the keys are those of an earlier process, and no goroutine runs yet
 
-	text string // of the last key set
-	keys []key
-	err  error // of the last fetch
+	keys    []key
+	fetched bool  // by this process
+	err     error // of the last fetch
 }
 
 // NewKeyFetcher begins with the keys that Run has saved in a file, if any.
@@ -70,7 +74,7 @@ func (f *KeyFetcher) Warnings() (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("the keys of %s can't be fetched, so the last ones stay in use: %v", name, s.err))
 		case s.err != nil:
 			warnings = append(warnings, fmt.Sprintf("the keys of %s can't be fetched, so its JWTs are refused: %v", name, s.err))
-		case s.text != "" && len(s.keys) == 0:
+		case s.fetched && len(s.keys) == 0:
 			warnings = append(warnings, fmt.Sprintf("%s publishes no usable signature key, so its JWTs are refused", name))
 		}
 	}
@@ -81,47 +85,43 @@ func (f *KeyFetcher) Warnings() (warnings []string) {
 }
 
 // complete returns a copy of the issuers with their fetched keys. From now on, only their keys are fetched and kept.
-func (f *KeyFetcher) complete(all issuers) issuers {
+func (f *KeyFetcher) complete(all, inForce issuers) issuers {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	before, completed := f.sources, slices.Clone(all)
 	f.sources = map[string]*keySource{}
 	for n, i := range all {
 		if i.address.url != "" {
-			s := f.sourceOf(i, before[i.name])
+			s := f.sourceAt(i.address, before[i.name], inForce.named(i.name))
 			f.sources[i.name], completed[n] = s, new(*i)
 			completed[n].keys, completed[n].demands = s.keys, s.demands
 		}
 	}
 	for name, s := range before {
-		if f.sources[name] != s {
-			s.end()
+		if f.sources[name] != s && s.stop != nil {
+			s.stop()
 		}
-		if next := f.sources[name]; next == nil || next.text != s.text {
-			signal(f.unsaved)
-		}
+	}
+	if !maps.Equal(before, f.sources) {
+		signal(f.unsaved)
 	}
 	return completed
 }
 
-// sourceOf keeps the earlier keys of an issuer unless they are from another URL.
-func (f *KeyFetcher) sourceOf(i *issuer, earlier *keySource) *keySource {
-	if earlier != nil && earlier.stop != nil && earlier.address == i.address {
+// sourceAt keeps an issuer's keys until a new address has answered, so that a mistake in it costs nobody a lock.
+func (f *KeyFetcher) sourceAt(address keyAddress, earlier *keySource, inForce *issuer) *keySource {
+	if earlier != nil && earlier.address == address {
 		return earlier
 	}
 	ctx, stop := context.WithCancel(f.ctx)
-	s := &keySource{address: i.address, demands: make(chan struct{}, 1), stop: stop}
-	if earlier != nil && earlier.address.url == i.address.url {
-		s.text, s.keys = earlier.text, earlier.keys
+	s := &keySource{address: address, demands: make(chan struct{}, 1), stop: stop}
+	if earlier != nil {
+		s.keys = earlier.keys
+	} else if inForce != nil {
+		s.keys = inForce.keys // from a file
 	}
 	go f.follow(ctx, s)
 	return s
-}
-
-func (s *keySource) end() {
-	if s.stop != nil {
-		s.stop()
-	}
 }
 
 func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
@@ -131,8 +131,10 @@ func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
 			return
 		}
 		failed := !f.note(s, text, err)
-		if failed || demanded {
-			wait(ctx, fetchPause, nil)
+		if failed {
+			wait(ctx, failurePause, nil)
+		} else if demanded {
+			wait(ctx, demandPause, nil)
 		}
 		demanded = !failed && wait(ctx, fetchInterval, s.demands)
 	}
@@ -149,20 +151,23 @@ func wait(ctx context.Context, duration time.Duration, demands <-chan struct{}) 
 	return false
 }
 
+// nullKeys matches the empty list of an issuer that is written in Go.
+var nullKeys = regexp.MustCompile(`"keys"\s*:\s*null`)
+
 // note records the result of a fetch, and reports whether that is a key set.
 func (f *KeyFetcher) note(s *keySource, text string, err error) bool {
 	var keys []key
 	if err == nil {
-		keys, _, err = parseKeySet(text) // an issuer may also publish keys for other purposes
+		keys, _, err = parseKeySet(nullKeys.ReplaceAllString(text, `"keys": []`))
 	}
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	switch {
 	case err != nil && s.err == nil:
 		f.logger.Warn("the keys of an issuer can't be fetched", "address", s.address.url, "cause", err, "keys_in_use", len(s.keys))
-	case err == nil && (s.text == "" || !slices.Equal(describeKeys(keys), describeKeys(s.keys))):
-		f.logger.Info("fetched new keys of an issuer", "address", s.address.url, "keys", len(keys))
-		s.text, s.keys = text, keys
+	case err == nil && (!s.fetched || !slices.Equal(describeKeys(keys), describeKeys(s.keys))):
+		f.logger.Info("fetched the keys of an issuer", "address", s.address.url, "keys", len(keys))
+		s.fetched, s.keys = true, keys
 		signal(f.changed)
 		signal(f.unsaved)
 	case err == nil && s.err != nil:

@@ -63,7 +63,7 @@ func TestOtherFilesAreNoKeySets(t *testing.T) {
 		"":                           "not a JSON Web Key Set",
 		"-----BEGIN PUBLIC KEY-----": "not a JSON Web Key Set",
 		`{"keys": null}`:             "it has no keys",
-		`{"jwks_uri": "elsewhere"}`:  `it must list them as {"keys": [...]}`,
+		`{"jwks_uri": "elsewhere"}`:  "it is a discovery document",
 	} {
 		_, err := loadWithKeys(t, text)
 		require.ErrorContains(t, err, want)

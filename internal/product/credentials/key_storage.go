@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,21 +10,18 @@ import (
 	"os"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
+
 	"lockd/internal/product/safefile"
 )
 
 // savedKeys is the file in which a member keeps the key sets that it has fetched, as JSON.
 type savedKeys struct {
-	Version int                    `json:"version"`
-	Issuers map[string]savedKeySet `json:"issuers"`
+	Version int                        `json:"version"`
+	Issuers map[string]json.RawMessage `json:"issuers"` // the JSON Web Key Set of each
 }
 
 const savedKeysVersion = 1
-
-type savedKeySet struct {
-	Address string          `json:"address"`
-	KeySet  json.RawMessage `json:"keySet"`
-}
 
 // Run saves the keys whenever they change. When closing is closed, it ends all fetching, and returns.
 func (f *KeyFetcher) Run(closing <-chan struct{}) {
@@ -49,7 +47,13 @@ func (f *KeyFetcher) save() (saved bool) {
 	if f.file == "" {
 		return true
 	}
-	err := safefile.Write(f.file, 0o600, func(file io.Writer) error { return json.NewEncoder(file).Encode(f.keySets()) })
+	content, err := json.Marshal(f.keySets())
+	if stored, _ := os.ReadFile(f.file); err == nil && !bytes.Equal(stored, content) {
+		err = safefile.Write(f.file, 0o600, func(file io.Writer) error {
+			_, err := file.Write(content)
+			return err
+		})
+	}
 	if err != nil {
 		f.logger.Error("the keys of issuers can't be saved for a restart", "cause", err)
 		_ = os.Remove(f.file) // it would bring withdrawn keys back, and this works on a full disk
@@ -63,17 +67,19 @@ func (f *KeyFetcher) save() (saved bool) {
 func (f *KeyFetcher) keySets() savedKeys {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	all := savedKeys{Version: savedKeysVersion, Issuers: map[string]savedKeySet{}}
+	all := savedKeys{Version: savedKeysVersion, Issuers: map[string]json.RawMessage{}}
 	for name, s := range f.sources {
-		if s.text != "" {
-			all.Issuers[name] = savedKeySet{s.address.url, json.RawMessage(s.text)}
+		set := jose.JSONWebKeySet{Keys: []jose.JSONWebKey{}}
+		for _, k := range s.keys {
+			set.Keys = append(set.Keys, jose.JSONWebKey{Key: k.public, KeyID: k.id, Algorithm: k.algorithm})
 		}
+		all.Issuers[name], _ = json.Marshal(set) // the same library has read these keys
 	}
 	return all
 }
 
 func (f *KeyFetcher) restore() error {
-	content, err := safefile.Read(f.file, 2*maxIssuers*maxFileMiB)
+	content, err := safefile.Read(f.file, maxIssuers*maxFileMiB)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -85,11 +91,11 @@ func (f *KeyFetcher) restore() error {
 		return fmt.Errorf("%s is damaged, or from a newer version of lockd", f.file)
 	}
 	for name, saved := range all.Issuers {
-		keys, _, err := parseKeySet(string(saved.KeySet))
+		keys, _, err := parseKeySet(string(saved))
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.file, err)
 		}
-		f.sources[name] = &keySource{address: keyAddress{url: saved.Address}, text: string(saved.KeySet), keys: keys}
+		f.sources[name] = &keySource{keys: keys}
 	}
 	return nil
 }

@@ -142,7 +142,7 @@ func TestMistakesAreNamedWithTheirLine(t *testing.T) {
 		{issuer("issuer: b, audience: x"), "line 6: an issuer has no keys"},
 		{issuer("issuer: " + strings.Repeat("b", access.MaxIdentity)), "line 6: the issuer is too long"},
 		{issuer("issuer: b, audience: x, keys: none.json"), "line 6: open "},
-		{issuer("issuer: b, audience: x, keys: 'https://b.example/keys'"), "line 6: keys must be a file"},
+		{issuer("issuer: b, audience: x, keys: 'http://b.example/keys'"), "line 6: keys must be a file"},
 	} {
 		path := writeRules(t, c.text)
 		_, err := Load(path)

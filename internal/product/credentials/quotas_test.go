@@ -9,7 +9,7 @@ import (
 )
 
 func withQuotas(text string) (*Policy, error) {
-	return parsePolicy("rules: [{identities: cert:a, rights: manage}]\nquotas:\n"+text, nil)
+	return parsePolicy("rules: [{identities: cert:a, rights: manage}]\nquotas:\n"+text, neighbours{})
 }
 
 func TestTheMostSpecificPatternSetsEachLimit(t *testing.T) {

@@ -93,7 +93,7 @@ func (r *Reloader) UseFetchedKeys() { r.publish(r.Current()) }
 func (r *Reloader) publish(p *Policy) {
 	next := &Policy{Rules: p.Rules, Digest: p.Digest, Warnings: p.Warnings, secrets: p.secrets, issuers: p.issuers}
 	if r.fetcher != nil {
-		next.issuers = r.fetcher.complete(p.issuers)
+		next.issuers = r.fetcher.complete(p.issuers, r.Current().issuers)
 	}
 	if earlier := r.Current(); earlier != nil {
 		next.verified.inherit(&earlier.verified, next.issuers.bases())

@@ -153,7 +153,7 @@ func (p *ruleParser) name(node *yaml.Node) (string, error) {
 // nameOrPrefix keeps white space: it may be part of a name, and a prefix without it would cover more names.
 func (p *ruleParser) nameOrPrefix(node *yaml.Node, kind string) (string, error) {
 	if p.prefixes++; p.prefixes > maxPrefixes {
-		return "", at(node, "the rules have more than %d prefixes and names in all", maxPrefixes)
+		return "", at(node, "the rules have more than %d names and prefixes in all", maxPrefixes)
 	}
 	text, err := parseText(node, "a "+kind)
 	if len(text) > lockfsm.MaxName {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"lockd/raft"
 	"lockd/server"
 	"lockd/wire"
@@ -22,13 +24,19 @@ func SeesAll(caller server.Caller) bool { return !caller.Enforced || slices.Cont
 
 // ForCaller returns as much of one member's sorted identities and of its warnings as a caller may know.
 func ForCaller(caller server.Caller, identities []*lockdv1.IdentityUsage, warnings []string) *lockdv1.OverviewResponse {
-	if !SeesAll(caller) {
-		isOther := func(u *lockdv1.IdentityUsage) bool { return u.Identity != caller.Identity }
-		return &lockdv1.OverviewResponse{Identities: slices.DeleteFunc(identities, isOther), HiddenWarnings: uint32(len(warnings))}
-	}
-	return &lockdv1.OverviewResponse{
+	part := proto.CloneOf(&lockdv1.OverviewResponse{
 		AccessWarnings: shortened(warnings, "its log has them"),
 		Identities:     identities[:min(len(identities), maxIdentities)], MoreIdentities: len(identities) > maxIdentities,
+	})
+	hideFrom(caller, part)
+	return part
+}
+
+func hideFrom(caller server.Caller, part *lockdv1.OverviewResponse) {
+	if part != nil && !SeesAll(caller) {
+		part.Identities = slices.DeleteFunc(part.Identities, func(u *lockdv1.IdentityUsage) bool { return u.Identity != caller.Identity })
+		part.HiddenWarnings += uint32(len(part.AccessWarnings))
+		part.AccessWarnings, part.MoreIdentities = nil, false
 	}
 }
 
@@ -42,13 +50,14 @@ func shortened(warnings []string, hint string) []string {
 // Part is what one member has told.
 type Part struct {
 	Member *lockdv1.MemberOverview
-	Access *lockdv1.OverviewResponse // from ForCaller; nil if the member is silent, or too old
+	Access *lockdv1.OverviewResponse // from ForCaller; nil if the member has not answered
 }
 
 // Merge returns the overview of a cluster. The first part is that of the member that was called.
-func Merge(parts []Part) *lockdv1.OverviewResponse {
+func Merge(caller server.Caller, parts []Part) *lockdv1.OverviewResponse {
 	whole, identities := &lockdv1.OverviewResponse{}, Identities{}
 	for _, part := range parts {
+		hideFrom(caller, part.Access) // the rules of that member may allow more
 		for _, u := range part.Access.GetIdentities() {
 			identities.Add(u)
 		}
@@ -71,8 +80,8 @@ func accessWarnings(parts []Part, identities []*lockdv1.IdentityUsage) (warnings
 	hasRules := slices.ContainsFunc(parts, func(p Part) bool { return p.Member.Status.GetAccessRules() != "" })
 	var by groups[string]
 	for _, part := range parts {
-		if hasRules && part.Member.Status == nil {
-			by.add("no answer, so the access rules there may differ", raft.ID(part.Member.Id))
+		if hasRules && (part.Member.Status == nil || part.Member.Status.AccessRules != "" && part.Access == nil) {
+			by.add("no answer, so the access rules and keys there were not checked", raft.ID(part.Member.Id))
 		}
 		for _, warning := range slices.Compact(part.Access.GetAccessWarnings()) {
 			by.add(warning, raft.ID(part.Member.Id))

@@ -12,7 +12,7 @@ import (
 // Find returns a directory if it is that of a member or a client, and otherwise all such directories below it. A
 // client with a secret has only the CA that verifies the members. Hidden directories are not searched.
 func Find(root string) (found []string, err error) {
-	if hasCertificate(root) || isAuthorities(root) { // the latter gets its error when it is read
+	if hasCertificate(root) || isAuthorities(root) || !exists(root) { // the last two get their errors when they are read
 		return []string{filepath.Clean(root)}, nil
 	}
 	err = filepath.WalkDir(root+string(filepath.Separator)+".", func(path string, entry fs.DirEntry, err error) error {
@@ -34,7 +34,7 @@ func Find(root string) (found []string, err error) {
 
 // IsMemberOrClient reports whether a path is the directory of a member or a client.
 func IsMemberOrClient(path string) bool {
-	return (hasCertificate(path) || exists(member.bundle(path))) && !isAuthorities(path)
+	return hasCertificate(path) || exists(member.bundle(path)) && !exists(client.bundle(path)) // old CAs may lack their keys
 }
 
 func hasCertificate(directory string) bool {

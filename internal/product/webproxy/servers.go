@@ -64,7 +64,7 @@ func (s *servers) query(ctx context.Context, method string, request, response an
 	defer cancel()
 	failures := s.failures.Load()
 	err = s.connection(failures).Invoke(ctx, method, request, response)
-	answered = status.Code(err) != codes.Unavailable && status.Code(err) != codes.DeadlineExceeded
+	answered = !slices.Contains([]codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Unauthenticated}, status.Code(err))
 	if seen, is := response.(*lockdv1.StatusResponse); !answered || err == nil && is && seen.Leader == 0 {
 		s.failures.CompareAndSwap(failures, failures+1)
 	}

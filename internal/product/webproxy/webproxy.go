@@ -97,7 +97,11 @@ func (p *proxy) watch(w http.ResponseWriter, r *http.Request, _ map[string]strin
 	w.Header().Set("Content-Type", "text/event-stream")
 	for ; err == nil; next, err = stream.Recv() {
 		for _, event := range next.GetEvents() {
-			fmt.Fprintf(w, "data: %s\n\n", protojson.MarshalOptions{}.Format(event))
+			text, err := protojson.Marshal(event)
+			if err != nil {
+				return
+			}
+			fmt.Fprintf(w, "data: %s\n\n", text)
 		}
 		_ = http.NewResponseController(w).Flush() // if the browser is gone, the context ends the stream
 	}

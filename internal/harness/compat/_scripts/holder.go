@@ -42,6 +42,9 @@ func main() {
 	}
 }
 
+// laterOptions are those that an old release lacks.
+var laterOptions []client.Option
+
 // options make the client read its certificate for each connection.
 func options() []client.Option {
 	file := os.Getenv("LOCKD_TLS_CERT")
@@ -54,7 +57,7 @@ func options() []client.Option {
 		pair, err := tls.LoadX509KeyPair(file, file)
 		return &pair, err
 	}
-	return []client.Option{client.WithTLS(config)}
+	return append(laterOptions, client.WithTLS(config))
 }
 
 var takesTurns = os.Getenv("TURNS") != ""

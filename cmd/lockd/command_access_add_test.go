@@ -1,0 +1,68 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestANewTeamHoldsALockAfterOneCommand(t *testing.T) {
+	t.Parallel()
+	into, grpcPort, _ := serveFromSetup(t)
+	config := func(name string) string { return filepath.Join(into, name, configName) }
+	require.NoError(t, os.WriteFile(config("admin"), []byte(clientConfig([]string{"127.0.0.1:" + grpcPort}, certificateConfig)), 0o600))
+	succeed(t, "list --timeout 1m --config "+config("admin"))
+	succeed(t, "access add billing --into "+into)
+	succeed(t, "access add video --secret --quota 7 --into "+into)
+	await(t, func() bool { return lockd(nil, "list", "--config", config("video")).code == 0 })
+	for team, identity := range map[string]string{"billing": "cert:billing", "video": "secret:video"} {
+		rest := team + "/run --config " + config(team)
+		succeed(t, "acquire --ttl 1h "+rest)
+		require.Contains(t, succeed(t, "show "+rest), identity)
+		require.Contains(t, succeed(t, "history "+rest), identity)
+	}
+	require.Regexp(t, `secret:video +1 of 7 +1 of 7 +0 of 7 +-\ncert:billing +1 of 10000 .* 20\d\d-`, succeed(t, "access usage --config "+config("admin")))
+	secret, err := os.Stat(filepath.Join(into, "video", secretName))
+	require.NoError(t, err)
+	require.EqualValues(t, 0o600, secret.Mode().Perm())
+}
+
+func TestATeamThatIsRefusedChangesNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a b c")
+	refuses := func(arguments, cause string) {
+		before, got := filesBelow(t, "."), lockd(nil, strings.Fields("access add "+arguments)...)
+		require.Equal(t, exitUsage, got.code, arguments)
+		require.Contains(t, got.errors, cause)
+		require.Equal(t, before, filesBelow(t, "."))
+	}
+	for arguments, cause := range map[string]string{
+		"web*": "can't be the name", "../x": "can't be the name", "member/x": "can't be the name", ".": "can't be the name",
+		"admin": "already matches", "ca": "exists", "a,b": "single identity", "x --prefix a/*": "not a pattern",
+		"x --quota 0": "--quota", "x --into elsewhere": "--into",
+	} {
+		refuses(arguments, cause)
+	}
+	succeed(t, "access add one --access-rules lockd-cluster/member-2/access.yaml")
+	refuses("two", "differ")
+}
+
+func TestRenewalsAndNewCAsFindTheTeamsThatWereAddedLater(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, line := range []string{"setup a --into .", "access add billing", "access add video --secret", "cert client teams/deep --ca ca", "cert ca new"} {
+		succeed(t, line)
+	}
+	require.Contains(t, lockd(nil, "cert", "renew", "--ca", "ca", "member-1", "admin", "app").errors, "not given: billing, video")
+	require.Contains(t, lockd(nil, "cert", "trust", "--ca", "new", "video").errors, "none of these CAs")
+	before := filesBelow(t, ".")
+	for _, line := range []string{"trust --ca ca,new", "renew --ca new --new-key", "trust --ca new"} {
+		succeed(t, "cert "+line+" .")
+	}
+	for path, content := range filesBelow(t, ".") {
+		stays := strings.HasPrefix(path, "ca/") || strings.HasPrefix(path, "new/") || strings.HasSuffix(path, ".yaml") || path == "video/"+secretName
+		require.Equal(t, stays, content == before[path], path)
+	}
+}

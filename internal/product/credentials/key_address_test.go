@@ -1,0 +1,47 @@
+package credentials
+
+import (
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
+	routes := http.NewServeMux()
+	routes.HandleFunc("/keys", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("Authorization")) })
+	routes.HandleFunc("/huge", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat(" ", 2<<20)) })
+	routes.Handle("/moved", http.RedirectHandler("/keys", http.StatusFound))
+	server := httptest.NewTLSServer(routes)
+	defer server.Close()
+	path := writeRules(t, strings.Replace(oneRule, "a.json", "'"+server.URL+"/keys', keys-ca: ca.pem, keys-bearer-file: token", 1))
+	good := must(Load(path)).issuers[0].address
+	write(t, beside(path, "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	for _, token := range []string{"first", "second"} {
+		write(t, beside(path, "token"), "\ufeff"+token+"\r\n")
+		require.Equal(t, "Bearer "+token, must(good.fetch(t.Context())))
+	}
+	for cause, address := range map[string]keyAddress{
+		"redirects are not followed": {url: server.URL + "/moved", caFile: good.caFile},
+		"larger than 1 MiB":          {url: server.URL + "/huge", caFile: good.caFile},
+		"404 Not Found":              {url: server.URL + "/other", caFile: good.caFile},
+		"verify certificate":         {url: good.url},
+		"holds no certificate":       {url: good.url, caFile: path},
+		"keys-bearer-file":           {url: good.url, caFile: good.caFile, bearerFile: path + ".missing"},
+	} {
+		_, err := address.fetch(t.Context())
+		require.ErrorContains(t, err, cause)
+	}
+}
+
+func TestAnAddressOfKeysNeedsHTTPSAndNoPassword(t *testing.T) {
+	for _, keys := range []string{"'http://a.example'", "'https://me:hidden@a.example'", "'https:///keys'", "a.json, keys-ca: ca.pem"} {
+		_, err := Load(writeRules(t, strings.Replace(oneRule, "a.json", keys, 1)))
+		require.ErrorContains(t, err, "line 2: ", keys)
+		require.NotContains(t, err.Error(), "hidden")
+	}
+}
