@@ -110,6 +110,37 @@ test("the page offers only what the identity may do, and asks for nothing else",
   assert.equal(await member.denials(), 1, "only the first call, before the user has signed in");
 });
 
+test("an exact name gives a right on that name alone", async (t) => {
+  const member = await start(t, { exact: { see: ["video/1", "video/10"], revoke: ["video/1"] } });
+  await member.holdAll(["video/10", "video/11"].map((name) => ({ name })));
+  const page = await openAs(t, member, secretOf("dana"), { fragment: { lock: "video/1" } });
+  await see(page, "#scope", /^You may see video\/1, video\/10$/);
+  await see(page, "#count", /^2 locks$/);
+  await see(page, "#holder", /Lease\d.*Identitysecret:admin/);
+  await page.locator("#revoke").waitFor();
+  await go(page, { lock: "video/10" });
+  await page.locator("#revoke").waitFor({ state: "hidden" });
+  await go(page, { lock: "video/11" });
+  await see(page, "#holder", "Hidden");
+  assert.equal(await member.denials(), 1, "only the first call, before the user has signed in");
+  await member.replaceRules({ exact: { see: ["audio/1"] } });
+  await see(page, ".row", "audio/1");
+  assert.deepEqual(await names(page), ["audio/1"]);
+});
+
+test("on a phone the header is one line, and has the cluster's health", async (t) => {
+  const member = await start(t, { reportOnly: true });
+  const page = await openPage(t, browser, member.url, { viewport: { width: 360, height: 740 } });
+  await page.locator("#sign-in").click();
+  await signIn(page, jwtOf("dana", 3600));
+  await see(page, "header #health", "Healthy");
+  const { y, height } = await page.locator("header").boundingBox();
+  for (const part of await page.locator("header > :visible").all()) {
+    const box = await part.boundingBox();
+    assert.ok(Math.abs(box.y + box.height / 2 - (y + height / 2)) < 1 && box.x + box.width <= 360);
+  }
+});
+
 test("the page follows changes of the rules", async (t) => {
   const member = await start(t);
   const page = await openAs(t, member, secretOf("dana"), { fragment: { lock: "video/1" } });

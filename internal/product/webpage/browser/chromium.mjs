@@ -16,9 +16,9 @@ const withoutLogin = (url) => Object.assign(new URL(url), { username: "", passwo
 /**
  * Opens the page at the root of a member. The test fails if the page throws, breaks its policy, shows an alert, is
  * loaded again (unless it `reloads`), or asks for anything outside that root.
- * `prepare` gets the page before it is loaded.
+ * `prepare` gets the page before it is loaded. An `address` is opened in place of the root and the fragment.
  */
-export async function openPage(t, browser, root, { fragment = "", prepare, reloads, ...options } = {}) {
+export async function openPage(t, browser, root, { fragment = "", address, prepare, reloads, ...options } = {}) {
   const page = await browser.newPage({ viewport: { width: 1440, height: 860 }, ...options });
   page.setDefaultTimeout(30_000);
   const trouble = [];
@@ -33,7 +33,7 @@ export async function openPage(t, browser, root, { fragment = "", prepare, reloa
     assert.deepEqual(trouble, []);
   });
   await prepare?.(page);
-  await page.goto(`${root}/#${new URLSearchParams(fragment)}`);
+  await page.goto(address ?? `${root}/#${new URLSearchParams(fragment)}`);
   if (!reloads) page.on("load", () => trouble.push("the page was loaded again"));
   return page;
 }

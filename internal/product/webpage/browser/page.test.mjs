@@ -42,7 +42,7 @@ test("a lock is taken, queued for and handed over without a reload", async (t) =
   await see(page, "#queue", /1bob.*2carol/);
   await cluster.release(first);
   await see(page, ".row", /bob.*1 waiting/);
-  await see(page, "#history", /bobheld.*alice(closed|released)/);
+  await see(page, "#history", /bobheld.*alicereleased/);
   await cluster.release(third);
   await see(page, "#queue", "Nobody waits.");
   await cluster.release(second);
@@ -141,17 +141,53 @@ test("the keyboard searches, selects and revokes", async (t) => {
   await cluster.holdAll(Array.from({ length: 100 }, (_, i) => ({ name: `keys/${100 + i}` })));
   const page = await open(t);
   await page.keyboard.type("/keys/");
-  await see(page, "#count", /^100 locks$/);
+  await see(page, "#count", /^100 of \d+ locks$/);
   for (const key of ["Tab", "b", "Tab", "End", "ArrowUp"]) await page.keyboard.press(key);
   await see(page, "#detail-name", "keys/198");
   await see(page, `#${await page.locator("#list").getAttribute("aria-activedescendant")}`, "keys/198");
-  assert.ok(page.url().endsWith("/ui/#prefix=keys%2F&lock=keys%2F198"), page.url());
+  assert.ok(page.url().endsWith("/ui/#search=keys%2F&lock=keys%2F198"), page.url());
   for (const key of ["Tab", "Tab", "Enter"]) await page.keyboard.press(key);
   await page.locator("#reason:focus").waitFor();
   await page.keyboard.type("a/b\n");
   await see(page, "#holder", "Revoked by web page: a/b");
   for (const key of ["Escape", "Escape"]) await page.keyboard.press(key);
   await page.locator("#detail").waitFor({ state: "hidden" });
+});
+
+test("the search finds any part of a name, within the prefix of a link", async (t) => {
+  await cluster.holdAll(["find/a/Needle.1", "find/a/needle-2", "find/b/needle.3"].map((name) => ({ name })));
+  const page = await open(t, { prefix: "find/a/", search: "needle." });
+  await see(page, "#count", /^1 of 2 locks$/);
+  assert.deepEqual(await names(page), ["find/a/Needle.1"]);
+  await page.locator("#prefix").fill("");
+  await see(page, ".row", "find/b/needle.3");
+  await page.locator("#search").fill("haystack");
+  await see(page, "#empty", "No name in this list contains haystack");
+});
+
+test("the totals count what the list has", async (t) => {
+  await cluster.hold("elsewhere", "other");
+  const [first] = await cluster.holdAll(Array(5).fill({ name: "totals/a", seats: 3 }));
+  const page = await open(t, { prefix: "totals/" });
+  await see(page, "#count", /^1 lock$/);
+  await see(page, "#totals", /Locks1\s+Waiters2\s+All sessions/);
+  await cluster.release(first);
+  await see(page, "#total-waiters", /^1$/);
+});
+
+test("a lock shows its remaining lease and maximum time, whatever its name", async (t) => {
+  for (const lock of ["lease/a", "lease/../b"]) {
+    await cluster.hold(lock, "holder", { ttlMs: 300_000, atMostMs: 600_000 });
+    await see(await open(t, { lock }), "#holder", /Lease4m \d+s leftMaximum time9m \d+s left of 10m 00s/);
+  }
+});
+
+test("a secret in the address is removed, and is neither kept nor sent except on loopback", async (t) => {
+  const root = cluster.members[0].replace("127.0.0.1", REMOTE_HOST);
+  const page = await openPage(t, browser, root, { fragment: { secret: "hush", prefix: "a/" } });
+  assert.equal((await page.waitForRequest("**/v1/status")).headers()["lockd-secret"], undefined);
+  assert.ok(page.url().endsWith("/ui/#prefix=a%2F"), page.url());
+  assert.equal(await page.evaluate(() => localStorage.length), 0);
 });
 
 test("the list keeps its order while locks change", async (t) => {
@@ -177,8 +213,6 @@ test("each member shows what it knows of the cluster, and leadership is transfer
   const id = cluster.members.indexOf(follower) + 1;
   await see(await open(t, "", { root: leader }), "#members", /(Lag\d+.*Version\d+.*){3}/);
   const page = await open(t);
-  await see(page, "#members", /Lag–.*Version–/);
-  await see(page, "#cluster-note", "Only the leader knows");
   await page.locator("#transfer").click();
   await see(page, "#transfer-consequence", "stops leading");
   await page.locator("#successor").selectOption(`Member ${id}`);

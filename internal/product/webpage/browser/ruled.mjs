@@ -24,8 +24,11 @@ export function jwtOf(sub, seconds) {
   return `${signed}.${sign(null, Buffer.from(signed), keys.privateKey).toString("base64url")}`;
 }
 
-/** `dana` has the prefixes of each right that secret:dana, cert:dana and all JWTs get. secret:admin has all rights. */
-function rulesFile({ dana = {}, secrets = ["admin", "dana"], reportOnly = false }) {
+/**
+ * `dana` has the prefixes of each right that secret:dana, cert:dana and all JWTs get, and `exact` has their exact names.
+ * secret:admin has all rights.
+ */
+function rulesFile({ dana = {}, exact = {}, secrets = ["admin", "dana"], reportOnly = false }) {
   const identities = ["secret:dana*", "cert:dana", `jwt:${ISSUER}/*`];
   return JSON.stringify({
     "report-only": reportOnly,
@@ -34,6 +37,7 @@ function rulesFile({ dana = {}, secrets = ["admin", "dana"], reportOnly = false 
     rules: [
       { identities: ["secret:admin"], rights: ["lock", "see", "revoke", "manage"], prefixes: [""] },
       ...Object.entries(dana).map(([right, prefixes]) => ({ identities, rights: [right], prefixes })),
+      ...Object.entries(exact).map(([right, names]) => ({ identities, rights: [right], names })),
     ],
   });
 }

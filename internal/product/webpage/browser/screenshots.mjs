@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { launch, openPage, see } from "./chromium.mjs";
 import { Cluster } from "./cluster.mjs";
+import { InstalledCluster } from "./installed.mjs";
 
 const STUCK = "billing/nightly-invoices";
 
@@ -31,7 +32,7 @@ async function runEarlierJobs(cluster) {
 /** Takes the locks one after the other, so that their ages differ. */
 async function populate(cluster) {
   for (const [name, owner, waiters] of LOCKS) {
-    await cluster.hold(name, owner, name === STUCK ? { ttlMs: 180_000 } : {});
+    await cluster.hold(name, owner, name === STUCK ? { ttlMs: 180_000, atMostMs: 1_800_000 } : {});
     for (let i = 1; i <= Math.max(2, waiters); i++) {
       await setTimeout(4000);
       if (i <= waiters) await cluster.hold(name, `${owner.slice(0, -1)}${Number(owner.at(-1)) + i}`);
@@ -54,25 +55,21 @@ async function work(cluster, signal) {
   }
 }
 
+const save = (page, name) => page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}.png`) });
+
 async function photograph(page) {
-  const save = (name) => page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}.png`) });
   await page.locator(".row", { hasText: STUCK }).click();
   await see(page, "#history", "expired");
-  await save("web-page");
+  await see(page, "#holder", "left of");
+  await save(page, "web-page");
   await page.emulateMedia({ colorScheme: "light" });
   await page.locator("#revoke").click();
   await page.locator("#reason").fill("hangs on a dead NFS mount");
   await page.locator("#by").fill("dana");
-  await save("web-page-revoke");
-  await page.keyboard.press("Enter");
-  await see(page, "#history", "NFS");
-  await page.keyboard.press("Escape");
-  await page.setViewportSize({ width: 390, height: 800 });
-  await see(page, "#holder", "NFS");
-  await save("web-page-phone");
+  await save(page, "web-page-revoke");
 }
 
-test("screenshots", async (t) => {
+test("a busy cluster", async (t) => {
   const cluster = await Cluster.start();
   t.after(() => cluster.stop());
   const [browser, { leader }, done] = [await launch(), await cluster.roles(), new AbortController()];
@@ -81,4 +78,27 @@ test("screenshots", async (t) => {
   await runEarlierJobs(cluster);
   const pictures = populate(cluster).then(() => photograph(page));
   await Promise.all([work(cluster, done.signal), pictures.finally(() => done.abort())]);
+});
+
+test("teams, and a dead member", async (t) => {
+  const cluster = await InstalledCluster.start(t);
+  await cluster.addTeam("video", "--quota=7");
+  await cluster.addTeam("billing", "--secret", "--quota=100");
+  await cluster.hold("billing", STUCK, "--owner=invoice.py@batch-2");
+  await cluster.hold("video", "video/publish", "--owner=publish@web-1", "--at-most=30m");
+  for (const i of [1, 2, 3]) await cluster.hold("video", "video/encoders", "--seats=3", `--owner=ffmpeg@gpu-${i}`);
+  for (const i of [4, 5]) cluster.ask("video", "video/encoders", "--seats=3", `--owner=ffmpeg@gpu-${i}`);
+  await cluster.hold("app", "app/backup", "--owner=pg_dump@db-3");
+  await cluster.kill(3);
+  const [browser, url] = [await launch(), await cluster.ui("admin")];
+  const options = { address: url.href, viewport: { width: 1360, height: 860 }, deviceScaleFactor: 1.5 };
+  const page = await openPage(t, browser, url.origin, options).finally(() => t.after(() => browser.close()));
+  await page.locator(".row", { hasText: "encoders" }).click();
+  await see(page, "#members", "dead");
+  await see(page, "#holders", /[12]\dslease \d/);
+  await save(page, "web-page-teams");
+  await page.keyboard.press("Escape");
+  await page.setViewportSize({ width: 390, height: 800 });
+  await page.locator("#list").blur();
+  await save(page, "web-page-phone");
 });

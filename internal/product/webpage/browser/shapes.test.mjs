@@ -48,13 +48,21 @@ test("a semaphore shows its seats, its lowest limit, and what its waiters ask fo
   await cluster.hold("seats", "dave", { seats: 5 });
   await cluster.hold("seats", "erin", { shared: true });
   await cluster.hold("seats", "frank");
-  await see(page, "#queue", /dave5 seats.*erinshared.*frankexclusive/);
+  await see(page, "#queue", /dave1 seat of 5.*erinshared.*frankexclusive/);
   await see(page, "#holder", "3 of 3 seats");
   await cluster.release(alice);
   await see(page, "#holders", /^bob.*carol.*dave.*seat 1 /);
   await cluster.release(carol);
   await see(page, ".row", "2 of 5 seatsbob");
-  await see(page, "#history li", /carol(closed|released).*seat 3 · token/);
+  await see(page, "#history li", /carolreleased.*seat 3 · token/);
+});
+
+test("each holder has its own lease, and only the button for all of them is red", async (t) => {
+  await cluster.hold("calm", "alice", { shared: true, ttlMs: 300_000 });
+  await cluster.hold("calm", "bob", { shared: true, ttlMs: 180_000, atMostMs: 600_000 });
+  const page = await open(t, "calm");
+  await see(page, "#holders", /alice.*lease 4m \d+s leftbob.*lease 2m \d+s left · maximum 9m/);
+  assert.deepEqual(await page.locator("button.danger:visible").allTextContents(), ["Revoke all…"]);
 });
 
 test("a lock passes from readers to a writer, and back", async (t) => {
@@ -150,7 +158,7 @@ test("of 10,000 holders a few are listed, and each can be found", async (t) => {
   await page.locator("#holder-filter").fill("<b>9876<");
   await see(page, "#holders", /^<b>9876<\/b>/);
   await page.locator("#holder-filter").fill(`seat ${tickets[7000].seat}`);
-  await see(page, "#holders", /^<b>7000<\/b>/);
+  await see(page, "#holders", /^<b>7000<\/b>.*lease \d/);
   await cluster.release(...tickets.slice(1));
   await see(page, ".row", "1 of 10,000 seats<b>0</b>");
   await see(page, "#holders", "No holder matches.");

@@ -1,17 +1,18 @@
 // The member's HTTP API, as far as the page uses it. Numbers of 64 bits are strings, and durations read "1.500s".
 import * as credential from "./credential.js";
+import * as secret from "./secret.js";
 
 /**
  * @typedef {{ by: string, reason: string, atMost?: string | null }} Revocation
  * @typedef {{ seats?: number, seat?: number, shared?: boolean }} Shape
  * @typedef {Shape & { kind: string, cursor?: string, cause?: string, name?: string, place?: string, token?: string,
  *   session?: string, owner?: string, value?: string, kept?: boolean, at?: string, grantedAt?: string,
- *   duration?: string, left?: string, revocation?: Revocation }} LockEvent
+ *   duration?: string, left?: string, revocation?: Revocation, identity?: string }} LockEvent
  * @typedef {Shape & { token: string, session: string, owner: string, grantedAt: string | null,
- *   duration: string | null, revocation?: Revocation, cause: string }} Grant
+ *   duration: string | null, revocation?: Revocation, cause: string, identity?: string }} Grant
  * @typedef {{ grants: Grant[], completeAfterRevision: string, completeAfter: string | null }} History
  * @typedef {{ name: string, token: string, session: string, owner: string, left: string | null, waiters: number,
- *   kept: boolean }} ShownLock
+ *   kept: boolean, place: string, atMost: string | null }} ShownLock
  * @typedef {{ over: boolean, left: string | null }} Revoked
  * @typedef {{ member: string, lag: string, active: boolean, slow: boolean, supports: number, full: boolean }} Progress
  * @typedef {{ id: string, address: string }} Member
@@ -22,18 +23,25 @@ import * as credential from "./credential.js";
  *   unreached: { member: string, cause: string }[], accessRules: string,
  *   counts: { locks: number, waiters: number, sessions: number, grants: string } }} Status
  * @typedef {{ identity: string, hasRules: boolean, enforced: boolean, see: string[], revoke: string[],
- *   truncated: boolean, manage: boolean }} Caller
+ *   seeNames?: string[], revokeNames?: string[], truncated: boolean, manage: boolean }} Caller
+ * @typedef {{ identity: string, sessions: number, locks: number, waiters: number, maxSessions: number,
+ *   maxLocks: number, maxWaiters: number, expiresAt: string | null, expiring: boolean }} Usage
+ * @typedef {{ members: (Member & { status: Status | null })[], warnings: string[], accessWarnings: string[],
+ *   hiddenWarnings: number, identities: Usage[], moreIdentities: boolean }} Overview
  */
 
 /** After so many milliseconds without a word from the member, the page is cut off. */
 export const PATIENCE = 10_000;
+
+/** Whether `lockd ui` answers the calls. It shows its own credentials to the member, so the user can't sign in. */
+export let isLockdUi = false;
 
 /** The member, or a proxy before it, has answered with an error. */
 export class Refusal extends Error {
   /**
    * @param {string} message
    * @param {boolean} isCertain whether the request is known not to have been executed
-   * @param {boolean} needsIdentity whether the member itself asks for a valid credential or certificate
+   * @param {boolean} needsIdentity whether the member asks for a valid identity, or `lockd ui` for its secret
    */
   constructor(message, isCertain, needsIdentity) {
     super(message);
@@ -49,7 +57,8 @@ export class Refusal extends Error {
     const detail = failure?.details?.[0];
     const isRefused = detail?.["@type"] === "type.googleapis.com/lockd.v1.Refusal" && detail.reason !== "UNKNOWN";
     const message = failure?.message ?? `HTTP status ${response.status}`;
-    return new Refusal(message, response.status < 499 || isRefused, response.status === 401 && isRefused);
+    const needsIdentity = isRefused ? response.status === 401 : isLockdUi && response.status === 403;
+    return new Refusal(message, response.status < 499 || isRefused, needsIdentity);
   }
 }
 
@@ -67,12 +76,14 @@ function urlOf(path) {
  * @param {string} path
  * @param {RequestInit} options
  */
-export function send(path, options) {
-  return fetch(urlOf(path), {
+export async function send(path, options) {
+  const response = await fetch(urlOf(path), {
     ...options,
     cache: "no-store",
-    headers: { ...credential.headers(), ...options.headers },
+    headers: { ...credential.headers(), ...secret.headers(), ...options.headers },
   });
+  isLockdUi = response.headers.has("Lockd-Ui");
+  return response;
 }
 
 /**
@@ -127,6 +138,11 @@ export function status() {
   return call("v1/status");
 }
 
+/** @returns {Promise<Overview>} */
+export function overview() {
+  return call("v2/overview");
+}
+
 /**
  * @param {string} shown a credential, or "" for none
  * @returns {Promise<Caller>}
@@ -155,12 +171,35 @@ export async function show(name, maySeeSessions) {
     const { lock, alsoLost } = await call(`v1/locks/${encodeURIComponent(name)}?limit=1`);
     if (lock?.name === name) return { lock, alsoLost, exact: true };
   }
-  const [lock] = (await call(`v1/locks?${new URLSearchParams({ prefix: name, limit: "1" })}`)).locks;
-  if (lock?.name !== name) return { lock: undefined, alsoLost: 0, exact: true };
+  const lock = await listed(name);
+  if (!lock) return { lock: undefined, alsoLost: 0, exact: true };
   if (lock.kept) return { lock, alsoLost: 0, exact: true };
   if (!maySeeSessions) return { lock, alsoLost: Infinity, exact: false };
   const [session] = (await call(`v1/sessions?after=${BigInt(lock.session) - 1n}&limit=1`)).sessions;
   return { lock, alsoLost: session?.session === lock.session ? session.held - 1 : 0, exact: false };
+}
+
+/**
+ * Returns a lock's grants after a place, or only the oldest if the name can't be part of a path.
+ * @param {string} name
+ * @param {string} after
+ * @param {number} limit
+ * @returns {Promise<ShownLock[]>}
+ */
+export async function grants(name, after, limit) {
+  const { lock, holders } = survivesInPath(name)
+    ? await call(`v1/locks/${encodeURIComponent(name)}?after=${after}&limit=${limit}`)
+    : { lock: await listed(name), holders: [] };
+  return lock?.name === name ? [...holders, lock] : [];
+}
+
+/**
+ * @param {string} name
+ * @returns {Promise<ShownLock | undefined>}
+ */
+async function listed(name) {
+  const [lock] = (await call(`v1/locks?${new URLSearchParams({ prefix: name, limit: "1" })}`)).locks;
+  return lock?.name === name ? lock : undefined;
 }
 
 /**

@@ -1,7 +1,7 @@
 // The cluster as this member sees it: a map of its links, and a card for each member.
-import { byId, element, fill, find, shape, setPill } from "./dom.js";
+import { byId, element, fill, find, shape, setPill, userText } from "./dom.js";
 import { membersOf } from "./members.js";
-import { number, span } from "./words.js";
+import { counted, number, span } from "./words.js";
 
 /** @typedef {import("./members.js").MemberView} MemberView */
 
@@ -75,26 +75,31 @@ function card(member) {
   return element(
     "li",
     "",
-    element("p", "", ...title, element("span", `badge ${toneOf(member)}`, member.role)),
-    element("dl", "facts", ...facts),
+    element("p", "", ...title, element("span", `badge ${toneOf(member)}`, member.isDead ? "dead" : member.role)),
+    element("p", "host faint", userText(member.address.replace(/:\d+$/, ""))),
+    member.isDead ? "" : element("dl", "facts", ...facts),
     ...member.problems.map((problem) => element("div", "why", problem)),
   );
 }
 
 /**
- * A follower can't tell whether all members are well, so it only says who leads.
+ * Without an overview, a follower can't tell whether all members are well, so it only says who leads.
  * @param {import("./api.js").Status} status
  * @param {MemberView[]} members
  */
 function health(status, members) {
   if (status.leader === "0") return ["danger", "No leader"];
   if (members.some((member) => member.problems.length > 0)) return ["warning", "Degraded"];
-  return status.leader === status.id ? ["good", "Healthy"] : ["accent", `Member ${status.leader} leads`];
+  return members.every((member) => member.isKnown) ? ["good", "Healthy"] : ["accent", `Member ${status.leader} leads`];
 }
 
-/** @param {import("./api.js").Status} status */
-export function showCluster(status) {
-  const members = membersOf(status);
+/**
+ * @param {import("./api.js").Status} status
+ * @param {import("./api.js").Overview | undefined} overview
+ */
+export function showCluster(status, overview) {
+  const members = membersOf(status, overview);
+  const { locks, waiters } = status.counts;
   const [tone, text] = health(status, members);
   setPill(byId("health"), tone, text);
   fill(byId("viewpoint"), `member ${status.id} · term ${status.term} · cluster version ${status.version}`);
@@ -102,7 +107,8 @@ export function showCluster(status) {
   fill(byId("members"), ...members.map(card));
   fill(
     byId("cluster-note"),
-    status.leader === status.id ? "" : "Only the leader knows the lag and version of the others.",
+    `In all: ${counted(locks, "holder")} and ${counted(waiters, "waiter")}.`,
+    overview || status.leader === status.id ? "" : " Only the leader knows the lag and version of the others.",
   );
   find("#transfer", HTMLButtonElement).disabled = status.leader === "0" || status.members.length < 2;
 }

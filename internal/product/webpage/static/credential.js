@@ -6,8 +6,10 @@ const MAX_LENGTH = 8192;
 
 let credential = "";
 
+export const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname);
+
 /** Whether nobody on the network can read what the page sends. */
-export const maySend = location.protocol === "https:" || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname);
+export const maySend = location.protocol === "https:" || isLoopback;
 
 /** Returns "" if the user has not signed in. */
 export function current() {

@@ -24,6 +24,7 @@ function line(grant, longest) {
     "li",
     "grant",
     element("p", "", words.owner(grant), words.badge(grant.cause || (grant.revocation ? "revoked" : "held"))),
+    element("p", "", ...words.identity(grant)),
     element("p", "", element("span", "faint", when + words.grant(grant)), ...(grant.cause ? measure : [])),
     ...(grant.revocation ? [element("div", "why", ...words.revocation(grant.revocation))] : []),
   );

@@ -43,7 +43,8 @@ function labels({ grant, holders }) {
 /** @param {Lock} lock */
 function cells(lock) {
   const grant = oldest(lock);
-  const holder = element("span", "holder", ...labels(lock), grant ? words.owner(grant) : "being handed over");
+  const who = grant ? [words.owner(grant), ...words.identity(grant)] : ["being handed over"];
+  const holder = element("span", "holder", ...labels(lock), ...who);
   return [
     element("span", `dot ${words.toneOf(grant?.state ?? "")}`),
     element("span", "who", userText(lock.name, "name"), holder),

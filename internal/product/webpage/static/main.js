@@ -1,4 +1,4 @@
-// Connects the parts of the page. The prefix and the selected lock are kept in the URL's fragment, so it can be shared.
+// Connects the parts of the page. The prefix, the search and the selection are in the URL's fragment, to be shared.
 import { askToRevoke, askToRevokeHolders, askToTransfer } from "./actions.js";
 import { Activity } from "./activity.js";
 import * as api from "./api.js";
@@ -8,18 +8,30 @@ import { holderFilter, showDetail } from "./detail.js";
 import { byId, fill, find, setPill, userText } from "./dom.js";
 import { HistoryPanel } from "./history.js";
 import { showIdentity } from "./identity.js";
+import { Leases } from "./leases.js";
 import { List } from "./list.js";
 import { CAPACITY, Mirror } from "./mirror.js";
-import { may, mayWatch, SIGNED_OUT, surelyMay, WITHOUT_RULES } from "./rights.js";
+import { Poll } from "./poll.js";
+import { covers, may, mayWatch, SIGNED_OUT, WITHOUT_RULES } from "./rights.js";
+import * as secret from "./secret.js";
 import { SignIn } from "./signin.js";
 import { Totals } from "./totals.js";
+import { showUsage } from "./usage.js";
+import { showWarnings } from "./warnings.js";
 import { sleep, Watch } from "./watch.js";
 import { counted, number } from "./words.js";
 
 /** Milliseconds between two requests for the status, between two drawings, and from a key to the search. */
 const [POLL, FRAME, TYPING] = [1000, 250, 200];
 
-const [search, order] = [find("#prefix", HTMLInputElement), find("#order", HTMLSelectElement)];
+/** Milliseconds between two requests for the overview, for which the member asks all others. */
+const OVERVIEW_POLL = 3000;
+
+const [search, prefixInput] = [find("#search", HTMLInputElement), find("#prefix", HTMLInputElement)];
+const order = find("#order", HTMLSelectElement);
+/** @type {Poll<api.Overview>} */
+const overview = new Poll(OVERVIEW_POLL, drawStatus);
+const leases = new Leases(drawSoon);
 const [mirror, activity, totals, grants] = [new Mirror(), new Activity(), new Totals(), new HistoryPanel()];
 const list = new List((name) => navigate(watch.prefix, name));
 const signIn = new SignIn((signedIn) => {
@@ -70,15 +82,24 @@ function draw() {
   drawConnection();
   byId("detail").hidden = !selected;
   byId("activity").hidden = !!selected;
-  if (selected) showDetail(selected, mirror, caller);
+  if (selected) showDetail(selected, mirror, caller, leases);
   else activity.show();
   shownToken = mirror.locks.get(selected)?.grant?.token ?? "";
   shownHolders = mirror.locks.get(selected)?.holders?.all ?? [];
-  const emptiness = explainEmptiness();
+  drawList();
+}
+
+function drawList() {
+  const [all, text] = [mirror.sorted(order.value), search.value.toLowerCase()];
+  const found = text ? all.filter(({ name }) => name.toLowerCase().includes(text)) : all;
+  const emptiness = found.length > 0 ? [] : explainEmptiness();
   byId("empty").hidden = emptiness.length === 0;
   fill(byId("empty"), ...emptiness);
-  fill(byId("count"), !canWatch() ? "" : counted(mirror.locks.size, "lock") + (mirror.complete ? "" : " so far"));
-  list.show(mirror.sorted(order.value), selected);
+  byId("prefix-part").hidden = !watch.prefix && !isOverfull && document.activeElement !== prefixInput;
+  const count = (text && `${number(found.length)} of `) + counted(all.length, "lock");
+  fill(byId("count"), !canWatch() ? "" : count + (mirror.complete ? "" : " so far"));
+  totals.showList(mirror, !watch.prefix && covers(caller, "see", ""));
+  list.show(found, selected);
 }
 
 function drawConnection() {
@@ -101,8 +122,9 @@ function explainEmptiness() {
     const advice = watch.prefix ? "Type a longer prefix." : "Type a prefix.";
     return [`The page has room for ${number(CAPACITY)} locks and waiters, and there are more. ${advice}`];
   }
-  if (!mirror.complete || mirror.locks.size > 0) return [];
-  if (!surelyMay(caller, "see", watch.prefix)) return ["No lock that you may see is held here."];
+  if (!mirror.complete) return [];
+  if (mirror.locks.size > 0) return ["No name in this list contains ", userText(search.value, "name")];
+  if (!covers(caller, "see", watch.prefix)) return ["No lock that you may see is held here."];
   if (watch.prefix) return ["No lock that begins with ", userText(watch.prefix, "name"), " is held."];
   return ["No lock is held. Try ", userText("lockd lock demo -- sleep 60", "name")];
 }
@@ -114,6 +136,7 @@ function startOver(prefix) {
   isOverfull = false;
   mirror.clear();
   activity.clear();
+  totals.clear();
 }
 
 /**
@@ -124,18 +147,22 @@ function navigate(prefix, lock) {
   if (prefix !== watch.prefix) startOver(prefix);
   if (lock !== selected) holderFilter.value = "";
   selected = lock.startsWith(prefix) ? lock : ""; // the mirror knows no other locks
+  if (!selected) leases.follow("");
   if (may(caller, "see", selected)) grants.select(sight ? selected : "");
   else grants.withhold();
   followVisibility();
   draw();
-  const fragment = new URLSearchParams(Object.entries({ prefix, lock: selected }).filter(([, value]) => value));
+  const parts = Object.entries({ prefix, search: search.value, lock: selected });
+  const fragment = new URLSearchParams(parts.filter(([, value]) => value));
   history.replaceState(null, "", `#${fragment}`);
 }
 
 function readFragment() {
+  if (secret.takeFromAddress() && caller === SIGNED_OUT) refreshStatus();
   const fragment = new URLSearchParams(location.hash.slice(1));
-  search.value = fragment.get("prefix") ?? "";
-  navigate(search.value, fragment.get("lock") ?? "");
+  search.value = fragment.get("search") ?? "";
+  prefixInput.value = fragment.get("prefix") ?? "";
+  navigate(prefixInput.value, fragment.get("lock") ?? "");
 }
 
 function canWatch() {
@@ -158,7 +185,7 @@ function become(next) {
   caller = next;
   showIdentity(caller);
   const before = sight;
-  sight = JSON.stringify([caller.enforced && caller.see, caller.truncated && status?.accessRules]);
+  sight = JSON.stringify([caller.enforced && [caller.see, caller.seeNames], caller.truncated && status?.accessRules]);
   if (sight === before) return;
   startOver(watch.prefix);
   navigate(watch.prefix, selected);
@@ -171,6 +198,17 @@ function signOut(why) {
   signIn.demand(why);
 }
 
+/** @param {api.Refusal} refusal says that the user has no identity */
+function turnAway({ message }) {
+  if (api.isLockdUi) {
+    become(SIGNED_OUT);
+    fill(byId("refusal-cause"), message);
+    byId("refusal").hidden = false;
+  } else if (caller !== SIGNED_OUT) {
+    signOut(caller.identity && `You were signed out: ${message}.`);
+  }
+}
+
 /** An answer is dropped if the user has signed in or out meanwhile. */
 async function refreshStatus() {
   const shown = credential.current();
@@ -180,21 +218,25 @@ async function refreshStatus() {
     if (shown !== credential.current()) return;
     if (next.hasRules && !next.identity) credential.forget(); // it is no longer valid, and the rules only report
     status = answer;
+    totals.sample(status.counts, mirror);
+    byId("refusal").hidden = true;
     become(next);
   } catch (error) {
     if (shown !== credential.current()) return;
     status = undefined;
-    if (!(error instanceof api.Refusal && error.needsIdentity)) become(caller);
-    else if (caller !== SIGNED_OUT) signOut(caller.identity && `You were signed out: ${error.message}.`);
+    if (error instanceof api.Refusal && error.needsIdentity) turnAway(error);
+    else become(caller);
   }
+  overview.follow(status ? caller.identity + sight : "", api.overview);
   drawStatus();
 }
 
 function drawStatus() {
   document.body.classList.toggle("no-status", !status);
+  showWarnings(overview.answer);
+  showUsage(overview.answer);
   if (status) {
-    showCluster(status);
-    totals.show(status.counts);
+    showCluster(status, overview.answer);
   } else {
     setPill(byId("health"), "danger", "No answer");
     find("#transfer", HTMLButtonElement).disabled = true;
@@ -221,7 +263,7 @@ function revokeClickedHolder({ target }) {
 /** @param {KeyboardEvent} event */
 function onKey(event) {
   if (event.ctrlKey || event.metaKey || event.altKey || signIn.isOpen || document.querySelector("dialog[open]")) return;
-  if (event.target === search) {
+  if (event.target === search || event.target === prefixInput) {
     if (event.key === "ArrowDown" || event.key === "Enter") byId("list").focus();
   } else if (event.key === "/" && event.target !== holderFilter) {
     event.preventDefault();
@@ -232,10 +274,13 @@ function onKey(event) {
   }
 }
 
-search.addEventListener("input", () => {
+function onTyping() {
   clearTimeout(nextSearch);
-  nextSearch = setTimeout(() => navigate(search.value, selected), TYPING);
-});
+  nextSearch = setTimeout(() => navigate(prefixInput.value, selected), TYPING);
+}
+
+search.addEventListener("input", onTyping);
+prefixInput.addEventListener("input", onTyping);
 order.addEventListener("change", draw);
 byId("close").addEventListener("click", closeDetail);
 byId("revoke").addEventListener("click", revokeShown);

@@ -1,10 +1,11 @@
-// Reads from a status what its member knows about each member. Only a leader knows the others' lag and versions.
+// Reads what is known about each member from the status of the page's member, and from the overview if there is one.
 import { milliseconds } from "./words.js";
 
 /**
  * Times are in milliseconds, and 0 if they are not known. `problems` is empty if none is known.
  * @typedef {{ id: string, role: string, isSelf: boolean, isKnown: boolean, lag: number | undefined, supports: number,
- *   sync: number, roundTrip: number, problems: string[] }} MemberView
+ *   sync: number, roundTrip: number, problems: string[], address: string, isDead: boolean }} MemberView
+ * @typedef {import("./api.js").Overview} Overview
  * @typedef {import("./api.js").Status} Status
  */
 
@@ -31,35 +32,46 @@ function roleOf(status, id) {
 
 /**
  * @param {Status} status
- * @param {string} id
+ * @param {Overview | undefined} overview
+ * @param {import("./api.js").Member} member
  * @returns {MemberView}
  */
-function viewOf(status, id) {
-  const isSelf = id === status.id;
-  const [progress, link] = [status.progress.find((p) => p.member === id), status.links.find((l) => l.member === id)];
-  const unreached = status.unreached.find((u) => u.member === id);
+function viewOf(status, overview, { id, address }) {
+  const statusOf = (/** @type {string} */ wanted) =>
+    wanted === status.id ? status : overview?.members.find((member) => member.id === wanted)?.status;
+  const [isSelf, own] = [id === status.id, statusOf(id)];
+  const progress = statusOf(status.leader)?.progress.find((p) => p.member === id);
+  const [link, unreached] = [status.links.find((l) => l.member === id), status.unreached.find((u) => u.member === id)];
+  // A member that gives no status is still alive if it leads, or if the leader hears from it.
+  const isSilent = !isSelf && id !== status.leader && (progress ? !progress.active : own === null);
   const problems = [
-    ...(isSelf ? ownProblems(status) : []),
-    unreached ? `unreachable: ${unreached.cause}` : !isSelf && progress?.active === false && "not responding",
+    ...(own ? ownProblems(own) : []),
+    unreached ? `unreachable: ${unreached.cause}` : isSilent && "not responding",
     progress?.full && "its disk is full",
     progress?.slow && "too slow to catch up",
   ].filter((problem) => typeof problem === "string");
-  const ownLag = isSelf ? Number(BigInt(status.commit) - BigInt(status.applied)) : undefined;
+  const ownLag = own ? Number(BigInt(own.commit) - BigInt(own.applied)) : undefined;
   return {
     id,
+    address: overview?.members.find((member) => member.id === id)?.address || address,
+    isDead: isSilent && !own,
     role: roleOf(status, id),
     isSelf,
-    isKnown: isSelf || progress !== undefined || id === status.leader,
+    isKnown: !!own || progress !== undefined || id === status.leader,
     lag: progress ? Number(progress.lag) : ownLag,
-    supports: isSelf ? status.supports : (progress?.supports ?? 0),
-    sync: milliseconds(isSelf ? status.sync : link?.sync),
+    supports: own?.supports ?? progress?.supports ?? 0,
+    sync: milliseconds(own?.sync ?? link?.sync),
     roundTrip: milliseconds(link?.roundTrip),
     problems,
   };
 }
 
-/** @param {Status} status */
-export function membersOf(status) {
-  const ids = new Set([status, ...status.members, ...status.former, ...status.learners].map((member) => member.id));
-  return [...ids].sort((a, b) => Number(a) - Number(b)).map((id) => viewOf(status, id));
+/**
+ * @param {Status} status
+ * @param {Overview | undefined} overview
+ */
+export function membersOf(status, overview) {
+  const listed = [{ id: status.id, address: "" }, ...status.former, ...status.members, ...status.learners];
+  const members = [...new Map(listed.map((member) => [member.id, member])).values()];
+  return members.sort((a, b) => Number(a.id) - Number(b.id)).map((member) => viewOf(status, overview, member));
 }

@@ -7,7 +7,7 @@ import { milliseconds } from "./words.js";
  * A grant or a wait. `since` and `until` are times of day; `until` matters if the lock is kept or revoked.
  * @typedef {{ place: string, token: string, session: string, owner: string, value: string, since: number,
  *   until: number, state: "held" | "kept" | "revoked", revocation?: import("./api.js").Revocation,
- *   seats: number, seat: number, shared: boolean }} Entry
+ *   seats: number, seat: number, shared: boolean, identity: string }} Entry
  * @typedef {{ name: string, grant?: Entry, holders?: Holders, waiters?: Map<string, Entry>, moved: boolean }} Lock
  *   An exclusive lock has a `grant`, and any other has `holders`.
  * @typedef {(a: Lock, b: Lock) => number} Order
@@ -59,13 +59,13 @@ function weighAt(lock, place) {
  */
 function entryOf(event) {
   const { place = "", token = "", session = "", owner = "", value = "", revocation } = event;
-  const { seats = 0, seat = 0, shared = false } = event;
+  const { seats = 0, seat = 0, shared = false, identity = "" } = event;
   const at = event.at ? Date.parse(event.at) : now();
   const elapsed = event.kind === "granted" ? 0 : milliseconds(event.duration);
   const since = event.grantedAt ? Date.parse(event.grantedAt) : at - elapsed;
   const state = event.kept ? "kept" : revocation ? "revoked" : "held";
   const until = at + milliseconds(event.left);
-  return { place, token, session, owner, value, since, until, state, revocation, seats, seat, shared };
+  return { place, token, session, owner, value, since, until, state, revocation, seats, seat, shared, identity };
 }
 
 export class Mirror {
@@ -73,6 +73,8 @@ export class Mirror {
   locks = new Map();
   /** Whether the copy has all locks with its prefix. */
   complete = false;
+  /** The number of waiters for all locks in the copy. */
+  waiters = 0;
   #weight = 0;
   #order = "";
   /** @type {Lock[]} */
@@ -90,6 +92,7 @@ export class Mirror {
     this.#moved.clear();
     this.#sorted = [];
     this.#weight = 0;
+    this.waiters = 0;
     this.complete = false;
   }
 
@@ -127,7 +130,7 @@ export class Mirror {
       waiters: undefined,
       moved: true,
     };
-    const before = weighAt(lock, place);
+    const [before, queued] = [weighAt(lock, place), queueLength(lock)];
     lock.waiters?.delete(place);
     lock.holders?.delete(place);
     if (lock.holders?.size === 0) lock.holders = undefined;
@@ -136,6 +139,7 @@ export class Mirror {
     else if (entry?.token) lock.grant = entry;
     else if (entry) lock.waiters = (lock.waiters ?? new Map()).set(place, entry);
     this.#weight += weighAt(lock, place) - before;
+    this.waiters += queueLength(lock) - queued;
     lock.moved = true;
     this.#isSorted = false;
     if (lock.grant || lock.holders || queueLength(lock) > 0) {

@@ -11,23 +11,44 @@ export const WITHOUT_RULES = { ...NO_RIGHTS, hasRules: false, enforced: false };
 export const SIGNED_OUT = { ...NO_RIGHTS, hasRules: true, enforced: true };
 
 /**
+ * Returns the exact names on which a caller has a right, beside its prefixes.
+ * @param {Caller} caller
+ * @param {"see" | "revoke"} right
+ */
+export function namesOf(caller, right) {
+  return caller[`${right}Names`] ?? [];
+}
+
+/**
+ * Tells whether a caller is known to have a right on all names with a prefix.
+ * @param {Caller} caller
+ * @param {"see" | "revoke"} right
+ * @param {string} prefix
+ */
+export function covers(caller, right, prefix) {
+  return !caller.enforced || caller[right].some((granted) => prefix.startsWith(granted));
+}
+
+/**
  * Tells whether a caller is known to have a right on a name. The name "" stands for all names.
  * @param {Caller} caller
  * @param {"see" | "revoke"} right
  * @param {string} name
  */
 export function surelyMay(caller, right, name) {
-  return !caller.enforced || caller[right].some((prefix) => name.startsWith(prefix));
+  return covers(caller, right, name) || namesOf(caller, right).includes(name);
 }
 
 /**
- * The same, but also true if the member has not listed all prefixes.
+ * The same, but also true if the member has not listed all prefixes and names.
  * @param {Caller} caller
  * @param {"see" | "revoke"} right
  * @param {string} name
  */
 export function may(caller, right, name) {
-  return surelyMay(caller, right, name) || (caller.truncated && caller[right].length > 0);
+  return (
+    surelyMay(caller, right, name) || (caller.truncated && caller[right].length + namesOf(caller, right).length > 0)
+  );
 }
 
 /**
@@ -36,7 +57,8 @@ export function may(caller, right, name) {
  * @param {string} prefix
  */
 export function mayWatch(caller, prefix) {
-  return may(caller, "see", prefix) || caller.see.some((visible) => visible.startsWith(prefix));
+  const visible = [...caller.see, ...namesOf(caller, "see")];
+  return may(caller, "see", prefix) || visible.some((name) => name.startsWith(prefix));
 }
 
 /** @param {Caller} caller */

@@ -1,4 +1,5 @@
-// The cluster's totals, each with a chart of its recent values.
+// The totals above the list, each with a chart of its recent values. Locks and waiters are counted in the list, because
+// the cluster's counts include each seat of a semaphore, and locks that the user may not see.
 import { byId, fill, find, shape } from "./dom.js";
 import { number } from "./words.js";
 
@@ -19,10 +20,35 @@ export class Totals {
   /** @type {{ at: number, grants: number } | undefined} */
   #last;
 
-  /** @param {import("./api.js").Status["counts"]} counts */
-  show(counts) {
-    this.#add("locks", counts.locks);
-    this.#add("waiters", counts.waiters);
+  /** Forgets the charts of the list, which is about to show other locks. */
+  clear() {
+    for (const name of ["locks", "waiters"]) {
+      this.#series.delete(name);
+      fill(find(`#trend-${name}`, SVGElement));
+    }
+  }
+
+  /**
+   * @param {import("./mirror.js").Mirror} mirror
+   * @param {boolean} isWhole whether the list is of the whole cluster, as the other totals are
+   */
+  showList(mirror, isWhole) {
+    fill(byId("total-locks"), mirror.complete ? number(mirror.locks.size) : "–");
+    fill(byId("total-waiters"), mirror.complete ? number(mirror.waiters) : "–");
+    fill(byId("sessions-title"), isWhole ? "Sessions" : "All sessions");
+    fill(byId("grants-title"), isWhole ? "Grants/s" : "All grants/s");
+  }
+
+  /**
+   * Adds a value to each chart.
+   * @param {import("./api.js").Status["counts"]} counts
+   * @param {import("./mirror.js").Mirror} mirror
+   */
+  sample(counts, mirror) {
+    if (mirror.complete) {
+      this.#plot("locks", mirror.locks.size);
+      this.#plot("waiters", mirror.waiters);
+    }
     this.#add("sessions", counts.sessions);
     const [at, grants] = [performance.now(), Number(counts.grants)];
     if (this.#last) this.#add("grants", Math.max(0, (1000 * (grants - this.#last.grants)) / (at - this.#last.at)));
@@ -34,9 +60,17 @@ export class Totals {
    * @param {number} value
    */
   #add(name, value) {
+    fill(byId(`total-${name}`), number(Math.round(value)));
+    this.#plot(name, value);
+  }
+
+  /**
+   * @param {string} name
+   * @param {number} value
+   */
+  #plot(name, value) {
     const values = [...(this.#series.get(name) ?? []), value].slice(-SAMPLES);
     this.#series.set(name, values);
-    fill(byId(`total-${name}`), number(Math.round(value)));
     fill(find(`#trend-${name}`, SVGElement), ...chart(values));
   }
 }

@@ -75,6 +75,14 @@ export function owner(who) {
   return userText(who.owner || (Number(who.session) ? `session ${who.session}` : "no owner"), "owner");
 }
 
+/**
+ * Names a holder's identity, if the cluster has access rules.
+ * @param {{ identity?: string }} who
+ */
+export function identity(who) {
+  return who.identity ? [userText(who.identity, "identity")] : [];
+}
+
 /** @param {import("./holders.js").Holders} holders */
 export function occupancy({ size, seats }) {
   return seats ? `${number(size)} of ${counted(seats, "seat")}` : counted(size, "reader");
@@ -86,7 +94,7 @@ export function occupancy({ size, seats }) {
  */
 export function shape({ seat, seats, shared }) {
   if (seat) return `seat ${seat}`;
-  return seats ? counted(seats, "seat") : shared ? "shared" : "";
+  return seats ? `1 seat of ${number(seats)}` : shared ? "shared" : "";
 }
 
 /**
@@ -128,7 +136,10 @@ export function toneOf(term) {
   return TONES.get(term) ?? "";
 }
 
-/** @param {string} term as for toneOf */
+/**
+ * A holder that closes its own session has given its lock back, which is how tickets and `lockd lock` normally end.
+ * @param {string} term as for toneOf
+ */
 export function badge(term) {
-  return element("span", `badge ${toneOf(term)}`, term.replaceAll("_", " "));
+  return element("span", `badge ${toneOf(term)}`, term === "closed" ? "released" : term.replaceAll("_", " "));
 }
