@@ -72,9 +72,14 @@ func TestNoFileTurnsTextIntoMarkup(t *testing.T) {
 	}
 }
 
-func TestNoFileStoresAnythingInTheBrowser(t *testing.T) {
+func TestTheBrowserStoresOnlyTheSecretOfLockdUI(t *testing.T) {
+	allowed := regexp.MustCompile(`localStorage\.[gs]etItem\("lockd-ui-secret"`)
 	for _, path := range paths(t) {
-		require.NotRegexp(t, `(local|session)Storage[.[]|indexedDB|\.cookie|cookieStore`, get(path, "").Body.String(), path)
+		source := get(path, "").Body.String()
+		if path == "/ui/secret.js" {
+			source = allowed.ReplaceAllString(source, "")
+		}
+		require.NotRegexp(t, `(local|session)Storage[.[]|indexedDB|\.cookie|cookieStore`, source, path)
 	}
 }
 

@@ -52,6 +52,12 @@ test("a new team holds a lock after one command, and sees it after one more", { 
     assert.doesNotMatch(other.url(), /secret/);
   });
 
+  await t.test("a reload works without the secret in the address", async () => {
+    await page.reload();
+    await see(page, "#holder", "ffmpeg");
+    assert.deepEqual(await page.evaluate(() => Object.keys(localStorage)), ["lockd-ui-secret"]);
+  });
+
   await t.test("the page outlives its member, and marks it as dead", async () => {
     await see(page, "#health", "Healthy");
     const [, id] = (await page.locator("#viewpoint").textContent()).match(/^member (\d)/);
