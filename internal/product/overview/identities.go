@@ -80,7 +80,7 @@ func urgency(u *lockdv1.IdentityUsage) (highest float64) {
 func identityWarnings(u *lockdv1.IdentityUsage) (warnings []string) {
 	for _, q := range QuotasOf(u) {
 		if q.Share() >= nearQuota {
-			warnings = append(warnings, fmt.Sprintf("%s uses %v %s that its quota allows", u.Identity, q, q.Name))
+			warnings = append(warnings, fmt.Sprintf("%s uses %v %s in its quota", u.Identity, q, q.Name))
 		}
 	}
 	if u.Expiring {

@@ -24,6 +24,8 @@ class RereadingContext(ssl.SSLContext):
 
 
 def tls() -> ssl.SSLContext | None:
+    if "LOCKD_CREDENTIAL_FILE" in os.environ:  # a client that knows this variable reads those for TLS too
+        return None
     return RereadingContext(ssl.PROTOCOL_TLS_CLIENT) if "LOCKD_TLS_CERT" in os.environ else None
 
 
