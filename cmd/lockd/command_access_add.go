@@ -46,7 +46,7 @@ command contacts no machine: copy the rules to the members, and the new director
 	plan, flags := teamPlan{signing: signingFlags{days: addDaysFlag(command)}}, command.Flags()
 	flags.StringVar(&plan.cluster, "into", "", "`directory` from lockd setup (default: the working directory if it is one, else "+clusterName+")")
 	flags.StringVar(&plan.rulesFile, "access-rules", "", "edit this rules `file` instead of those in the directory")
-	flags.StringVar(&plan.Prefix, "prefix", "", "`prefix` of the team's locks; a slash is added if it has none at its end (default: NAME/)")
+	flags.StringVar(&plan.Prefix, "prefix", "", "`prefix` of the team's locks, which it may share with others; a slash is added if it has none at its end (default: NAME/)")
 	flags.IntVar(&plan.Quota, "quota", 0, "maximum `number` each of sessions, locks and waiters (default: as the rules say for all, else 10000)")
 	secret := flags.Bool("secret", false, "give the team a secret instead of a certificate")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -59,7 +59,10 @@ command contacts no machine: copy the rules to the members, and the new director
 		if plan.cluster == "" && !exists(filepath.Join(administrator, configName)) {
 			plan.cluster = clusterName
 		}
-		return plan.write(command)
+		if err := plan.check(); err != nil {
+			return err
+		}
+		return plan.writeAlone(command)
 	}
 	return command
 }
@@ -90,11 +93,20 @@ func (p teamPlan) check() error {
 	return nil
 }
 
-// write changes nothing unless it can write everything.
-func (p teamPlan) write(command *cobra.Command) error {
-	if err := p.check(); err != nil {
+// writeAlone keeps two commands from editing the same rules at once, which would lose a team.
+func (p teamPlan) writeAlone(command *cobra.Command) error {
+	marker := p.path(".adding-a-team")
+	if err := os.Mkdir(marker, 0o700); errors.Is(err, os.ErrExist) {
+		return fail(exitLater, "another lockd access add is running; if none is, remove %s", marker)
+	} else if err != nil {
 		return err
 	}
+	defer os.Remove(marker)
+	return p.write(command)
+}
+
+// write changes nothing unless it can write everything.
+func (p teamPlan) write(command *cobra.Command) error {
 	rules, err := p.editedRules()
 	if err != nil {
 		return err
@@ -180,6 +192,9 @@ func (p teamPlan) clientFiles(command *cobra.Command, endpoints []string) (files
 		files[p.path(p.Name, secretName)], identity = []byte(p.Secret+"\n"), "credential-file: "+besideConfig+secretName+"\n"
 	} else if p.signing.directory = p.path(authorityName); exists(p.signing.directory) {
 		err = p.signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
+			if err := authorities.CheckTrustedBy(p.path(administrator)); err != nil {
+				return usageError("%w; if you have replaced the CAs, move the new ones to %s", err, p.signing.directory)
+			}
 			return files.AddClient(p.path(p.Name), authorities, p.Name, lifetime)
 		})
 	} else {

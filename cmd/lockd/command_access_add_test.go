@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,6 +51,23 @@ func TestATeamThatIsRefusedChangesNothing(t *testing.T) {
 	refuses("two", "differ")
 }
 
+func TestTeamsThatAreAddedAtOnceAreNotLost(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a b c --into .")
+	var adding sync.WaitGroup
+	teams, codes := []string{"x", "y", "z"}, make([]int, 3)
+	for i, team := range teams {
+		adding.Go(func() { codes[i] = lockd(nil, "access", "add", team).code })
+	}
+	adding.Wait()
+	for i, team := range teams {
+		if codes[i] == exitLater {
+			succeed(t, "access add "+team)
+		}
+		succeed(t, "access test cert:"+team+" lock "+team+"/a --access-rules member-3/access.yaml")
+	}
+}
+
 func TestRenewalsAndNewCAsFindTheTeamsThatWereAddedLater(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, line := range []string{"setup a --into .", "access add billing", "access add video --secret", "cert client teams/deep --ca ca", "cert ca new"} {
@@ -61,6 +79,7 @@ func TestRenewalsAndNewCAsFindTheTeamsThatWereAddedLater(t *testing.T) {
 	for _, line := range []string{"trust --ca ca,new", "renew --ca new --new-key", "trust --ca new"} {
 		succeed(t, "cert "+line+" .")
 	}
+	require.Contains(t, lockd(nil, "access", "add", "late").errors, "move the new ones to ca")
 	for path, content := range filesBelow(t, ".") {
 		stays := strings.HasPrefix(path, "ca/") || strings.HasPrefix(path, "new/") || strings.HasSuffix(path, ".yaml") || path == "video/"+secretName
 		require.Equal(t, stays, content == before[path], path)

@@ -2,6 +2,7 @@ package credentials
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // drop blank lines and move comments.
 type listItem struct {
 	list   string
-	fields []string // each as key: value
+	fields []string // each as key: value, with a value that is also JSON
 }
 
 var (
@@ -37,14 +38,14 @@ func (i listItem) insert(lines []string, root *yaml.Node) []string {
 	for end > 0 && noContent.MatchString(lines[end-1]) { // such comments belong to what follows
 		end--
 	}
-	inline, margin := "{"+strings.Join(i.fields, ", ")+"}, ", indentationAt(lines, root)
+	margin := indentationAt(lines, root)
 	switch {
 	case list == nil && root.Style&yaml.FlowStyle != 0:
-		return insertInBrackets(lines, root, i.list+": ["+inline+"], ")
+		return insertInBrackets(lines, root, fmt.Sprintf("%q: [%s]", i.list, i.inline()))
 	case list == nil:
 		return slices.Insert(lines, end, append([]string{"", margin + i.list + ":"}, i.block(margin+"  ")...)...)
 	case list.Style&yaml.FlowStyle != 0:
-		return insertInBrackets(lines, list, inline)
+		return insertInBrackets(lines, list, i.inline())
 	case len(list.Content) == 0:
 		return slices.Insert(lines, end, i.block(margin+"  ")...)
 	}
@@ -64,6 +65,15 @@ func findList(root *yaml.Node, key string, lines int) (list *yaml.Node, end int)
 	return list, lines
 }
 
+// inline returns JSON, so that a file in JSON stays one.
+func (i listItem) inline() string {
+	members := make([]string, len(i.fields))
+	for n, field := range i.fields {
+		members[n] = `"` + strings.Replace(field, ":", `":`, 1)
+	}
+	return "{" + strings.Join(members, ", ") + "}"
+}
+
 func (i listItem) block(indentation string) []string {
 	return strings.Split(indentation+"- "+strings.Join(i.fields, "\n"+indentation+"  "), "\n")
 }
@@ -78,6 +88,9 @@ func indentationAt(lines []string, node *yaml.Node) string {
 
 // insertInBrackets puts a text after the bracket with which a node begins.
 func insertInBrackets(lines []string, node *yaml.Node, text string) []string {
+	if len(node.Content) > 0 {
+		text += ", "
+	}
 	characters := strings.Split(lines[lineOf(node, lines)], "")
 	lines[lineOf(node, lines)] = strings.Join(slices.Insert(characters, min(node.Column, len(characters)), text), "")
 	return lines

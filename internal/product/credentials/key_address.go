@@ -36,7 +36,7 @@ func checkURL(text string) error {
 
 // fetch returns the text at the address.
 func (a keyAddress) fetch(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("it has not answered within %v", fetchTimeout))
 	defer cancel()
 	response, err := a.get(ctx)
 	if err != nil {
@@ -53,7 +53,7 @@ func (a keyAddress) fetch(ctx context.Context) (string, error) {
 	if len(text) > maxFileMiB<<20 {
 		return "", fmt.Errorf("its answer is larger than %d MiB", maxFileMiB)
 	}
-	return string(text), err
+	return decode(text), err
 }
 
 // get uses a transport without a client, which would follow redirects.

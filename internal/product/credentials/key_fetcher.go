@@ -14,11 +14,11 @@ import (
 const (
 	// fetchInterval bounds how long a key that its issuer has withdrawn stays in use.
 	fetchInterval = time.Minute
-	// demandPause follows a fetch that a JWT has caused, because anybody can make up a key ID. It is shorter than the
-	// time for which clients repeat a denied call.
-	demandPause = time.Second
-	// failurePause follows a fetch that has failed.
-	failurePause = 5 * time.Second
+	// fetchPause follows a fetch that has failed or that a JWT has caused, because anybody can make up a key ID. It is
+	// shorter than the time for which clients repeat a denied call.
+	fetchPause = time.Second
+	// maxBackoff bounds the further wait after failures, which a demand ends.
+	maxBackoff = 15 * time.Second
 )
 
 // KeyFetcher fetches the keys of the issuers that have an address. Each has a goroutine of its own, so that no call and
@@ -44,8 +44,9 @@ type keySource struct {
 	stop    context.CancelFunc // nil: the keys are those of an earlier process, and no goroutine runs yet
 
 	keys    []key
-	fetched bool  // by this process
-	err     error // of the last fetch
+	skipped string // why other keys are not used, as last logged
+	fetched bool   // by this process
+	err     error  // of the last fetch
 }
 
 // NewKeyFetcher begins with the keys that Run has saved in a file, if any.
@@ -75,7 +76,7 @@ func (f *KeyFetcher) Warnings() (warnings []string) {
 		case s.err != nil:
 			warnings = append(warnings, fmt.Sprintf("the keys of %s can't be fetched, so its JWTs are refused: %v", name, s.err))
 		case s.fetched && len(s.keys) == 0:
-			warnings = append(warnings, fmt.Sprintf("%s publishes no usable signature key, so its JWTs are refused", name))
+			warnings = append(warnings, fmt.Sprintf("%s publishes no usable signature key, so its JWTs are refused; the log says why", name))
 		}
 	}
 	if f.saveError != nil {
@@ -125,18 +126,21 @@ func (f *KeyFetcher) sourceAt(address keyAddress, earlier *keySource, inForce *i
 }
 
 func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
-	for demanded := false; ; {
+	for demanded, backoff := false, time.Duration(0); ; {
 		text, err := f.fetch(s.address, ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		failed := !f.note(s, text, err)
-		if failed {
-			wait(ctx, failurePause, nil)
-		} else if demanded {
-			wait(ctx, demandPause, nil)
+		interval := fetchInterval
+		if f.note(s, text, err) {
+			backoff = 0
+		} else {
+			interval, backoff = backoff, min(2*backoff+fetchPause, maxBackoff)
 		}
-		demanded = !failed && wait(ctx, fetchInterval, s.demands)
+		if demanded || backoff > 0 {
+			wait(ctx, fetchPause, nil)
+		}
+		demanded = wait(ctx, interval, s.demands)
 	}
 }
 
@@ -157,8 +161,9 @@ var nullKeys = regexp.MustCompile(`"keys"\s*:\s*null`)
 // note records the result of a fetch, and reports whether that is a key set.
 func (f *KeyFetcher) note(s *keySource, text string, err error) bool {
 	var keys []key
+	var skipped []error
 	if err == nil {
-		keys, _, err = parseKeySet(nullKeys.ReplaceAllString(text, `"keys": []`))
+		keys, skipped, err = parseKeySet(nullKeys.ReplaceAllString(text, `"keys": []`))
 	}
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -172,6 +177,10 @@ func (f *KeyFetcher) note(s *keySource, text string, err error) bool {
 		signal(f.unsaved)
 	case err == nil && s.err != nil:
 		f.logger.Info("the keys of an issuer can be fetched again", "address", s.address.url)
+	}
+	if causes := fmt.Sprint(skipped); len(skipped) > 0 && causes != s.skipped {
+		s.skipped = causes // no warning in the status: an issuer may well publish keys for other purposes
+		f.logger.Warn("some keys of an issuer are not used", "address", s.address.url, "cause", fmt.Sprintf("%.1000s", causes))
 	}
 	s.err = err
 	return err == nil

@@ -129,7 +129,7 @@ func TestTheLastKeysOutlastAnOutageAndARestart(t *testing.T) {
 			require.ErrorContains(f, refusal(f.Current(), ofA, now.Add(2*time.Hour)), "expired")
 			require.ErrorContains(f, refusal(f.Current(), signedByA(claims{"iss": nil}), now), "jwt_issuer")
 			f.published.Store(onlyA)
-			f.pass(failurePause)
+			f.pass(fetchPause)
 			require.Empty(f, f.fetcher.Warnings())
 		})
 	}
@@ -151,6 +151,23 @@ func TestAWithdrawnKeyDoesNotComeBackInAnOutage(t *testing.T) {
 			require.False(f, f.accepts(ofA), name)
 		})
 	}
+}
+
+func TestFetchesBackOffInAnOutageUnlessAKeyIsNeeded(t *testing.T) {
+	withFetching(t, func(f *fetching) {
+		f.published.Store(down)
+		f.pass(time.Hour)
+		require.Less(f, f.fetches.Load(), int64(time.Hour/maxBackoff))
+		f.published.Store(onlyB)
+		require.False(f, f.accepts(ofB))
+		f.pass(time.Second)
+		require.True(f, f.accepts(ofB))
+	})
+}
+
+func TestAKeyIsUsedWhateverItsCertificateAndItsPadding(t *testing.T) {
+	odd := strings.NewReplacer(`"kty"`, `"x5t": "AA==", "x5c": ["broken"], "kty"`, `","y"`, `=","y"`).Replace(onlyA)
+	require.NoError(t, refusal(must(loadWithKeys(t, odd)), ofA, now))
 }
 
 func TestAMistakeInANewAddressWithdrawsNoKey(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/go-jose/go-jose/v4"
 )
@@ -78,10 +79,28 @@ func parseKeySet(text string) (keys []key, warnings []error, _ error) {
 	return keys, warnings, nil
 }
 
+// essentials returns a key without its certificates and without padding. Some issuers get these wrong, and the library
+// would then refuse the whole key.
+func essentials(raw json.RawMessage) json.RawMessage {
+	var members map[string]any
+	if json.Unmarshal(raw, &members) != nil {
+		return raw
+	}
+	for name, value := range members {
+		if text, is := value.(string); strings.HasPrefix(name, "x5") {
+			delete(members, name)
+		} else if is && slices.Contains([]string{"n", "e", "x", "y"}, name) {
+			members[name] = strings.TrimRight(text, "=")
+		}
+	}
+	raw, _ = json.Marshal(members) // they were JSON
+	return raw
+}
+
 // parseKey returns a key, or why it can't verify signatures.
 func parseKey(raw json.RawMessage, traits keyTraits) (key, error) {
 	var web jose.JSONWebKey
-	if err := web.UnmarshalJSON(raw); err != nil {
+	if err := web.UnmarshalJSON(essentials(raw)); err != nil {
 		return key{}, err
 	}
 	switch public, isRSA := web.Key.(*rsa.PublicKey); {

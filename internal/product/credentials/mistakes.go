@@ -12,12 +12,16 @@ import (
 // mistakeInName says why a prefix or an exact name is probably not what its author meant, or returns "".
 func mistakeInName(text string) string {
 	switch {
+	case text != strings.TrimSpace(text):
+		return "begins or ends with a space, which is part of it"
 	case strings.Contains(text, ","), strings.Contains(text, "/ "), strings.Contains(text, "/;"):
 		return "is a single value; write several as a list: [a/, b/]"
 	case strings.Contains(text, "*"), strings.HasPrefix(text, "^"):
 		return "is not a pattern, so each of its characters stands for itself"
-	case text != strings.TrimSpace(text):
-		return "begins or ends with a space, which is part of it"
+	case strings.HasPrefix(text, "-"):
+		return "begins with a dash; an item of a list needs a space after it"
+	case text == "/":
+		return `covers only names that begin with a slash; the prefix "" stands for all names`
 	}
 	return mistakeInText(text)
 }

@@ -15,7 +15,7 @@ func ruleOf(identities, names string) string {
 func TestLikelyTypingMistakesLoadWithAWarning(t *testing.T) {
 	for _, names := range []string{
 		"prefixes: a/, b/", "prefixes: [a/ b/]", "prefixes: teams/*/jobs/", "prefixes: ^a/", `prefixes: " a/"`, `prefixes: a/"`,
-		"prefixes: a\u200b/", "prefixes: ${TEAM}/", "names: a, b", "names: jobs/*", "names: jobs/",
+		"prefixes: a\u200b/", "prefixes: ${TEAM}/", "prefixes: -a/", "prefixes: [/]", "names: a, b", "names: jobs/*", "names: jobs/",
 	} {
 		require.Regexp(t, `^\[line 4: `, policyOf(t, ruleOf("cert:a", names)).Warnings, names)
 	}

@@ -104,13 +104,13 @@ func (t Team) join(p *Policy) (items []listItem) {
 	p.Rules.Quotas = append(p.Rules.Quotas, access.QuotaRule{Identities: patterns, Quota: q})
 	identities := fmt.Sprintf("identities: %q", patterns)
 	items = []listItem{
-		{"rules", []string{identities, "rights: [lock, see]", fmt.Sprintf("prefixes: [%q]", t.LockPrefix())}},
+		{"rules", []string{identities, `rights: ["lock", "see"]`, fmt.Sprintf("prefixes: [%q]", t.LockPrefix())}},
 		{"quotas", []string{identities, fmt.Sprint("sessions: ", q.Sessions), fmt.Sprint("locks: ", q.Locks), fmt.Sprint("waiters: ", q.Waiters)}},
 	}
 	if t.Secret != "" {
 		sum := sha256.Sum256([]byte(t.Secret))
 		p.secrets[sum] = t.Identity()
-		items = append(items, listItem{"secrets", []string{fmt.Sprintf("name: %q", t.Name), fmt.Sprintf("sha256: %x", sum)}})
+		items = append(items, listItem{"secrets", []string{fmt.Sprintf("name: %q", t.Name), fmt.Sprintf(`sha256: "%x"`, sum)}})
 	}
 	return items
 }

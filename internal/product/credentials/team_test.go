@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -24,6 +25,7 @@ func TestATeamIsAddedToAFileAsPeopleSaveItAndNothingIsRemoved(t *testing.T) {
 	} {
 		edited, _, err := Team{Name: "007", Secret: "hidden", Quota: 5}.AddTo(writeRules(t, text))
 		require.NoError(t, err, name)
+		require.Equal(t, name == "JSON", json.Valid(edited))
 		policy := policyOf(t, string(edited))
 		require.NoError(t, refusal(policy, "hidden", now))
 		require.NotNil(t, policy.Rules.Find("secret:007", access.Lock, "007/a"))
@@ -42,7 +44,7 @@ func TestATeamKeepsTheDefaultQuotaAndCommentsKeepTheirPlaces(t *testing.T) {
 	quotas := "\n# For all.\nquotas:\n  - {identities: 'cert:*', locks: 7} # few\n"
 	edited, _, err := Team{Name: "a", Prefix: "teams/a"}.AddTo(writeRules(t, adminRule+quotas))
 	require.NoError(t, err)
-	require.Equal(t, adminRule+"\n  - identities: [\"cert:a\"]\n    rights: [lock, see]\n    prefixes: [\"teams/a/\"]\n"+
+	require.Equal(t, adminRule+"\n  - identities: [\"cert:a\"]\n    rights: [\"lock\", \"see\"]\n    prefixes: [\"teams/a/\"]\n"+
 		quotas+"\n  - identities: [\"cert:a\"]\n    sessions: 10000\n    locks: 7\n    waiters: 10000\n", string(edited))
 }
 

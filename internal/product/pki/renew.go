@@ -30,12 +30,8 @@ func (f Files) AddRenewed(directory string, renewal Renewal) error {
 		return err
 	}
 	for _, r := range verified(issued) {
-		trusted, err := readCertificates(r.bundle(directory))
-		if err != nil {
+		if err := renewal.By.checkTrusted(r, directory); err != nil {
 			return err
-		}
-		if !slices.ContainsFunc(trusted, renewal.By.of[r].Certificate.Equal) {
-			return fmt.Errorf("%s %w", r.bundle(directory), ErrNotTrusted)
 		}
 	}
 	for r, old := range issued {
@@ -44,6 +40,19 @@ func (f Files) AddRenewed(directory string, renewal Renewal) error {
 		}
 	}
 	return nil
+}
+
+// CheckTrustedBy returns ErrNotTrusted unless the client in a directory trusts the members of these CAs.
+func (a *Authorities) CheckTrustedBy(directory string) error {
+	return a.checkTrusted(member, directory)
+}
+
+func (a *Authorities) checkTrusted(r role, directory string) error {
+	trusted, err := readCertificates(r.bundle(directory))
+	if err == nil && !slices.ContainsFunc(trusted, a.of[r].Certificate.Equal) {
+		err = fmt.Errorf("%s %w", r.bundle(directory), ErrNotTrusted)
+	}
+	return err
 }
 
 func (f Files) renew(stem string, subject Subject, by *Authority, renewal Renewal) error {
@@ -66,10 +75,9 @@ func (f Files) AddTrust(directory string, trusted []*Authorities) error {
 	if err != nil {
 		return err
 	}
-	if len(issued) == 0 {
-		if err := checkTrustsOneOf(directory, trusted); err != nil {
-			return err
-		}
+	stays := func(a *Authorities) bool { return a.CheckTrustedBy(directory) == nil }
+	if len(issued) == 0 && !slices.ContainsFunc(trusted, stays) { // it is another cluster's, or has missed a step
+		return fmt.Errorf("%s has none of these CAs", member.bundle(directory))
 	}
 	for _, r := range roles {
 		signed := func(a *Authorities) bool { return issued[r].CheckSignatureFrom(a.of[r].Certificate) == nil }
@@ -85,17 +93,6 @@ func (f Files) AddTrust(directory string, trusted []*Authorities) error {
 		f[r.bundle(directory)] = bundle
 	}
 	return nil
-}
-
-// checkTrustsOneOf refuses the directory of a client with a secret that belongs to another cluster, or has missed a
-// step.
-func checkTrustsOneOf(directory string, next []*Authorities) error {
-	present, err := readCertificates(member.bundle(directory))
-	stays := func(a *Authorities) bool { return slices.ContainsFunc(present, a.of[member].Certificate.Equal) }
-	if err == nil && !slices.ContainsFunc(next, stays) {
-		err = fmt.Errorf("%s has none of these CAs", member.bundle(directory))
-	}
-	return err
 }
 
 // AddTrustOf makes the directory of a client trust the same CAs as that of another.
