@@ -60,8 +60,8 @@ func TestMetricsNameABoundedNumberOfIdentitiesAndOnlyOnRequest(t *testing.T) {
 		for n := range series + 1 {
 			certificate, key := authority.Issue(t, fmt.Sprint("team-", n), time.Hour) // it has been valid for a day
 			pair := fixture.WriteFile(t, in, "pair", append(certificate, key...))
-			require.Contains(t, succeed(t, fmt.Sprintf("status --endpoints %s --tls-ca %s --tls-cert %s --tls-key %[3]s", node.ClientAddress(), ca, pair)),
-				"uses a certificate that expires at")
+			status := []string{"status", "--endpoints", node.ClientAddress(), "--tls-ca", ca, "--tls-cert", pair, "--tls-key", pair}
+			await(t, func() bool { return strings.Contains(lockd(nil, status...).out, "uses a certificate that expires at") })
 		}
 		served, err := testbed.ScrapeMetrics(t.Context(), http.DefaultClient, node.HTTPAddress())
 		require.NoError(t, err)
