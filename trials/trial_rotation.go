@@ -82,7 +82,7 @@ func (r *rotation) run(ctx context.Context) error {
 
 // step runs a command, and gives its files to one machine after the other.
 func (r *rotation) step(ctx context.Context, command string) error {
-	if err := r.lockd(ctx, append(strings.Fields(command), r.directories()...)...); err != nil {
+	if err := r.lockd(ctx, append(strings.Fields(command), ".")...); err != nil {
 		return err
 	}
 	for _, n := range r.cluster.Nodes {

@@ -14,7 +14,7 @@ func TestTheRotationRunsTheCommandsOfTheManual(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "\n## Replace the CAs\n")
 	want := "lockd " + rotationStart + "\n"
 	for _, step := range rotationSteps {
-		want += "lockd " + step + " member-* admin app\n"
+		want += "lockd " + step + " .\n"
 	}
 	var commands strings.Builder
 	for line := range strings.Lines(fenced(section, "sh")) {

@@ -27,7 +27,9 @@ func (j *Judge) notePastGrants(events []lockfsm.Event) {
 		e := &events[i]
 		switch past := j.pastGrants[e.Name]; e.Kind {
 		case lockfsm.EventGranted:
-			granted := server.Grant{Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.At, Shape: e.Shape, Seat: e.Seat}
+			granted := server.Grant{
+				Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.At, Shape: e.Shape, Seat: e.Seat, Identity: e.Identity,
+			}
 			j.pastGrants[e.Name] = append(past, pastGrant{Grant: granted, place: e.Place, grantedBy: e.Revision})
 		case lockfsm.EventRevoked:
 			g := findPastGrant(past, e.Place)
