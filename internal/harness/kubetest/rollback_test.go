@@ -28,10 +28,11 @@ func TestAutomaticRollbacksRepairTheRelease(t *testing.T) {
 		// This returns to the revision that has the Job of the bootstrap.
 		{"a pod crashes", 3, r.withMajority(func() { r.requireRollback(crashes) })},
 		{"an upgrade is refused while a pod is down", 3, r.withoutRestart(func() { r.rollBackARefusal("lockd-1") })},
-		{"and without a majority", 3, r.withoutRestart(func() { r.rollBackARefusal("lockd-1", "lockd-2") })},
 		{"new members crash", 3, r.withMajority(func() { r.requireRollback("replicas=5," + crashes) })},
 	})
 	w.finish(t)
+	// The majority is away for as long as Helm takes, which no lease needs to survive.
+	r.withoutRestart(func() { r.rollBackARefusal("lockd-1", "lockd-2") })()
 }
 
 func TestRollbacksKeepTheMajority(t *testing.T) {
