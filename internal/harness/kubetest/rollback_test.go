@@ -37,7 +37,8 @@ func TestAutomaticRollbacksRepairTheRelease(t *testing.T) {
 
 func TestRollbacksKeepTheMajority(t *testing.T) {
 	r := newRelease(t)
-	r.values = append(r.values, "upgradeCheckSeconds=20")
+	// The pause must outlast the five seconds for which pods cache names, or ready pods may not reach each other.
+	r.values = append(r.values, "upgradeCheckSeconds=20,minReadySeconds=6")
 	require.NoError(t, r.helm("install", "--set=bootstrap=true", "--wait-for-jobs"))
 	w := startWorkload(t, r.connect)
 	r.take(w, []step{
