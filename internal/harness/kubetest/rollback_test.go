@@ -196,11 +196,12 @@ func (r *release) rollBackToTheReleasedChart() {
 	r.startRollout(crashes)
 	require.ErrorContains(r, r.helmWithoutChart("rollback"), "lockd-upgrade-check")
 	r.kubectl(forgetRollback)
-	if err := r.helmWithoutChart("rollback", "1", "--no-hooks"); r.hasHelm3() {
-		require.ErrorContains(r, err, "no Job with the name")
-	} else {
-		require.NoError(r, err)
+	if r.hasHelm3() { // this failure makes the bad revision the target of the next automatic rollback
+		require.ErrorContains(r, r.helmWithoutChart("rollback", "1", "--no-hooks"), "no Job with the name")
 	}
+	require.NoError(r, r.helmWithoutChart("rollback", "1", "--no-hooks"))
+	r.kubectl("delete configmap lockd-applied --ignore-not-found")
+	require.Equal(r, "deployed", r.state())
 }
 
 func (r *release) rollBackWithTheReleasedImage() {
