@@ -2,7 +2,6 @@ package clienttest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -65,7 +64,7 @@ func (c *Copy) start(program func(context.Context, *Copy)) {
 // Call stands for a request to a resource, such as a database. If ctx has ended, it returns that error. Otherwise the
 // request is sent, and can't be taken back: operation runs when it arrives, and Call returns its error when the answer
 // has come back. Both take time, and a fault may hold either up until another copy has the lock. If the deadline of ctx
-// has passed by then, Call returns that error, although the operation has run.
+// has passed by then, and sometimes if ctx was canceled, Call returns the error of ctx although the operation has run.
 //
 // The context of operation has the values of ctx, such as the token, and never ends. The operations of a run take place
 // one at a time, so they need no mutex for the resource. They must not use Call or Store themselves.
@@ -84,10 +83,18 @@ func (c *Copy) call(ctx context.Context, what string, operation func(context.Con
 	err := c.execute(context.WithoutCancel(ctx), what, operation)
 	time.Sleep(c.latency())
 	c.moment("before the answer to its " + what)
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if c.givesUp(ctx) {
 		return ctx.Err()
 	}
 	return err
+}
+
+// givesUp decides whether a caller has stopped waiting for its answer. A cancellation races with the answer.
+func (c *Copy) givesUp(ctx context.Context) bool {
+	c.run.mutex.Lock()
+	defer c.run.mutex.Unlock()
+	deadline, has := ctx.Deadline()
+	return ctx.Err() != nil && (has && !time.Now().Before(deadline) || c.draws.Below(2) == 0)
 }
 
 func (c *Copy) execute(ctx context.Context, what string, operation func(context.Context) error) error {

@@ -21,7 +21,7 @@ import (
 )
 
 // The effort that shrinking may take.
-const (
+var (
 	shrinkRuns = 100
 	shrinkTime = 10 * time.Second
 )

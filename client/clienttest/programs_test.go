@@ -137,11 +137,13 @@ func retryAfterWork(t *clienttest.Run, right bool) {
 	t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
 		repeat(ctx, c, func() error {
 			for charges := 0; ; {
+				var failure error // of the charge, which may have taken effect anyway
 				err := c.Do(ctx, "account", func(ctx context.Context) error {
-					return guarded(ctx, c, guard, func() { charges++ })
+					failure = guarded(ctx, c, guard, func() { charges++ })
+					return failure
 				})
 				require.LessOrEqual(t, charges, 1, "an order was charged twice")
-				if !errors.Is(err, client.ErrLost) || right && errors.Is(err, client.ErrLostAfterWork) {
+				if failure != nil || !errors.Is(err, client.ErrLost) || right && errors.Is(err, client.ErrLostAfterWork) {
 					return err
 				}
 			}

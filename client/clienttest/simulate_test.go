@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ func TestScenario(t *testing.T) {
 		"outer": func(r *clienttest.Run) { r.Copies(2, finish); t.Error("by a closure") },
 	}[os.Getenv(scenario)]
 	if body != nil {
+		*clienttest.ShrinkTime = time.Hour // the machine may be busy
 		clienttest.Simulate(t, body, clienttest.Seeds(3))
 	}
 }
@@ -40,7 +42,7 @@ func finish(_ context.Context, c *clienttest.Copy) { c.Finish() }
 func play(t *testing.T, directory, name string, environment ...string) string {
 	self, err := os.Executable()
 	require.NoError(t, err)
-	command := exec.Command(self, "-test.v", "-test.parallel=1", "-test.run=^TestScenario$")
+	command := exec.Command(self, "-test.v", "-test.timeout=5m", "-test.parallel=1", "-test.run=^TestScenario$")
 	command.Dir, command.Env = directory, append(environment, scenario+"="+name)
 	output, _ := command.CombinedOutput()
 	return string(output)
@@ -87,14 +89,24 @@ func TestAFailureNamesTheCallerOfAHelperAndKeepsTheLogs(t *testing.T) {
 	require.Regexp(t, fmt.Sprintf(`(?s)before\nsimulate_test.go:%d: .*by a helper.*\nafter$`, line+1), failure)
 }
 
-func TestACallMayTakeEffectAfterItsDeadline(t *testing.T) {
+func TestACallMayTakeEffectAndFailWithItsContext(t *testing.T) {
+	failures := map[time.Duration]int{}
 	require.Empty(t, clienttest.Inject(t, schedule.SlowLink, func(t *clienttest.Run) {
 		t.Copies(1, func(ctx context.Context, c *clienttest.Copy) {
-			ctx, cancel := context.WithTimeout(ctx, time.Microsecond)
-			defer cancel()
-			require.ErrorIs(t, c.Call(ctx, func(ctx context.Context) error { c.Finish(); return ctx.Err() }), context.DeadlineExceeded)
+			defer c.Finish()
+			for _, timeout := range slices.Repeat([]time.Duration{time.Millisecond, time.Hour}, 50) {
+				ctx, cancel := context.WithTimeout(ctx, timeout)
+				time.AfterFunc(time.Microsecond, cancel)
+				ran := false
+				if c.Call(ctx, func(ctx context.Context) error { ran = true; return ctx.Err() }) != nil {
+					failures[timeout]++
+				}
+				require.True(t, ran)
+			}
 		})
 	}))
+	require.Equal(t, 50, failures[time.Millisecond], "after the deadline")
+	require.InDelta(t, 25, failures[time.Hour], 20, "after a cancellation")
 }
 
 func TestASimulationThatCannotJudgeFails(t *testing.T) {

@@ -2,10 +2,10 @@ package jobfence
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -29,9 +29,9 @@ func TestEachResultIsStoredOnceUnderFaults(t *testing.T) {
 				messages = append(messages, &message{id: fmt.Sprint("video/", i), due: due})
 			}
 		}
-		var stored sync.Map
+		stored := map[string]string{}
 		t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
-			results, err := objectfence.Open(ctx, writeOnce{c.Store(), t, &stored})
+			results, err := objectfence.Open(ctx, writeOnce{c.Store(), t, c, stored})
 			require.NoError(t, err)
 			handler := Objects(results, func(ctx context.Context, _ Job) ([]byte, error) {
 				bubble.Sleep(ctx, deliveryTimeout/2)
@@ -45,16 +45,20 @@ func TestEachResultIsStoredOnceUnderFaults(t *testing.T) {
 // writeOnce fails the test if a key gets two results. The guard may write the same one again, to raise its mark.
 type writeOnce struct {
 	objectfence.Store
-	t      testing.TB
-	stored *sync.Map
+	t      *clienttest.Run
+	worker *clienttest.Copy
+	stored map[string]string
 }
 
 func (s writeOnce) Put(ctx context.Context, key string, body []byte, version string) (string, error) {
-	version, err := s.Store.Put(ctx, key, body, version)
-	if _, result, found := bytes.Cut(body, []byte("result of ")); found && err == nil {
-		first, _ := s.stored.LoadOrStore(key, string(result))
-		assert.Equal(s.t, first, string(result), "%s has a second result", key)
-	}
+	err := s.worker.Call(ctx, func(ctx context.Context) (err error) {
+		version, err = s.t.Store().Put(ctx, key, body, version)
+		if _, result, found := bytes.Cut(body, []byte("result of ")); found && err == nil {
+			s.stored[key] = cmp.Or(s.stored[key], string(result))
+			assert.Equal(s.t, s.stored[key], string(result), "%s has a second result", key)
+		}
+		return err
+	})
 	return version, err
 }
 

@@ -1,7 +1,9 @@
 package bubble
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -39,6 +41,11 @@ func TestBytesArriveInOrderAfterAllCutsAndDelays(t *testing.T) {
 	connected(t, func(t *testing.T, a, b *Host, atA, atB net.Conn) {
 		began := time.Now()
 		heal := a.Delay(b, time.Second)
+		fmt.Fprint(atA, "1")
+		_, err := atB.Read(make([]byte, 1))
+		require.NoError(t, err)
+		require.Greater(t, time.Since(began), time.Second)
+		began = time.Now()
 		fmt.Fprint(atA, "slow ")
 		heal()
 		fmt.Fprint(atA, "fast")
@@ -82,6 +89,11 @@ func TestAHaltedHostResetsAndRefusesAndOneThatIsCutOffIsSilent(t *testing.T) {
 func TestOnlyAPowerLossTakesWhatWasNotSynced(t *testing.T) {
 	for _, powerLoss := range []bool{false, true} {
 		d := NewDisk(rand.NewPCG(1, 1))
+		synced, err := d.Create("synced")
+		require.NoError(t, err)
+		data := bytes.Repeat([]byte("x"), 1<<16)
+		_, err = synced.WriteAt(data, 0)
+		require.NoError(t, errors.Join(err, synced.Sync(), d.SyncDir()))
 		for i := range 100 {
 			_, err := d.Create(fmt.Sprint(i))
 			require.NoError(t, err)
@@ -91,7 +103,12 @@ func TestOnlyAPowerLossTakesWhatWasNotSynced(t *testing.T) {
 		resume()
 		names, err := d.List()
 		require.NoError(t, err)
-		require.Equal(t, powerLoss, len(names) < 100)
+		require.Equal(t, powerLoss, len(names) <= 100)
+		synced, err = d.Open("synced")
+		require.NoError(t, err)
+		kept, err := io.ReadAll(io.NewSectionReader(synced, 0, int64(len(data))))
+		require.NoError(t, err)
+		require.Equal(t, data, kept)
 	}
 }
 
@@ -100,7 +117,7 @@ func TestARunInWhichTimeStandsStillNamesTheGoroutine(t *testing.T) {
 		stallSeconds = 1
 		_ = Run(t, 17, t.Name, func(*testing.T) { spin() })
 	}
-	command := exec.Command(os.Args[0], "-test.parallel=1", "-test.run="+t.Name())
+	command := exec.Command(os.Args[0], "-test.parallel=1", "-test.timeout=1m", "-test.run="+t.Name())
 	command.Env = append(os.Environ(), "BUBBLE_STALL=1")
 	output, _ := command.CombinedOutput()
 	require.Regexp(t, `(?s)seed 17: virtual time stands still.*bubble\.spin.*\s`+t.Name(), string(output))
