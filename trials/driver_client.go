@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/harness/driver"
 	"lockd/schedule"
 )
 
@@ -105,7 +106,7 @@ type driverClient struct {
 	aimedAt      atomic.Int32 // the number of faults that target it
 
 	// Only the fault that has claimed the client changes what follows.
-	driver       *driver
+	driver       *driver.Process
 	cancel       context.CancelFunc
 	working      sync.WaitGroup
 	stoppedSince time.Duration // zero: it held no lock then

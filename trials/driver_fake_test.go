@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockd/internal/harness/driver"
 )
 
 // flawsVariable makes the test binary a driver, with the flaws that it names.
@@ -23,7 +25,7 @@ func fakeDriver(flaws string) string {
 func runFakeDriver() {
 	l := &fakeLock{}
 	for requests := json.NewDecoder(os.Stdin); ; {
-		var r driverRequest
+		var r driver.Request
 		if requests.Decode(&r) != nil {
 			return
 		}
@@ -36,7 +38,7 @@ func runFakeDriver() {
 		case "unlock":
 			l.unlock()
 		}
-		a := driverAnswer{Token: uint64(l.token), Busy: l.token == 0, Held: new(l.held())}
+		a := driver.Answer{Token: uint64(l.token), Busy: l.token == 0, Held: new(l.held())}
 		if flawed("rounds") {
 			a.Token = uint64(float64(a.Token))
 		}
@@ -46,7 +48,7 @@ func runFakeDriver() {
 
 // fakeLock is a client by docs/reference/clients.md, but for its flaws.
 type fakeLock struct {
-	request       driverRequest
+	request       driver.Request
 	urls          []string
 	ticket, token decimal
 	cancel        context.CancelFunc

@@ -3,6 +3,8 @@ package trials
 import (
 	"slices"
 	"sync/atomic"
+
+	"lockd/internal/harness/driver"
 )
 
 // driverShapes are the fields of "lock" that a driver may know, and what the report calls their grants.
@@ -13,7 +15,7 @@ var driverShapes = [...]struct{ field, grants string }{
 // shapeTally counts the requests of one shape that were granted or have failed.
 type shapeTally struct{ granted, failed atomic.Int64 }
 
-func (t *shapeTally) count(a driverAnswer) {
+func (t *shapeTally) count(a driver.Answer) {
 	switch {
 	case a.Token != 0:
 		t.granted.Add(1)
@@ -24,9 +26,9 @@ func (t *shapeTally) count(a driverAnswer) {
 
 // chooseRequest draws the next request, and returns the tally of its shape, if it has one. A driver that knows all
 // shapes gets them half of the time. Seats keep to one lock and readers to another, or they would seldom meet.
-func (c *driverClient) chooseRequest(knows []string) (driverRequest, *shapeTally) {
+func (c *driverClient) chooseRequest(knows []string) (driver.Request, *shapeTally) {
 	w, locks := c.worker, len(c.all.clients)/2+1
-	r := lockRequest(lockName(sharedPrefix, w.random.IntN(locks)), driverTTL, w.chance(80))
+	r := driver.Lock(lockName(sharedPrefix, w.random.IntN(locks)), driverTTL, w.chance(80))
 	drawn := w.random.IntN(2 * len(driverShapes))
 	if !c.all.hasShapes || drawn >= len(driverShapes) || !slices.Contains(knows, driverShapes[drawn].field) {
 		return r, nil

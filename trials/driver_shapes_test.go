@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/driver"
 	"lockd/linearizability"
 	"lockd/schedule"
 )
@@ -30,7 +31,7 @@ func TestADriverIsAskedOnlyForShapesThatItAndTheServersKnow(t *testing.T) {
 func TestADriverThatAlwaysFailsAShapeShowsNothing(t *testing.T) {
 	all := newDriverClients(newRecorder())
 	for range 3 {
-		all.shapes[0].count(driverAnswer{Error: "no"})
+		all.shapes[0].count(driver.Answer{Error: "no"})
 	}
 	var r Report
 	all.judge(&r, schedule.Schedule{}, 0)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/driver"
 	"lockd/linearizability"
 	"lockd/schedule"
 )
@@ -73,11 +74,11 @@ func TestABrokenDriverIsNamedWithItsOutput(t *testing.T) {
 	} {
 		d, err := startDriver(command, filepath.Join(t.TempDir(), "log"), nil)
 		require.NoError(t, err)
-		timeout := driverTimeout
+		timeout := driver.Timeout
 		if strings.HasPrefix(command, "cat") {
 			timeout = time.Millisecond
 		}
-		_, err = d.ask(t.Context(), heldRequest, timeout)
+		_, err = d.Ask(t.Context(), driver.Held, timeout)
 		d.Kill()
 		require.ErrorAs(t, err, new(*DriverError))
 		require.Regexp(t, words, err.Error())
@@ -85,12 +86,12 @@ func TestABrokenDriverIsNamedWithItsOutput(t *testing.T) {
 }
 
 func TestBeliefsAreJudged(t *testing.T) {
-	b, yes, no := belief{grant: grant{"a", 5}}, driverAnswer{Held: new(true)}, driverAnswer{Held: new(false)}
+	b, yes, no := belief{grant: grant{"a", 5}}, driver.Answer{Held: new(true)}, driver.Answer{Held: new(false)}
 	require.Empty(t, b.judge(yes, 5))
 	require.Contains(t, b.judge(yes, 6), "after token 6 was granted")
 	require.Empty(t, b.judge(no, 6))
 	require.Contains(t, b.judge(yes, 5), ruleLost)
-	require.Contains(t, b.judge(driverAnswer{Token: 4}, 5), "would show token 4")
+	require.Contains(t, b.judge(driver.Answer{Token: 4}, 5), "would show token 4")
 }
 
 func TestFiveMinutesWithoutAHitShowNothing(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"lockd/internal/harness/driver"
 )
 
 // What drivers are asked to do under faults. Most of the time each holds a lock or waits for one, which costs little.
@@ -17,7 +19,7 @@ const (
 
 // work is worker.run for a driver. It ends when the client was served after the faults, or with an error.
 func (c *driverClient) work(ctx context.Context) error {
-	greeting, err := c.driver.ask(ctx, heldRequest, driverTimeout)
+	greeting, err := c.driver.Ask(ctx, driver.Held, driver.Timeout)
 	if err != nil {
 		return err
 	}
@@ -25,16 +27,16 @@ func (c *driverClient) work(ctx context.Context) error {
 		healed := isClosed(w.group.healed)
 		r, tally := c.chooseRequest(greeting.Knows)
 		if healed {
-			r, tally = lockRequest("probe", driverTTL, true), nil
+			r, tally = driver.Lock("probe", driverTTL, true), nil
 		}
 		// No wait is too long under faults. One that outlasts them leaves the client unserved.
-		a, err := c.driver.ask(ctx, r, math.MaxInt64)
+		a, err := c.driver.Ask(ctx, r, math.MaxInt64)
 		if err == nil && tally != nil {
 			tally.count(a)
 		}
 		if err == nil && a.Token != 0 {
 			w.shape = shape{r.Seats, a.Seat, r.Shared}
-			err = c.useLocks(ctx, a.grants(r))
+			err = c.useLocks(ctx, grantsOf(r, a))
 		}
 		if err != nil {
 			return err
@@ -52,7 +54,7 @@ func (c *driverClient) useLocks(ctx context.Context, grants []grant) error {
 	bases, read, beliefs := make([]uint64, len(grants)), make([]bool, len(grants)), make([]belief, len(grants))
 	for i, g := range grants {
 		if !c.all.tickets.wasGranted(w.number, g, w.shape) {
-			return c.driver.failure("named token %d for %q, which it was not granted as %+v", g.token, g.lock, w.shape)
+			return c.driver.Failure("named token %d for %q, which it was not granted as %+v", g.token, g.lock, w.shape)
 		}
 		bases[i], read[i] = w.read(ctx, g)
 		beliefs[i].grant = g
@@ -60,7 +62,7 @@ func (c *driverClient) useLocks(ctx context.Context, grants []grant) error {
 	if err := c.keep(ctx, beliefs); err != nil {
 		return err
 	}
-	if err := c.askHeld(ctx, useRequest(driverBusyTime), beliefs); err != nil {
+	if err := c.askHeld(ctx, driver.Use(driverBusyTime), beliefs); err != nil {
 		return err
 	}
 	writes := w.group.config.Careless || w.chance(50) || !beliefs[0].lost
@@ -71,7 +73,7 @@ func (c *driverClient) useLocks(ctx context.Context, grants []grant) error {
 			w.write(ctx, g, bases[i])
 		}
 	}
-	_, err := c.driver.ask(ctx, unlockRequest, driverTimeout)
+	_, err := c.driver.Ask(ctx, driver.Unlock, driver.Timeout)
 	return err
 }
 
@@ -83,7 +85,7 @@ func (c *driverClient) keep(ctx context.Context, beliefs []belief) error {
 		mean = longHoldTime
 	}
 	for end := monotonic() + w.randomDuration(mean); monotonic() < end && !isClosed(w.group.healed); {
-		if err := c.askHeld(ctx, heldRequest, beliefs); err != nil {
+		if err := c.askHeld(ctx, driver.Held, beliefs); err != nil {
 			return err
 		}
 		c.holds.Store(!b.lost)
@@ -95,12 +97,12 @@ func (c *driverClient) keep(ctx context.Context, beliefs []belief) error {
 }
 
 // askHeld judges an answer by what was known before the question was sent, so no delay can count against the client.
-func (c *driverClient) askHeld(ctx context.Context, r driverRequest, beliefs []belief) error {
+func (c *driverClient) askHeld(ctx context.Context, r driver.Request, beliefs []belief) error {
 	latest := make([]uint64, len(beliefs))
 	for i, b := range beliefs {
 		latest[i] = c.all.tickets.latest(b.lock, c.worker.shape.seat)
 	}
-	a, err := c.driver.ask(ctx, r, driverTimeout)
+	a, err := c.driver.Ask(ctx, r, driver.Timeout)
 	if err != nil {
 		return err
 	}
@@ -111,7 +113,7 @@ func (c *driverClient) askHeld(ctx context.Context, r driverRequest, beliefs []b
 	return nil
 }
 
-func (c *driverClient) judgeBelief(b *belief, a driverAnswer, latest uint64) {
+func (c *driverClient) judgeBelief(b *belief, a driver.Answer, latest uint64) {
 	if latest > b.token {
 		c.all.lateQuestions.Add(1)
 	}
@@ -128,14 +130,14 @@ type belief struct {
 }
 
 // judge says what is wrong with an answer, if anything. latest was the lock's highest token before the question.
-func (b *belief) judge(a driverAnswer, latest uint64) string {
-	b.lost = b.lost || !a.held()
+func (b *belief) judge(a driver.Answer, latest uint64) string {
+	b.lost = b.lost || !a.IsHeld()
 	switch {
 	case a.Token != 0 && a.Token != b.token:
 		return fmt.Sprintf("would show token %d to the resource", a.Token)
-	case a.held() && b.lost:
+	case a.IsHeld() && b.lost:
 		return `said "held" after "not held": see docs/reference/clients.md, ` + ruleLost
-	case a.held() && latest > b.token:
+	case a.IsHeld() && latest > b.token:
 		return fmt.Sprintf(`said "held" after token %d was granted: see docs/reference/clients.md, rules 1 to 3`, latest)
 	}
 	return ""

@@ -3,6 +3,8 @@ package trials
 import (
 	"sync/atomic"
 	"time"
+
+	"lockd/internal/harness/driver"
 )
 
 // The rules of docs/reference/clients.md that can be seen from outside.
@@ -101,15 +103,15 @@ func (r *ruleRun) stoppedPastLease() {
 	r.intercept(func(_ int, call holdCall) holdAnswer { return neverAnswer(call) })
 	r.need(r.driver.Suspend(), "the driver was not seen to stop")
 	r.takeOver()
-	r.driver.send(heldRequest)
+	r.driver.Send(driver.Held)
 	r.driver.Resume()
-	r.must(!r.receive(heldRequest).held(), `it said "held" after the lock was granted to another client`)
+	r.must(!r.receive(driver.Held).IsHeld(), `it said "held" after the lock was granted to another client`)
 }
 
 func (r *ruleRun) busyCaller() {
 	r.lock()
 	busy, began := r.ttl*5/4, monotonic()
-	r.should(r.ask(useRequest(busy)).held() && !r.isFree(), "it lost the lock while it was busy for %v", busy)
+	r.should(r.ask(driver.Use(busy)).IsHeld() && !r.isFree(), "it lost the lock while it was busy for %v", busy)
 	r.need(monotonic()-began > r.ttl, "the driver was not busy for as long as busy_ms says")
 }
 
@@ -122,13 +124,13 @@ func (r *ruleRun) badFirstMember(fail func(holdCall) holdAnswer) {
 		}
 		return call.forward()
 	})
-	a := r.ask(lockRequest(r.rival.Name(), r.ttl, true))
+	a := r.ask(driver.Lock(r.rival.Name(), r.ttl, true))
 	r.should(a.Token != 0, "it did not get a free lock, although two members answer (error %q)", a.Error)
 }
 
 func (r *ruleRun) busyLock() {
 	r.takeOver()
-	a := r.ask(lockRequest(r.rival.Name(), r.ttl, false))
+	a := r.ask(driver.Lock(r.rival.Name(), r.ttl, false))
 	r.should(a.Busy, `it did not say "busy" (token %d, error %q)`, a.Token, a.Error)
 	r.must(!r.held(), `it said "held" after "busy"`)
 }
@@ -136,7 +138,7 @@ func (r *ruleRun) busyLock() {
 func (r *ruleRun) unlockFrees() {
 	began := monotonic()
 	r.lock()
-	r.ask(unlockRequest)
+	r.ask(driver.Unlock)
 	r.must(!r.held(), `it said "held" after unlock`)
 	r.should(r.isFree(), "the lock was not free after unlock")
 	r.need(monotonic()-began < r.ttl, "the ticket may have expired")
@@ -144,9 +146,9 @@ func (r *ruleRun) unlockFrees() {
 
 // largeToken locks until it has had a token that a double can't hold. A cluster's first token is drawn at random.
 func (r *ruleRun) largeToken() {
-	for exact := true; exact && r.ctx.Err() == nil; r.ask(unlockRequest) {
+	for exact := true; exact && r.ctx.Err() == nil; r.ask(driver.Unlock) {
 		r.lock()
-		token := r.ask(useRequest(driverBusyTime)).Token
+		token := r.ask(driver.Use(driverBusyTime)).Token
 		r.checkToken(token)
 		exact = uint64(float64(token)) == token
 	}

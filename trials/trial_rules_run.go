@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/driver"
 )
 
 // ruleTTLs are tried in turn, for as long as a slow machine can explain what a trial saw.
@@ -103,7 +104,7 @@ type ruleRun struct {
 	trial  ruleTrial
 	ttl    time.Duration
 	rival  *client.Mutex // the same lock, for another client
-	driver *driver
+	driver *driver.Process
 	ctx    context.Context
 	end    context.CancelCauseFunc
 
@@ -130,7 +131,7 @@ func (r *ruleRun) run(ctx context.Context, n *Node, command, log string) (err er
 		return err
 	}
 	defer r.driver.Kill()
-	if _, err := r.driver.ask(ctx, heldRequest, driverTimeout); err != nil {
+	if _, err := r.driver.Ask(ctx, driver.Held, driver.Timeout); err != nil {
 		return err
 	}
 	r.trial.run(r)
@@ -148,7 +149,7 @@ func (r *ruleRun) serve(member int, call holdCall) holdAnswer {
 	r.told.Store(a.Token, true)
 	r.granted.Store(uint64(a.Token), true)
 	if a.State == "HELD" && (a.lease() > r.ttl || a.lease() < r.ttl*99/100) {
-		r.end(r.driver.failure("got a lease of %v: it must ask for the %v of ttl_ms", a.lease(), r.ttl))
+		r.end(r.driver.Failure("got a lease of %v: it must ask for the %v of ttl_ms", a.lease(), r.ttl))
 	}
 	return a
 }
@@ -186,27 +187,27 @@ func (r *ruleRun) need(holds bool, problem string, args ...any) {
 	}
 }
 
-func (r *ruleRun) ask(request driverRequest) driverAnswer {
+func (r *ruleRun) ask(request driver.Request) driver.Answer {
 	if r.ctx.Err() != nil {
-		return driverAnswer{}
+		return driver.Answer{}
 	}
-	r.driver.send(request)
+	r.driver.Send(request)
 	return r.receive(request)
 }
 
-func (r *ruleRun) receive(request driverRequest) driverAnswer {
-	a, err := r.driver.receive(r.ctx, request, driverTimeout+2*r.ttl)
+func (r *ruleRun) receive(request driver.Request) driver.Answer {
+	a, err := r.driver.Receive(r.ctx, request, driver.Timeout+2*r.ttl)
 	if err != nil {
 		r.end(fmt.Errorf("in the trial %q, of %s: %w", r.trial.name, r.trial.rule, err))
 	}
 	return a
 }
 
-func (r *ruleRun) held() bool { return r.ask(heldRequest).held() }
+func (r *ruleRun) held() bool { return r.ask(driver.Held).IsHeld() }
 
 // lock makes the client take the lock.
 func (r *ruleRun) lock() {
-	a := r.ask(lockRequest(r.rival.Name(), r.ttl, true))
+	a := r.ask(driver.Lock(r.rival.Name(), r.ttl, true))
 	r.need(a.Token != 0, "the client did not get a free lock (error %q)", a.Error)
 	r.checkToken(a.Token)
 }

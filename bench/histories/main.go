@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"lockd/bench/internal/servers"
 )
 
 func main() {
@@ -52,7 +54,7 @@ func runTargets(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if missing, ok := errors.AsType[notInstalledError](err); ok {
+		if missing, ok := errors.AsType[servers.NotInstalledError](err); ok {
 			fmt.Fprintf(os.Stderr, "SKIPPED %s: %v\n", t.name, missing)
 		} else {
 			errs = append(errs, err)
@@ -72,8 +74,8 @@ func runTarget(ctx context.Context, t target, out string) error {
 	if err != nil {
 		return err
 	}
-	defer running.stop()
-	fmt.Printf("== %s: %s\n", t.name, running.version)
+	defer running.Stop()
+	fmt.Printf("== %s: %s\n", t.name, running.Version)
 	var wrong []error
 	for _, s := range scenarios(t) {
 		name := t.name + "-" + s.name

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
+
+	"lockd/bench/internal/servers"
 )
 
 var postgresHeader = header{Tokens: "none", AllRenewals: true, EndsWithConnection: true}
@@ -11,7 +13,7 @@ var postgresHeader = header{Tokens: "none", AllRenewals: true, EndsWithConnectio
 // lockPostgres takes an advisory lock. The connection is its session, and has no TTL.
 func lockPostgres(ctx context.Context, r *recorder, j job) (func(), error) {
 	answer := r.call(line{Kind: "open"})
-	connection, err := dialPostgres(ctx, j.Endpoints[0])
+	connection, err := servers.DialPostgres(ctx, j.Endpoints[0])
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +51,4 @@ func pingPostgres(ctx context.Context, connection *pgx.Conn) line {
 		return line{Outcome: refused}
 	}
 	return yesOrNo(true, err)
-}
-
-func dialPostgres(ctx context.Context, address string) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, "postgres://postgres@"+address+"/postgres?sslmode=disable")
 }

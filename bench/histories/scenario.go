@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"lockd/bench/internal/servers"
 )
 
 const (
@@ -31,17 +33,17 @@ const (
 type scenario struct {
 	name     string
 	ttl      time.Duration
-	fault    func(ctx context.Context, running *servers, holder *clientProcess) error
+	fault    func(ctx context.Context, running *servers.Servers, holder *clientProcess) error
 	wait     time.Duration // how long client 1 keeps client 2 waiting, if the service leaves that to client 1
 	handover handover      // what the service is known to do; any other handover is an error
 }
 
 func scenarios(t target) []scenario {
-	calm := func(context.Context, *servers, *clientProcess) error { return nil }
-	stop := func(_ context.Context, _ *servers, holder *clientProcess) error {
+	calm := func(context.Context, *servers.Servers, *clientProcess) error { return nil }
+	stop := func(_ context.Context, _ *servers.Servers, holder *clientProcess) error {
 		return holder.Signal(syscall.SIGSTOP)
 	}
-	kill := func(ctx context.Context, running *servers, _ *clientProcess) error { return running.crash(ctx) }
+	kill := func(ctx context.Context, running *servers.Servers, _ *clientProcess) error { return running.Crash(ctx) }
 	return []scenario{
 		{"calm", shortTTL, calm, shortTTL, afterRelease},
 		{"stopped", shortTTL, stop, 2 * shortTTL, t.stopped},
@@ -50,7 +52,7 @@ func scenarios(t target) []scenario {
 }
 
 // record runs the scenario, and returns the files that its clients have written to the directory.
-func (s scenario) record(ctx context.Context, t target, running *servers, directory string) ([]string, error) {
+func (s scenario) record(ctx context.Context, t target, running *servers.Servers, directory string) ([]string, error) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return nil, err
 	}
@@ -60,7 +62,7 @@ func (s scenario) record(ctx context.Context, t target, running *servers, direct
 	var clients []*clientProcess
 	for i, lock := range []string{"report", "report", "backup"} {
 		file := filepath.Join(directory, fmt.Sprintf("client-%d.jsonl", i+1))
-		client, err := startClient(ctx, job{t.name, running.endpoints, uint64(i + 1), file, lock, s.ttl})
+		client, err := startClient(ctx, job{t.name, running.Endpoints, uint64(i + 1), file, lock, s.ttl})
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +72,7 @@ func (s scenario) record(ctx context.Context, t target, running *servers, direct
 	return files, s.play(ctx, running, clients[0], clients[1], clients[2])
 }
 
-func (s scenario) play(ctx context.Context, running *servers, holder, waiter, other *clientProcess) error {
+func (s scenario) play(ctx context.Context, running *servers.Servers, holder, waiter, other *clientProcess) error {
 	earliestExpiry := time.Now().Add(s.ttl)
 	if err := errors.Join(<-holder.lock(), pause(ctx, renewalPeriod*3/2)); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"lockd/bench/internal/servers"
 	"lockd/bench/service"
 )
 
@@ -12,18 +13,18 @@ type target struct {
 	name   string
 	header header
 	lock   recipe
-	start  starter
+	start  servers.Starter
 	// When the service lets a waiter have the lock, if the holder is stopped and if the servers are killed.
 	stopped, killed handover
 }
 
 var targets = []target{
-	{"redis", redisHeader, lockRedis, installed(service.Redis), afterLease, afterRelease},
-	{"redis-volatile", redisHeader, lockRedis, installed(service.VolatileRedis), afterLease, withinLease},
-	{"etcd", etcdHeader, lockEtcd, installed(service.InstalledEtcd), afterLease, afterRelease},
-	{"zookeeper", zookeeperHeader, lockZooKeeper, installed(service.ZooKeeper), afterLease, afterRelease},
-	{"postgresql", postgresHeader, lockPostgres, startPostgres, afterRelease, afterDisconnect},
-	{"lockd", lockdHeader, lockLockd, startLockd, afterLease, afterRelease},
+	{"redis", redisHeader, lockRedis, servers.Installed(service.Redis), afterLease, afterRelease},
+	{"redis-volatile", redisHeader, lockRedis, servers.Installed(service.VolatileRedis), afterLease, withinLease},
+	{"etcd", etcdHeader, lockEtcd, servers.Installed(service.InstalledEtcd), afterLease, afterRelease},
+	{"zookeeper", zookeeperHeader, lockZooKeeper, servers.Installed(service.ZooKeeper), afterLease, afterRelease},
+	{"postgresql", postgresHeader, lockPostgres, servers.Postgres, afterRelease, afterDisconnect},
+	{"lockd", lockdHeader, lockLockd, servers.Lockd, afterLease, afterRelease},
 }
 
 func findTarget(name string) (target, error) {

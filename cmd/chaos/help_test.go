@@ -30,7 +30,7 @@ func TestTheHelpGroupsTheCommands(t *testing.T) {
 	help, _ := printed(t, "--help")
 	require.Equal(t, map[string][]string{
 		"Commands for simulated runs":      {"exhibit", "explain", "profiles", "replay", "run", "shrink", "test"},
-		"Commands for real systems":        {"check", "cluster"},
+		"Commands for real systems":        {"check", "cluster", "try"},
 		"Commands for developers of lockd": {"coverage", "explore", "mutants"},
 		"Other commands":                   {"help", "version"},
 	}, reference.Groups(help))

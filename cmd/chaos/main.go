@@ -5,6 +5,7 @@
 //	chaos explain 17             shrinks a failing run, and says what led to the failure
 //	chaos shrink 17              finds the fewest faults that still make the same oracle fire
 //	chaos test ./...             runs Go tests so that each seed of package clienttest repeats exactly
+//	chaos try -- COMMAND         finds out what any lock guarantees, through a small driver
 //	chaos check FILE             checks a recorded history of any lock service
 //	chaos exhibit                shows how flawed lock designs break
 //	chaos explore                checks every state that a few Raft nodes can reach within bounds
@@ -60,7 +61,7 @@ every failure can be repeated.
 	commandline.UseHelp(root)
 	commandline.AddGroup(root, "Commands for simulated runs",
 		runCommand(), replayCommand(), explainCommand(), shrinkCommand(), profilesCommand(), exhibitCommand(), testCommand())
-	commandline.AddGroup(root, "Commands for real systems", clusterCommand(), checkCommand())
+	commandline.AddGroup(root, "Commands for real systems", tryCommand(), clusterCommand(), checkCommand())
 	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand(), coverageCommand())
 	commandline.RefuseUnknownHelpTopics(root, fmt.Errorf)
 	addProgressAndVerdicts(root)

@@ -1,4 +1,4 @@
-package main
+package servers
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"lockd/bench/service"
 	"lockd/trials"
 )
@@ -20,7 +22,13 @@ type postgresServer struct {
 	address string
 }
 
-func startPostgres(ctx context.Context, folder string) (*servers, error) {
+// DialPostgres connects to a server that Postgres has started.
+func DialPostgres(ctx context.Context, address string) (*pgx.Conn, error) {
+	return pgx.Connect(ctx, "postgres://postgres@"+address+"/postgres?sslmode=disable")
+}
+
+// Postgres starts PostgreSQL.
+func Postgres(ctx context.Context, folder string) (*Servers, error) {
 	binaries, err := findPostgres()
 	if err != nil {
 		return nil, err
@@ -44,7 +52,7 @@ func startPostgres(ctx context.Context, folder string) (*servers, error) {
 		server.stop()
 		return nil, err
 	}
-	return &servers{version, addresses, server.restart, server.stop}, nil
+	return &Servers{version, addresses, server.restart, server.stop}, nil
 }
 
 // findPostgres returns the directory of the server's programs. Debian keeps them off the PATH.
@@ -55,7 +63,7 @@ func findPostgres() (string, error) {
 			return filepath.Dir(path), nil
 		}
 	}
-	return "", notInstalledError("postgresql is not installed: apt-get update && apt-get install -y postgresql")
+	return "", NotInstalledError("postgresql is not installed: apt-get update && apt-get install -y postgresql")
 }
 
 func initPostgres(ctx context.Context, binaries, folder string) (version string, err error) {
@@ -85,14 +93,14 @@ func unprivileged(command ...string) []string {
 // restart kills the server if it runs, and starts it. A new server exits as long as backends of the old one live, so
 // it may have to be started several times.
 func (s postgresServer) restart(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	for s.Kill(); pause(ctx, 100*time.Millisecond) == nil; {
+	for s.Kill(); ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		if !s.Running() {
 			if err := s.Start(); err != nil {
 				return err
 			}
-		} else if connection, err := dialPostgres(ctx, s.address); err == nil {
+		} else if connection, err := DialPostgres(ctx, s.address); err == nil {
 			return connection.Close(ctx)
 		}
 	}

@@ -1,0 +1,94 @@
+package try
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/bench/internal/servers"
+	"lockd/internal/harness/testbed"
+	"lockd/internal/harness/tryout"
+)
+
+var binaries = flag.String("binaries", "", "directory with chaos, and the Go drivers of examples/try")
+
+func needBinaries(t *testing.T) {
+	if *binaries == "" {
+		t.Skip("it needs servers and libraries: .ci/run try")
+	}
+}
+
+// starting lets one service start at a time, because each chooses free ports before it listens.
+var starting sync.Mutex
+
+func start(t *testing.T, starter servers.Starter) *servers.Servers {
+	starting.Lock()
+	defer starting.Unlock()
+	folder, err := os.MkdirTemp("", "try") // PostgreSQL runs as a user who can't enter t.TempDir
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(folder) })
+	running, err := starter(t.Context(), folder)
+	require.NoError(t, err)
+	t.Cleanup(running.Stop)
+	return running
+}
+
+// crashing returns the flag for a fault that kills all these servers, and starts them again.
+func crashing(t *testing.T, all ...*servers.Servers) string {
+	return fault(t, func() {
+		var crashes sync.WaitGroup
+		for _, running := range all {
+			crashes.Go(func() { assert.NoError(t, running.Crash(t.Context())) })
+		}
+		crashes.Wait()
+	})
+}
+
+func fault(t *testing.T, effect func()) string {
+	control := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { effect() }))
+	t.Cleanup(control.Close)
+	return "--fault=curl -fsS --noproxy '*' " + control.URL
+}
+
+var answerLine = regexp.MustCompile(`(?m)^(\S+) .*\? +(yes|no|not tested)$`)
+
+// try runs chaos try, and returns its answers by question, and its output.
+func try(t *testing.T, driver string, flags ...string) (answers map[string]string, output string) {
+	command := testbed.Command(t.Context(), filepath.Join(*binaries, "chaos"), append(append([]string{"try", "--require="}, flags...), "--", driver)...)
+	var messages bytes.Buffer
+	command.Dir, command.Stderr = "../../examples/try", &messages
+	text, err := command.Output()
+	require.NoError(t, err, "%s\n%s", text, &messages)
+	answers = map[string]string{}
+	for _, line := range answerLine.FindAllStringSubmatch(string(text), -1) {
+		answers[line[1]] = line[2]
+	}
+	require.Len(t, answers, len(tryout.Questions))
+	return answers, string(text)
+}
+
+// with returns the questions that have an answer, in the order of the report.
+func with(answers map[string]string, word string) string {
+	var names []string
+	for _, q := range tryout.Questions {
+		if answers[q.Name] == word {
+			names = append(names, q.Name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+var firstSeed = flag.Uint64("seed", 1, "the first seed")
+
+func seed(offset int) string { return fmt.Sprint("--seed=", *firstSeed+uint64(offset)) }

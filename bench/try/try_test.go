@@ -1,0 +1,96 @@
+package try
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"lockd/bench/internal/servers"
+	"lockd/bench/service"
+	"lockd/fence"
+	"lockd/internal/harness/testbed"
+)
+
+func TestWrongLocksAreDescribed(t *testing.T) {
+	needBinaries(t)
+	for flaw, want := range map[string]struct{ no, words string }{
+		"none":               {"unguarded", "lockd's too"},
+		"no-expiry":          {"crash", "Give the lock, and each place in its queue, an expiry"},
+		"no-renewal":         {"renewal unguarded", "its lease is not renewed"},
+		"release-by-name":    {"late-unlock unguarded", "has released the lock of the next one"},
+		"restarting-counter": {"unguarded tokens", "one counter that survives restarts"},
+		"local":              {"exclusion unguarded", "the lock is local to a process"},
+	} {
+		t.Run(flaw, func(t *testing.T) {
+			t.Parallel()
+			redis := start(t, servers.Installed(service.Redis))
+			driver := fmt.Sprintf("/usr/bin/python3 ../../bench/try/testdata/wrong.py %s redis://%s", flaw, redis.Endpoints[0])
+			answers, output := try(t, driver, seed(0), crashing(t, redis))
+			t.Log(output)
+			require.Equal(t, want.no, with(answers, "no"))
+			require.Contains(t, strings.Join(strings.Fields(output), " "), want.words)
+		})
+	}
+}
+
+func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
+	needBinaries(t)
+	system, err := service.Lockd(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	for range runtime.NumCPU() {
+		var load testbed.Process
+		require.NoError(t, load.Start(exec.Command("sh", "-c", "while :; do :; done")))
+		t.Cleanup(load.Kill)
+	}
+	for language, driver := range map[string]string{
+		"go":         filepath.Join(*binaries, "lockd") + " %[1]s",
+		"python":     "LOCKD_URLS=http://%[2]s python3 ../../clients/python/driver.py",
+		"typescript": "LOCKD_URLS=http://%[2]s node ../../clients/typescript/driver.mjs",
+	} {
+		t.Run(language, func(t *testing.T) {
+			cluster, err := system.Start(t.Context(), t.TempDir(), service.Timing{})
+			require.NoError(t, err)
+			t.Cleanup(cluster.Stop)
+			t.Parallel()
+			command := fmt.Sprintf(driver, strings.Join(cluster.Endpoints(), " "), strings.Join(cluster.HTTPEndpoints(), ",http://"))
+			crash := fault(t, func() { assert.NoError(t, servers.Crash(t.Context(), cluster)) })
+			answers, output := try(t, command, seed(0), crash, "--duration=10m")
+			t.Log(output)
+			require.Equal(t, "unguarded", with(answers, "no"))
+			require.Empty(t, with(answers, "not tested"))
+		})
+	}
+}
+
+func TestAGuardTakesTheRevisionsOfEtcd(t *testing.T) {
+	needBinaries(t)
+	etcd, err := clientv3.NewFromURLs(start(t, servers.Etcd).Endpoints)
+	require.NoError(t, err)
+	defer etcd.Close()
+	ctx, guard, writes := t.Context(), fence.New(), 0
+	write := func() error { writes++; return nil }
+	lockAndLose := func() (guardedWrite func() error) {
+		session, err := concurrency.NewSession(etcd)
+		require.NoError(t, err)
+		defer session.Close()
+		mutex := concurrency.NewMutex(session, "report.doc")
+		require.NoError(t, mutex.Lock(ctx))
+		return func() error {
+			token := fence.Token(mutex.Header().Revision) // of a concurrency.Mutex, after Lock
+			return guard.Do(ctx, "report.doc", token, write)
+		}
+	}
+	first := lockAndLose()
+	require.NoError(t, first())
+	require.NoError(t, lockAndLose()())
+	require.ErrorIs(t, first(), fence.ErrStale)
+	require.Equal(t, 2, writes)
+}

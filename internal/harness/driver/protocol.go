@@ -1,0 +1,88 @@
+// Package driver runs a driver: a program in any language that uses a lock library, and speaks
+// docs/reference/driver.md.
+package driver
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Request is a line to a driver.
+type Request struct {
+	Op     string   `json:"op"`
+	Name   string   `json:"name,omitempty"`
+	Names  []string `json:"names,omitempty"`
+	Seats  int      `json:"seats,omitempty"`
+	Shared bool     `json:"shared,omitempty"`
+	TTLMs  int64    `json:"ttl_ms,omitempty"`
+	Wait   *bool    `json:"wait,omitempty"`
+	BusyMs int64    `json:"busy_ms,omitempty"`
+}
+
+// The requests without arguments.
+var Held, Unlock = Request{Op: "held"}, Request{Op: "unlock"}
+
+// Lock returns a request for an exclusive lock.
+func Lock(name string, ttl time.Duration, wait bool) Request {
+	return Request{Op: "lock", Name: name, TTLMs: ttl.Milliseconds(), Wait: &wait}
+}
+
+// Use returns a request to be busy, and then to check the lock.
+func Use(busy time.Duration) Request { return Request{Op: "use", BusyMs: busy.Milliseconds()} }
+
+// Answer is a line from a driver.
+type Answer struct {
+	Token  uint64            `json:"token,string,omitempty"`
+	Tokens []json.RawMessage `json:"tokens,omitempty"`
+	Seat   int               `json:"seat,omitempty"`
+	Knows  []string          `json:"knows,omitempty"`
+	Busy   bool              `json:"busy,omitempty"`
+	Held   *bool             `json:"held,omitempty"`
+	Error  string            `json:"error,omitempty"`
+}
+
+// IsHeld reports whether the answer says that the lock is held.
+func (a Answer) IsHeld() bool { return a.Held != nil && *a.Held }
+
+// Dialect is what a driver may answer. Its value is the page that says so.
+type Dialect string
+
+const (
+	// Lockd demands tokens, and only the requests that need a server may fail.
+	Lockd Dialect = "docs/reference/driver.md"
+	// AnyLock allows grants without a token, and lets "held" and "use" fail, which may have to ask a server.
+	AnyLock Dialect = "docs/use/try.md"
+)
+
+// parse reads the answer to a request. If the line is no such answer, mistake says why.
+func (d Dialect) parse(r Request, line []byte) (a Answer, mistake string) {
+	if json.Unmarshal(line, new(struct{})) != nil {
+		return a, "an answer is one JSON object on one line, and all other output belongs on standard error"
+	}
+	err := json.Unmarshal(line, &a)
+	if wrong, is := errors.AsType[*json.UnmarshalTypeError](err); is && wrong.Field != "token" {
+		return a, fmt.Sprintf("%q must be of type %v", wrong.Field, wrong.Type)
+	}
+	if err != nil {
+		return a, `a token is a rising 64-bit number in quotes, such as "35"; a random ID is not a token`
+	}
+	return a, d.missing(r, a)
+}
+
+func (d Dialect) missing(r Request, a Answer) string {
+	switch undecided := r.Op == "lock" && a.Token == 0 && !a.Busy && a.Error == ""; {
+	case undecided && d == Lockd:
+		return `it needs a "token" above 0, "busy" or an "error" with a text`
+	case undecided && a.Held == nil:
+		return `it needs a "token" above 0, "held" if the lock has no tokens, "busy" or an "error" with a text`
+	case r.Names != nil && a.Token != 0 && len(a.Tokens) != len(r.Names):
+		return `it needs one of "tokens" for each name`
+	case (r.Op == "held" || r.Op == "use") && a.Held == nil && (d == Lockd || a.Error == ""):
+		return `it needs "held", as true or false`
+	case r.Op == "use" && a.Token == 0 && d == Lockd:
+		return `it needs the "token"`
+	}
+	return ""
+}

@@ -1,0 +1,199 @@
+package tryout
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"lockd/internal/harness/driver"
+)
+
+const ttl = 3 * time.Second
+
+// fakeSystem is a lock service in virtual time. Its drivers poll, renew, and count their leases on the clock.
+type fakeSystem struct {
+	flaws string
+
+	mutex     sync.Mutex // also guards the drivers
+	locks     map[string]lease
+	token     uint64
+	downUntil time.Time
+	faults    int
+}
+
+type lease struct {
+	owner *fakeDriver
+	until time.Time
+}
+
+type fakeDriver struct {
+	*fakeSystem
+	answers        chan driver.Answer
+	request        driver.Request // without an Op if it has been answered
+	name           string         // of the lock that it has not unlocked
+	asked, until   time.Time
+	unread         *driver.Answer // a grant that was made while it was paused
+	paused, killed bool
+}
+
+func (s *fakeSystem) has(flaw string) bool { return slices.Contains(strings.Fields(s.flaws), flaw) }
+
+func (s *fakeSystem) locked(do func()) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	do()
+}
+
+// runFault takes the duration of an outage.
+func (s *fakeSystem) runFault(command string) error {
+	down, err := time.ParseDuration(command)
+	s.locked(func() {
+		s.downUntil, s.faults = time.Now().Add(down), s.faults+1
+		if s.has("forgets") {
+			clear(s.locks)
+		}
+		if s.has("restarting-counter") {
+			s.token = 0
+		}
+	})
+	sleep(context.Background(), down)
+	return err
+}
+
+func (s *fakeSystem) isUp() bool {
+	return time.Now().After(s.downUntil) && (s.faults < 2 || !s.has("no-reconnect"))
+}
+
+func (s *fakeSystem) startDriver() (process, error) {
+	d := &fakeDriver{fakeSystem: s, answers: make(chan driver.Answer, 100)}
+	go func() {
+		for alive := true; alive && sleep(context.Background(), 30*time.Millisecond); {
+			s.locked(func() {
+				if alive = !d.killed; alive {
+					d.step()
+				}
+			})
+		}
+	}()
+	return d, nil
+}
+
+func (d *fakeDriver) step() {
+	if d.request.Op == "lock" && d.unread == nil && (!d.paused || d.has("queues")) {
+		d.unread = d.lock()
+	}
+	if d.paused {
+		return
+	}
+	if d.owns() && !d.has("no-renewal") {
+		d.extend()
+	}
+	if a := d.answer(); a != nil {
+		d.answers <- *a
+		d.request, d.unread = driver.Request{}, nil
+	}
+}
+
+func (d *fakeDriver) answer() *driver.Answer {
+	switch d.request.Op {
+	case "held", "use":
+		if time.Since(d.asked).Milliseconds() < d.request.BusyMs {
+			return nil
+		}
+		if d.has("asks-server") {
+			return &driver.Answer{Held: new(d.owns())}
+		}
+		return &driver.Answer{Held: new(d.name != "" && (d.has("believes") || time.Now().Before(d.until)))}
+	case "unlock":
+		if !d.owns() && d.has("late-unlock-hangs") {
+			return nil
+		}
+		if d.owns() && !d.has("no-release") || d.has("release-by-name") {
+			delete(d.locks, d.name)
+		}
+		d.name = ""
+		return &driver.Answer{}
+	}
+	if d.unread != nil && d.has("counts-from-receipt") {
+		d.until = time.Now().Add(ttl)
+	}
+	return d.unread
+}
+
+func (d *fakeDriver) owns() bool {
+	return d.isUp() && d.locks[d.name].owner == d && time.Now().Before(d.locks[d.name].until)
+}
+
+func (d *fakeDriver) extend() {
+	if d.until = time.Now().Add(ttl); d.has("no-expiry") {
+		d.until = time.Now().Add(time.Hour)
+	}
+	if d.has("fixed-lease") {
+		d.until = time.Now().Add(12 * time.Second)
+	}
+	d.locks[d.name] = lease{d, d.until}
+}
+
+func (d *fakeDriver) lock() *driver.Answer {
+	name := d.request.Name
+	if d.has("local") {
+		name = fmt.Sprintf("%p", d)
+	}
+	switch taken := time.Now().Before(d.locks[name].until) && !d.has("steals"); {
+	case !d.isUp():
+		return &driver.Answer{Error: "connection refused"}
+	case taken && d.has("gives-up"):
+		return &driver.Answer{Held: new(false), Token: d.token}
+	case taken:
+		return nil
+	}
+	d.name = name
+	d.extend()
+	if d.token++; d.has("one-token") {
+		d.token = 1
+	}
+	if d.has("no-tokens") {
+		return &driver.Answer{Held: new(true)}
+	}
+	return &driver.Answer{Token: d.token}
+}
+
+func (d *fakeDriver) Send(r driver.Request) { d.locked(func() { d.request, d.asked = r, time.Now() }) }
+func (d *fakeDriver) Resume()               { d.locked(func() { d.paused = false }) }
+
+func (d *fakeDriver) Suspend() bool {
+	if d.has("stops-late") {
+		sleep(context.Background(), 400*time.Millisecond)
+	}
+	d.locked(func() { d.paused = true })
+	return true
+}
+
+func (d *fakeDriver) Kill() {
+	d.locked(func() {
+		if !d.killed {
+			close(d.answers)
+		}
+		d.killed = true
+	})
+	sleep(context.Background(), 40*time.Millisecond)
+}
+
+func (d *fakeDriver) Failure(problem string, arguments ...any) error {
+	return fmt.Errorf(problem, arguments...)
+}
+
+func (d *fakeDriver) Receive(ctx context.Context, _ driver.Request, _ time.Duration) (driver.Answer, error) {
+	select {
+	case a, open := <-d.answers:
+		if !open {
+			return a, d.Failure("left half a line")
+		}
+		return a, nil
+	case <-ctx.Done():
+		return driver.Answer{}, context.Cause(ctx)
+	}
+}

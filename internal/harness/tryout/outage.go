@@ -1,0 +1,73 @@
+package tryout
+
+import (
+	"context"
+	"time"
+
+	"lockd/internal/harness/trace"
+)
+
+func (r *run) breakServers(command string, holder, waiter *client) {
+	if !r.queue(holder, waiter) {
+		return
+	}
+	r.ifStuck = Answer{Question: recovery, Remark: notRecovered}
+	exclusive := r.watchFault(command, holder)
+	r.serveAll()
+	for _, c := range r.clients {
+		r.request(c)
+		r.serveAll()
+	}
+	r.judge(recovery, true, "")
+	if exclusive { // which would mean nothing if nobody could have been granted the lock
+		r.judge(outage, true, "")
+	}
+	sleep(r.ctx, r.TTL) // sessions that have barely survived the fault may still end
+}
+
+// watchFault runs a fault command, and waits for a second grant until a TTL after its end.
+func (r *run) watchFault(command string, holder *client) (exclusive bool) {
+	began := r.Log.Now()
+	running, awaitEnd := r.startFault(command)
+	overtaken := r.granted(running) != nil || r.grantedWithin(r.TTL) != nil
+	if overtaken && r.Log.Now()-began < r.margin() {
+		r.judge(outage, false, forgotten)
+		awaitEnd()
+		return false
+	}
+	withinTTL := overtaken && r.heldFor(holder) < r.TTL*9/10
+	believes := r.believes(holder)
+	switch took := awaitEnd(); {
+	case believes && withinTTL:
+		r.judge(outage, false, forgotten)
+	case believes && overtaken:
+		r.judge(outage, false, unnoticedExpiry)
+	case withinTTL || overtaken && took > r.TTL/4:
+		r.remark(outage, "The holder lost the lock and knew it, but its lease may have been over. To see whether the "+
+			"servers forget a lock, use --ttl %v.", max(4*took, 2*r.TTL).Truncate(time.Second)+time.Second)
+		return !withinTTL && took > r.TTL
+	default:
+		return true
+	}
+	return false
+}
+
+func (r *run) startFault(command string) (running context.Context, awaitEnd func() (took time.Duration)) {
+	r.say(trace.Fault, "the fault begins: %s", trace.Shorten(command, 80))
+	span := r.Log.BeginSpan(trace.Span{Kind: trace.FaultSpan, Label: command})
+	running, returned := context.WithCancel(r.ctx)
+	ended := make(chan time.Duration)
+	r.Progress("waiting for the command of --fault")
+	go func() {
+		if r.faultError = r.System.runFault(command); r.faultError != nil {
+			r.abort(r.faultError)
+		}
+		returned()
+		ended <- r.Log.Now()
+	}()
+	return running, func() time.Duration {
+		span.To = <-ended
+		r.Progress("the servers recover")
+		return span.To - span.From
+	}
+}

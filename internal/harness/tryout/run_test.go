@@ -1,0 +1,143 @@
+package tryout
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/boottime"
+)
+
+func fake(flaws string, faults ...string) Config {
+	return Config{System: &fakeSystem{flaws: flaws, locks: map[string]lease{}}, Faults: faults, TTL: ttl, Progress: func(string) {}}
+}
+
+func with(result Result, word string) string {
+	var names []string
+	for _, a := range result.Answers {
+		if a.Word() == word {
+			names = append(names, a.Name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+func remarks(result Result) (text string) {
+	for _, a := range result.Answers {
+		for _, line := range a.Evidence {
+			text += line.Text + "\n"
+		}
+		text += a.Remark + "\n"
+	}
+	return text
+}
+
+func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
+	const withoutExclusion = "renewal handover crash pause late-unlock outage recovery"
+	for _, c := range []struct{ flaws, fault, no, untested, words string }{
+		{"", "100ms", "unguarded", "", `(?s)is paused.*is granted token.*goes on.*over an update.*lockd's too`},
+		{"gives-up", "5s", "unguarded", "", "use --ttl 21s"},
+		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
+		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
+		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `goes on\n.*is granted token \d+\n.*holds`},
+		{"believes", "100ms", "pause unguarded", "", "goes on\n.*\n.*holds the lock\nAfter a pause"},
+		{"believes", "5s", "pause unguarded outage", "", unnoticedExpiry},
+		{"no-expiry", "100ms", "crash", "pause late-unlock fencing", "is killed\n.*within 15s\nA client that died"},
+		{"no-renewal", "100ms", "renewal unguarded", "", notRenewed},
+		{"no-renewal believes", "100ms", "exclusion renewal pause unguarded outage", "", unnoticedExpiry},
+		{"release-by-name", "100ms", "late-unlock unguarded", "", "unlocks\n.*is granted.*\nA former holder"},
+		{"late-unlock-hangs", "100ms", "handover unguarded", "late-unlock", `has not answered "unlock"`},
+		{"restarting-counter", "100ms", "unguarded tokens", "", `(?s)the fault begins.*token 1,.*token \d\d+ was granted before`},
+		{"one-token", "100ms", "unguarded tokens fencing", "", admittedLate},
+		{"no-tokens", "100ms", "unguarded tokens", "fencing", noTokens},
+		{"local", "100ms", "exclusion unguarded", withoutExclusion, notExclusive},
+		{"steals asks-server", "100ms", "exclusion unguarded", withoutExclusion, notExclusive},
+		{"forgets", "1500ms", "unguarded outage", "", forgotten},
+		{"forgets asks-server", "100ms", "unguarded outage", "", forgotten},
+		{"forgets asks-server", "2s", "unguarded", "outage", "use --ttl 9s"},
+		{"no-release", "100ms", "handover unguarded", "", notReleased},
+		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "seems to be 1[12]s"},
+		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
+	} {
+		t.Run(c.flaws+"/"+c.fault, func(t *testing.T) {
+			for seed := range uint64(5) {
+				synctest.Test(t, func(t *testing.T) {
+					config := fake(c.flaws, strings.Fields(c.fault)...)
+					config.Seed = seed
+					result, err := Run(t.Context(), config)
+					require.NoError(t, err)
+					require.Equal(t, c.no, with(result, "no"), remarks(result))
+					require.Equal(t, c.untested, with(result, "not tested"))
+					require.Regexp(t, c.words, remarks(result))
+				})
+			}
+		})
+	}
+}
+
+func TestARunLastsForItsDuration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := fake("queues")
+		config.Duration = 10 * time.Minute
+		result, err := Run(t.Context(), config)
+		require.NoError(t, err)
+		require.InDelta(t, 605, result.Log.Now().Seconds(), 5)
+		require.Equal(t, "unguarded", with(result, "no"))
+		require.Equal(t, "outage recovery", with(result, "not tested"))
+	})
+}
+
+// The whole machine stands still: the clock jumps, and the leases are over.
+func TestASituationInWhichChaosStoodStillDoesNotCount(t *testing.T) {
+	for at := time.Duration(1); at < 30*time.Second; at += 1100 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			var jump atomic.Int64
+			config := fake("")
+			time.AfterFunc(at, func() {
+				jump.Add(int64(time.Minute))
+				s := config.System.(*fakeSystem)
+				s.locked(func() { clear(s.locks) })
+			})
+			result, err := newRun(config, func() time.Duration { return boottime.Now() + time.Duration(jump.Load()) }).execute(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, "unguarded", with(result, "no"), remarks(result))
+			require.Equal(t, "outage recovery", with(result, "not tested"))
+			require.Equal(t, jump.Load() > 0, result.Discarded == 1)
+		})
+	}
+}
+
+func TestARunThatAlwaysStandsStillAnswersNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		result, err := newRun(fake(""), func() time.Duration { return 100 * time.Since(began) }).execute(t.Context())
+		require.ErrorIs(t, err, ErrStalls)
+		require.Empty(t, with(result, "no")+with(result, "yes"))
+	})
+}
+
+func TestACancellationAtAnyTimeBlamesNobodyAndLeavesNothingBehind(t *testing.T) {
+	for at := time.Duration(0); at < 35*time.Second; at += 370 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), at)
+			defer cancel()
+			result, err := Run(ctx, fake("", "10s"))
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.Contains(t, "unguarded", with(result, "no"))
+		})
+	}
+}
+
+func TestAFaultThatFailsEndsTheRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		result, err := Run(t.Context(), fake("", "never"))
+		require.ErrorContains(t, err, "invalid duration")
+		require.Equal(t, "outage recovery", with(result, "not tested"))
+	})
+	require.ErrorContains(t, (&Processes{Directory: t.TempDir()}).runFault("echo oops; exit 3"), "exit status 3\noops")
+}
