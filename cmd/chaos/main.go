@@ -5,7 +5,7 @@
 //	chaos explain 17             shrinks a failing run, and says what led to the failure
 //	chaos shrink 17              finds the fewest faults that still make the same oracle fire
 //	chaos test ./...             runs Go tests so that each seed of package clienttest repeats exactly
-//	chaos try -- COMMAND         finds out what any lock guarantees, through a small driver
+//	chaos try -- COMMAND         tests any lock under faults, through a small driver
 //	chaos check FILE             checks a recorded history of any lock service
 //	chaos exhibit                shows how flawed lock designs break
 //	chaos explore                checks every state that a few Raft nodes can reach within bounds

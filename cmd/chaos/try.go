@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
-	"lockd/internal/harness/report"
 	"lockd/internal/harness/tryout"
 )
 
@@ -28,10 +27,10 @@ type lockTrial struct {
 func tryCommand() *cobra.Command {
 	var t lockTrial
 	command := &cobra.Command{
-		Use: "try [flags] -- COMMAND...", Short: "Find out what the lock that you use today guarantees",
+		Use: "try [flags] -- COMMAND...", Short: "Test the lock that you use today, through a small driver",
 		Example: `chaos try -- python3 driver.py
 chaos try --fault ./restart-redis.sh --require outage,crash -- ./driver`,
-		Long: `Find out what any lock guarantees. COMMAND is a driver: a program of about 30 lines that uses your lock library
+		Long: `Find out how any lock behaves under faults. COMMAND is a driver: a program of about 30 lines that uses your lock library
 (docs/use/try.md). Three copies of it compete for a lock, and are paused and killed. No server is started.
 
 The report answers these questions: ` + strings.Join(questionNames(), ", ") + `.
@@ -52,7 +51,7 @@ The command fails if a required answer is no, and is inconclusive if one was not
 		},
 	}
 	flags := command.Flags()
-	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for; one round takes about 15 times as long")
+	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; one round takes about 15 times as long")
 	flags.DurationVar(&t.Duration, "duration", 0, "go on after the first round until this time is over")
 	flags.Uint64Var(&t.Seed, "seed", 1, "seed of the faults")
 	flags.StringArrayVar(&t.Faults, "fault", nil, "a shell `command` that breaks the lock's servers, and returns when they work again; may be repeated")
@@ -105,16 +104,9 @@ func (t *lockTrial) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	verdict.begun = true
-	lines := describeAnswers(result)
-	for _, line := range lines {
-		fmt.Fprintln(out, line.Text)
-	}
+	printAnswers(out, result)
 	code := t.conclude(result.Answers, err == nil)
-	written := writePage(t.html, func() *report.Page {
-		page := newPage("chaos try -- " + strings.Join(t.driver, " "))
-		page.Add(report.Run{Name: fmt.Sprint("seed ", t.Seed), Verdict: verdictNames[code], Explanation: lines, Log: result.Log, Story: true})
-		return page
-	})
+	written := t.writeAnswers(result)
 	if interrupted {
 		warn("the run is incomplete: %v", err)
 	} else if err != nil {
@@ -126,13 +118,16 @@ func (t *lockTrial) run(ctx context.Context, out io.Writer) error {
 // conclude returns the exit code for the required answers.
 func (t *lockTrial) conclude(answers []tryout.Answer, complete bool) int {
 	var codes []int
-	var required []string
+	var required, others []string
 	if !complete {
 		codes = append(codes, campaign.ExitUnknown)
 	}
 	for _, a := range answers {
 		switch {
 		case !slices.Contains(t.required, a.Name):
+			if a.No > 0 {
+				others = append(others, a.Name)
+			}
 			continue
 		case a.No > 0 && a.Liveness:
 			codes = append(codes, campaign.ExitStuck)
@@ -143,6 +138,7 @@ func (t *lockTrial) conclude(answers []tryout.Answer, complete bool) int {
 		}
 		required = append(required, fmt.Sprintf("%s (%s)", a.Name, a.Word()))
 	}
-	verdict.explain("required: %s", cmp.Or(strings.Join(required, ", "), "nothing"))
+	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "nothing") }
+	verdict.explain("required: %s; not required, and no: %s", list(required), list(others))
 	return campaign.WorstExit(codes)
 }

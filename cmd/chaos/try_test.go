@@ -24,7 +24,7 @@ func TestALocalLockFailsItsTrial(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "run.html")
 	code, output := executeAndCapture(t, "try", "--ttl", "1m", "--html", page, "--", localLock(`echo '{"held":true}'`))
 	require.Equal(t, campaign.ExitUnsafe, code, output)
-	require.Regexp(t, `(?s)exclusion: no, in \d+ of.*is granted the lock.*is granted the lock.*\ncrash .*\? +not tested\n.*verdict: fail`, output)
+	require.Regexp(t, `(?s)exclusion: no.*is granted the lock.*is granted the lock.*\ncrash .*\? +not tested\n.*verdict: fail`, output)
 	require.FileExists(t, page)
 }
 

@@ -40,11 +40,13 @@ func (d *driver) answer(ctx context.Context, r request) (_ answer, err error) {
 		}
 		d.mutex = mutex
 		return answer{"token": fmt.Sprint(mutex.Header().Revision)}, nil
+	case d.mutex == nil:
 	case r.Op == "use":
 		time.Sleep(r.BusyMs * time.Millisecond)
 		fallthrough
-	case r.Op == "held" && d.mutex != nil:
-		owner, err := d.etcd.Txn(ctx).If(d.mutex.IsOwner()).Commit()
+	case r.Op == "held":
+		// Without an operation the transaction would not be linearizable, and a member that lags could answer it.
+		owner, err := d.etcd.Txn(ctx).If(d.mutex.IsOwner()).Then(clientv3.OpGet(d.mutex.Key())).Commit()
 		return answer{"held": err == nil && owner.Succeeded}, err
 	case r.Op == "unlock":
 		err = errors.Join(d.mutex.Unlock(ctx), d.session.Close())

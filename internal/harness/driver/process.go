@@ -34,11 +34,12 @@ func (e *Error) Error() string {
 // Process is a running driver. Signals reach its children too.
 type Process struct {
 	testbed.Process
-	name    string
-	dialect Dialect
-	input   io.Writer
-	lines   chan []byte // closed at the end of its output
-	excess  []byte      // a line that was not asked for; valid when lines is closed
+	name     string
+	dialect  Dialect
+	answered bool
+	input    io.Writer
+	lines    chan []byte // closed at the end of its output
+	excess   []byte      // a line that was not asked for; valid when lines is closed
 }
 
 // Start starts a driver, which errors call by name. Its standard error goes to logFile.
@@ -96,6 +97,7 @@ func (p *Process) Receive(ctx context.Context, r Request, timeout time.Duration)
 			if mistake != "" {
 				return Answer{}, p.Failure("answered %q with %#.300q, which %s does not allow: %s", r.Op, line, p.dialect, mistake)
 			}
+			p.answered = true
 			return a, nil
 		case <-ctx.Done():
 			return Answer{}, context.Cause(ctx)
@@ -104,6 +106,9 @@ func (p *Process) Receive(ctx context.Context, r Request, timeout time.Duration)
 				left -= step
 			}
 		}
+	}
+	if !p.answered {
+		return Answer{}, p.Failure("did not start, or did not answer %q with a flushed line, within %v", r.Op, timeout)
 	}
 	return Answer{}, p.Failure("did not answer %q with a flushed line within %v", r.Op, timeout)
 }
@@ -117,7 +122,11 @@ func (p *Process) explainEnd(r Request) error {
 	case <-time.After(time.Second): // a program may close its output before it says why
 	}
 	p.Kill()
-	return p.Failure(`ended its output before it answered %q (%v); it must keep running, and answer a failure with "error"`, r.Op, p.Wait())
+	if !p.answered {
+		return p.Failure("ended its output before its first answer (%v)", p.Wait())
+	}
+	return p.Failure(`ended its output before it answered %q (%v); it must keep running, also without its lock, and `+
+		`answer a failure with "error"`, r.Op, p.Wait())
 }
 
 // Failure returns an *Error.

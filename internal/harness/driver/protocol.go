@@ -76,7 +76,7 @@ func (d Dialect) missing(r Request, a Answer) string {
 	case undecided && d == Lockd:
 		return `it needs a "token" above 0, "busy" or an "error" with a text`
 	case undecided && a.Held == nil:
-		return `it needs a "token" above 0, "held" if the lock has no tokens, "busy" or an "error" with a text`
+		return `it needs a "token" above 0, "held" if the lock has no tokens, or an "error" with a text`
 	case r.Names != nil && a.Token != 0 && len(a.Tokens) != len(r.Names):
 		return `it needs one of "tokens" for each name`
 	case (r.Op == "held" || r.Op == "use") && a.Held == nil && (d == Lockd || a.Error == ""):

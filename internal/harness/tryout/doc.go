@@ -1,4 +1,4 @@
-// Package tryout finds out what any lock promises, for chaos try. It knows the lock only through three drivers.
+// Package tryout finds out how any lock behaves, for chaos try. It knows the lock only through three drivers.
 //
 // A run is a series of situations, such as a holder that is paused while another client waits. Each begins with a free
 // lock and has at most one fault, so a bad answer has one cause and a short story. A round has every situation, which

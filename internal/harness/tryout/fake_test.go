@@ -88,7 +88,7 @@ func (d *fakeDriver) step() {
 	if d.paused {
 		return
 	}
-	if d.owns() && !d.has("no-renewal") {
+	if d.owns() && !d.has("no-renewal") && (d.faults == 0 || !d.has("renewal-dies")) {
 		d.extend()
 	}
 	if a := d.answer(); a != nil {
@@ -119,6 +119,10 @@ func (d *fakeDriver) answer() *driver.Answer {
 	}
 	if d.unread != nil && d.has("counts-from-receipt") {
 		d.until = time.Now().Add(ttl)
+	}
+	if d.unread != nil && d.has("counts-from-request") && time.Since(d.asked) > ttl {
+		delete(d.locks, d.name)
+		d.name = ""
 	}
 	return d.unread
 }
@@ -177,7 +181,9 @@ func (d *fakeDriver) Kill() {
 		if !d.killed {
 			close(d.answers)
 		}
-		d.killed = true
+		if d.killed = true; d.request.Op == "lock" && d.has("waiters-stay") {
+			d.locks[d.request.Name] = lease{d, time.Now().Add(time.Hour)}
+		}
 	})
 	sleep(context.Background(), 40*time.Millisecond)
 }

@@ -23,6 +23,18 @@ func (r *run) breakServers(command string, holder, waiter *client) {
 		r.judge(outage, true, "")
 	}
 	sleep(r.ctx, r.TTL) // sessions that have barely survived the fault may still end
+	if r.answer(renewal).Word() == "yes" {
+		r.renewAgain(holder, waiter)
+	}
+}
+
+// renewAgain checks that the client whose renewals have met the fault still renews its next lock.
+func (r *run) renewAgain(holder, waiter *client) {
+	r.story = nil
+	if r.request(holder); r.nextHolder() != nil {
+		r.request(waiter)
+		r.judge(renewal, r.grantedWithin(r.TTL*5/4) == nil && r.believes(holder), notRenewedAgain)
+	}
 }
 
 // watchFault runs a fault command, and waits for a second grant until a TTL after its end.
@@ -45,7 +57,6 @@ func (r *run) watchFault(command string, holder *client) (exclusive bool) {
 	case withinTTL || overtaken && took > r.TTL/4:
 		r.remark(outage, "The holder lost the lock and knew it, but its lease may have been over. To see whether the "+
 			"servers forget a lock, use --ttl %v.", max(4*took, 2*r.TTL).Truncate(time.Second)+time.Second)
-		return !withinTTL && took > r.TTL
 	default:
 		return true
 	}

@@ -59,19 +59,23 @@ func (a *Answer) add(seen Answer) {
 
 // What each no means, and what to do about it.
 const (
-	notExclusive = "A second client got the lock long before the first one's TTL was over. If that happens every time, " +
+	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always happens, " +
 		"the lock is local to a process, or all processes use one owner ID. Otherwise it is not tested and taken in " +
 		"one atomic step, or its lease is far shorter than --ttl."
 	unnoticedExpiry = "The lock passed on, and its running holder did not notice. A holder must count its lease on its " +
 		"own clock, from the sending of the last renewal that succeeded, and stop when that time is over."
 	notRenewed = "A running holder lost the lock, so its lease is not renewed, or too late. Renew it in the background, " +
 		"or keep all work far shorter than the TTL."
-	notHandedOver = "A client hangs, although nobody should hold the lock. Check that an unlock releases it, and that " +
-		"waiters can't miss their wakeup."
+	notRenewedAgain = "This client held the lock during the servers' fault, and no longer renews its leases. An error " +
+		"must not end the thread or the timer that renews."
+	lostOnArrival = "After a long wait, a client lost the lock as soon as it was granted. Count the lease from the " +
+		"attempt that succeeded, and not from the first one."
+	notHandedOver = "A client hangs, although nobody should hold the lock. Check that an unlock releases it, that " +
+		"the unlock of a lost lock is not retried for ever, and that waiters can't miss their wakeup."
 	notReleased = "After each unlock, the lock stayed taken for more than half its TTL. It seems that an unlock releases " +
 		"nothing, and that the lease runs out instead."
 	noExpiry = "A client that died blocks the lock. Give the lock, and each place in its queue, an expiry that a living " +
-		"client renews. If they have one, set --ttl to it."
+		"client renews. If they have one, set --ttl to it, and check that waiters don't extend it."
 	unnoticedPause = "After a pause, as by garbage collection or a VM migration, the client works beside the next holder. " +
 		"It should compare the end of its lease with the clock at each check, and not wait for a timer. Even then a " +
 		"pause may come just after the check, so the resource must check a fencing token."

@@ -38,6 +38,14 @@ func (r *run) read(c *client) {
 	c.seen = new(*s)
 }
 
+// discountTokens withdraws what was found about tokens if the lock does not exclude. Simultaneous grants arrive in any
+// order.
+func (r *run) discountTokens() {
+	if r.answer(exclusion).Remark == notExclusive && r.answer(tokens).Remark != noTokens {
+		*r.answer(tokens), *r.answer(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
+	}
+}
+
 // write does nothing if the client has written under this grant already.
 func (r *run) write(c *client) {
 	s, seen := &r.resource, c.seen

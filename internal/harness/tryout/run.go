@@ -89,6 +89,7 @@ func newRun(config Config, clock func() time.Duration) *run {
 func (r *run) execute(ctx context.Context) (Result, error) {
 	defer r.stalls.start()()
 	defer r.killAll()
+	defer r.discountTokens()
 	if len(r.Faults) == 0 {
 		r.answer(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
 	}

@@ -38,10 +38,10 @@ func remarks(result Result) (text string) {
 }
 
 func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
-	const withoutExclusion = "renewal handover crash pause late-unlock outage recovery"
+	const withoutExclusion = "renewal handover crash pause late-unlock tokens fencing outage recovery"
 	for _, c := range []struct{ flaws, fault, no, untested, words string }{
 		{"", "100ms", "unguarded", "", `(?s)is paused.*is granted token.*goes on.*over an update.*lockd's too`},
-		{"gives-up", "5s", "unguarded", "", "use --ttl 21s"},
+		{"gives-up", "5s", "unguarded", "outage", "use --ttl 21s"},
 		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
 		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
 		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `goes on\n.*is granted token \d+\n.*holds`},
@@ -60,6 +60,9 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"forgets", "1500ms", "unguarded outage", "", forgotten},
 		{"forgets asks-server", "100ms", "unguarded outage", "", forgotten},
 		{"forgets asks-server", "2s", "unguarded", "outage", "use --ttl 9s"},
+		{"renewal-dies", "100ms", "renewal unguarded", "", notRenewedAgain},
+		{"counts-from-request", "100ms", "renewal unguarded", "late-unlock", lostOnArrival},
+		{"waiters-stay", "100ms", "crash unguarded", "", "(?s)is killed.*unlocks.*place in its queue"},
 		{"no-release", "100ms", "handover unguarded", "", notReleased},
 		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "seems to be 1[12]s"},
 		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},

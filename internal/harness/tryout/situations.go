@@ -152,6 +152,10 @@ func (r *run) pauseHolder(holder, waiter, third *client) {
 
 func (r *run) unlockLate(former, holder, third *client) {
 	if !r.believes(holder) {
+		if r.heldFor(holder) < r.margin() {
+			r.judge(renewal, false, lostOnArrival)
+		}
+		r.remark(lateUnlock, "The next holder had lost the lock before the late unlock.")
 		return
 	}
 	r.unlock(former)
