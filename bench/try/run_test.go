@@ -29,12 +29,7 @@ func needBinaries(t *testing.T) {
 	}
 }
 
-// starting lets one service start at a time, because each chooses free ports before it listens.
-var starting sync.Mutex
-
 func start(t *testing.T, starter servers.Starter) *servers.Servers {
-	starting.Lock()
-	defer starting.Unlock()
 	folder, err := os.MkdirTemp("", "try") // PostgreSQL runs as a user who can't enter t.TempDir
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })

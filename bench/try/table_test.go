@@ -64,6 +64,7 @@ func (e example) try(t *testing.T) (c column) {
 	if running != nil {
 		flags = []string{crashing(t, running...)}
 	}
+	t.Parallel() // when all servers are built and run
 	for i := range 5 {
 		began := time.Now()
 		answers, output := try(t, e.driver, append(flags, seed(i))...)
@@ -91,10 +92,7 @@ func TestFiveSeedsAgreeWithTheManual(t *testing.T) {
 	columns := make([]column, len(all))
 	require.True(t, t.Run("of", func(t *testing.T) {
 		for i, e := range all {
-			t.Run(e.name, func(t *testing.T) {
-				t.Parallel()
-				columns[i] = e.try(t)
-			})
+			t.Run(e.name, func(t *testing.T) { columns[i] = e.try(t) })
 		}
 	}))
 	header, rows, settings := []string{"name", "question"}, [][]string{}, ""

@@ -30,8 +30,8 @@ func TestWrongLocksAreDescribed(t *testing.T) {
 		"local":              {"exclusion unguarded", "the lock is local to a process"},
 	} {
 		t.Run(flaw, func(t *testing.T) {
-			t.Parallel()
 			redis := start(t, servers.Installed(service.Redis))
+			t.Parallel()
 			driver := fmt.Sprintf("/usr/bin/python3 ../../bench/try/testdata/wrong.py %s redis://%s", flaw, redis.Endpoints[0])
 			answers, output := try(t, driver, seed(0), crashing(t, redis))
 			t.Log(output)

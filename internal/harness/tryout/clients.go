@@ -38,6 +38,9 @@ const retryInterval = 50 * time.Millisecond
 
 // start starts the client's driver, and waits until it answers.
 func (r *run) start(c *client) {
+	if r.ctx.Err() != nil {
+		return
+	}
 	p, err := r.System.startDriver()
 	if err != nil {
 		r.abort(err)

@@ -82,6 +82,9 @@ func (s *fakeSystem) startDriver() (process, error) {
 }
 
 func (d *fakeDriver) step() {
+	if d.has("backs-off") && d.request.Op == "lock" && d.asked.Before(d.downUntil) && time.Since(d.downUntil) < 2*ttl {
+		return
+	}
 	if d.request.Op == "lock" && d.unread == nil && (!d.paused || d.has("queues")) {
 		d.unread = d.lock()
 	}
@@ -143,7 +146,7 @@ func (d *fakeDriver) extend() {
 
 func (d *fakeDriver) lock() *driver.Answer {
 	name := d.request.Name
-	if d.has("local") {
+	if d.has("local") || d.has("falls-back") && d.faults > 0 && time.Since(d.downUntil) > 2*ttl {
 		name = fmt.Sprintf("%p", d)
 	}
 	switch taken := time.Now().Before(d.locks[name].until) && !d.has("steals"); {

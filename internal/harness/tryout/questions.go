@@ -34,6 +34,7 @@ type Answer struct {
 	Remark   string
 	Evidence []report.Line // of the first no
 	void     bool          // no yes counts, because the run was too short or too gentle for this lock
+	faults   []string      // the commands that have had a yes
 }
 
 // Word returns "yes", "no" or "not tested".
@@ -51,7 +52,7 @@ func (a *Answer) add(seen Answer) {
 	if a.No == 0 && seen.Remark != "" {
 		a.Remark, a.Evidence = seen.Remark, seen.Evidence
 	}
-	a.Yes, a.No = a.Yes+seen.Yes, a.No+seen.No
+	a.Yes, a.No, a.faults = a.Yes+seen.Yes, a.No+seen.No, append(a.faults, seen.faults...)
 	if a.void = a.void || seen.void; a.void {
 		a.Yes = 0
 	}
@@ -91,6 +92,8 @@ const (
 	forgotten    = "The lock was granted twice within its TTL: the servers forgot the holder, or ended the lock with its " +
 		"connection. Make grants durable before they are acknowledged, or keep a restarted server down for a TTL, or " +
 		"let the resource refuse the former holder."
+	notExclusiveAgain = "After the servers were back, two clients held the lock. Check that an error does not make a " +
+		"client fall back to a local lock, or stop its renewals."
 	notRecovered = "A client hangs after the fault. Check that the command of --fault leaves the servers running, and " +
 		"that clients time out and reconnect."
 )

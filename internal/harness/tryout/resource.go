@@ -27,6 +27,8 @@ func (r *run) read(c *client) {
 		r.abort(c.Failure("reports a token for only some grants; tokens begin at 1"))
 	case c.token == 0:
 		r.find(Answer{Question: tokens, No: 1, Remark: noTokens})
+	case c.token <= s.highest && !r.believes(c):
+		return // an old grant has arrived late
 	case c.token <= s.highest:
 		r.say(trace.Note, "token %d was granted before that", s.highest)
 		r.judge(tokens, false, fallingToken)

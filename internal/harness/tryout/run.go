@@ -89,21 +89,23 @@ func newRun(config Config, clock func() time.Duration) *run {
 func (r *run) execute(ctx context.Context) (Result, error) {
 	defer r.stalls.start()()
 	defer r.killAll()
-	defer r.discountTokens()
 	if len(r.Faults) == 0 {
 		r.answer(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
 	}
+	err := r.playRounds(ctx)
+	r.discountTokens()
+	r.demandAllFaults()
+	return r.Result, err
+}
+
+func (r *run) playRounds(ctx context.Context) error {
 	for first := true; ; first = false {
 		for _, s := range r.drawRound() {
 			if !first && r.Log.Now() >= r.Duration {
-				return r.Result, nil
+				return nil
 			}
-			if err := r.play(ctx, s); err != nil {
-				return r.Result, err
-			}
-			if r.answer(recovery).No > 0 {
-				r.answer(outage).add(Answer{void: true, Remark: "The run has ended, because the lock did not come back."})
-				return r.Result, nil
+			if err := r.play(ctx, s); err != nil || r.answer(recovery).No > 0 {
+				return err
 			}
 		}
 	}

@@ -41,13 +41,13 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 	const withoutExclusion = "renewal handover crash pause late-unlock tokens fencing outage recovery"
 	for _, c := range []struct{ flaws, fault, no, untested, words string }{
 		{"", "100ms", "unguarded", "", `(?s)is paused.*is granted token.*goes on.*over an update.*lockd's too`},
-		{"gives-up", "5s", "unguarded", "outage", "use --ttl 21s"},
+		{"gives-up", "100ms 5s", "unguarded", "outage", "use --ttl 21s"},
 		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
 		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
 		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `goes on\n.*is granted token \d+\n.*holds`},
 		{"believes", "100ms", "pause unguarded", "", "goes on\n.*\n.*holds the lock\nAfter a pause"},
 		{"believes", "5s", "pause unguarded outage", "", unnoticedExpiry},
-		{"no-expiry", "100ms", "crash", "pause late-unlock fencing", "is killed\n.*within 15s\nA client that died"},
+		{"no-expiry", "100ms", "crash", "renewal pause late-unlock unguarded fencing", "is killed\n.*within 15s\nA client that died"},
 		{"no-renewal", "100ms", "renewal unguarded", "", notRenewed},
 		{"no-renewal believes", "100ms", "exclusion renewal pause unguarded outage", "", unnoticedExpiry},
 		{"release-by-name", "100ms", "late-unlock unguarded", "", "unlocks\n.*is granted.*\nA former holder"},
@@ -63,9 +63,11 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"renewal-dies", "100ms", "renewal unguarded", "", notRenewedAgain},
 		{"counts-from-request", "100ms", "renewal unguarded", "late-unlock", lostOnArrival},
 		{"waiters-stay", "100ms", "crash unguarded", "", "(?s)is killed.*unlocks.*place in its queue"},
+		{"forgets backs-off", "100ms", "unguarded outage", "", forgotten},
+		{"falls-back", "100ms", "unguarded outage", "", notExclusiveAgain},
 		{"no-release", "100ms", "handover unguarded", "", notReleased},
-		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "seems to be 1[12]s"},
-		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
+		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "lasts 1[12]s or more"},
+		{"no-reconnect", "100ms 200ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
 	} {
 		t.Run(c.flaws+"/"+c.fault, func(t *testing.T) {
 			for seed := range uint64(5) {

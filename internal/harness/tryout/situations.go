@@ -27,7 +27,7 @@ func (r *run) drawRound() []situation {
 	}
 	shuffle(r.draws, round)
 	for _, command := range r.Faults {
-		round = append(round, situation{"the servers fail", func(holder, waiter, _ *client) { r.breakServers(command, holder, waiter) }})
+		round = append(round, situation{"the servers fail", func(a, b, c *client) { r.breakServers(command, a, b, c) }})
 	}
 	return round
 }
@@ -163,6 +163,8 @@ func (r *run) unlockLate(former, holder, third *client) {
 	kept := r.grantedWithin(r.TTL/4) == nil && r.believes(holder)
 	if kept || r.heldFor(holder) < r.margin() {
 		r.judge(lateUnlock, kept, releasedByName)
+	} else {
+		r.remark(lateUnlock, "The next holder lost the lock, but so late that its lease may have been over. Use a longer --ttl.")
 	}
 }
 
@@ -187,9 +189,9 @@ func (r *run) killHolder(holder, waiter, _ *client) {
 		return
 	}
 	if lease := r.crash(holder); lease > r.longTime() {
-		remark := fmt.Sprintf("The lease seems to be %v, and not the TTL. Set --ttl to it.", lease.Round(time.Second))
-		r.find(Answer{Question: renewal, Remark: remark, void: true})
-		r.find(Answer{Question: unguarded, void: true})
+		remark := fmt.Sprintf("If the lock has a lease, it lasts %v or more. Set --ttl to it.", lease.Round(time.Second))
+		// This also counts if the lock has not come back, which has aborted the situation.
+		r.found = append(r.found, Answer{Question: renewal, Remark: remark, void: true}, Answer{Question: unguarded, void: true})
 	}
 }
 
