@@ -16,8 +16,8 @@ import (
 
 type request struct {
 	Op, Name string
-	TTLMs    int           `json:"ttl_ms"`
-	BusyMs   time.Duration `json:"busy_ms"`
+	TTLMs    int `json:"ttl_ms"`
+	BusyMs   int `json:"busy_ms"`
 }
 
 type answer map[string]any
@@ -42,7 +42,7 @@ func (d *driver) answer(ctx context.Context, r request) (_ answer, err error) {
 		return answer{"token": fmt.Sprint(mutex.Header().Revision)}, nil
 	case d.mutex == nil:
 	case r.Op == "use":
-		time.Sleep(r.BusyMs * time.Millisecond)
+		time.Sleep(time.Duration(r.BusyMs) * time.Millisecond)
 		fallthrough
 	case r.Op == "held":
 		// Without an operation the transaction would not be linearizable, and a member that lags could answer it.

@@ -21,19 +21,19 @@ func main() {
 	var lock *client.Lock
 	var request struct {
 		Op, Name string
-		TTLMs    time.Duration `json:"ttl_ms"`
-		BusyMs   time.Duration `json:"busy_ms"`
+		TTLMs    int `json:"ttl_ms"`
+		BusyMs   int `json:"busy_ms"`
 	}
 	for ctx, requests := context.Background(), json.NewDecoder(os.Stdin); requests.Decode(&request) == nil; {
 		var err error
 		answer := map[string]any{}
 		switch request.Op {
 		case "lock":
-			if lock, err = c.Locks(client.TTL(request.TTLMs*time.Millisecond)).Lock(ctx, request.Name); err == nil {
+			if lock, err = c.Locks(client.TTL(time.Duration(request.TTLMs)*time.Millisecond)).Lock(ctx, request.Name); err == nil {
 				answer["token"] = fmt.Sprint(lock.Token())
 			}
 		case "use":
-			time.Sleep(request.BusyMs * time.Millisecond)
+			time.Sleep(time.Duration(request.BusyMs) * time.Millisecond)
 			fallthrough
 		case "held":
 			answer["held"] = lock != nil && lock.Held()
