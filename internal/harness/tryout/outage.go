@@ -50,6 +50,9 @@ func (r *run) renewAgain(holder, waiter *client) {
 
 // demandAllFaults lets no fault that was passed hide one that was not judged.
 func (r *run) demandAllFaults() {
+	if r.answer(recovery).No > 0 {
+		r.answer(outage).add(Answer{void: true, Remark: "The run has ended early, because the lock did not come back."})
+	}
 	for _, command := range r.Faults {
 		if a := r.answer(outage); !slices.Contains(a.faults, command) {
 			a.add(Answer{void: true, Remark: cmp.Or(a.Remark, "There is no result for --fault "+command)})
@@ -79,7 +82,10 @@ func (r *run) watchFault(command string, holder, third *client) (exclusive bool)
 		r.judge(outage, false, forgotten)
 	case believes && overtaken:
 		r.judge(outage, false, unnoticedExpiry)
-	case !believes && (!overtaken || withinTTL || took > r.TTL/4):
+	case !believes && !overtaken:
+		r.remark(outage, "After the fault, nobody had the lock. Either the servers were not back yet, or the holder's "+
+			"check failed on an old connection and needs a retry.")
+	case !believes && (withinTTL || took > r.TTL/4):
 		r.remark(outage, "The holder lost the lock and knew it, but its lease may have been over. To see whether the "+
 			"servers forget a lock, use --ttl %v.", max(4*took, 2*r.TTL).Truncate(time.Second)+time.Second)
 	default:

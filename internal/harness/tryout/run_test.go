@@ -67,7 +67,7 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"falls-back", "100ms", "unguarded outage", "", notExclusiveAgain},
 		{"no-release", "100ms", "handover unguarded", "", notReleased},
 		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "lasts 1[12]s or more"},
-		{"no-reconnect", "100ms 200ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
+		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
 	} {
 		t.Run(c.flaws+"/"+c.fault, func(t *testing.T) {
 			for seed := range uint64(5) {
