@@ -138,7 +138,7 @@ func (t *lockTrial) conclude(answers []tryout.Answer, complete bool) int {
 		}
 		required = append(required, fmt.Sprintf("%s (%s)", a.Name, a.Word()))
 	}
-	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "nothing") }
-	verdict.explain("required: %s; not required, and no: %s", list(required), list(others))
+	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+	verdict.explain("required: %s; other questions answered with no: %s", list(required), list(others))
 	return campaign.WorstExit(codes)
 }

@@ -106,6 +106,9 @@ func (d *fakeDriver) answer() *driver.Answer {
 		if time.Since(d.asked).Milliseconds() < d.request.BusyMs {
 			return nil
 		}
+		if d.has("stale-check") && time.Since(d.downUntil) < ttl*3/2 {
+			return &driver.Answer{Error: "connection reset"}
+		}
 		if d.has("asks-server") {
 			return &driver.Answer{Held: new(d.owns())}
 		}

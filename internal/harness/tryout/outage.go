@@ -48,7 +48,7 @@ func (r *run) renewAgain(holder, waiter *client) {
 	}
 }
 
-// demandAllFaults lets no fault that was passed hide one that was not judged.
+// demandAllFaults withdraws a yes for outage unless every fault command has had one, and the lock always came back.
 func (r *run) demandAllFaults() {
 	if r.answer(recovery).No > 0 {
 		r.answer(outage).add(Answer{void: true, Remark: "The run has ended early, because the lock did not come back."})

@@ -61,7 +61,7 @@ func (a *Answer) add(seen Answer) {
 // What each no means, and what to do about it.
 const (
 	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always happens, " +
-		"the lock is local to a process, or all processes use one owner ID. Otherwise it is not tested and taken in " +
+		"the lock is local to a process, or all processes use one owner ID. Otherwise checking and taking it are not " +
 		"one atomic step, or its lease is far shorter than --ttl."
 	unnoticedExpiry = "The lock passed on, and its running holder did not notice. A holder must count its lease on its " +
 		"own clock, from the sending of the last renewal that succeeded, and stop when that time is over."

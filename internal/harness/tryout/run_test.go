@@ -65,6 +65,7 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"waiters-stay", "100ms", "crash unguarded", "", "(?s)is killed.*unlocks.*place in its queue"},
 		{"forgets backs-off", "100ms", "unguarded outage", "", forgotten},
 		{"falls-back", "100ms", "unguarded outage", "", notExclusiveAgain},
+		{"stale-check", "100ms", "unguarded", "outage", "failed on an old connection"},
 		{"no-release", "100ms", "handover unguarded", "", notReleased},
 		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "lasts 1[12]s or more"},
 		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
