@@ -11,6 +11,9 @@
 // matters, and only needs to know that something was lost. A queue that kept growing while a member was away would
 // flood it with stale messages on its return.
 //
+// A link also dials again if its member does not answer Raft's pings (link_silence.go), because a proxy may accept
+// bytes that it never delivers.
+//
 // The receiving half (incoming.go) decodes what has arrived and delivers it in one batch. Delivery blocks while the
 // node is busy. Then the sender's socket fills up, and after it the sender's queue, which is where drops are counted.
 //

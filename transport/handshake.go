@@ -19,7 +19,8 @@ import (
 // A side that receives a hello in another version of the protocol sends its verdict at once. So that it can be read, no
 // version may change the frame or the beginning of the hello.
 
-// handshakeTimeout bounds the handshake.
+// handshakeTimeout bounds the wait for each frame of the handshake, unless PeersConfig.Patience is longer. The first
+// one includes the handshake of TLS.
 const handshakeTimeout = 5 * time.Second
 
 // maxVerdict bounds the reason of a refusal, in bytes, as it is sent and as it is logged.
@@ -43,6 +44,18 @@ type handshake struct {
 	connection net.Conn
 	frames     *wire.FrameReader
 	judge      func(wire.Hello) error
+	patience   time.Duration // PeersConfig.Patience
+}
+
+func (g *handshake) extendDeadline() error {
+	return g.connection.SetDeadline(time.Now().Add(max(handshakeTimeout, g.patience)))
+}
+
+func (g *handshake) readFrame() ([]byte, error) {
+	if err := g.extendDeadline(); err != nil {
+		return nil, err
+	}
+	return g.frames.Next()
 }
 
 // dial runs the dialler's side.
@@ -57,7 +70,7 @@ func (g *handshake) dial(own wire.Hello) (wire.Hello, error) {
 	if err != nil {
 		return wire.Hello{}, err
 	}
-	theirs, err := g.frames.Next()
+	theirs, err := g.readFrame()
 	if err != nil {
 		return wire.Hello{}, fmt.Errorf("verdict: %w", err)
 	}
@@ -83,7 +96,7 @@ func (g *handshake) accept(own func(to wire.Hello) wire.Hello) (wire.Hello, erro
 	if err := g.writeVerdict(g.judge(other)); err != nil {
 		return other, err
 	}
-	theirs, err := g.frames.Next()
+	theirs, err := g.readFrame()
 	if err != nil {
 		return other, fmt.Errorf("verdict: %w", err)
 	}
@@ -108,7 +121,7 @@ func (g *handshake) writeHello(hello wire.Hello) error {
 }
 
 func (g *handshake) readHello() (wire.Hello, error) {
-	payload, err := g.frames.Next()
+	payload, err := g.readFrame()
 	if err != nil {
 		return wire.Hello{}, fmt.Errorf("hello: %w", err)
 	}
@@ -133,6 +146,9 @@ func (g *handshake) writeVerdict(verdict error) error {
 }
 
 func (g *handshake) writeFrame(payload []byte) error {
+	if err := g.extendDeadline(); err != nil {
+		return err
+	}
 	_, err := g.connection.Write(wire.AppendFrame(nil, payload))
 	return err
 }

@@ -117,6 +117,12 @@ func (p *Peers) replaceInbound(hello wire.Hello, connection net.Conn, arrival ui
 	return true
 }
 
+func (p *Peers) hasInbound(member raft.ID) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.inbound[member].connection != nil
+}
+
 // inbound is the connection on which a member sends.
 type inbound struct {
 	connection net.Conn // nil: closed
@@ -143,17 +149,18 @@ func (in *incoming) Read(p []byte) (int, error) {
 
 func (in *incoming) deliver() {
 	if len(in.batch) > 0 {
+		if l := in.peers.link(in.member); l != nil {
+			l.silence.noteReceived(in.batch)
+		}
 		in.peers.config.Deliver(in.batch)
 		in.batch = nil
 	}
 }
 
 func (in *incoming) handshake() (wire.Hello, error) {
-	if err := in.connection.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return wire.Hello{}, err
-	}
-	g := handshake{connection: in.connection, frames: in.frames, judge: in.peers.config.Judge}
-	hello, err := g.accept(func(other wire.Hello) wire.Hello { return in.peers.config.Hello(other.From) })
+	config := &in.peers.config
+	g := handshake{connection: in.connection, frames: in.frames, judge: config.Judge, patience: config.Patience}
+	hello, err := g.accept(func(other wire.Hello) wire.Hello { return config.Hello(other.From) })
 	if err != nil {
 		return hello, err
 	}

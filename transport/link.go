@@ -2,9 +2,9 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -38,6 +38,7 @@ type link struct {
 	hangUp  context.CancelFunc
 	wake    chan struct{} // the queue is not empty
 	redial  chan struct{} // dial at once: the member has just connected to this one
+	silence silence
 
 	mutex      sync.Mutex
 	address    string // the member's configured address
@@ -67,6 +68,15 @@ func (c *outgoingConnection) extendDeadline() error {
 	return c.SetWriteDeadline(c.deadline)
 }
 
+// abort closes the connection without the closing alert of TLS, which would wait for seconds if the socket is full.
+func (c *outgoingConnection) abort() {
+	connection := c.Conn
+	if secure, is := connection.(*tls.Conn); is {
+		connection = secure.NetConn()
+	}
+	_ = connection.Close() // it may be closed already
+}
+
 func newLink(peers *Peers, member raft.ID, address string) *link {
 	l := &link{
 		peers: peers, member: member, address: address, dialled: address,
@@ -80,6 +90,7 @@ func (l *link) add(envelope raft.Envelope) {
 	size := payloadSize(envelope.Message)
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	l.silence.noteSent(envelope.Message)
 	switch {
 	case !l.connected:
 		l.counts.Dropped++
@@ -211,6 +222,7 @@ func (l *link) connect() (connected bool, err error) {
 		l.peers.config.Reached(l.member, l.dialledAddress())
 	}
 	err = l.send(&outgoingConnection{Conn: connection, writeTimeout: writeTimeout, supports: other.Supports})
+	l.silence.noteEnd(err)
 	l.setConnected(false)
 	l.peers.config.Lost(l.member)
 	return true, err
@@ -219,15 +231,13 @@ func (l *link) connect() (connected bool, err error) {
 // handshake introduces this member, and returns the other one's hello.
 func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error) {
 	config := &l.peers.config
-	if err := connection.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return wire.Hello{}, err
-	}
-	g := handshake{connection: connection, frames: wire.NewFrameReader(connection), judge: func(other wire.Hello) error {
+	g := handshake{connection: connection, frames: wire.NewFrameReader(connection), patience: config.Patience}
+	g.judge = func(other wire.Hello) error {
 		if other.From != l.member {
 			return fmt.Errorf("member %d answers at %s, where member %d should", other.From, l.dialledAddress(), l.member)
 		}
 		return config.Judge(other)
-	}}
+	}
 	other, err := g.dial(own)
 	if refused := new(Refused); errors.As(err, &refused) {
 		l.peers.refusals.Add(1)
@@ -243,7 +253,14 @@ func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error
 
 // send writes queued messages until the connection ends.
 func (l *link) send(to *outgoingConnection) error {
-	ended := l.watch(to)
+	l.silence.unanswered.Store(0)
+	ended, watching := make(chan error, 1), sync.WaitGroup{}
+	watching.Go(func() {
+		ended <- l.watch(to)
+		to.abort() // a write that is blocked returns
+	})
+	defer watching.Wait()
+	defer to.abort()
 	var batch []raft.Envelope
 	var b buffers
 	for {
@@ -253,7 +270,9 @@ func (l *link) send(to *outgoingConnection) error {
 		case <-l.wake:
 		}
 		batch = l.take(batch)
-		if err := l.writeBatch(to, batch, &b); err != nil {
+		if err := l.writeBatch(to, batch, &b); errors.Is(err, net.ErrClosed) {
+			return <-ended
+		} else if err != nil {
 			return err
 		}
 		clear(batch)
@@ -285,22 +304,6 @@ func (l *link) writeBatch(to *outgoingConnection, batch []raft.Envelope, b *buff
 		*b = buffers{} // don't hold the memory of a burst for ever
 	}
 	return nil
-}
-
-// watch reports the end of the connection. The other member never sends on it, so a read returns only when it ends.
-func (l *link) watch(connection net.Conn) <-chan error {
-	ended := make(chan error, 1)
-	l.peers.running.Go(func() {
-		_, err := connection.Read(make([]byte, 1))
-		switch err {
-		case nil:
-			err = errors.New("it sent data on a connection on which it may only receive")
-		case io.EOF:
-			err = errors.New("it closed the connection")
-		}
-		ended <- err
-	})
-	return ended
 }
 
 // write fails if the member takes nothing for writeTimeout. Slow progress, over a thin link, may take as long as it

@@ -69,7 +69,7 @@ func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	writeTimeout := setAckTimeout(connection, l.peers.config.Patience)
+	writeTimeout := setAckTimeout(connection, l.writeTimeout())
 	connection = socket.Raw(connection)
 	config := l.peers.config.TLS
 	if l.peers.config.DialTLS != nil {

@@ -52,7 +52,9 @@ type PeersConfig struct {
 	// Closed is called when the connection on which a member sends has ended, unless the member replaced it by a new
 	// one. It may block for a moment.
 	Closed func(raft.ID)
-	// Patience is how long written data may stay unacknowledged before a connection is closed. It must be positive.
+	// Patience is how long written data may stay unacknowledged before a connection is closed. A connection is also
+	// closed if a raft.Ping gets no answer for about twice as long. Both limits grow on a link that exceeds them again
+	// and again. Patience must be positive.
 	Patience time.Duration
 	Logger   *slog.Logger
 }

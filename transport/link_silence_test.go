@@ -1,0 +1,191 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/bubble"
+	"lockd/internal/product/socket"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/wire"
+)
+
+const silenceTestPatience = 1200 * time.Millisecond
+
+// pinger is a member that pings the other one each second, and answers pings and chunks. It dials through a proxy.
+type pinger struct {
+	*bubble.Host
+	peers atomic.Pointer[Peers]
+	id    raft.ID
+
+	dials       atomic.Int32
+	silentUpTo  atomic.Int32 // connections up to this dial deliver nothing
+	rate        atomic.Int64 // bytes in a second; zero: no limit
+	pongs, data atomic.Int64
+}
+
+func (p *pinger) Dial(ctx context.Context, address string) (net.Conn, error) {
+	connection, err := p.Host.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return &proxied{Conn: connection, by: p, dial: p.dials.Add(1)}, nil
+}
+
+type proxied struct {
+	net.Conn
+	by   *pinger
+	dial int32
+
+	mutex    sync.Mutex
+	deadline time.Time
+}
+
+func (c *proxied) SetWriteDeadline(at time.Time) error {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.deadline = at
+	return nil
+}
+
+func (c *proxied) Write(data []byte) (int, error) {
+	if c.dial <= c.by.silentUpTo.Load() {
+		return len(data), nil
+	}
+	if rate := c.by.rate.Load(); rate > 0 {
+		<-time.After(time.Duration(len(data)) * time.Second / time.Duration(rate))
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if !c.deadline.IsZero() && time.Now().After(c.deadline) {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return c.Conn.Write(data)
+}
+
+func (p *pinger) send(message raft.Message) {
+	p.peers.Load().Send([]raft.Envelope{{From: p.id, To: 3 - p.id, Message: message}})
+}
+
+func (p *pinger) deliver(envelopes []raft.Envelope) {
+	for _, e := range envelopes {
+		switch m := e.Message.(type) {
+		case *raft.Ping:
+			p.send(&raft.Pong{})
+		case *raft.Pong:
+			p.pongs.Add(1)
+		case *raft.Chunk:
+			p.data.Add(int64(len(m.Data)))
+			p.send(&raft.ChunkReceived{})
+		}
+	}
+}
+
+func startPingers(t *testing.T, supports lockfsm.Version, delay time.Duration) (a, b *pinger) {
+	network, addresses := new(bubble.Network), map[raft.ID]string{1: "10.0.0.1:1", 2: "10.0.0.2:1"}
+	a, b = &pinger{id: 1, Host: network.Host("10.0.0.1")}, &pinger{id: 2, Host: network.Host("10.0.0.2")}
+	a.Delay(b.Host, delay)
+	b.Delay(a.Host, delay)
+	for _, p := range []*pinger{a, b} {
+		listener, err := p.Listen(addresses[p.id])
+		require.NoError(t, err)
+		peers := NewPeers(PeersConfig{
+			Self: p.id, Listener: socket.Simulated{Listener: listener, Network: p}, Addresses: addresses,
+			Patience: silenceTestPatience, Supports: supports, Logger: slog.New(slog.DiscardHandler),
+			Hello: func(to raft.ID) wire.Hello { return wire.Hello{From: p.id, To: to, Supports: supports} },
+			Judge: func(wire.Hello) error { return nil }, Deliver: p.deliver, Lost: func(raft.ID) {}, Closed: func(raft.ID) {},
+		})
+		p.peers.Store(peers)
+		t.Cleanup(func() { require.NoError(t, peers.Close()) })
+	}
+	return a, b
+}
+
+// pingFor lets seconds of virtual time pass, in each of which the members ping and send a heartbeat.
+func pingFor(seconds int, pingers ...*pinger) {
+	for range seconds {
+		for _, p := range pingers {
+			p.send(&raft.Ping{})
+			p.send(&raft.Append{})
+		}
+		<-time.After(time.Second)
+	}
+}
+
+func TestASilentLinkIsDialledAgain(t *testing.T) {
+	for _, both := range []bool{false, true} {
+		t.Run(fmt.Sprint("both directions: ", both), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := startPingers(t, lockfsm.Newest, 0)
+				for range 4 { // each time as soon as the first
+					pingFor(15, a, b)
+					a.silentUpTo.Store(a.dials.Load())
+					if both {
+						b.silentUpTo.Store(b.dials.Load())
+					}
+					before := a.pongs.Load()
+					pingFor(5, a, b)
+					require.Greater(t, a.pongs.Load(), before)
+				}
+			})
+		})
+	}
+}
+
+func TestALinkThatWorksIsKept(t *testing.T) {
+	for name, c := range map[string]struct {
+		supports lockfsm.Version
+		delay    time.Duration
+	}{
+		"near": {lockfsm.Newest, 0}, "far": {lockfsm.Newest, 800 * time.Millisecond},
+		"a version without pings": {lockfsm.Oldest, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := startPingers(t, c.supports, c.delay)
+				pingFor(10, a, b)
+				dials := a.dials.Load()
+				require.True(t, a.peers.Load().Statistics()[0].Connected)
+				pingFor(60, a, b)
+				pingFor(60) // nobody asks, so nobody has to answer
+				require.Equal(t, dials, a.dials.Load())
+			})
+		})
+	}
+}
+
+// The snapshot keeps Pings and Pongs waiting for much longer than the timeouts.
+func TestASnapshotGetsThroughAThinLink(t *testing.T) {
+	const chunk, chunks = 256 << 10, 32
+	for rate, redials := range map[int64]int32{256 << 10: 0, 8 << 10: 12} {
+		t.Run(fmt.Sprint(rate, " bytes a second"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := startPingers(t, lockfsm.Newest, 0)
+				pingFor(5, a, b)
+				a.rate.Store(rate)
+				dials := a.dials.Load() + b.dials.Load()
+				for began, sentAt := time.Now(), int32(0); b.data.Load() < chunks*chunk; pingFor(1, a, b) {
+					require.Less(t, time.Since(began), 2*time.Duration(chunks*chunk/rate)*time.Second)
+					if a.peers.Load().Statistics()[0].Connected && a.dials.Load() != sentAt {
+						sentAt = a.dials.Load()
+						for range chunks - b.data.Load()/chunk {
+							a.send(&raft.Chunk{Data: make([]byte, chunk)})
+						}
+					}
+				}
+				require.LessOrEqual(t, a.dials.Load()+b.dials.Load()-dials, redials)
+			})
+		})
+	}
+}
