@@ -245,6 +245,9 @@ func (c *cluster) query(request server.Request) server.Answer {
 	case server.ChangeMembers:
 		return server.MembersChanged{Membership: raft.Membership{Learners: r.Add}}
 	case server.Transfer:
+		if r.To > raft.ID(len(c.members)) {
+			return server.Refusal{Reason: server.Unknown, Detail: "no other member was seen to take over in time"}
+		}
 		return server.Transferred{Leader: r.To}
 	}
 	return server.Refusal{Reason: server.Invalid}

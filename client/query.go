@@ -51,10 +51,16 @@ func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.Ses
 	return query[server.SessionsListed](ctx, c, "sessions", "", page)
 }
 
+// transferTimeout replaces attemptTimeout for a transfer, which takes distant members longer and gets no second attempt.
+const transferTimeout = time.Minute
+
 // Transfer transfers leadership to the member whose ID is to, or to the most suitable member if to is zero. It returns
-// the ID of the new leader.
+// the ID of the new leader. A member that does not answer the leader is refused. Writes pause during a transfer, so one
+// that may have begun is not retried: the error then matches ErrUnknownOutcome.
 func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
-	answer, err := c.ask(ctx, "transfer-leader", "", &lockdv1.TransferLeaderRequest{To: to})
+	request := &lockdv1.TransferLeaderRequest{To: to}
+	u := &unaryCall{client: c, operation: "transfer-leader", try: invoking(request), timeout: transferTimeout, unrepeatable: true}
+	answer, err := u.run(ctx)
 	transferred, err := as[server.Transferred]("transfer-leader", answer, err)
 	return uint64(transferred.Leader), err
 }

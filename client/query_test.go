@@ -214,3 +214,13 @@ func TestSimultaneousCallsShareFrames(t *testing.T) {
 	require.Len(t, l.streams[0].take(), 1)
 	require.Empty(t, l.streams[0].take())
 }
+
+// Writes pause during each attempt, so a client that tried again and again would cost holders their locks.
+func TestAFailedTransferIsNotRepeated(t *testing.T) {
+	c := newCluster(t, 3)
+	c.lead(2)
+	_, err := c.client().Transfer(within(t), 9)
+	require.ErrorIs(t, err, ErrUnknownOutcome)
+	require.ErrorContains(t, err, "no other member was seen to take over")
+	require.Equal(t, []server.Request{server.Transfer{To: 9}}, c.commands)
+}

@@ -33,9 +33,11 @@ type unaryCall struct {
 	subject       string
 	try           try
 	timeout       time.Duration // for one attempt
+	unrepeatable  bool          // the call ends with the first attempt that may have been executed
 	misses        int           // failed attempts since the last hint
 	hints         int           // followed hints to a leader
 	maybeExecuted bool          // an attempt may have been executed, or may still be
+	failure       string        // why the outcome of the latest attempt is unknown, if it is
 
 	shown           string // the credential when the latest attempt began
 	reauthenticated bool   // the call was repeated with another identity
@@ -56,6 +58,9 @@ func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 		answer, done, err := u.once(ctx, at)
 		if done || err != nil {
 			return answer, err
+		}
+		if u.unrepeatable && u.maybeExecuted && !hasEnded(ctx) {
+			return nil, about(u.operation, u.subject, fmt.Errorf("%w: %s", ErrUnknownOutcome, u.failure))
 		}
 		if err := u.pause(ctx); err != nil {
 			return nil, err
@@ -78,7 +83,7 @@ func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, d
 		} else { // the caller's context has ended
 			u.client.recentErrors.addSilence(at.address)
 		}
-		u.maybeExecuted = u.maybeExecuted || sent
+		u.maybeExecuted, u.failure = u.maybeExecuted || sent, fmt.Sprint(err)
 		u.tryNextEndpoint(at)
 		return nil, false, nil
 	}
@@ -119,7 +124,7 @@ func (u *unaryCall) refused(ctx context.Context, at *link, refusal server.Refusa
 	case server.NotLeader, server.Stopping:
 		u.follow(at, leader)
 	case server.Unknown:
-		u.maybeExecuted = true
+		u.maybeExecuted, u.failure = true, refusal.Detail
 		u.follow(at, leader)
 	case server.Overloaded:
 		u.misses++

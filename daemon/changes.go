@@ -12,6 +12,7 @@ type leadership struct {
 	term   raft.Term
 	role   raft.Role
 	leader raft.ID
+	target raft.ID // of this member's transfer
 }
 
 // rejections are the messages that were dropped because no correct member sends them, as last logged.
@@ -20,10 +21,12 @@ type rejections struct {
 	next  time.Duration // when to log again: a faulty member may send thousands in a second
 }
 
-// noteLeadership logs each change of the leader, and tells those that wait for one.
+// noteLeadership logs each change of the leader and each transfer with its reason, and tells those that wait for a
+// leader.
 func (l *loop) noteLeadership() {
 	node := l.server.Node()
-	now := leadership{node.Term(), node.Role(), node.Leader()}
+	target, reason := node.LeaderChange()
+	now := leadership{node.Term(), node.Role(), node.Leader(), target}
 	if now == l.leadership {
 		return
 	}
@@ -32,16 +35,34 @@ func (l *loop) noteLeadership() {
 	if before.leader != now.leader {
 		l.routeClients()
 	}
-	switch {
+	switch term, same := uint64(now.term), now.leader == before.leader && now.term == before.term; {
 	case now.leader == 0:
 		if before.leader != 0 {
-			l.logger.Info("leader lost", "term", uint64(now.term), "before", uint64(before.leader))
+			l.logger.Info("leader lost", "term", term, "before", uint64(before.leader), "reason", reason)
 		}
-	case now.role == raft.Leader:
-		l.logger.Info("became leader", "term", uint64(now.term))
-	case now.leader != before.leader || now.term != before.term:
-		l.logger.Info("became follower", "term", uint64(now.term), "leader", uint64(now.leader))
+	case !same && now.role == raft.Leader:
+		l.logger.Info("became leader", "term", term, "reason", reason)
+	case !same:
+		l.logger.Info("became follower", "term", term, "leader", uint64(now.leader), "reason", reason)
+	case before.target != 0:
+		l.logger.Warn("the transfer of leadership has failed", "term", term, "to", uint64(before.target))
 	}
+	if now.target != 0 {
+		l.logger.Info("transferring leadership", "term", uint64(now.term), "to", uint64(now.target), "reason", l.transferReason(reason))
+	}
+}
+
+// transferReason returns why this member hands over. Raft gives its own reasons, but does not know the server's.
+func (l *loop) transferReason(ofRaft string) string {
+	switch {
+	case l.stopping:
+		return "the leader is shutting down"
+	case l.lacksRules:
+		return "the leader lacks the access rules"
+	case l.server.Node().Status().Full:
+		return "the leader's disk is full"
+	}
+	return ofRaft
 }
 
 // routeClients tells the service for clients whether their calls would be served, and where to relay them.

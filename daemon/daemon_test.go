@@ -348,7 +348,9 @@ func TestAnotherMemberServesWhenTheLeaderIsStopped(t *testing.T) {
 	c.StopMember(leader)
 	// The old leader may learn of the election and hear the new leader in the same turn.
 	require.Regexp(t, "leader lost|became follower", c.Logs[leader].String(), "it did not end before another had taken over")
+	require.Regexp(t, `transferring leadership.*reason="the leader is shutting down"`, c.Logs[leader].String())
 	require.Greater(t, c.acquire("b", session, 2), before)
+	require.Regexp(t, `became leader.*reason="the leader handed over"`, c.Logs[c.leader()].String())
 	t.Logf("the next grant came %v after the order to stop", time.Since(began))
 
 	c.start(leader)

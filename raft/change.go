@@ -18,9 +18,9 @@ var (
 	ErrKnownMember = errors.New("raft: a node of that number belongs to the cluster already")
 	ErrNotInside   = errors.New("raft: no such node belongs to the cluster")
 	ErrNoLearner   = errors.New("raft: no node of that number is a learner")
-	// ErrQuiet means that the leader has not recently heard from a quorum of the new membership. After such a change
-	// the cluster could not commit anything, perhaps permanently.
-	ErrQuiet       = errors.New("raft: too few of those that would vote have been heard lately")
+	// ErrQuiet means that the new membership has no quorum that has recently answered the leader and stores entries.
+	// After such a change the cluster could not commit anything, perhaps permanently.
+	ErrQuiet       = errors.New("raft: too few of those that would vote have been heard lately, and keep up with the log")
 	ErrNobodyVotes = errors.New("raft: nobody would be left to vote")
 	ErrTooMany     = errors.New("raft: the cluster has as many nodes as it may have")
 	// ErrNoNode means that a node to be added can't be stored in the log: its ID is zero or its address is too long.
@@ -144,7 +144,7 @@ func (n *Node) rebuildPeers() {
 			continue
 		}
 		p := peer{id: member.ID, incarnation: member.Incarnation, next: n.log.last() + 1, heard: n.now, flow: newFlow(&n.config)}
-		p.acknowledged = n.recallAcknowledgement(member)
+		p.progressed, p.acknowledged = n.now, n.recallAcknowledgement(member)
 		for i := range before {
 			if before[i].id == member.ID && before[i].incarnation == member.Incarnation {
 				p = before[i]
@@ -171,7 +171,7 @@ func (n *Node) advanceMembershipChange() {
 	case m.joint():
 		n.appendMembership(Membership{Members: m.Members, Learners: m.Learners})
 	case n.removed() && n.lead.transfer == nil:
-		n.lead.transfer = &transfer{to: n.transferTarget(), due: n.now + n.ElectionTime()}
+		n.startTransfer(n.transferTarget(), reasonRemoved)
 	}
 }
 

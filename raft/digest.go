@@ -282,6 +282,7 @@ func (d *digest) peer(n *Node, p *peer) {
 	d.flow(&p.flow)
 	d.flag(n.recentlyActive(p))
 	d.flag(p.answered)
+	d.flag(n.stuck(p))
 	d.flag(p.diskFull)
 	d.flag(n.inTransferBackoff(p))
 	d.number(p.round)

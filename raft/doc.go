@@ -50,7 +50,7 @@
 //     entries, a leader hands over.
 //   - Links are measured at least once in two Config.MeasureInterval. Up to Config.MaxElectionTimeout, the election
 //     timeout is at least the round trip to any voter, and Node.ElectionTime two fsyncs more. Neither grows beyond ten
-//     times the longest round trip and fsync.
+//     times the longest round trip and fsync. A pause of a member that the quorum does not need is no round trip.
 //
 // # How it works
 //
@@ -60,7 +60,8 @@
 // does not disturb the others when it returns. Voters that hear from a leader ignore candidates (§4.2.3), and a leader
 // that does not hear from a majority steps down (§6.2). None of these can be disabled, because each covers a case that
 // another leaves open. The election timeout adapts to the round-trip times that members measure. The time that an
-// election may take also adapts to the fsync latency of their disks (measure.go).
+// election may take also adapts to the fsync latency of their disks (measure.go). A late answer counts only if the next
+// one is late too (measure_pause.go).
 //
 // Replication (leader.go, follower.go, peer.go) is pipelined: a leader sends new entries without waiting for replies,
 // within a window for each follower that shrinks when replies are late (flow.go). After a mismatch or a lost message,

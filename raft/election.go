@@ -39,7 +39,7 @@ func (n *Node) leaderConnectionClosed(member ID) {
 	if n.role != Follower || n.leader != member || member == 0 {
 		return
 	}
-	n.leader = 0
+	n.leader, n.reason = 0, reasonClosed
 	n.timerStart = max(n.now, n.mayVoteFrom())
 	n.randomizedTimeout = time.Duration(n.config.Random.Uint64() % uint64(max(2*n.config.Heartbeat, n.measured.roundTrip)))
 }
@@ -187,6 +187,7 @@ func (n *Node) onVoteReply(from ID, m *VoteReply) {
 // that leader, and would refuse a pre-vote.
 func (n *Node) onTimeoutNow(from ID) {
 	if n.role == Follower && n.leader == from && n.mayCampaign() {
+		n.reason = reasonHandedOver
 		n.campaign(true)
 	}
 }

@@ -116,6 +116,7 @@ func (n *Node) tickHeartbeat() {
 	}
 	n.transferFromStalledDisk()
 	if n.now-time.Duration(n.quorumValue((*Node).heardOf)) >= n.ElectionTimeout() {
+		n.reason = reasonNoQuorum
 		n.stepDown(n.term)
 	}
 }
@@ -214,6 +215,11 @@ func (n *Node) advanceCommit() {
 		return
 	}
 	n.lead.uncommitted -= cost(n.log.slice(n.commit+1, index))
+	for i := range n.lead.peers {
+		if p := &n.lead.peers[i]; p.match >= n.commit {
+			p.progressed = n.now
+		}
+	}
 	n.commitTo(index)
 	n.noteUnneeded()
 	n.advanceMembershipChange()
@@ -247,12 +253,19 @@ func (n *Node) heardOf(id ID) uint64 {
 }
 
 // answeredOf is heardOf for a voter that has answered this leader, and zero for others: a member that an earlier leader
-// added may be gone.
+// added may be gone. It is also zero for one that is stuck.
 func (n *Node) answeredOf(id ID) uint64 {
-	if id != n.id && !n.lead.peer(id).answered {
+	if p := n.lead.peer(id); p != nil && (!p.answered || n.stuck(p)) {
 		return 0
 	}
 	return n.heardOf(id)
+}
+
+// stuck reports whether a follower stores no entries, although it may answer heartbeats: its disk is full or hangs, or
+// it waits for a snapshot. A learner that has not begun to store entries is only behind: see Change.Promote.
+func (n *Node) stuck(p *peer) bool {
+	expected := p.match < n.commit && (p.catchUp == nil || p.mode == streaming)
+	return p.diskFull || expected && n.now-p.progressed >= n.ElectionTime()
 }
 
 // roundOf is the last round that a voter has confirmed.

@@ -48,6 +48,7 @@ type measuredLink struct {
 	member        ID
 	roundTrips    samples
 	answered      time.Duration // when it last answered
+	repeated      time.Duration // when a Ping to it was last repeated: see measureTrip
 	sync          time.Duration // how long its disk takes, as it said
 	reportedTrips []RoundTrip   // of its own links, as it said
 	budget        int64         // its Config.Budget, as it last said
@@ -71,6 +72,9 @@ func (s *samples) add(took time.Duration) {
 
 // median is zero if there are no samples.
 func (s *samples) median() time.Duration { return s.middle }
+
+// latest must not be called without samples.
+func (s *samples) latest() time.Duration { return s.last[(s.count-1)%len(s.last)] }
 
 // ElectionTimeout returns how long a leader may be silent before other members campaign. It is Config.ElectionTimeout,
 // or up to Config.MaxElectionTimeout if links are slow.
@@ -96,10 +100,17 @@ func (n *Node) ping() {
 	n.updateBudget() // the membership may have changed
 	for _, m := range n.members().All() {
 		if m.ID != n.id {
-			n.outbox = append(n.outbox, n.envelope(m.ID, &Ping{Term: n.term, Sent: n.now}))
+			n.sendPing(m.ID)
 		}
 	}
+	if n.leader != 0 && n.leader != n.id && n.members().find(n.leader) == nil {
+		n.sendPing(n.leader) // the answer is not measured, but it shows the transport that this link works
+	}
 	n.updateTimeouts()
+}
+
+func (n *Node) sendPing(to ID) {
+	n.outbox = append(n.outbox, n.envelope(to, &Ping{Term: n.term, Sent: n.now}))
 }
 
 // onPing answers at once, whatever the disk is doing.
@@ -118,7 +129,7 @@ func (n *Node) onPong(from ID, m *Pong) {
 		return // to an earlier process, or after a long pause of this one
 	}
 	l := n.measured.link(from)
-	l.roundTrips.add(n.now - m.Sent)
+	n.measureTrip(l, m.Sent)
 	l.answered, l.sync, l.reportedTrips = n.now, m.Sync, m.RoundTrips
 	l.budget = int64(m.Budget)
 	n.updateBudget()

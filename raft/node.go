@@ -22,6 +22,7 @@ type Node struct {
 	role              Role
 	leader            ID            // of this term; zero: not known
 	leaderHeard       time.Duration // when the leader was last heard
+	reason            string        // see LeaderChange
 	randomizedTimeout time.Duration // how long the member waits for a leader, drawn anew each time
 	timerStart        time.Duration // when that wait began
 	// Before both times have passed, the member neither votes nor campaigns: see mayVoteFrom.
@@ -66,7 +67,7 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 	n.memberships = findMemberships(&n.log)
 	n.commit, n.applied = stored.Snapshot.Index, stored.Snapshot.Index
 	n.disk.stable, n.disk.unsaved, n.disk.covered = n.log.last(), n.log.last()+1, n.commit
-	n.role = Follower
+	n.role, n.reason = Follower, reasonStart
 	n.measured.lastPing = now - config.MeasureInterval
 	n.updateTimeouts()
 	n.updateBudget()
@@ -136,7 +137,15 @@ func (n *Node) timeout() {
 	switch {
 	case n.role == Leader:
 		n.tickHeartbeat()
-	case n.now < n.electionDeadline():
+	case n.now >= n.electionDeadline():
+		n.noteLeaderLost(reasonSilence)
+		n.electionTimedOut()
+	}
+}
+
+// electionTimedOut acts when the wait for a leader is over.
+func (n *Node) electionTimedOut() {
+	switch {
 	case n.lostVote != nil:
 		n.queryTerms()
 	case n.mayCampaign():
@@ -244,6 +253,7 @@ func (n *Node) receive(envelope Envelope) {
 	}
 	term := message.term()
 	if term > n.term {
+		n.noteLaterTerm(message)
 		n.stepDown(term)
 	}
 	if term < n.term {

@@ -495,3 +495,44 @@ func TestASilentLearnerHoldsNothingUp(t *testing.T) {
 	require.False(t, s.Followers()[0].Active)
 	require.Equal(t, 1, s.lead.peer(2).catchUp.round)
 }
+
+// A member that answers heartbeats may still store nothing. If a change made it necessary for the majority, nothing
+// could be committed, not even a change that takes the first one back.
+func TestAChangeNeedsVotersThatStoreEntries(t *testing.T) {
+	for name, sicken := range map[string]func(*solo){
+		"its disk is full": func(s *solo) { s.hear(3, &Appended{Term: s.Term(), Match: s.committed(), Full: true}) },
+		"its disk hangs": func(s *solo) {
+			stored := s.committed()
+			s.appended(3, stored)
+			s.propose("command")
+			s.saved()
+			for range 3 {
+				s.appended(2, stored+1)
+				s.wait(testTimeout / 2)
+				s.appended(3, stored)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := established(t, 3)
+			sicken(s)
+			s.refusesChange(Change{Remove: []ID{2}}, ErrQuiet)
+			s.change(Change{Remove: []ID{3}})
+		})
+	}
+}
+
+// In a cluster that has been idle, a follower is not stuck just because another one has stored a new entry first.
+func TestAFollowerThatLacksOnlyANewEntryIsNotStuck(t *testing.T) {
+	s := established(t, 3)
+	stored := s.committed()
+	for range 4 {
+		s.wait(testTimeout / 2)
+		s.appended(2, stored)
+		s.appended(3, stored)
+	}
+	s.propose("command")
+	s.saved()
+	s.appended(2, stored+1)
+	s.change(Change{Remove: []ID{2}})
+}

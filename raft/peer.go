@@ -44,6 +44,7 @@ type peer struct {
 	resting    bool          // the last Drain has held entries back from it
 
 	heard                time.Duration // when it last answered; at first, when this leader was elected
+	progressed           time.Duration // when its match last rose, or it last had all committed entries
 	answered             bool          // it has answered this leader
 	diskFull             bool          // as it last said
 	transferBackoffUntil time.Duration // until then no transfer to it: it was told to campaign and did not win
@@ -67,6 +68,9 @@ type peer struct {
 // advance records up to where a follower's log matches, and tells whether that is news.
 func (p *peer) advance(match Index, round uint64, now time.Duration, c *Config) bool {
 	news := match > p.match
+	if news {
+		p.progressed = now
+	}
 	p.match = max(p.match, match)
 	p.next = max(p.next, p.match+1)
 	switch {

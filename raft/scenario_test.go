@@ -42,6 +42,7 @@ type host struct {
 	writing     []Record
 	delay       time.Duration // the time that its disk needs for a record
 	busy        time.Duration // until then, its disk is busy
+	pausedUntil time.Duration // until then, its inputs wait
 	known       Status
 	output      Output
 }
@@ -133,8 +134,8 @@ func (s *scenario) run(until time.Duration) {
 			due, happen = s.events[0].due, s.next
 		}
 		for _, a := range s.hosts {
-			if a.node != nil && a.node.Deadline() < due {
-				due, happen = a.node.Deadline(), func() { s.step(a, Timeout{}) }
+			if a.node != nil && max(a.node.Deadline(), a.pausedUntil) < due {
+				due, happen = max(a.node.Deadline(), a.pausedUntil), func() { s.step(a, Timeout{}) }
 			}
 		}
 		if due > until {
@@ -153,6 +154,10 @@ func (s *scenario) next() {
 }
 
 func (s *scenario) step(a *host, input Input) {
+	if s.now < a.pausedUntil {
+		s.at(a.pausedUntil-s.now, func() { s.step(a, input) })
+		return
+	}
 	a.node.Step(s.now, input)
 	s.drain(a)
 }

@@ -25,12 +25,13 @@ func (n *Node) Transfer(now time.Duration, to ID) error {
 	if p := n.lead.peer(to); p == nil || p.catchUp != nil {
 		return ErrNotMember
 	}
-	n.startTransfer(to)
+	n.startTransfer(to, reasonAsked)
 	return nil
 }
 
-func (n *Node) startTransfer(to ID) {
+func (n *Node) startTransfer(to ID, reason string) {
 	n.lead.transfer = &transfer{to: to, due: n.now + n.ElectionTime()}
+	n.reason = reason
 }
 
 // transferTarget is the voter that has most of the log. Preferred are those that were heard lately and whose disks have

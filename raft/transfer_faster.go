@@ -36,7 +36,7 @@ func (n *Node) transferToFaster() {
 		l.slowerSince = 0
 		// If this member does not take over, another one is next: its disk may hang while it answers.
 		l.peer(best).transferBackoffUntil = n.now + 2*slowFor
-		n.startTransfer(best)
+		n.startTransfer(best, reasonFaster)
 	}
 }
 

@@ -40,6 +40,6 @@ func (n *Node) transferFromStalledDisk() {
 	to := n.lead.peer(n.transferTarget())
 	if to != nil && n.recentlyActive(to) && !n.inTransferBackoff(to) && to.match > n.disk.stable &&
 		syncing >= 3*cmp.Or(n.syncOf(to.id), n.syncOf(n.id)) {
-		n.startTransfer(to.id)
+		n.startTransfer(to.id, reasonStalled)
 	}
 }

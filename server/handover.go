@@ -1,15 +1,26 @@
 package server
 
 import (
+	"fmt"
 	"time"
 
 	"lockd/raft"
 )
 
+// transferRest is how many times as long as a failed transfer has taken the leader refuses further Transfer calls.
+// Nothing is renewed during a transfer, and clients up to 0.4.0 repeat a failed one at once. So failed transfers take
+// at most a fifth of the time. Transfers that the leader begins by itself don't wait.
+const transferRest = 4
+
 // handover is the state of a leadership transfer.
 type handover struct {
 	stopping bool
-	due      time.Duration // when the Transfer calls are told that the outcome is unknown
+
+	// Of the last transfer that a call has begun. It counts even if its caller has hung up.
+	undecided bool
+	began     time.Duration
+	due       time.Duration // when it has failed, if no leader is known by then
+	restUntil time.Duration // if it has failed: see transferRest
 }
 
 // handOver asks consensus to transfer leadership. From then on consensus accepts no commands, so the renewals that wait
@@ -21,6 +32,11 @@ func (s *Server) handOver(to raft.ID) error {
 
 // transfer starts a leadership transfer. The call is answered when the transfer is complete or was given up.
 func (s *Server) transfer(c *call, t Transfer) {
+	s.noteHandover() // the previous transfer may have failed since the last Drain
+	if reason, detail := s.transferRefusal(t.To); reason != 0 {
+		s.refuse(c, reason, detail)
+		return
+	}
 	switch err := s.handOver(t.To); {
 	case err == raft.ErrNotMember && t.To == s.config.Raft.ID:
 		s.refuse(c, Invalid, "that member leads already")
@@ -30,8 +46,26 @@ func (s *Server) transfer(c *call, t Transfer) {
 		s.refuse(c, reasonOf(err), clientMessage(err))
 	default:
 		s.calls.move(c, forHandover)
-		s.handover.due = s.now + 3*s.node.ElectionTime()
+		h := &s.handover
+		h.undecided, h.began, h.due = true, s.now, s.now+3*s.node.ElectionTime()
 	}
+}
+
+// transferRefusal returns why a leader must not pause its writes for a transfer to a member, or zero.
+func (s *Server) transferRefusal(to raft.ID) (Reason, string) {
+	for _, f := range s.node.Followers() {
+		switch {
+		case f.ID != to || f.Learner:
+		case !f.Active:
+			return Invalid, fmt.Sprintf("member %d does not answer the leader, so it can't take over", to)
+		case f.Installing:
+			return Overloaded, fmt.Sprintf("member %d can't take over before it has received its snapshot", to)
+		}
+	}
+	if s.leads() && s.now < s.handover.restUntil {
+		return Overloaded, "a transfer has just failed, and the leader serves its clients for a moment before the next one"
+	}
+	return 0, ""
 }
 
 // stop hands leadership over, if this node leads and another member can take over.
@@ -47,20 +81,22 @@ func (s *Server) stop() {
 // time limit.
 func (s *Server) Stopped() bool { return s.handover.stopping && !s.leads() }
 
-// noteHandover answers the Transfer calls when the transfer has ended.
+// noteHandover answers the Transfer call when its transfer has ended.
 func (s *Server) noteHandover() {
-	if s.calls.len(forHandover) == 0 || s.node.Status().Transfer != 0 {
-		return
+	h, leader := &s.handover, s.node.Leader()
+	if to, _ := s.node.LeaderChange(); !h.undecided || to != 0 || leader == 0 && s.now < h.due {
+		return // without a leader, the new one may not have sent anything yet
 	}
-	leader := s.node.Leader()
-	if leader == 0 && s.now < s.handover.due {
-		return // the new leader has not sent anything yet
+	h.undecided = false
+	var answer Answer = Transferred{Leader: leader}
+	if leader == 0 || s.leads() {
+		h.restUntil = s.now + transferRest*(min(s.now, h.due)-h.began)
+		answer = s.refusal(Unknown, "no other member was seen to take over in time")
 	}
 	for _, c := range s.calls.all(forHandover) {
-		if leader == 0 || s.leads() {
-			s.refuse(c, Unknown, "no other member was seen to take over in time")
-		} else {
-			s.reply(c, Transferred{Leader: leader})
-		}
+		s.reply(c, answer)
+	}
+	if h.stopping {
+		_ = s.handOver(0) // the failed transfer has kept stop from beginning its own
 	}
 }

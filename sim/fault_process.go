@@ -102,8 +102,24 @@ func (n *nemesis) handOver(a *attack) bool {
 	if n.world.knobs.queries != 0 && a.draws.Chance(draw.Million/2) {
 		to = raft.ID(1 + a.draws.Below(len(n.world.members)))
 	}
-	m.askImpatiently(server.Transfer{To: to}, a.draws)
+	m.askImpatiently(m.transferCall(to, transferAttempts), a.draws)
 	return true
+}
+
+const transferAttempts = 3
+
+// transferCall returns an operator's call that is repeated at once if the transfer fails, as clients up to 0.4.0 do.
+func (m *member) transferCall(to raft.ID, attempts int) *call {
+	return &call{request: server.Transfer{To: to}, answered: func(answer server.Answer) {
+		if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Unknown && attempts > 1 && m.world.knobs.queries != 0 {
+			m.world.after(millisecond, func() {
+				if m.Running() && !m.Paused() && !m.world.Healed() {
+					m.NoteTrouble()
+					m.submit(m.transferCall(to, attempts-1))
+				}
+			})
+		}
+	}}
 }
 
 func (n *nemesis) pauseClient(a *attack) bool {

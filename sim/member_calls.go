@@ -46,9 +46,9 @@ type frame struct {
 // ask makes an operator's call, whose answer only the judge reads.
 func (m *member) ask(request server.Request) { m.submit(&call{request: request}) }
 
-// askImpatiently is ask for an operator who sometimes hangs up at once.
-func (m *member) askImpatiently(request server.Request, d draw.Draws) {
-	m.ask(request)
+// askImpatiently submits the call of an operator who sometimes hangs up at once.
+func (m *member) askImpatiently(c *call, d draw.Draws) {
+	m.submit(c)
 	if m.world.knobs.queries != 0 && d.Chance(draw.Million/8) {
 		m.hangUp(m.lastCall)
 	}

@@ -97,7 +97,7 @@ func (r *revoker) revoke(g oracle.Claim, revoke lockfsm.Revoke) {
 	if !g.IsReader() || revoke.Place != 0 {
 		w.recordRevocation(g)
 	}
-	m.askImpatiently(revoke, r.draws)
+	m.askImpatiently(&call{request: revoke}, r.draws)
 }
 
 // recordRevocation adds a revocation to the history, as a release by somebody else that got no answer: the grant may

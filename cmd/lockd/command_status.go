@@ -283,7 +283,10 @@ type transferred struct {
 func newTransferLeader() *cobra.Command {
 	command := &cobra.Command{
 		Use: "transfer-leader [ID]", Short: "Transfer leadership to another member", Args: takes("[ID]"),
-		Long: "Transfer leadership to the member ID, or else to the member with the most complete log, and print the new leader.",
+		Long: `Transfer leadership to the member ID, or else to the member with the most complete log, and print the new leader.
+
+A member that does not answer the leader is refused. Writes pause during a transfer, so the command does not repeat one
+that has failed, and the leader lets failed transfers take at most a fifth of the time.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

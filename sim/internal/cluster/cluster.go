@@ -185,6 +185,7 @@ func (c *Cluster) Bootstrap(initial int, oracles consensus.Config) *consensus.Ju
 // them starts.
 func (c *Cluster) Watch(config conduct.Config) *conduct.Monitor {
 	config.Environment, config.Linger = c.env, c.config.Tuning.Linger
+	config.LastPause = func(id raft.ID) conduct.Pause { return c.members[id-1].lastPause }
 	for _, m := range c.members {
 		config.Members = append(config.Members, m)
 	}

@@ -6,6 +6,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/rafttrace"
@@ -39,8 +40,9 @@ type Member struct {
 	log      *wal.Log
 	node     *raft.Node
 
-	paused  bool
-	backlog []environment.Event // events that arrived during the pause
+	paused    bool
+	lastPause conduct.Pause
+	backlog   []environment.Event // events that arrived during the pause
 
 	inputs       int           // since the last drain
 	batch        int           // inputs before the next drain
@@ -340,7 +342,10 @@ func (m *Member) receiveClosed(e environment.Event) {
 }
 
 // Pause stops the process. Events wait in its backlog.
-func (m *Member) Pause() { m.paused = true }
+func (m *Member) Pause() {
+	m.lastPause = conduct.Pause{CalmSince: m.LastFault(m.env.Now()), Began: m.env.Now()}
+	m.paused = true
+}
 
 // Paused reports whether the process is paused.
 func (m *Member) Paused() bool { return m.paused }
@@ -350,7 +355,7 @@ func (m *Member) HasBacklog() bool { return len(m.backlog) > 0 }
 
 // Resume lets a paused process go on. It handles the backlog in order before it looks at the time.
 func (m *Member) Resume() {
-	m.paused = false
+	m.paused, m.lastPause.Ended = false, m.env.Now()
 	m.noteFault(m.env.Now())
 	waiting := m.backlog
 	m.backlog = nil

@@ -52,11 +52,12 @@ func (m *measurements) noteSync(took span) {
 	m.longestSync = max(m.longestSync, took.most)
 }
 
-func (m *measurements) notePong(from raft.ID, pong *raft.Pong, trip time.Duration) {
+// notePong records an answer. Of its round trip, only distance is a reason for longer timeouts.
+func (m *measurements) notePong(from raft.ID, pong *raft.Pong, trip, distance time.Duration) {
 	l := &m.links[from-1]
 	l.trips.add(span{trip, trip})
 	l.syncs.add(span{pong.Sync, pong.Sync})
-	m.longestTrip, m.longestSync = max(m.longestTrip, trip), max(m.longestSync, pong.Sync)
+	m.longestTrip, m.longestSync = max(m.longestTrip, distance), max(m.longestSync, pong.Sync)
 	for _, reported := range pong.RoundTrips {
 		m.longestTrip = max(m.longestTrip, reported.Time)
 		l.reaches |= 1 << reported.Member
@@ -75,7 +76,11 @@ func (c *Monitor) checkMeasured(v *view) {
 	if !belongs(&status.Membership, s.from) {
 		return
 	}
-	m.notePong(s.from.ID, pong, trip)
+	distance := trip
+	if c.onlyPaused(v, c.view(s.from.ID), status.Links) {
+		distance = min(trip, c.Slowest(c.Trip()))
+	}
+	m.notePong(s.from.ID, pong, trip, distance)
 	counts := hasLink(status.Links, s.from.ID)
 	if counts {
 		m.links[s.from.ID-1].counted = true
@@ -89,6 +94,31 @@ func (c *Monitor) checkMeasured(v *view) {
 	}
 	c.checkTimeouts(v, &status)
 	c.checkBudget(v, &status)
+}
+
+// Pause is a time during which a process was stopped, in true time.
+type Pause struct {
+	CalmSince    time.Duration // before the pause
+	Began, Ended time.Duration
+}
+
+// onlyPaused reports whether nothing but one pause has delayed the answers of another member, on a local network on
+// which a quorum without that member is healthy. Such a pause must not raise the timeouts.
+func (c *Monitor) onlyPaused(v, other *view, links []raft.LinkStatus) bool {
+	if c.config.LastPause == nil || !v.measured.links[other.place()].counted {
+		return false
+	}
+	pause := c.config.LastPause(other.ID())
+	since := pause.Began - c.Slowest(2*c.config.Raft.MeasureInterval) - c.recovery()
+	if pause.CalmSince > since || c.calmSince(other) != pause.Ended || c.linkCalmSince(v, other) > since ||
+		delaysInTimeout*c.Slowest(c.Trip()) > v.ElectionTimeout() {
+		return false
+	}
+	measured := uint(1) << v.place()
+	for _, l := range links {
+		measured |= 1 << (l.Member - 1)
+	}
+	return c.calmQuorumAmong(measured, since, v)
 }
 
 func hasLink(links []raft.LinkStatus, to raft.ID) bool {

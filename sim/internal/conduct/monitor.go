@@ -53,6 +53,7 @@ type Config struct {
 	Members     []Member            // by place
 	Raft        raft.Config         // the settings that all members have in common
 	Budget      func(raft.ID) int64 // the setting of each member; nil: none has one
+	LastPause   func(raft.ID) Pause // of each member; nil: pauses are not told from other faults
 	Drift       int64               // the largest error of a clock without a fault, in parts of a million
 	Linger      time.Duration       // the longest time between an input and the next drain
 

@@ -14,6 +14,9 @@ func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
 	if c.Identity == IntruderIdentity {
 		return // see CheckIntrusion
 	}
+	if is[server.Transfer](c.Request) {
+		j.checkTransferAnswer(m, c, answer)
+	}
 	if refusal, refused := answer.(server.Refusal); refused {
 		j.checkRefusal(m, c, refusal)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"lockd/lockfsm"
 	"lockd/raft"
+	"lockd/server"
 )
 
 // A leader has work that nobody asks for: it raises the version in force, promotes learners, and hands over to a member
@@ -67,6 +68,49 @@ type handover struct {
 	asked     bool          // a call for a transfer has arrived since the last drain
 	required  bool          // it has just been asked to stop, and another member can lead
 	fullSince time.Duration // since when its full disk is a reason to hand over; zero: it is none
+
+	restsUntil time.Duration // after a failed transfer, no call may begin another one before then
+}
+
+// noteTransferCall records whether a call for a transfer would pause the writes in vain, or for too much of the time.
+func (m *process) noteTransferCall(c *call, r server.Transfer) {
+	m.handover.asked = true
+	target := m.follower(r.To)
+	c.installing = target != nil && target.Installing
+	if target != nil && !target.Active {
+		c.harmful = "its target has been silent for an election timeout"
+	} else if m.Now() < m.handover.restsUntil {
+		c.harmful = "another one has just failed"
+	}
+}
+
+// follower returns what a leader reports of another member, or nil.
+func (m *process) follower(id raft.ID) *raft.FollowerStatus {
+	for _, f := range m.server.Node().Followers() {
+		if f.ID == id {
+			return &f
+		}
+	}
+	return nil
+}
+
+// checkTransferAnswer checks that a harmful transfer is refused before it begins, and notes one that has failed.
+func (j *Judge) checkTransferAnswer(m *process, c *call, answer server.Answer) {
+	refusal, refused := answer.(server.Refusal)
+	if refused && refusal.Reason != server.Unknown {
+		return
+	}
+	if c.harmful != "" {
+		j.fail(TimeBound, "server %d has paused its writes for %+v, although %s", m.id, c.Request, c.harmful)
+	}
+	if refused {
+		m.handover.restsUntil = m.Now() + 3*min(m.Now()-c.at.own, m.ElectionTimeout())
+	}
+}
+
+// mayPutOffTransfer reports whether a transfer may have failed lately, or the target may be far behind.
+func (j *Judge) mayPutOffTransfer(m *process, c *call) bool {
+	return c.installing || c.at.own < m.writesPausedAt+4*j.fewElections()
 }
 
 // checkTransferEnds checks that a transfer is given up after about the time that an election takes.
@@ -81,6 +125,9 @@ func (j *Judge) checkTransferEnds(m *process) {
 		h.endsBy = max(h.endsBy, m.Now()+2*status.ElectionTime+promptly)
 	case m.Now() > h.endsBy && m.Deadline() > m.Now():
 		j.fail(TimeBound, "server %d goes on handing over to server %d, and should have given up %v ago", m.id, h.to, m.Now()-h.endsBy)
+	}
+	if h.to != 0 || status.Transfer != 0 || status.Leader == 0 {
+		m.writesPausedAt = m.Now()
 	}
 	h.to, h.asked = status.Transfer, false
 }

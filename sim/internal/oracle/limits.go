@@ -43,6 +43,8 @@ func (j *Judge) isAtLimit(m *process, c *call) bool {
 	switch c.Request.(type) {
 	case server.ChangeMembers:
 		return true // another change may be under way, or too few may have answered
+	case server.Transfer:
+		return m.wasBusy(c) || j.mayPutOffTransfer(m, c)
 	case server.Show, server.List, server.Sessions: // each is much work, so they may have a small share
 		return m.wasBusy(c) || 16*m.inFlight() > j.settings.Server.MaxCalls
 	case lockfsm.Renew, lockfsm.Close, server.Unhold, server.Resume:

@@ -41,6 +41,7 @@ type serving struct {
 	leader          raft.ID       // after the last step
 	term            raft.Term
 	leaderLostAt    time.Duration
+	writesPausedAt  time.Duration // when it last handed over, or knew no leader
 	holdsUntil      time.Duration // commands must wait for a leader until then
 	led             bool          // at any time since the last drain
 	stopping        bool
@@ -87,6 +88,8 @@ type call struct {
 	stopping  bool
 
 	place       lockfsm.Place // in the queue, if the server has told it
+	harmful     string        // why a Transfer must not begin; empty: it may
+	installing  bool          // the target of a Transfer was being sent a snapshot
 	firstResume bool          // of its wait at this leader
 	rivalled    bool          // a waiting batch has had a ticket in common with another one
 	idleAt      time.Duration // when the member was first idle afterwards; zero: not yet
@@ -210,7 +213,7 @@ func (j *Judge) noteRequest(m *process, c *call) {
 	case server.HoldBatch:
 		m.noteRivals(c, r)
 	case server.Transfer:
-		m.handover.asked = true
+		m.noteTransferCall(c, r)
 	}
 }
 

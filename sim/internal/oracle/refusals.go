@@ -92,7 +92,7 @@ func (j *Judge) mayBeInvalid(m *process, c *call) bool {
 	}
 	switch r := c.Request.(type) {
 	case server.Transfer:
-		return r.To == m.id || r.To == 0 && len(status.Membership.Members) == 1 || r.To != 0 && !has(status.Membership.Members, r.To)
+		return c.harmful != "" || r.To == m.id || r.To == 0 && len(status.Membership.Members) == 1 || r.To != 0 && !has(status.Membership.Members, r.To)
 	case server.ChangeMembers:
 		return !isPossible(r.Change, &status.Membership)
 	}

@@ -1,0 +1,85 @@
+package raft
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// pauseRepeatedly pauses a member for half a minute, with short runs in between. It returns the longest election
+// timeout that any member has had.
+func (s *scenario) pauseRepeatedly(sick *host, pause, run time.Duration) (longest time.Duration) {
+	for end := s.now + 30*time.Second; s.now < end; {
+		sick.pausedUntil = s.now + pause
+		for s.now < sick.pausedUntil+run {
+			s.run(min(s.now+10*ms, sick.pausedUntil+run))
+			for _, a := range s.hosts {
+				if a.node != nil {
+					longest = max(longest, a.node.ElectionTimeout())
+				}
+			}
+		}
+	}
+	return longest
+}
+
+func (s *scenario) followers() (followers []*host) {
+	for _, a := range s.hosts {
+		if a != s.leader() {
+			followers = append(followers, a)
+		}
+	}
+	return followers
+}
+
+func TestAPauseIsNotTakenForDistance(t *testing.T) {
+	for _, c := range []struct{ far, pause, run time.Duration }{
+		{ms, 5 * time.Second, 500 * ms}, {ms, 2 * time.Second, 20 * ms}, {ms, 900 * ms, 110 * ms}, {ms, 400 * ms, 50 * ms},
+		{ms, 9 * time.Second, 3 * time.Second}, {75 * ms, 5 * time.Second, 500 * ms},
+	} {
+		for _, size := range []int{3, 5} {
+			t.Run(fmt.Sprint(size, c), func(t *testing.T) {
+				s := newFarScenario(t, size, c.far, ms)
+				s.run(10 * time.Second)
+				usual := s.leader().node.ElectionTimeout()
+				require.Equal(t, usual, s.pauseRepeatedly(s.followers()[0], c.pause, c.run))
+			})
+		}
+	}
+}
+
+// Without a spare voter there is no failover to slow down, and a longer timeout keeps the leader in its post.
+func TestThePausesOfANecessaryMemberCount(t *testing.T) {
+	s := newFarScenario(t, 3, ms, ms)
+	s.run(10 * time.Second)
+	followers := s.followers()
+	s.crash(followers[0])
+	require.Greater(t, s.pauseRepeatedly(followers[1], 900*ms, 130*ms), 600*ms)
+}
+
+func TestAMemberThatBecomesDistantCountsBeforeItIsNeeded(t *testing.T) {
+	s := newFarScenario(t, 3, ms, ms)
+	s.run(10 * time.Second)
+	leader, near, far := s.leader(), s.followers()[0], s.followers()[1]
+	for _, a := range []*host{leader, near} {
+		s.latency[link{a.id, far.id}], s.latency[link{far.id, a.id}] = 300*ms, 300*ms
+	}
+	s.run(s.now + 6*time.Second)
+	require.Equal(t, 1800*ms, leader.node.ElectionTimeout())
+
+	term := leader.node.Term()
+	s.crash(near)
+	require.Greater(t, s.load(20*time.Second, 50*ms), 370, "of 400")
+	require.Equal(t, term, s.leader().node.Term())
+}
+
+// The transport finds a silent link by its unanswered Pings. A new member has to answer its leader before it learns
+// the membership.
+func TestALeaderIsPingedBeforeItIsKnownAsAMember(t *testing.T) {
+	s := newSolo(t, Stored{}, measuring)
+	s.hear(2, &Append{Term: 2, PrevIndex: 5, PrevTerm: 2})
+	s.clock += time.Second
+	one[*Ping](t, s.hear(2, &Append{Term: 2, PrevIndex: 5, PrevTerm: 2}), 2)
+}

@@ -1,0 +1,42 @@
+package raft
+
+// The reasons that LeaderChange returns.
+const (
+	reasonStart      = "this member has started"
+	reasonSilence    = "the leader was silent for an election timeout"
+	reasonClosed     = "the leader closed its connection"
+	reasonNoQuorum   = "the leader heard no majority for an election timeout"
+	reasonLaterTerm  = "another member has begun a later term"
+	reasonHandedOver = "the leader handed over"
+
+	reasonAsked   = "the leader was asked to hand over"
+	reasonStalled = "the leader's disk hangs"
+	reasonFaster  = "another member commits faster"
+	reasonRemoved = "the leader was removed from the cluster"
+)
+
+// LeaderChange returns why this node last lost its leader or its own leadership. While it transfers its leadership, it
+// returns the target and the reason for that instead. The reason is a phrase for logs, and its wording may change.
+func (n *Node) LeaderChange() (to ID, reason string) {
+	if n.lead != nil && n.lead.transfer != nil {
+		to = n.lead.transfer.to
+	}
+	return to, n.reason
+}
+
+// noteLeaderLost records the reason if a leader is known. Elections that fail afterwards are not what started it.
+func (n *Node) noteLeaderLost(reason string) {
+	if n.leader != 0 {
+		n.reason = reason
+	}
+}
+
+// noteLaterTerm is called before a message makes the node enter a later term.
+func (n *Node) noteLaterTerm(message Message) {
+	vote, isVote := message.(*Vote)
+	if isVote && vote.Transfer || n.lead != nil && n.lead.transfer != nil && n.lead.transfer.told {
+		n.noteLeaderLost(reasonHandedOver)
+	} else {
+		n.noteLeaderLost(reasonLaterTerm)
+	}
+}

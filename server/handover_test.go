@@ -1,0 +1,90 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+)
+
+func TestATransferToASilentMemberIsRefusedAtOnce(t *testing.T) {
+	c := newCluster(t, 3)
+	gone := c.followers()[0]
+	gone.frozen = true
+	c.pass(electionTimeout + heartbeat)
+	refusal := c.ask(c.leader(), Transfer{To: gone.id}).(Refusal)
+	require.Equal(t, Invalid, refusal.Reason)
+	require.Contains(t, refusal.Detail, "does not answer")
+	c.open(time.Second)
+}
+
+// withUselessTarget returns a cluster and a follower that answers, but never takes over, because its disk hangs.
+func withUselessTarget(t *testing.T) (*cluster, *member) {
+	c := newCluster(t, 3)
+	target := c.followers()[0]
+	target.slow = true
+	c.open(time.Minute)
+	return c, target
+}
+
+func TestFailedTransfersTakeAFifthOfTheTime(t *testing.T) {
+	for name, hangsUp := range map[string]bool{"the caller waits": false, "the caller hangs up": true} {
+		t.Run(name, func(t *testing.T) {
+			c, target := withUselessTarget(t)
+			leader, session, refused := c.leader(), c.open(time.Minute), 0
+			const rounds = 2000
+			for range rounds {
+				if id := c.send(leader, Transfer{To: target.id}); hangsUp {
+					leader.inbox = append(leader.inbox, Hangup{ID: id})
+				}
+				renewal := c.send(leader, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}})
+				c.pass(electionTimeout / 20)
+				if _, is := c.answers[renewal].(Refusal); is {
+					refused++
+				}
+			}
+			require.InDelta(t, 0.19, float64(refused)/rounds, 0.03)
+		})
+	}
+}
+
+func TestAFailedTransferDelaysNoHandoverOfTheLeaderItself(t *testing.T) {
+	for name, cause := range map[string]func(c *cluster, leader *member){
+		"shutdown":  func(_ *cluster, leader *member) { leader.inbox = append(leader.inbox, Stop{}) },
+		"full disk": func(_ *cluster, leader *member) { leader.inbox = append(leader.inbox, raft.Room{Full: true}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, target := withUselessTarget(t)
+			leader := c.leader()
+			id := c.send(leader, Transfer{To: target.id})
+			c.until(func() bool { return c.answers[id] != nil })
+			require.Equal(t, Overloaded, c.ask(leader, Transfer{}).(Refusal).Reason)
+			cause(c, leader)
+			c.pass(heartbeat)
+			require.NotContains(t, []*member{nil, leader}, c.leader())
+		})
+	}
+}
+
+func TestALeaderThatStopsDuringAFailingTransferChoosesAnotherMember(t *testing.T) {
+	c, target := withUselessTarget(t)
+	leader := c.leader()
+	c.send(leader, Transfer{To: target.id})
+	leader.inbox = append(leader.inbox, Stop{})
+	c.settle()
+	c.until(func() bool { return leader.server.node.Status().Transfer == 0 }) // the shell stops waiting then
+	require.True(t, leader.server.Stopped())
+}
+
+func TestASuccessfulTransferDelaysNoOther(t *testing.T) {
+	c := newCluster(t, 3)
+	first, second := c.leader(), c.followers()[0]
+	for _, to := range []*member{second, first, second} {
+		id := c.send(c.leader(), Transfer{To: to.id})
+		c.pass(heartbeat)
+		require.Equal(t, Transferred{Leader: to.id}, c.answers[id])
+	}
+}
