@@ -54,16 +54,15 @@ func (s *Server) transfer(c *call, t Transfer) {
 // transferRefusal returns why a leader must not pause its writes for a transfer to a member, or zero.
 func (s *Server) transferRefusal(to raft.ID) (Reason, string) {
 	for _, f := range s.node.Followers() {
-		switch {
-		case f.ID != to || f.Learner:
-		case !f.Active:
+		switch named := f.ID == to; {
+		case f.Learner || !named && to != 0:
+		case named && !f.Active:
 			return Invalid, fmt.Sprintf("member %d does not answer the leader, so it can't take over", to)
-		case f.Installing:
+		case named && f.Installing:
 			return Overloaded, fmt.Sprintf("member %d can't take over before it has received its snapshot", to)
+		case s.now < s.handover.restUntil:
+			return Overloaded, "a transfer has just failed, and the leader serves its clients for a moment before the next one"
 		}
-	}
-	if s.leads() && s.now < s.handover.restUntil {
-		return Overloaded, "a transfer has just failed, and the leader serves its clients for a moment before the next one"
 	}
 	return 0, ""
 }

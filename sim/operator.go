@@ -96,6 +96,11 @@ func (o *operator) drawPointless() server.Request {
 // drawInvalid draws a call that can never succeed.
 func (o *operator) drawInvalid(m *member) *call {
 	name := draw.Pick(o.draws, "", strings.Repeat("a", lockfsm.MaxName+1), "a\x1f", "a\x7f", "ä\u0085", "ä\xff")
+	for _, f := range m.server.Node().Followers() {
+		if !f.Active && o.draws.Chance(draw.Million/2) {
+			return &call{request: server.Transfer{To: f.ID}, refused: server.Invalid}
+		}
+	}
 	acquire := func(wait, atLeast time.Duration) lockfsm.Acquire {
 		return lockfsm.Acquire{Name: "a", Wait: wait, AtLeast: atLeast}
 	}
