@@ -14,6 +14,7 @@ import urllib.request
 import pytest
 
 import lockd
+from lockd._names import directory_of
 from lockd._protocol import Response
 from lockd._request import make_request, make_set_request
 from lockd._scheduler import Scheduler
@@ -247,6 +248,7 @@ def run_program(source, **variables):
 def _no_settings(monkeypatch):
     for name in "URLS", "ENDPOINTS", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE":
         monkeypatch.delenv("LOCKD_" + name, raising=False)
+    directory_of.cache_clear()
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ class Member:
         self.last_failure = 0  # its number among the failures of all members
         self.failed_at = -math.inf
         self.problem = ""
+        self.resolving = False  # its last dial has got no further than the lookup; the network sets this
 
 
 class Members:
@@ -61,6 +62,9 @@ class Members:
 
     def problems(self, since: int) -> str:
         return "; ".join(
-            f"{member.address}: {member.problem if member.last_failure > since else 'no answer yet'}"
+            f"{member.address}: {member.problem if member.last_failure > since else self._silence(member)}"
             for member in self.all
         )
+
+    def _silence(self, member: Member) -> str:
+        return "no answer from the resolver yet" if member.resolving and member is self.current else "no answer yet"

@@ -4,23 +4,26 @@ from __future__ import annotations
 
 import _socket
 import contextlib
+import functools
 import math
 import socket
-import ssl
 from collections.abc import Callable, Collection
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ._credential import Credential, is_loopback
 from ._http import READ, WRITE, Connection, Steps
 from ._members import Member
+from ._names import BRIEF_WAIT, Directory, Name, Target, decode_identity
 from ._protocol import Call, Response, Stream
 from ._settings import TLS, Address
-from ._system import now, original, start_thread
+from ._system import Task, now, original
 
 MAX_KEPT = 32
 MAX_IDLE = 30.0  # the servers close a connection after 2 minutes, and many proxies after 1
 MAX_SLEEP = 86400.0  # poll overflows at 24 days
-LOOKUP = 0  # the event for which an exchange waits while it has no socket
+NEXT_TARGET = 0.25  # how long one address of a name is dialled alone (RFC 8305)
+STATUS_TIMEOUT = 30.0
+WAKE = 0  # the event for which an exchange waits while it has no connection
 
 
 class Bell:
@@ -52,62 +55,51 @@ class Bell:
     __del__ = close
 
 
-class Lookup:
-    """What a new connection needs from the resolver and the disk, both of which may block."""
+class Route(NamedTuple):
+    """How one client reaches its members."""
 
-    def __init__(self, address: Address, tls: TLS | None, wake: Callable[[], None]) -> None:
-        self.done = False
-        self.error: Exception | None = None
-        self.targets: list[Any] = []
-        self.context: ssl.SSLContext | None = None
-        if not address.secure and _is_literal(address.host):
-            self._run(address, None, lambda: None)
-        else:
-            start_thread(self._run, address, tls if address.secure else None, wake)
+    directory: Directory
+    tls: TLS | None
+    credential: Credential | None
 
-    def _run(self, address: Address, tls: TLS | None, wake: Callable[[], None]) -> None:
-        try:
-            # As bytes, the host needs no codec, whose import would take a mutex.
-            self.targets = _socket.getaddrinfo(address.host.encode(), address.port, 0, _socket.SOCK_STREAM)
-            self.context = tls.context() if tls else None
-        except Exception as error:  # noqa: BLE001 - each exchange that waits for the lookup fails with it
-            self.error = error
-        self.done = True
-        wake()
-
-
-class Reread:
-    """Reads a credential's file on a thread of its own, because the disk may block."""
-
-    def __init__(self, credential: Credential, wake: Callable[[], None]) -> None:
-        self.done = False
-        try:
-            start_thread(self._run, credential, wake)
-        except RuntimeError:  # no thread can be started, as while the interpreter exits
-            self.done = True
-
-    def _run(self, credential: Credential, wake: Callable[[], None]) -> None:
-        try:
-            credential.refresh(force=True)
-        finally:
-            self.done = True
-            wake()
+    def verifies(self, address: Address) -> bool:
+        """Returns whether TLS proves that the server has the member's name."""
+        return bool(address.secure and self.tls and self.tls.context.check_hostname)
 
 
 class Exchange:
     """A call in flight."""
 
-    def __init__(self, call: Call, credential: Credential | None, finish: Callable[[Call, Response], None]) -> None:
+    def __init__(self, call: Call, route: Route, finish: Callable[[Call, Response], None]) -> None:
         self.call = call
-        self.credential = credential
+        self.route = route
         self.finish = finish
         self.failures = call.member.failures
         self.connection: Connection | None = None
+        self.target: Target | None = None  # of its last connection
+        self.dials: dict[Connection, tuple[Target, Steps[None]]] = {}  # those that race to become the connection
         self.steps: Steps[Response]
-        self.event = LOOKUP
-        self.paused = False  # until `call.sent`
+        self.event = WAKE
+        self.wake_at = math.inf
+
+    @property
+    def name(self) -> Name:
+        return self.route.directory.names[self.call.member.address]
+
+    def wait(self, condition: Callable[[], object], until: float = math.inf) -> Steps[None]:
+        self.wake_at = until
+        while not condition() and now() < until:
+            yield WAKE
+        self.wake_at = math.inf
+
+    def ended_dials(self) -> list[Connection]:
+        """Returns the dials that have succeeded or failed."""
+        ready = _poll({dial.socket.fileno(): WRITE for dial in self.dials}, 0)
+        return [dial for dial in self.dials if dial.socket.fileno() in ready]
 
     def disconnect(self) -> None:
+        while self.dials:
+            self.dials.popitem()[0].socket.close()
         if self.connection:
             self.connection.socket.close()
             self.connection = None
@@ -115,6 +107,7 @@ class Exchange:
 
 class Kept(NamedTuple):
     connection: Connection
+    target: Target | None
     member: Member
     failures: int
     expiry: float
@@ -126,30 +119,22 @@ class Network:
         self._exchanges: dict[Exchange, None] = {}
         self._finished: list[tuple[Exchange, Response]] = []
         self._kept: list[Kept] = []  # oldest first
-        self._lookups: dict[Member, Lookup] = {}
-        self._rereads: dict[Credential, Reread] = {}
+        self._rereads: dict[Credential | TLS, Task] = {}
         self._streams: dict[Stream, Exchange] = {}  # those that are between two reads need no thread
 
     def is_idle(self) -> bool:
         return not (self._exchanges or self._finished or self._kept)
 
-    def start(
-        self, call: Call, tls: TLS | None, credential: Credential | None, finish: Callable[[Call, Response], None]
-    ) -> None:
+    def start(self, call: Call, route: Route, finish: Callable[[Call, Response], None]) -> None:
         """Starts a call. A later `run` passes its result to `finish`."""
-        exchange = Exchange(call, credential, finish)
-        exchange.steps = self._authenticate(exchange, tls, self._perform)
-        self._exchanges[exchange] = None
-        self._advance(exchange)
+        exchange = Exchange(call, route, finish)
+        self._begin(exchange, self._authenticate(exchange, self._perform))
 
-    def read(
-        self, stream: Stream, tls: TLS | None, credential: Credential | None, finish: Callable[[Call, Response], None]
-    ) -> None:
+    def read(self, stream: Stream, route: Route, finish: Callable[[Call, Response], None]) -> None:
         """Is `start` for the head of a stream, and then for each piece. The stream is kept until `hang_up`."""
-        exchange = self._streams.setdefault(stream, Exchange(stream, credential, finish))
-        exchange.finish, exchange.steps = finish, self._read(exchange, stream, tls)
-        self._exchanges[exchange] = None
-        self._advance(exchange)
+        exchange = self._streams.setdefault(stream, Exchange(stream, route, finish))
+        exchange.finish = finish
+        self._begin(exchange, self._read(exchange, stream))
 
     def hang_up(self, stream: Stream | None) -> None:
         """Closes a stream. A read that is in flight fails at once."""
@@ -168,9 +153,11 @@ class Network:
         """Sleeps until there is work for `run`, the bell rings, or the time is reached. Returns the ready sockets."""
         events = {bell.fileno(): READ}
         for exchange in self._exchanges:
-            until = min(until, exchange.call.sent if exchange.paused else exchange.call.deadline)
+            until = min(until, exchange.wake_at, exchange.call.deadline)
             if exchange.connection:
                 events[exchange.connection.socket.fileno()] = exchange.event
+            for dial in exchange.dials:
+                events[dial.socket.fileno()] = WRITE
         if self._kept:
             until = min(until, self._kept[0].expiry)
         ready = _poll(events, 0 if self._finished else min(max(0, until - now()), MAX_SLEEP))
@@ -184,13 +171,15 @@ class Network:
                 self._advance(exchange)
             if time >= exchange.call.deadline and exchange in self._exchanges:
                 timeout = exchange.call.deadline - exchange.call.sent
-                culprit = "" if exchange.connection else " from the resolver"
+                member = exchange.call.member
+                resolving = member.resolving and not (exchange.connection or exchange.dials)
+                culprit = f" from the resolver for {member.address.host}" if resolving else ""
                 self._end(exchange, Response(0, problem=f"no answer{culprit} within {timeout:.3g} s"))
         while self._kept and (time >= self._kept[0].expiry or len(self._kept) > MAX_KEPT):
             self._kept.pop(0).connection.socket.close()
         finished, self._finished = self._finished, []
         for exchange, response in finished:
-            exchange.finish(exchange.call, response)
+            self._deliver(exchange, response)
 
     def disconnect(self, members: Collection[Member]) -> None:
         """Closes the kept connections to these members."""
@@ -205,6 +194,11 @@ class Network:
         for kept in self._kept:
             kept.connection.socket.close()
 
+    def _begin(self, exchange: Exchange, steps: Steps[Response]) -> None:
+        exchange.steps = steps
+        self._exchanges[exchange] = None
+        self._advance(exchange)
+
     def _advance(self, exchange: Exchange) -> None:
         try:
             exchange.event = next(exchange.steps)
@@ -218,26 +212,51 @@ class Network:
             if response.status != 200:
                 exchange.disconnect()
         elif response.status and exchange.connection and exchange.connection.reusable:
-            self._kept.append(Kept(exchange.connection, exchange.call.member, exchange.failures, now() + MAX_IDLE))
+            member, expiry = exchange.call.member, now() + MAX_IDLE
+            self._kept.append(Kept(exchange.connection, exchange.target, member, exchange.failures, expiry))
         else:
             exchange.disconnect()
         exchange.steps.close()
         del self._exchanges[exchange]
         self._finished.append((exchange, response))
 
-    def _authenticate(
-        self, exchange: Exchange, tls: TLS | None, request: Callable[[Exchange, TLS | None, str], Steps[Response]]
-    ) -> Steps[Response]:
+    def _deliver(self, exchange: Exchange, response: Response) -> None:
+        failures = exchange.call.member.failures
+        exchange.finish(exchange.call, response)
+        if response.status != 200 or exchange.call.member.failures != failures:
+            if exchange.target:
+                exchange.name.demote(exchange.target)
+        elif exchange.route.directory.needs_dns:
+            self._prepare_for_outage(exchange.route, exchange.call.member.address)
+
+    def _prepare_for_outage(self, route: Route, address: Address) -> None:
+        """Learns, beside the client's calls, what it will need if the resolver fails."""
+        route.directory.refresh(self._wake)
+        # Servers that want a credential tell their identity to nobody else, and an unconfirmed one must not get it.
+        if not (route.verifies(address) or route.credential) and route.directory.claim_identity_call():
+            exchange = Exchange(_status_call(address), route, lambda *_: None)
+            self._begin(exchange, self._learn_identity(exchange))
+
+    def _learn_identity(self, exchange: Exchange) -> Steps[Response]:
+        connection = yield from self._connect(exchange)
+        response = yield from connection.exchange(exchange.call, "")
+        exchange.disconnect()
+        directory = exchange.route.directory
+        directory.identity = decode_identity(response) or directory.identity
+        return response
+
+    def _authenticate(self, exchange: Exchange, request: Callable[[Exchange, str], Steps[Response]]) -> Steps[Response]:
         """Makes the request with the credential. While that is refused, it tries a newer or an earlier one."""
-        if not (credential := exchange.credential):
-            return (yield from request(exchange, tls, ""))
+        if not (credential := exchange.route.credential):
+            return (yield from request(exchange, ""))
+        refresh = functools.partial(credential.refresh, force=True)
         if credential.is_due():
-            self._reread(credential)  # for later calls
+            self._reread(credential, refresh)  # for later calls
         address = exchange.call.member.address
         refusals: dict[str, Response] = {}
         while untried := [each for each in credential.candidates(address) if each not in refusals]:
             sent = untried[0]
-            response = yield from request(exchange, tls, sent)
+            response = yield from request(exchange, sent)
             credential.note(address, sent, response.status)
             if response.status == 200:
                 return response
@@ -246,95 +265,132 @@ class Network:
             if response.status != 401:
                 return response
             exchange.disconnect()  # only an exchange without a socket can wait for a thread
-            reread = self._reread(credential)
-            while not reread.done:
-                yield LOOKUP
+            yield from _join(exchange, self._reread(credential, refresh))
         return refusals.get(credential.value, response)
 
-    def _reread(self, credential: Credential) -> Reread:
-        # Exchanges share a read in progress, so a disk that hangs costs one thread for each client.
-        self._rereads = {key: reread for key, reread in self._rereads.items() if not reread.done}
-        if credential not in self._rereads:
-            self._rereads[credential] = Reread(credential, self._wake)
-        return self._rereads[credential]
+    def _reread(self, files: Credential | TLS, read: Callable[[], object]) -> Task:
+        # Exchanges share a read in progress, so a disk that hangs costs at most two threads for each client.
+        self._rereads = {key: task for key, task in self._rereads.items() if task.is_running()}
+        if files not in self._rereads:
+            self._rereads[files] = Task(read, self._wake)
+        return self._rereads[files]
 
-    def _perform(self, exchange: Exchange, tls: TLS | None, credential: str) -> Steps[Response]:
-        if connection := self._take_kept(exchange.call.member):
-            exchange.connection = connection
+    def _perform(self, exchange: Exchange, credential: str) -> Steps[Response]:
+        if kept := self._take_kept(exchange.call.member):
+            exchange.connection, exchange.target = kept.connection, kept.target
             try:
-                return (yield from connection.exchange(exchange.call, credential))
+                return (yield from kept.connection.exchange(exchange.call, credential))
             except OSError:
-                if connection.received:
+                if kept.connection.received:
                     raise
             exchange.disconnect()  # the server may have closed it while it was idle, which is no fault
-        connection = yield from self._connect(exchange, tls)
+        connection = yield from self._connect(exchange)
         return (yield from connection.exchange(exchange.call, credential))
 
-    def _read(self, exchange: Exchange, stream: Stream, tls: TLS | None) -> Steps[Response]:
+    def _read(self, exchange: Exchange, stream: Stream) -> Steps[Response]:
         if exchange.connection:
             return (yield from exchange.connection.read_stream())
         if stream.begun:
             raise ConnectionError("the connection was lost to a fork, or to a failure of the background thread")
-        stream.begun = exchange.paused = True
-        while now() < stream.sent:
-            yield LOOKUP
-        exchange.paused = False
-        return (yield from self._authenticate(exchange, tls, self._open_stream))
+        stream.begun = True
+        yield from exchange.wait(lambda: False, stream.sent)
+        return (yield from self._authenticate(exchange, self._open_stream))
 
-    def _open_stream(self, exchange: Exchange, tls: TLS | None, credential: str) -> Steps[Response]:
-        connection = yield from self._connect(exchange, tls)
+    def _open_stream(self, exchange: Exchange, credential: str) -> Steps[Response]:
+        connection = yield from self._connect(exchange)
         return (yield from connection.open_stream(exchange.call, credential))
 
-    def _take_kept(self, member: Member) -> Connection | None:
+    def _take_kept(self, member: Member) -> Kept | None:
         for index in reversed(range(len(self._kept))):
             if self._kept[index].member is member:
                 kept = self._kept.pop(index)
                 # After a failure, a new connection lets a balancer or a name with several addresses choose again.
                 if kept.failures == member.failures:
-                    return kept.connection
+                    return kept
                 kept.connection.socket.close()
         return None
 
-    def _connect(self, exchange: Exchange, tls: TLS | None) -> Steps[Connection]:
-        member = exchange.call.member
-        lookup = yield from self._look_up(member, tls)
-        if exchange.credential and not lookup.context and not all(is_loopback(each[4][0]) for each in lookup.targets):
-            raise ConnectionError(f"{member.address.host} is not a loopback address, so the credential needs TLS")
-        first = member.failures % len(lookup.targets)  # a silent target must not be the first for ever
-        targets = lookup.targets[first:] + lookup.targets[:first]
-        while True:
-            family, *_, target = targets.pop(0)
-            try:
-                connection = exchange.connection = Connection(family)
-                yield from connection.connect(target)
-                break
-            except OSError:
-                exchange.disconnect()
-                if not targets:
-                    raise
-        if lookup.context:
-            yield from connection.start_tls(lookup.context, member.address.host)
+    def _connect(self, exchange: Exchange) -> Steps[Connection]:
+        route, address = exchange.route, exchange.call.member.address
+        tls = route.tls if address.secure else None
+        reload = self._reread(tls, tls.reload) if tls else None
+        targets, fresh = yield from self._look_up(exchange)
+        if route.credential and not tls and not all(is_loopback(target[0]) for _, target in targets):
+            raise ConnectionError(f"{address.host} is not a loopback address, so the credential needs TLS")
+        if reload:
+            yield from _join(exchange, reload)
+        connection = yield from _dial(exchange, targets)
+        if tls:
+            yield from connection.start_tls(tls.context, address.host)
+        if not (fresh or route.verifies(address)):  # another cluster may have got the address since
+            status = yield from connection.exchange(_status_call(address), "")
+            if not (decode_identity(status) & route.directory.identity and connection.reusable):
+                raise ConnectionError(f"{address.host} does not resolve, and this cluster is not at its last address")
         return connection
 
-    def _look_up(self, member: Member, tls: TLS | None) -> Steps[Lookup]:
-        # Exchanges share a lookup in progress, so a resolver that hangs costs one thread for each member.
-        self._lookups = {member: lookup for member, lookup in self._lookups.items() if not lookup.done}
-        if member not in self._lookups:
-            self._lookups[member] = Lookup(member.address, tls, self._wake)
-        lookup = self._lookups[member]
-        while not lookup.done:
-            yield LOOKUP
-        if lookup.error:
-            raise lookup.error
-        return lookup
+    def _look_up(self, exchange: Exchange) -> Steps[tuple[list[Target], bool]]:
+        """Returns the addresses to dial, and whether they are fresh. Older ones are used if they can be confirmed."""
+        member, name, route = exchange.call.member, exchange.name, exchange.route
+        lookup = name.look_up(self._wake)
+        route.directory.refresh(self._wake)
+
+        def has_targets() -> bool:
+            targets, fresh = name.targets()
+            return bool(targets and (fresh or route.verifies(member.address) or route.directory.identity))
+
+        member.resolving = True
+        yield from _join(exchange, lookup, lookup.began + BRIEF_WAIT)
+        yield from exchange.wait(lambda: has_targets() or not lookup.is_running())
+        member.resolving = False
+        if not has_targets():
+            raise lookup.error or ConnectionError(f"the resolver has no present address for {member.address.host}")
+        return name.targets()
 
 
-def _is_literal(host: str) -> bool:
+def _join(exchange: Exchange, task: Task, until: float = math.inf) -> Steps[None]:
+    return exchange.wait(lambda: not task.is_running(), until)
+
+
+def _dial(exchange: Exchange, targets: list[Target]) -> Steps[Connection]:
+    """Dials the targets one after the other, without giving up on the earlier ones, and keeps the first to connect."""
+    error = OSError("there is no address")
+    while targets or exchange.dials:
+        if targets:
+            target = targets.pop(0)
+            try:
+                _start_dial(exchange, target)
+            except OSError as failure:
+                error = failure
+                continue
+        yield from exchange.wait(exchange.ended_dials, now() + NEXT_TARGET if targets else math.inf)
+        for dial in exchange.ended_dials():
+            exchange.target, steps = exchange.dials.pop(dial)
+            try:
+                next(steps, None)
+            except OSError as failure:
+                error = failure
+                dial.socket.close()
+            else:
+                exchange.disconnect()
+                exchange.connection = dial
+                return dial
+        exchange.name.demote(target)
+    raise error
+
+
+def _start_dial(exchange: Exchange, target: Target) -> None:
+    dial = Connection(target[0])
+    steps = dial.connect(target[1])
     try:
-        _socket.inet_pton(_socket.AF_INET6 if ":" in host else _socket.AF_INET, host)
+        next(steps, None)
     except OSError:
-        return False
-    return True
+        dial.socket.close()
+        raise
+    exchange.dials[dial] = target, steps
+
+
+def _status_call(address: Address) -> Call:
+    return Call(Member(address), "/v1/status", "", now(), STATUS_TIMEOUT)
 
 
 def _poll(events: dict[int, int], timeout: float) -> Collection[int]:

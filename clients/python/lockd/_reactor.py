@@ -17,7 +17,8 @@ from collections.abc import Callable
 
 from ._credential import Credential
 from ._log import Log
-from ._network import Bell, Network
+from ._names import directory_of
+from ._network import Bell, Network, Route
 from ._protocol import Call, Response
 from ._scheduler import MAX_DRAIN_TIME, Scheduler
 from ._settings import TLS, Settings, TLSFiles, parse_addresses
@@ -31,9 +32,10 @@ class Cluster:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self.addresses = parse_addresses(settings)
-        self.tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
+        tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
         file = settings.credential_file
         self.credential = Credential(file, self.addresses) if file else None
+        self.route = Route(directory_of(tuple(self.addresses)), tls, self.credential)
         self.closed = False
         # A scheduler belongs to the reactor that has made it, so a forked child never sees its parent's tickets.
         self.scheduler: tuple[Reactor, Scheduler] | None = None
@@ -167,7 +169,7 @@ class Reactor:
         wake_at = math.inf
         for cluster, scheduler in list(self._busy.items()):
             for call in scheduler.calls(now()):
-                self._network.start(call, cluster.tls, cluster.credential, functools.partial(self._finish, cluster))
+                self._network.start(call, cluster.route, functools.partial(self._finish, cluster))
             if scheduler.is_idle():
                 del self._busy[cluster]
             else:

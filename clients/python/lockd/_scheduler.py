@@ -29,6 +29,7 @@ MAX_RELEASE_TIME = 60.0
 OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
 MAX_DRAIN_TIME = 2.0
 MAX_TRY_SILENCE = 10.0  # how long a request that does not wait for its lock waits for each answer
+LOOKUP_PATIENCE = 60.0  # how long a waiter is retried while a lookup is pending, however short its TTL is
 MAX_SET_PAUSE = 0.5  # before a set that has met a limit begins again
 MIN_SET_ATTEMPTS = 10  # a set may have spent its patience in a queue, and not at the limit
 
@@ -244,7 +245,7 @@ class Scheduler:
         ticket.queued, ticket.stalled_at = False, min(ticket.stalled_at, now)
         if ticket.phase is Phase.SPARE:
             self._forget(ticket)
-        elif ticket.phase is Phase.WAITING and everywhere and now >= ticket.stalled_at + ticket.request.retry_time:
+        elif ticket.phase is Phase.WAITING and everywhere and now >= ticket.stalled_at + self._retry_time(ticket):
             self._give_up(ticket, now)
         elif ticket.phase is Phase.ENDING and everywhere:
             if not ticket.overdue:
@@ -254,6 +255,10 @@ class Scheduler:
             self._send_at(ticket, now + OVERDUE_PAUSE, now)
         else:
             self._send_at(ticket, at, now)
+
+    def _retry_time(self, ticket: Ticket) -> float:
+        resolving = not ticket.limit and any(member.resolving for member in self.members.all)
+        return LOOKUP_PATIENCE if resolving else ticket.request.retry_time
 
     def _on_answer(self, call: HoldCall, sent: Sent, answer: Answer, now: float) -> None:
         ticket = sent.ticket

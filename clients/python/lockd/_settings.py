@@ -134,18 +134,17 @@ class TLS:
         self._files = source if isinstance(source, TLSFiles) else TLSFiles()
         try:
             self._versions = self._read_versions()
-            self._context = self._load() if isinstance(source, TLSFiles) else source
+            self.context = self._load() if isinstance(source, TLSFiles) else source
         except OSError as error:
             names = ", ".join(f"LOCKD_TLS_{key.upper()}={path}" for key, path in self._files._asdict().items() if path)
             raise ValueError(f"can't load {names}: {error}") from error
 
-    def context(self) -> ssl.SSLContext:
+    def reload(self) -> None:
         try:
             if (versions := self._read_versions()) != self._versions:
-                self._context, self._versions = self._load(), versions
+                self.context, self._versions = self._load(), versions
         except OSError as error:  # a rotation may be half done
             logger.warning("keeping the previous TLS certificates, because the new ones can't be loaded: %s", error)
-        return self._context
 
     def _read_versions(self) -> list[tuple[int, int, int]]:
         return [(file.st_ino, file.st_mtime_ns, file.st_size) for file in map(os.stat, filter(None, self._files))]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+import os
 import sys
 import time
 from _thread import LockType
@@ -45,6 +46,33 @@ def new_lock(*, locked: bool) -> LockType:
     if locked:
         lock.acquire()
     return lock
+
+
+class Task:
+    """Runs a function that may block on a thread of its own, which then calls `wake`. Without `wake` it runs here."""
+
+    def __init__(self, function: Callable[[], object], wake: Callable[[], None] | None) -> None:
+        self.began = now()
+        self.error: Exception | None = None
+        self._process: int | None = os.getpid()
+        if not wake:
+            self._run(function, lambda: None)
+            return
+        try:
+            start_thread(self._run, function, wake)
+        except RuntimeError as error:  # no thread can be started, as while the interpreter exits
+            self.error, self._process = error, None
+
+    def is_running(self) -> bool:
+        return self._process == os.getpid()  # a forked child does not have the thread
+
+    def _run(self, function: Callable[[], object], wake: Callable[[], None]) -> None:
+        try:
+            function()
+        except Exception as error:  # noqa: BLE001 - it is for those who wait for the task
+            self.error = error
+        self._process = None
+        wake()
 
 
 class Worker(Generic[T]):

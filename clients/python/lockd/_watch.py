@@ -144,7 +144,7 @@ def _start_read(cluster: Cluster, feed: Feed, waiter: Waiter) -> Read:
         if feed.closed or cluster.closed:
             read.finish(stream, Response(0))
         else:
-            network.read(stream, cluster.tls, cluster.credential, read.finish)
+            network.read(stream, cluster.route, read.finish)
 
     read.reactor.use_network(start)
     return read
