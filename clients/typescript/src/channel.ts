@@ -1,5 +1,6 @@
 import type { Credential } from "./credential.js";
 import type { Command, News, Report, Settings } from "./messages.js";
+import type { Directory } from "./names.js";
 import { type Tenant, Thread } from "./thread.js";
 
 /** The caller's side of a lock or a query. */
@@ -20,6 +21,7 @@ export class Channel implements Tenant {
 
   constructor(
     private readonly settings: Settings,
+    private readonly directory: Directory,
     private readonly credential: Credential | undefined,
     readonly warn: (message: string) => void,
   ) {}
@@ -28,7 +30,14 @@ export class Channel implements Tenant {
   begin(operation: Operation): number {
     if (!this.#scheduler) {
       const thread = Thread.get();
-      this.#scheduler = { thread, client: thread.open(this, this.settings, this.#member, this.credential?.snapshot()) };
+      const client = thread.open(
+        this,
+        this.settings,
+        this.#member,
+        this.directory.snapshot(),
+        this.credential?.snapshot(),
+      );
+      this.#scheduler = { thread, client };
     }
     const id = ++this.#lastId;
     this.#operations.set(id, operation);
@@ -64,6 +73,7 @@ export class Channel implements Tenant {
   receive(report: Report): void {
     if (report.type === "warning") this.warn(report.message);
     else if (report.type === "credential") this.credential?.adopt(report.file);
+    else if (report.type === "directory") this.directory.adopt(report.remembered);
     else if (report.type === "idle") this.#retire(report.member);
     else this.#deliver(report);
   }

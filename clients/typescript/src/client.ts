@@ -13,6 +13,7 @@ import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
 import { errorOf, LockError } from "./errors.js";
 import type { Request } from "./messages.js";
+import { Directory } from "./names.js";
 import { findCredential, findSettings } from "./settings.js";
 import type {
   ClientOptions,
@@ -42,8 +43,9 @@ export class Client implements AsyncDisposable {
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
     const settings = findSettings(options, warn);
     const credential = findCredential(options, settings, warn);
-    this.#channel = new Channel(settings, credential, warn);
-    this.#host = { settings, credential, warn, closed: this.#closed.signal };
+    const directory = Directory.of(settings.urls);
+    this.#channel = new Channel(settings, directory, credential, warn);
+    this.#host = { settings, directory, credential, warn, closed: this.#closed.signal };
   }
 
   /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */

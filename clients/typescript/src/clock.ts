@@ -16,7 +16,7 @@ export interface Instant {
 /** The resolution of the sleepless clock. */
 export const TICK_MS = 10;
 
-const isNode = !("deno" in process.versions || "bun" in process.versions);
+export const isNode = !("deno" in process.versions || "bun" in process.versions);
 
 // Frameworks replace the global `performance` or shadow its method, but leave its prototype alone. In early versions of
 // Node 20 even that calls process.hrtime, which they replace too, so Node uses the uptime of the process.

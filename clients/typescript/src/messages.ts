@@ -21,6 +21,13 @@ export interface CredentialFile {
   accepted?: string[];
 }
 
+/** What a thread knows of a cluster. */
+export interface Remembered {
+  /** For each distinct host in the order of the URLs, if it has been looked up. */
+  addresses: (string[] | undefined)[];
+  identity: string[];
+}
+
 export interface Request {
   /** For a set, the first of `names`. */
   name: string;
@@ -69,11 +76,20 @@ export type Report =
   | { type: "warning"; message: string }
   /** What is known of the credential has changed. Watches and the next scheduler go on from it. */
   | { type: "credential"; file: CredentialFile }
+  /** Watches and the next worker go on from this, too. */
+  | { type: "directory"; remembered: Remembered }
   /** The scheduler has nothing to do and may be dropped. Its successor should begin with `member`. */
   | { type: "idle"; member: number };
 
 export type Order =
-  | { type: "open"; client: number; settings: Settings; member: number; credential?: CredentialFile }
+  | {
+      type: "open";
+      client: number;
+      settings: Settings;
+      member: number;
+      remembered: Remembered;
+      credential?: CredentialFile;
+    }
   | { type: "command"; client: number; command: Command }
   | { type: "drop"; client: number }
   /** The process is about to exit. The worker notifies `done` when it has no ticket left to release. */

@@ -1,7 +1,7 @@
 // Reads the lines of an endless HTTP/1.1 response. It reads only on demand, so nothing accumulates for a slow caller.
 
-import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
+import type { Link } from "./dial.js";
 import { type Endpoint, toReply } from "./http.js";
 import type { HttpRequest, Reply } from "./worker/protocol.js";
 import { isChunked, parseChunkSize, parseHead, parseResponse } from "./worker/response.js";
@@ -14,24 +14,30 @@ const CRLF = "\r\n";
 
 /** Its methods reject if the connection fails, ends, or stays silent. */
 export class Stream {
-  readonly #socket: Socket;
-  readonly #source: AsyncIterator<Buffer>;
-  readonly #credential: string | undefined;
+  readonly #dial = new AbortController();
+  readonly #progress = { isResolving: false };
+  #link: Link | undefined;
+  #source: AsyncIterator<Buffer> | undefined;
   #buffer: Buffer = Buffer.alloc(0);
   #isChunked = false;
   #silence: NodeJS.Timeout | undefined;
 
-  constructor(endpoint: Endpoint, request: HttpRequest, credential: string | undefined) {
-    this.#credential = credential;
-    this.#socket = endpoint.connect();
-    this.#socket.on("error", () => {}); // the next read reports it
-    this.#socket.unref(); // the timer keeps the process alive, and only while a caller waits
-    this.#socket.write(endpoint.encode(request, credential));
-    this.#source = this.#socket[Symbol.asyncIterator]();
-  }
+  constructor(
+    private readonly endpoint: Endpoint,
+    private readonly request: HttpRequest,
+    private readonly credential: string | undefined,
+  ) {}
 
   /** Resolves with the whole reply if its status is not 200, and otherwise leaves the body to `lines`. */
   async open(): Promise<Reply | undefined> {
+    this.#beginSilence();
+    this.#link = await this.endpoint.connect(this.#dial.signal, this.#progress);
+    const { socket } = this.#link;
+    if (this.#dial.signal.aborted) socket.destroy();
+    socket.on("error", () => {}); // the next read reports it
+    socket.unref(); // the timer keeps the process alive, and only while a caller waits
+    socket.write(this.endpoint.encode(this.request, this.credential));
+    this.#source = socket[Symbol.asyncIterator]();
     let head = parseHead(this.#buffer);
     for (; !head; head = parseHead(this.#buffer)) await this.#fill();
     if (head.status !== 200) return this.#readReply();
@@ -60,13 +66,28 @@ export class Stream {
 
   close(): void {
     this.heard();
-    this.#socket.destroy();
+    this.#dial.abort();
+    this.#link?.socket.destroy();
+  }
+
+  /** Has the next stream try the name's other addresses first. */
+  demote(): void {
+    if (this.#link) this.endpoint.demote(this.#link.address);
+  }
+
+  #beginSilence(): void {
+    this.#silence ??= setTimeout(() => {
+      const culprit = this.endpoint.culprit(this.#progress);
+      const error = new Error(`no ${culprit ? "answer" : "event"}${culprit} within ${MAX_SILENCE_MS} ms`);
+      this.#dial.abort(error);
+      this.#link?.socket.destroy(error);
+    }, MAX_SILENCE_MS);
   }
 
   async #readReply(): Promise<Reply> {
     for (let isClosed = false; ; isClosed = !(await this.#receive())) {
       const response = parseResponse(this.#buffer, isClosed);
-      if (response) return toReply(response, this.#credential);
+      if (response) return toReply(response, this.credential);
       if (isClosed) throw new Error("the connection was closed before the answer");
     }
   }
@@ -104,9 +125,8 @@ export class Stream {
   /** Adds to the buffer, and resolves with false at the end of the connection. */
   async #receive(): Promise<boolean> {
     if (this.#buffer.length > MAX_BYTES) throw new Error("the response has more than 1 MiB");
-    const timeOut = () => this.#socket.destroy(new Error(`no event within ${MAX_SILENCE_MS} ms`));
-    this.#silence ??= setTimeout(timeOut, MAX_SILENCE_MS);
-    const { done, value } = await this.#source.next();
+    this.#beginSilence();
+    const { done, value } = await (this.#source as AsyncIterator<Buffer>).next();
     if (!done) this.#buffer = Buffer.concat([this.#buffer, value]);
     return !done;
   }

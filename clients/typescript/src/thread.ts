@@ -3,7 +3,7 @@
 import { Worker } from "node:worker_threads";
 import { steady, usesUptime } from "./clock.js";
 import { messageOf } from "./errors.js";
-import type { CredentialFile, FromWorker, Order, Report, Settings, ToWorker } from "./messages.js";
+import type { CredentialFile, FromWorker, Order, Remembered, Report, Settings, ToWorker } from "./messages.js";
 import { workerSource } from "./worker-source.js";
 
 /** How long an exiting process waits for the release of its spare tickets and of the waits that it has given up. */
@@ -41,10 +41,16 @@ export class Thread {
   }
 
   /** Starts a scheduler, and returns the number by which orders name it. */
-  open(tenant: Tenant, settings: Settings, member: number, credential?: CredentialFile): number {
+  open(
+    tenant: Tenant,
+    settings: Settings,
+    member: number,
+    remembered: Remembered,
+    credential?: CredentialFile,
+  ): number {
     const client = ++this.#lastClient;
     this.#tenants.set(client, tenant);
-    this.post({ type: "open", client, settings, member, credential });
+    this.post({ type: "open", client, settings, member, remembered, credential });
     return client;
   }
 

@@ -5,6 +5,7 @@ import { errorOf } from "./errors.js";
 import { parseEvent, watchRequest } from "./events.js";
 import { describe, Endpoint, Login } from "./http.js";
 import type { Settings } from "./messages.js";
+import type { Directory } from "./names.js";
 import { onAbort } from "./signals.js";
 import { Stream } from "./stream.js";
 import type { Watch, WatchEvent, WatchOptions } from "./types.js";
@@ -16,6 +17,7 @@ const MAX_PAUSE_MS = 1000;
 /** What a watch needs of its client. */
 export interface Host {
   settings: Settings;
+  directory: Directory;
   credential?: Credential;
   warn(message: string): void;
   /** Aborts when the client is closed. */
@@ -89,6 +91,7 @@ export class Watcher implements Watch {
       }
     } finally {
       for (const unsubscribe of subscriptions) unsubscribe();
+      this.host.directory.cancelRefresh(); // it would keep the process alive
     }
     if (signal?.aborted) throw signal.reason;
   }
@@ -96,9 +99,9 @@ export class Watcher implements Watch {
   /** Yields the events of the current member, and returns why they have ended. */
   async *#followMember(): AsyncGenerator<WatchEvent, Failure> {
     let comment = ""; // a member ends its stream with one that says why
+    const { settings, directory, credential } = this.host;
+    const endpoint = new Endpoint(this.#members.current.url, directory, settings.tls, credential);
     try {
-      const { settings, credential } = this.host;
-      const endpoint = new Endpoint(this.#members.current.url, settings.tls, credential);
       const request = watchRequest(this.prefix, this.#cursor);
       const login = new Login(endpoint);
       let reply: Reply | undefined;
@@ -110,6 +113,7 @@ export class Watcher implements Watch {
       if (reply?.status !== 200) return parseFailure(reply ?? { status: 401 });
       for await (const line of this.#stream.lines()) {
         if (this.#isStopped) break;
+        endpoint.prepareForOutage();
         if (line.startsWith("data:")) yield this.#accept(parseEvent(line.slice("data:".length)));
         else if (line.startsWith(":")) comment = ` (${line.slice(1, 1000).trim()})`;
       }
@@ -118,6 +122,7 @@ export class Watcher implements Watch {
       return { kind: "fault", message: describe(error) + comment };
     } finally {
       this.#stream?.close();
+      endpoint.close();
     }
   }
 
@@ -142,6 +147,7 @@ export class Watcher implements Watch {
     if (kind === "refusal" && this.#isFinalRefusal(denial ? DENIAL_PATIENCE_MS : 0)) {
       throw errorOf(what, { code: "refused", detail: `${members.current.url}: ${message}`, denied: Boolean(denial) });
     }
+    this.#stream?.demote();
     members.fail(members.current, message, 0);
     this.#failures++;
     if (this.#failures === members.all.length + 1 && !denial) {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
+import dns from "node:dns";
 import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import net from "node:net";
@@ -13,6 +14,7 @@ import { inspect } from "node:util";
 import { Client, Denied, LockError } from "lockd";
 import { Credential } from "../dist/credential.js";
 import { Endpoint } from "../dist/http.js";
+import { Directory } from "../dist/names.js";
 import { released, Simulation, waiting } from "./simulation.mjs";
 import { connect, lossOf, mockMember, runProgram } from "./support.mjs";
 
@@ -325,13 +327,15 @@ test("plain addresses must be loopback", () => {
   }
 });
 
-test("localhost must resolve to loopback", (t) => {
-  t.mock.method(net, "connect", () => new net.Socket().on("error", () => {})); // opens nothing
-  const socket = new Endpoint("http://localhost:1", {}, {}).connect();
-  socket.emit("lookup", null, "127.0.0.1");
-  assert.ok(!socket.destroyed);
-  socket.emit("lookup", null, "192.0.2.1");
-  assert.ok(socket.destroyed);
+test("localhost must resolve to loopback", async (t) => {
+  const dial = t.mock.method(net, "connect", () => assert.fail("dialled")); // opens nothing
+  const lookup = t.mock.method(dns.promises, "lookup", async () => [{ address: "127.0.0.1" }]);
+  const url = "http://localhost:1";
+  const connect = () => new Endpoint(url, Directory.of([url]), {}, {}).connect(new AbortController().signal);
+  await assert.rejects(connect(), AggregateError);
+  lookup.mock.mockImplementation(async () => [{ address: "127.0.0.1" }, { address: "192.0.2.1" }]);
+  await assert.rejects(connect(), /not a loopback address/);
+  assert.equal(dial.mock.callCount(), 1);
 });
 
 test("only configured addresses get the credential", async (t) => {

@@ -2,8 +2,10 @@
 
 import type net from "node:net";
 import { steady } from "../clock.js";
+import type { Link } from "../dial.js";
 import { describe, type Endpoint, Login, toReply } from "../http.js";
-import type { HttpRequest, Reply } from "./protocol.js";
+import type { Call } from "./dispatcher.js";
+import type { Reply } from "./protocol.js";
 import { parseResponse, type Response } from "./response.js";
 
 const MAX_RESPONSE_BYTES = 1024 * 1024;
@@ -14,6 +16,7 @@ const MAX_IDLE_MS = 30_000;
 /** The connections to one member. */
 export class Connections {
   readonly #open = new Set<Connection>();
+  readonly #dials = new Set<AbortController>();
   /** The one that was used last is at the end. */
   readonly #idle: { connection: Connection; since: number }[] = [];
 
@@ -23,44 +26,63 @@ export class Connections {
    * Makes the request, again while its credential is refused and there is another one, and calls `done` exactly once.
    * The timeout runs from the lookup to the last byte.
    */
-  send(request: HttpRequest, timeoutMs: number, done: (reply: Reply) => void): void {
-    const login = new Login(this.endpoint);
+  send(call: Omit<Call, "finish">, done: (reply: Reply) => void): void {
+    const { endpoint } = this;
+    const login = new Login(endpoint);
     let connection: Connection | undefined;
+    let dial: AbortController | undefined;
     const timer = setTimeout(() => {
-      connection?.close();
-      // If a firewall or a balancer has forgotten this connection, each kept one would cost another timeout.
-      for (const idle of this.#idle.splice(0)) idle.connection.close();
-      done({ status: 0, error: `no answer within ${Math.round(timeoutMs)} ms`, timedOut: true });
-    }, timeoutMs);
+      const culprit = connection ? "" : endpoint.culprit(call.member);
+      dial?.abort();
+      finish({ status: 0, error: `no answer${culprit} within ${Math.round(call.timeoutMs)} ms`, timedOut: true });
+    }, call.timeoutMs);
     const finish = (reply: Reply) => {
       clearTimeout(timer);
+      if (reply.status === 200 && reply.json) endpoint.prepareForOutage();
+      else this.#distrust(connection, reply);
       done(reply);
     };
-    const attempt = (kept: Connection | undefined) => {
-      try {
-        connection = kept ?? this.#connect();
-      } catch (error) {
-        return finish({ status: 0, error: describe(error) });
-      }
-      const used = connection;
-      used.exchange(this.endpoint.encode(request, login.shown), (outcome) => {
+    const exchange = (used: Connection, wasKept: boolean) => {
+      connection = used;
+      used.exchange(endpoint.encode(call, login.shown), (outcome) => {
         if ("status" in outcome) {
           this.#keep(used, outcome);
           const reply = login.settle(toReply(outcome, login.shown));
           if (reply) finish(reply);
           else attempt(this.#takeIdle());
-        } else if (kept && outcome.wasSilent) {
+        } else if (wasKept && outcome.wasSilent) {
           attempt(undefined); // a server may close a kept connection at any time, which is no fault of the member
         } else {
           finish({ status: 0, error: describe(outcome.error) });
         }
       });
     };
+    const attempt = (kept: Connection | undefined) => {
+      if (kept) return exchange(kept, true);
+      connection = undefined;
+      dial = new AbortController();
+      const { signal } = dial;
+      this.#connect(dial, call.member).then(
+        (made) => exchange(made, false),
+        (error) => signal.aborted || finish({ status: 0, error: describe(error) }),
+      );
+    };
     attempt(this.#takeIdle());
   }
 
   close(): void {
+    this.endpoint.close();
+    for (const dial of this.#dials) dial.abort();
     for (const connection of this.#open) connection.close();
+  }
+
+  /** After a failure, a new connection lets a balancer or a name with several addresses choose again. */
+  #distrust(connection: Connection | undefined, { status }: Reply): void {
+    if (status >= 400 && status < 500) return; // another server would say the same
+    if (connection) this.endpoint.demote(connection.address);
+    connection?.close();
+    // If a firewall or a balancer has forgotten this connection, each kept one would cost another timeout.
+    for (const idle of this.#idle.splice(0)) idle.connection.close();
   }
 
   #takeIdle(): Connection | undefined {
@@ -77,10 +99,16 @@ export class Connections {
     if (this.#idle.length > MAX_IDLE_CONNECTIONS) this.#idle.shift()?.connection.close();
   }
 
-  #connect(): Connection {
-    const connection = new Connection(this.endpoint.connect(), () => this.#open.delete(connection));
-    this.#open.add(connection);
-    return connection;
+  async #connect(dial: AbortController, member: Call["member"]): Promise<Connection> {
+    this.#dials.add(dial);
+    try {
+      const link = await this.endpoint.connect(dial.signal, member);
+      const connection: Connection = new Connection(link, () => this.#open.delete(connection));
+      this.#open.add(connection);
+      return connection;
+    } finally {
+      this.#dials.delete(dial);
+    }
   }
 }
 
@@ -89,13 +117,17 @@ type Outcome = Response | { error: unknown; wasSilent: boolean };
 
 /** A socket that carries one request at a time. */
 class Connection {
+  readonly address: string;
+  private readonly socket: net.Socket;
   #received: Buffer | undefined;
   #onOutcome: ((outcome: Outcome) => void) | undefined;
 
   constructor(
-    private readonly socket: net.Socket,
+    { socket, address }: Link,
     private readonly onClose: () => void,
   ) {
+    this.socket = socket;
+    this.address = address;
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     socket.on("error", (error) => this.#fail(error));

@@ -4,6 +4,7 @@
 import { parentPort } from "node:worker_threads";
 import { Now, steady } from "../clock.js";
 import type { FromWorker, Report, ToWorker } from "../messages.js";
+import { Directory } from "../names.js";
 import { Runner } from "./runner.js";
 
 /** A worker without clients is kept for this long, because starting another one is slow. */
@@ -31,9 +32,11 @@ function receive(order: ToWorker): void {
   if (order.type === "command") {
     runners.get(order.client)?.command(order.command);
   } else if (order.type === "open") {
-    const { client, settings, member, credential } = order;
+    const { client, settings, member, remembered, credential } = order;
+    const directory = Directory.of(settings.urls);
+    directory.adopt(remembered);
     const report = (reports: Report[]) => post({ type: "reports", client, reports });
-    runners.set(client, new Runner(settings, member, credential, now, report));
+    runners.set(client, new Runner(settings, directory, member, credential, now, report));
     clearTimeout(lingering);
   } else if (order.type === "drop") {
     runners.get(order.client)?.stop();

@@ -7,6 +7,8 @@ export class Member {
   /** Why its last call failed, if it did. */
   error: string | undefined;
   failedAt = -Infinity;
+  /** Its last dial has got no further than the lookup. Its connections set this. */
+  isResolving = false;
   readonly authority: string;
 
   constructor(
@@ -56,7 +58,8 @@ export class Members {
 
   /** Lists the members with their errors. */
   describe(): string {
-    return this.all.map(({ url, error }) => `${url}: ${error ?? "no answer yet"}`).join("; ");
+    const silence = ({ isResolving }: Member) => (isResolving ? "no answer from the resolver yet" : "no answer yet");
+    return this.all.map((member) => `${member.url}: ${member.error ?? silence(member)}`).join("; ");
   }
 
   get haveErrors(): boolean {

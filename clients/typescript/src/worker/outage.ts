@@ -1,6 +1,9 @@
 import type { Members } from "./members.js";
 import type { Failure } from "./protocol.js";
 
+/** How long a waiter is retried while a lookup is pending, however short its TTL is. */
+const LOOKUP_PATIENCE_MS = 60_000;
+
 /** The failures that a request has met since its last answer. */
 export class Outage {
   #failures = 0;
@@ -37,7 +40,8 @@ export class Outage {
 
   /** Tells whether all members have failed, and none has answered for `ms`, counted from `start` at the earliest. */
   hasLasted(ms: number, start: number, now: number): boolean {
-    return this.isTotal && now - Math.max(this.#since, start) >= ms;
+    const isResolving = !this.isAtLimit && this.members.all.some(({ isResolving }) => isResolving);
+    return this.isTotal && now - Math.max(this.#since, start) >= (isResolving ? LOOKUP_PATIENCE_MS : ms);
   }
 
   describe(): string {

@@ -2,6 +2,7 @@ import type { Instant } from "../clock.js";
 import { Credential } from "../credential.js";
 import { Endpoint } from "../http.js";
 import type { Command, CredentialFile, Report, Settings } from "../messages.js";
+import type { Directory } from "../names.js";
 import { Connections } from "./connections.js";
 import { Scheduler } from "./scheduler.js";
 
@@ -9,6 +10,7 @@ import { Scheduler } from "./scheduler.js";
 export class Runner {
   readonly #scheduler: Scheduler;
   readonly #connections: Connections[];
+  readonly #reportDirectory = () => this.report([{ type: "directory", remembered: this.directory.snapshot() }]);
   #immediate: NodeJS.Immediate | undefined;
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
@@ -17,6 +19,7 @@ export class Runner {
 
   constructor(
     settings: Settings,
+    private readonly directory: Directory,
     member: number,
     file: CredentialFile | undefined,
     private readonly now: () => Instant,
@@ -25,7 +28,10 @@ export class Runner {
     this.#scheduler = new Scheduler(settings.urls, member, now());
     const warn = (message: string) => report([{ type: "warning", message }]);
     const credential = file && new Credential(file, warn, (file) => report([{ type: "credential", file }]));
-    this.#connections = settings.urls.map((url) => new Connections(new Endpoint(url, settings.tls, credential)));
+    this.#connections = settings.urls.map(
+      (url) => new Connections(new Endpoint(url, directory, settings.tls, credential)),
+    );
+    directory.listeners.add(this.#reportDirectory);
   }
 
   command(command: Command): void {
@@ -44,6 +50,7 @@ export class Runner {
 
   stop(): void {
     this.#isStopped = true;
+    this.directory.listeners.delete(this.#reportDirectory);
     clearImmediate(this.#immediate);
     clearTimeout(this.#timer);
     for (const connections of this.#connections) connections.close();
@@ -60,7 +67,7 @@ export class Runner {
     const { calls, reports, wakeAt } = this.#scheduler.advance(now);
     if (reports.length > 0) this.report(reports);
     for (const call of calls) {
-      this.#connections[call.member.index].send(call, call.timeoutMs, (reply) => {
+      this.#connections[call.member.index].send(call, (reply) => {
         this.#scheduler.reply(call, reply, this.now());
         this.#advanceSoon();
       });
