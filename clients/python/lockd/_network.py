@@ -380,8 +380,8 @@ def _dial(exchange: Exchange, targets: list[Target]) -> Steps[Connection]:
 
 def _start_dial(exchange: Exchange, target: Target) -> None:
     dial = Connection(target[0])
-    steps = dial.connect(target[1])
     try:
+        steps = dial.connect(target[1])
         next(steps, None)
     except OSError:
         dial.socket.close()

@@ -99,7 +99,7 @@ export class Name {
       this.addresses = (await dns.promises.lookup(this.host, { all: true, hints })).map(({ address }) => address);
     } catch (error) {
       failure = error as NodeJS.ErrnoException;
-      if (failure.code !== dns.NOTFOUND) return failure;
+      if (failure.code !== dns.NOTFOUND || !isNode) return failure; // Deno has this code for timeouts too
       this.addresses = [];
     }
     this.#answeredAt = steady();
