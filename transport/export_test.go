@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"maps"
 	"net/http"
 	"slices"
@@ -45,3 +46,8 @@ func OtherRoutes() []string { return slices.Collect(maps.Keys(new(HTTPConfig).ha
 
 // AppendEventJSON is the encoder of server-sent events.
 var AppendEventJSON = appendEventJSON
+
+// SetLookup replaces the resolver. Call it before the first member is met.
+func (p *Peers) SetLookup(lookup func(context.Context, string) ([]string, error)) {
+	p.names.Lookup = lookup
+}

@@ -236,6 +236,9 @@ func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error
 		if other.From != l.member {
 			return fmt.Errorf("member %d answers at %s, where member %d should", other.From, l.dialledAddress(), l.member)
 		}
+		if err := confirmAddress(connection, own, other); err != nil {
+			return err
+		}
 		return config.Judge(other)
 	}
 	other, err := g.dial(own)

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/hostnames"
+	"lockd/internal/product/socket"
 )
 
 // A relay may dial a member before the goroutine of that member's link has run.
@@ -13,7 +16,7 @@ func TestALinkCanBeDialledBeforeItsFirstAttempt(t *testing.T) {
 	require.NoError(t, err)
 	defer listener.Close()
 
-	l := newLink(&Peers{dialling: t.Context()}, 2, listener.Addr().String())
+	l := newLink(&Peers{dialling: t.Context(), names: hostnames.NewDialer(t.Context(), socket.NetworkOf(nil).Dial)}, 2, listener.Addr().String())
 	connection, _, err := l.dial(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, connection.Close())

@@ -10,15 +10,18 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/product/hostnames"
 	"lockd/internal/product/socket"
+	"lockd/raft"
+	"lockd/wire"
 )
-
-const dialTimeout = 2 * time.Second
 
 // tryAddresses dials the member's addresses in order until one connects. It returns when that connection has ended.
 func (l *link) tryAddresses() (connected bool, err error) {
 	var missed error
-	for _, address := range l.candidates() {
+	candidates := l.candidates()
+	l.peers.names.Prefetch(candidates...)
+	for _, address := range candidates {
 		l.mutex.Lock()
 		l.dialled = address
 		l.mutex.Unlock()
@@ -62,25 +65,49 @@ func (l *link) candidates() []string {
 
 // dial connects to dialledAddress. It also returns how long a write on the connection may make no progress.
 func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	address := l.dialledAddress()
-	connection, err := socket.NetworkOf(l.peers.config.Listener).Dial(ctx, address)
+	address, config := l.dialledAddress(), l.peers.config.TLS
+	if l.peers.config.DialTLS != nil {
+		config = l.peers.config.DialTLS()
+	}
+	// A member without a cluster can't recognise a foreign one, which might admit it just for its hello.
+	var confirm hostnames.Confirm
+	verified := hostnames.VerifiedBy(config, address)
+	if verified || hostnames.IsName(address) && isFormed(l.peers.config.Hello(l.member)) {
+		confirm = hostnames.Later
+	}
+	connection, remembered, err := l.peers.names.Dial(ctx, address, confirm)
 	if err != nil {
 		return nil, 0, err
 	}
 	writeTimeout := setAckTimeout(connection, l.writeTimeout())
 	connection = socket.Raw(connection)
-	config := l.peers.config.TLS
-	if l.peers.config.DialTLS != nil {
-		config = l.peers.config.DialTLS()
-	}
 	if config != nil {
 		config = config.Clone()
 		if config.ServerName == "" {
 			config.ServerName, _, _ = net.SplitHostPort(address)
 		}
-		return tls.Client(connection, config), writeTimeout, nil
+		connection = tls.Client(connection, config)
+	}
+	if remembered && !verified {
+		connection = unconfirmed{connection}
 	}
 	return connection, writeTimeout, nil
 }
+
+// unconfirmed is a connection to an address that a name had earlier. Another cluster may have got the address since.
+type unconfirmed struct{ net.Conn }
+
+// confirmAddress returns an error if the connection is unconfirmed, and the other hello does not come from this member's
+// cluster. Nothing may be learned from such a hello, or from the verdict that follows it. A member that is about to
+// join has no cluster yet, and is recognised by its incarnation.
+func confirmAddress(connection net.Conn, own, other wire.Hello) error {
+	isOther := func(m raft.Member) bool { return m.ID == other.From && m.Incarnation == other.Incarnation }
+	if _, is := connection.(unconfirmed); !is || other.Cluster == own.Cluster ||
+		!isFormed(other) && slices.ContainsFunc(own.Membership.All(), isOther) {
+		return nil
+	}
+	return fmt.Errorf("member %d can't look up the name of member %d, and the node at its last address is not of the same cluster",
+		own.From, other.From)
+}
+
+func isFormed(hello wire.Hello) bool { return hello.Cluster != [16]byte{} }

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/product/hostnames"
+	"lockd/internal/product/socket"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wire"
@@ -62,6 +64,7 @@ type PeersConfig struct {
 // Peers are the connections to the other members. Create them with NewPeers.
 type Peers struct {
 	config PeersConfig
+	names  *hostnames.Dialer
 	links  atomic.Pointer[[]*link] // sorted by member; replaced as a whole
 
 	mutex sync.Mutex
@@ -92,6 +95,7 @@ func NewPeers(config PeersConfig) *Peers {
 		relayed: newRelayedListener(config.Listener.Addr()),
 	}
 	p.dialling, p.hangUp = context.WithCancel(context.Background())
+	p.names = hostnames.NewDialer(p.dialling, socket.NetworkOf(config.Listener).Dial)
 	p.links.Store(new([]*link))
 	p.Meet(config.Addresses)
 	handshakes := budget().Handshakes

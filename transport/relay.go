@@ -168,7 +168,7 @@ func newRelayConnection(peers *Peers, leader raft.ID) *relayConnection {
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // link.dial has added TLS already
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: relayPing, Timeout: relayPingTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			MinConnectTimeout: dialTimeout + handshakeTimeout,
+			MinConnectTimeout: time.Hour, // each step of dial has a limit of its own, which can grow
 			Backoff:           backoff.Config{BaseDelay: minRedialPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxRedialPause},
 		}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
@@ -195,6 +195,11 @@ func (c *relayConnection) dial(ctx context.Context) (net.Conn, error) {
 	c.refusal, c.until = nil, time.Time{}
 	if errors.Is(err, errNotRelayed) {
 		c.refusal, c.until = err, time.Now().Add(refusalTimeout)
+	}
+	if err == nil {
+		// The handshake of gRPC takes one more round trip, after which gRPC cancels ctx.
+		silence := time.AfterFunc(relayPingTimeout+c.dialTime, func() { _ = connection.Close() }) // gRPC dials again
+		context.AfterFunc(ctx, func() { silence.Stop() })
 	}
 	return connection, err
 }

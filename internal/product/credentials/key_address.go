@@ -1,20 +1,20 @@
 package credentials
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
-)
 
-// fetchTimeout bounds one request for a key set.
-const fetchTimeout = 10 * time.Second
+	"lockd/internal/product/hostnames"
+)
 
 // keyAddress says where an issuer publishes its keys. The files are read for each request, because Kubernetes
 // replaces them.
@@ -35,10 +35,8 @@ func checkURL(text string) error {
 }
 
 // fetch returns the text at the address.
-func (a keyAddress) fetch(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("it has not answered within %v", fetchTimeout))
-	defer cancel()
-	response, err := a.get(ctx)
+func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string, error) {
+	response, err := a.get(ctx, names)
 	if err != nil {
 		return "", err
 	}
@@ -57,7 +55,7 @@ func (a keyAddress) fetch(ctx context.Context) (string, error) {
 }
 
 // get uses a transport without a client, which would follow redirects.
-func (a keyAddress) get(ctx context.Context) (*http.Response, error) {
+func (a keyAddress) get(ctx context.Context, names *hostnames.Dialer) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, a.url, nil)
 	if err != nil {
 		return nil, err
@@ -73,11 +71,37 @@ func (a keyAddress) get(ctx context.Context) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("keys-ca: %w", err)
 	}
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
-		TLSClientConfig: &tls.Config{RootCAs: roots}, TLSHandshakeTimeout: fetchTimeout,
+	proxy, err := http.ProxyFromEnvironment(request)
+	if err != nil {
+		return nil, err
 	}
-	return transport.RoundTrip(request)
+	transport := &http.Transport{
+		Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots},
+		// The transport's own context would outlast the request, and so would a handshake that gets no answer.
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return dial(ctx, names, address, proxy) },
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+		if unresolved := names.Unresolved(net.JoinHostPort(cmp.Or(proxy, request.URL).Hostname(), "")); unresolved != nil {
+			err = fmt.Errorf("%w: %w", err, unresolved)
+		}
+	}
+	return response, err
+}
+
+// dial returns a connection that ends with ctx, to the issuer or to the proxy if there is one.
+func dial(ctx context.Context, names *hostnames.Dialer, address string, proxy *url.URL) (net.Conn, error) {
+	confirm := hostnames.Later // by TLS
+	if proxy != nil && proxy.User != nil {
+		confirm = nil // the proxy's password is sent before that
+	}
+	names.Await(ctx, address)
+	connection, _, err := names.Dial(ctx, address, confirm)
+	if err == nil {
+		context.AfterFunc(ctx, func() { _ = connection.Close() }) // the transport may have closed it already
+	}
+	return connection, err
 }
 
 // roots returns nil for the CAs of the system.

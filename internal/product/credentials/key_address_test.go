@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/hostnames"
+	"lockd/internal/product/socket"
 )
 
 func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
@@ -19,11 +22,12 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 	server := httptest.NewTLSServer(routes)
 	defer server.Close()
 	path := writeRules(t, strings.Replace(oneRule, "a.json", "'"+server.URL+"/keys', keys-ca: ca.pem, keys-bearer-file: token", 1))
+	names := hostnames.NewDialer(t.Context(), socket.NetworkOf(nil).Dial)
 	good := must(Load(path)).issuers[0].address
 	write(t, beside(path, "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	for _, token := range []string{"first", "second"} {
 		write(t, beside(path, "token"), "\ufeff"+token+"\r\n")
-		require.Equal(t, "Bearer "+token, must(good.fetch(t.Context())))
+		require.Equal(t, "Bearer "+token, must(good.fetch(t.Context(), names)))
 	}
 	for cause, address := range map[string]keyAddress{
 		"redirects are not followed": {url: server.URL + "/moved", caFile: good.caFile},
@@ -33,7 +37,7 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 		"holds no certificate":       {url: good.url, caFile: path},
 		"keys-bearer-file":           {url: good.url, caFile: good.caFile, bearerFile: path + ".missing"},
 	} {
-		_, err := address.fetch(t.Context())
+		_, err := address.fetch(t.Context(), names)
 		require.ErrorContains(t, err, cause)
 	}
 }

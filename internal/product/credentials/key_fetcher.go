@@ -9,6 +9,10 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"lockd/internal/product/backoff"
+	"lockd/internal/product/hostnames"
+	"lockd/internal/product/socket"
 )
 
 const (
@@ -19,6 +23,8 @@ const (
 	fetchPause = time.Second
 	// maxBackoff bounds the further wait after failures, which a demand ends.
 	maxBackoff = 15 * time.Second
+	// minFetchTimeout bounds one request for a key set. An issuer that needs longer gets up to maxFetchTimeout.
+	minFetchTimeout, maxFetchTimeout = 10 * time.Second, time.Minute
 )
 
 // KeyFetcher fetches the keys of the issuers that have an address. Each has a goroutine of its own, so that no call and
@@ -52,10 +58,12 @@ type keySource struct {
 // NewKeyFetcher begins with the keys that Run has saved in a file, if any.
 func NewKeyFetcher(file string, logger *slog.Logger) *KeyFetcher {
 	f := &KeyFetcher{
-		file: file, logger: logger, fetch: keyAddress.fetch, sources: map[string]*keySource{},
+		file: file, logger: logger, sources: map[string]*keySource{},
 		changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
 	}
 	f.ctx, f.stop = context.WithCancel(context.Background())
+	names := hostnames.NewDialer(f.ctx, socket.NetworkOf(nil).Dial)
+	f.fetch = func(a keyAddress, ctx context.Context) (string, error) { return a.fetch(ctx, names) }
 	if err := f.restore(); err != nil {
 		logger.Warn("the saved keys of issuers can't be used, so their JWTs are refused until a fetch succeeds", "cause", err)
 	}
@@ -126,8 +134,9 @@ func (f *KeyFetcher) sourceAt(address keyAddress, earlier *keySource, inForce *i
 }
 
 func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
+	timeout := &backoff.Timeout{Min: minFetchTimeout, Max: maxFetchTimeout}
 	for demanded, backoff := false, time.Duration(0); ; {
-		text, err := f.fetch(s.address, ctx)
+		text, err := f.fetchWithin(ctx, s.address, timeout)
 		if ctx.Err() != nil {
 			return
 		}
@@ -142,6 +151,15 @@ func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
 		}
 		demanded = wait(ctx, interval, s.demands)
 	}
+}
+
+func (f *KeyFetcher) fetchWithin(ctx context.Context, address keyAddress, timeout *backoff.Timeout) (string, error) {
+	began, limit := time.Now(), timeout.Limit()
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it has not answered within %v", limit.Round(time.Second)))
+	defer cancel()
+	text, err := f.fetch(address, ctx)
+	timeout.Note(time.Since(began))
+	return text, err
 }
 
 // wait reports whether a demand has ended it.

@@ -45,6 +45,9 @@ func withFetching(t *testing.T, test func(*fetching)) {
 	})
 }
 
+// slowB stands for onlyB from an issuer that exceeds the first time limit.
+const slowB = "slow"
+
 func (f *fetching) start(path string) {
 	f.Reloader, f.closing = must(Open(path, slog.New(slog.DiscardHandler))), make(chan struct{})
 	fetcher := NewKeyFetcher(beside(path, "saved.json"), f.logger)
@@ -53,6 +56,10 @@ func (f *fetching) start(path string) {
 		text := f.published.Load().(string)
 		if text == hanging {
 			<-ctx.Done()
+		}
+		if text == slowB {
+			wait(ctx, minFetchTimeout+time.Second, nil)
+			return onlyB, ctx.Err()
 		}
 		return text, map[string]error{down: errors.New("refused")}[text]
 	}
@@ -204,6 +211,15 @@ func TestKeysThatCannotBeSavedAreUsedAndSavedLater(t *testing.T) {
 		require.Regexp(f, "can't be saved", f.fetcher.Warnings())
 		f.pass(time.Minute)
 		f.restartInOutage()
+		require.True(f, f.accepts(ofB))
+	})
+}
+
+func TestASlowIssuerGetsMoreTime(t *testing.T) {
+	withFetching(t, func(f *fetching) {
+		f.published.Store(slowB)
+		require.False(f, f.accepts(ofB))
+		f.pass(time.Minute)
 		require.True(f, f.accepts(ofB))
 	})
 }

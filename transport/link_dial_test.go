@@ -1,0 +1,90 @@
+package transport_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+	"lockd/transport"
+	"lockd/wire"
+)
+
+// namedPair is member 1, which dials member 2 by a name.
+type namedPair struct {
+	dialler, dialled *member
+	cluster          [2]atomic.Uint32 // of each member; zero: none
+	hangs            atomic.Bool      // lookups do
+	believed         atomic.Int32     // hellos and refusals of member 2
+}
+
+func newNamedPair(t *testing.T, cluster uint32, firstName string) *namedPair {
+	p := new(namedPair)
+	all := newMembers(t, 2, func(m *member, config *transport.PeersConfig) {
+		config.Addresses = nil
+		p.cluster[m.id-1].Store(cluster)
+		config.Hello = func(to raft.ID) wire.Hello {
+			return wire.Hello{From: m.id, To: to, Incarnation: 7, Cluster: [16]byte{byte(p.cluster[m.id-1].Load())}}
+		}
+		if m.id == 1 {
+			config.Judge = func(wire.Hello) error { p.believed.Add(1); return nil }
+			config.Refused = func(wire.Hello, string) { p.believed.Add(1) }
+			config.Elsewhere = func(raft.ID) []string { return []string{p.address("two.example")} }
+		}
+	})
+	p.dialler, p.dialled = all[0], all[1]
+	p.dialler.SetLookup(func(ctx context.Context, name string) ([]string, error) {
+		if p.hangs.Load() || name != "two.example" {
+			<-ctx.Done()
+		}
+		return []string{"127.0.0.1"}, ctx.Err()
+	})
+	p.dialler.Meet(map[raft.ID]string{2: p.address(firstName)})
+	await(t, func() bool { return p.dialler.connected(2) })
+	return p
+}
+
+func (p *namedPair) address(name string) string {
+	_, port, _ := net.SplitHostPort(p.dialled.listener.Addr().String())
+	return net.JoinHostPort(name, port)
+}
+
+// redialWithoutLookups ends the connection, and waits until member 1 has this trouble.
+func (p *namedPair) redialWithoutLookups(t *testing.T, trouble string) {
+	p.hangs.Store(true)
+	p.believed.Store(0)
+	p.dialled.Reintroduce()
+	await(t, func() bool { return strings.Contains(p.dialler.Statistics()[0].Trouble, trouble) })
+}
+
+func TestAMemberRedialsTheLastAddressWhileLookupsHang(t *testing.T) {
+	p := newNamedPair(t, 1, "two.example")
+	p.redialWithoutLookups(t, "")
+	await(t, func() bool { return p.believed.Load() > 0 && p.dialler.connected(2) })
+}
+
+func TestAHangingLookupHoldsUpNoOtherAddressOfAMember(t *testing.T) {
+	p := newNamedPair(t, 1, "former.example")
+	require.Equal(t, p.address("two.example"), p.dialler.Statistics()[0].Address)
+}
+
+func TestAnotherClusterAtTheLastAddressIsNotBelieved(t *testing.T) {
+	p := newNamedPair(t, 1, "two.example")
+	p.cluster[1].Store(2)
+	p.dialled.mutex.Lock()
+	p.dialled.verdict = errors.New("member 1 was removed")
+	p.dialled.mutex.Unlock()
+	p.redialWithoutLookups(t, "is not of the same cluster")
+	require.Zero(t, p.believed.Load())
+}
+
+func TestAMemberWithoutAClusterUsesNoLastAddress(t *testing.T) {
+	p := newNamedPair(t, 0, "two.example")
+	p.redialWithoutLookups(t, "lookup two.example: no answer from the name servers")
+	require.Zero(t, p.believed.Load())
+}
