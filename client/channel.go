@@ -39,7 +39,7 @@ func (l *link) connect(ctx context.Context) (channel, error) {
 	if l.kind != throughRelay && len(l.client.settings.dialing) == 0 && l.client.settings.clock() >= time.Duration(l.framesAfter.Load()) {
 		framed, err := l.openFramed(ctx)
 		switch {
-		case errors.Is(err, errNoAnswer): // a proxy may be waiting for HTTP
+		case errors.Is(err, errNoAnswer): // a proxy may be waiting for HTTP, or the server needs more time
 			l.framesAfter.Store(int64(l.client.settings.clock() + framesPause))
 			return nil, err
 		case !errors.Is(err, errNoFrames):

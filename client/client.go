@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"lockd/client/session"
+	"lockd/internal/product/hostnames"
 )
 
 // Keepalive and timeouts of connections. A ping detects a server whose machine is gone or whose packets are lost.
@@ -24,11 +25,13 @@ import (
 const (
 	pingAfter      = 10 * time.Second
 	pingTimeout    = 3 * time.Second
-	connectTimeout = 2 * time.Second
+	connectTimeout = hostnames.ConnectTimeout
 	// greetingTimeout is how long a connected server may take for TLS and its first answer. A distant server needs
-	// several round trips.
-	greetingTimeout = 2 * time.Second
-	maxBackoff      = 500 * time.Millisecond
+	// several round trips. If one needs longer on a framed connection, the client uses gRPC, whose limit for connecting
+	// and greeting grows from minSetup to maxSetup.
+	greetingTimeout    = 2 * time.Second
+	minSetup, maxSetup = connectTimeout + greetingTimeout, 16 * time.Second
+	maxBackoff         = 500 * time.Millisecond
 	// maxResponse limits a message from a server, in bytes. A page of a thousand locks with long values fits.
 	maxResponse = 16 << 20
 	// streamWindow and connectionWindow are how many bytes a server may send before the client has read them. They are
@@ -82,6 +85,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	if err := c.settings.checkEndpointsForCredential(c.endpoints); err != nil {
 		return nil, err
 	}
+	c.dialer.endpoints = c.endpoints
 	c.checkUnit("WithServerTimeout", settings.timeout)
 	for i, address := range c.endpoints {
 		l, err := c.newLink(toEndpoint, session.Endpoint(i), address)
@@ -100,7 +104,8 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	return c, nil
 }
 
-func (c *Client) dialOptions(to *connections) []grpc.DialOption {
+// dialOptions returns the options of a gRPC connection to an address. Those of the caller may replace dial.
+func (c *Client) dialOptions(address string, to *connections, dial grpc.DialOption) []grpc.DialOption {
 	security := insecure.NewCredentials()
 	if c.settings.tls != nil {
 		security = credentials.NewTLS(c.settings.tls)
@@ -108,18 +113,26 @@ func (c *Client) dialOptions(to *connections) []grpc.DialOption {
 	if files := c.settings.certificates; files != nil {
 		security = reloadedTLS{credentials.NewTLS(files.Current()), files}
 	}
-	return append([]grpc.DialOption{
-		grpc.WithContextDialer(c.dialer.dial),
+	setup := time.Hour // link.dialRPC has the limit
+	if len(c.settings.dialing) > 0 {
+		setup = minSetup // link.dialRPC may not be called
+	}
+	options := append([]grpc.DialOption{
+		dial,
 		grpc.WithTransportCredentials(unpolled{security, to}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			MinConnectTimeout: connectTimeout + greetingTimeout,
+			MinConnectTimeout: setup,
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxBackoff},
 		}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponse)),
 	}, c.settings.dialing...)
+	if file := c.settings.credential; file != nil {
+		options = append(options, grpc.WithPerRPCCredentials(bearer{file, address}))
+	}
+	return options
 }
 
 // Endpoints returns the addresses that were passed to New, in the same order and without surrounding white space.
@@ -153,6 +166,7 @@ func (c *Client) Close() error {
 // disconnect ends the sessions without telling the servers, and closes the connections.
 func (c *Client) disconnect(sessions []*Session) error {
 	close(c.stopped)
+	defer c.dialer.close()
 	for _, s := range sessions {
 		s.abandon()
 	}
@@ -235,7 +249,7 @@ func (c *Client) outOfTimeError(ctx context.Context, what string) error {
 			said = errNoAnswer
 		}
 		if said != nil {
-			late.Endpoints = append(late.Endpoints, &EndpointError{Endpoint: l.address, Err: said})
+			late.Endpoints = append(late.Endpoints, &EndpointError{Endpoint: l.address, Err: c.explainSilence(l.address, said)})
 		}
 	}
 	return late

@@ -2,136 +2,152 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/url"
 	"strings"
 	"sync/atomic"
-	"time"
+
+	"lockd/internal/product/hostnames"
 )
 
-// addressDelay is when the next address of a name is tried as well, so that an unresponsive one does not use up the
-// time for all.
-const addressDelay = 400 * time.Millisecond
+// proxyDelay is how long a direct connection may take before the proxy is tried as well.
+const proxyDelay = connectTimeout / 2
 
 // dialer makes the connections of a client. It reaches servers directly. A proxy in the environment usually serves the
 // way out to the internet, so the dialer only tries it until a direct connection has succeeded.
 type dialer struct {
-	own     func(ctx context.Context, address string) (net.Conn, error) // of the caller, or nil; replaces all others
-	lookup  func(ctx context.Context, host string) (addresses []string, err error)
-	connect func(ctx context.Context, network, address string) (net.Conn, error)
-	proxy   func(address string) (*url.URL, error) // returns the proxy for an address, or nil
-	direct  atomic.Bool                            // a direct connection has succeeded
+	own       func(ctx context.Context, address string) (net.Conn, error) // of the caller, or nil; replaces all others
+	connect   func(ctx context.Context, network, address string) (net.Conn, error)
+	proxy     func(address string) (*url.URL, error) // returns the proxy for an address, or nil
+	names     *hostnames.Dialer
+	endpoints []string           // whose names are looked up with the first dial
+	close     context.CancelFunc // ends the lookups
+	direct    atomic.Bool        // a direct connection has succeeded
 }
 
 func newDialer(own func(context.Context, string) (net.Conn, error)) *dialer {
-	return &dialer{own: own, lookup: net.DefaultResolver.LookupHost, connect: new(net.Dialer).DialContext, proxy: proxyFor}
+	lifetime, cancel := context.WithCancel(context.Background())
+	d := &dialer{own: own, connect: new(net.Dialer).DialContext, proxy: proxyFor, close: cancel}
+	d.names = hostnames.NewDialer(lifetime, d.connectTCP)
+	return d
+}
+
+func (d *dialer) connectTCP(ctx context.Context, target string) (net.Conn, error) {
+	return d.connect(ctx, "tcp", target)
+}
+
+// connector opens a connection to a place that is decided already.
+type connector func(context.Context) (net.Conn, error)
+
+// serverCheck returns an error unless the server that connect reaches is the right one. A dial without one uses no
+// remembered address.
+type serverCheck func(ctx context.Context, connect connector) error
+
+// over returns the confirmation of the addresses to which connect leads.
+func (check serverCheck) over(connect hostnames.Connect) hostnames.Confirm {
+	if check == nil {
+		return nil
+	}
+	return func(ctx context.Context, target string) error {
+		return check(ctx, func(ctx context.Context) (net.Conn, error) { return connect(ctx, target) })
+	}
 }
 
 // dial connects to an endpoint.
-func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
+func (d *dialer) dial(ctx context.Context, address string, check serverCheck) (net.Conn, error) {
 	if d.own != nil {
 		return dialHedged(ctx, func(ctx context.Context) (net.Conn, error) { return d.own(ctx, address) })
 	}
 	if path, is := strings.CutPrefix(address, "unix:"); is {
 		return d.connect(ctx, "unix", strings.TrimPrefix(path, "//"))
 	}
-	if d.direct.Load() {
-		return d.dialDirectly(ctx, address)
-	}
-	proxy, err := d.proxy(address)
+	d.prefetch(d.endpoints...)
+	proxy, err := d.proxyFor(address)
 	if err != nil {
 		return nil, fmt.Errorf("the proxy that the environment names: %w", err)
 	}
-	limited, cancel := ctx, func() {}
-	if proxy != nil {
-		limited, cancel = context.WithTimeout(ctx, connectTimeout/2) // the other half is left for the proxy
+	if proxy == nil {
+		return d.dialDirectly(ctx, address, check)
 	}
-	connection, err := d.dialDirectly(limited, address)
-	cancel()
+	return dialHedged(ctx, func(ctx context.Context) (net.Conn, error) { return d.dialEitherWay(ctx, proxy, address, check) })
+}
+
+// proxyFor returns the proxy to try for an address, or nil.
+func (d *dialer) proxyFor(address string) (*url.URL, error) {
+	if d.direct.Load() {
+		return nil, nil
+	}
+	return d.proxy(address)
+}
+
+func (d *dialer) prefetch(addresses ...string) {
+	for _, address := range addresses {
+		if d.looksUp(address) {
+			d.names.Prefetch(address)
+		}
+	}
+}
+
+// looksUp reports whether the dialer has to look up the host of an address.
+func (d *dialer) looksUp(address string) bool {
+	return d.own == nil && !strings.HasPrefix(address, "unix:") && hostnames.IsName(address)
+}
+
+// awaitName waits for the first lookup of an address, unless a proxy may get there without it.
+func (d *dialer) awaitName(ctx context.Context, address string) {
+	if !d.looksUp(address) {
+		return
+	}
+	if proxy, _ := d.proxyFor(address); proxy == nil { // dial reports the error
+		d.prefetch(d.endpoints...)
+		d.names.Await(ctx, address)
+	}
+}
+
+func (d *dialer) dialDirectly(ctx context.Context, address string, check serverCheck) (net.Conn, error) {
+	connection, _, err := d.names.Dial(ctx, address, check.over(d.connectTCP))
 	if err == nil {
 		d.direct.Store(true)
-		return connection, nil
 	}
-	if proxy == nil {
-		return nil, err
-	}
-	connection, failure := dialHedged(ctx, func(ctx context.Context) (net.Conn, error) { return dialThrough(ctx, proxy, address) })
-	if failure != nil {
-		return nil, fmt.Errorf("%w; by the proxy %s of the environment: %w", err, proxy.Host, failure)
-	}
-	return connection, nil
+	return connection, err
 }
 
-// dialled is the result of connecting to one address.
-type dialled struct {
-	connection net.Conn // nil: it failed
-	err        error
-}
-
-// dialDirectly tries the addresses of the endpoint's name until one connects. A distant address may still connect after
-// the next one has been tried.
-func (d *dialer) dialDirectly(ctx context.Context, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+// dialEitherWay tries the proxy when a direct connection has failed or is late, and returns the first that succeeds.
+func (d *dialer) dialEitherWay(ctx context.Context, proxy *url.URL, address string, check serverCheck) (net.Conn, error) {
+	direct := startDial(ctx, func(ctx context.Context) (net.Conn, error) { return d.dialDirectly(ctx, address, check) })
+	directFailed, cancel := context.WithTimeout(ctx, proxyDelay)
 	defer cancel()
-	targets := d.resolve(ctx, address)
-	outcomes := make(chan dialled, len(targets))
-	var failures error
-	for tried, failed := 0, 0; failed < len(targets); {
-		var next <-chan time.Time
-		if tried < len(targets) {
-			go func(target string) {
-				connection, err := d.connect(ctx, "tcp", target)
-				outcomes <- dialled{connection, err}
-			}(targets[tried])
-			tried++
-			next = time.After(addressDelay)
+	proxied := startDial(ctx, func(ctx context.Context) (net.Conn, error) {
+		<-directFailed.Done()
+		if d.direct.Load() {
+			return nil, errProxyNotNeeded
 		}
+		return d.dialThrough(ctx, proxy, address, check)
+	})
+	var directErr, proxyErr error
+	for directErr == nil || proxyErr == nil {
 		select {
-		case <-next:
-		case o := <-outcomes:
-			if o.err == nil {
-				go closeOthers(outcomes, tried-failed-1)
+		case o := <-direct.outcome:
+			if directErr = o.err; o.err == nil {
+				proxied.abandon()
 				return o.connection, nil
 			}
-			failed++
-			failures = joinErrors(failures, o.err)
+			cancel()
+			direct = direct.failed()
+		case o := <-proxied.outcome:
+			if proxyErr = o.err; o.err == nil {
+				direct.abandon()
+				return o.connection, nil
+			}
+			proxied = proxied.failed()
 		}
 	}
-	return nil, failures
+	if proxyErr == errProxyNotNeeded {
+		return nil, directErr
+	}
+	return nil, fmt.Errorf("%w; by the proxy %s of the environment: %w", directErr, proxy.Host, proxyErr)
 }
 
-// closeOthers closes the connections of attempts that are still running.
-func closeOthers(outcomes <-chan dialled, count int) {
-	for range count {
-		if o := <-outcomes; o.err == nil {
-			_ = o.connection.Close() // it is not needed
-		}
-	}
-}
-
-func joinErrors(first, second error) error {
-	if first == nil {
-		return second
-	}
-	return fmt.Errorf("%w; %w", first, second)
-}
-
-// resolve returns the addresses of an endpoint's name in a new random order for each connection, because the server at
-// the first one may accept connections and then fail. If a name has no address, dialling the name returns the reason.
-func (d *dialer) resolve(ctx context.Context, address string) []string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || net.ParseIP(host) != nil {
-		return []string{address}
-	}
-	found, err := d.lookup(ctx, host)
-	if err != nil || len(found) == 0 {
-		return []string{address}
-	}
-	targets := make([]string, len(found))
-	for i, n := range rand.Perm(len(found)) {
-		targets[i] = net.JoinHostPort(found[n], port)
-	}
-	return targets
-}
+var errProxyNotNeeded = errors.New("a server was reached directly")

@@ -9,13 +9,19 @@ import (
 // maxHedgeTime bounds the time of a second attempt, and so how late the client finds a name's new address.
 const maxHedgeTime = 4 * connectTimeout
 
+// dialled is the result of a dialAttempt.
+type dialled struct {
+	connection net.Conn // nil: it failed
+	err        error
+}
+
 // dialAttempt is one call of a dialer.
 type dialAttempt struct {
 	outcome chan dialled
 	cancel  context.CancelFunc
 }
 
-func startDial(ctx context.Context, connect func(context.Context) (net.Conn, error)) dialAttempt {
+func startDial(ctx context.Context, connect connector) dialAttempt {
 	ctx, cancel := context.WithCancel(ctx)
 	a := dialAttempt{outcome: make(chan dialled, 1), cancel: cancel}
 	go func() {
@@ -29,8 +35,18 @@ func startDial(ctx context.Context, connect func(context.Context) (net.Conn, err
 func (a dialAttempt) abandon() {
 	if a.cancel != nil {
 		a.cancel()
-		go closeOthers(a.outcome, 1)
+		go func() {
+			if o := <-a.outcome; o.err == nil {
+				_ = o.connection.Close() // it is not needed
+			}
+		}()
 	}
+}
+
+// failed ends an attempt whose error was received, and returns the zero attempt, which stands for none.
+func (a dialAttempt) failed() dialAttempt {
+	a.cancel()
+	return dialAttempt{}
 }
 
 // dialHedged connects by a way whose speed is unknown: the caller's dialer, or a proxy. An attempt that takes long may
@@ -38,7 +54,7 @@ func (a dialAttempt) abandon() {
 // that of a deleted pod does. So a second attempt runs beside it, which is repeated with a growing time limit.
 //
 // The context of the successful attempt is not canceled, because a dialer may have bound its connection to it.
-func dialHedged(ctx context.Context, connect func(context.Context) (net.Conn, error)) (net.Conn, error) {
+func dialHedged(ctx context.Context, connect connector) (net.Conn, error) {
 	first, second := startDial(ctx, connect), dialAttempt{}
 	limit, again := connectTimeout, time.After(connectTimeout)
 	for {
@@ -62,8 +78,7 @@ func dialHedged(ctx context.Context, connect func(context.Context) (net.Conn, er
 				first.abandon()
 				return o.connection, nil
 			}
-			second.cancel()
-			second = dialAttempt{}
+			second = second.failed()
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestTheCallersDialerIsNeitherCutShortNorWaitedForInVain(t *testing.T) {
 				return connection, nil
 			})
 			began := time.Now()
-			connection, err := d.dial(t.Context(), "lockd.example:7400")
+			connection, err := d.dial(t.Context(), "lockd.example:7400", nil)
 			require.NoError(t, err, name)
 			require.Equal(t, c.want, time.Since(began), name)
 			synctest.Wait()

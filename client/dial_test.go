@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/hostnames"
 )
 
 // echo is a server that sends back what it is sent.
@@ -53,11 +55,10 @@ func answers(t *testing.T, connection net.Conn) {
 
 // namedDialer resolves only the name lockd.example, to these addresses.
 func namedDialer(proxy *url.URL, addresses ...string) *dialer {
-	return &dialer{
-		lookup:  func(context.Context, string) ([]string, error) { return addresses, nil },
-		connect: new(net.Dialer).DialContext,
-		proxy:   func(string) (*url.URL, error) { return proxy, nil },
-	}
+	d := newDialer(nil)
+	d.names.Lookup = func(context.Context, string) ([]string, error) { return addresses, nil }
+	d.proxy = func(string) (*url.URL, error) { return proxy, nil }
+	return d
 }
 
 // A distant server connects only after the next address was tried, and is used all the same, because the others fail.
@@ -73,9 +74,9 @@ func TestADistantAddressIsWaitedFor(t *testing.T) {
 			connection, _ := net.Pipe()
 			return connection, nil
 		}
-		_, err := d.dial(t.Context(), "lockd.example:7400")
+		_, err := d.dial(t.Context(), "lockd.example:7400", nil)
 		require.NoError(t, err)
-		require.LessOrEqual(t, time.Since(began), 2*addressDelay+600*time.Millisecond)
+		require.LessOrEqual(t, time.Since(began), 2*hostnames.AddressDelay+600*time.Millisecond)
 	})
 }
 
@@ -83,11 +84,11 @@ func TestAllAddressesOfANameAreTried(t *testing.T) {
 	port := echo(t)
 	d := namedDialer(nil, "127.0.0.2", "127.0.0.3", "127.0.0.1")
 	for range 4 {
-		connection, err := d.dial(within(t), "lockd.example:"+port)
+		connection, err := d.dial(within(t), "lockd.example:"+port, nil)
 		require.NoError(t, err)
 		answers(t, connection)
 	}
-	_, err := d.dial(within(t), "lockd.example:"+freePort(t))
+	_, err := d.dial(within(t), "lockd.example:"+freePort(t), nil)
 	require.ErrorContains(t, err, "127.0.0.1:")
 	require.ErrorContains(t, err, "127.0.0.2:")
 }
@@ -119,10 +120,10 @@ func TestServersAreReachedWithoutTheProxyOfTheEnvironment(t *testing.T) {
 	port := echo(t)
 	proxy, asked := forwarder(t, "127.0.0.1:"+port)
 	d := namedDialer(proxy, "127.0.0.1")
-	connection, err := d.dial(within(t), "lockd.example:"+port)
+	connection, err := d.dial(within(t), "lockd.example:"+port, nil)
 	require.NoError(t, err)
 	answers(t, connection)
-	_, err = d.dial(within(t), "lockd.example:"+freePort(t))
+	_, err = d.dial(within(t), "lockd.example:"+freePort(t), nil)
 	require.Error(t, err, "a server that is down is none that only the proxy reaches")
 	require.Empty(t, *asked)
 }
@@ -130,12 +131,12 @@ func TestServersAreReachedWithoutTheProxyOfTheEnvironment(t *testing.T) {
 func TestServersBehindAProxyAreReachedByIt(t *testing.T) {
 	closed := freePort(t)
 	proxy, asked := forwarder(t, "127.0.0.1:"+echo(t))
-	connection, err := namedDialer(proxy, "127.0.0.1").dial(within(t), "lockd.example:"+closed)
+	connection, err := namedDialer(proxy, "127.0.0.1").dial(within(t), "lockd.example:"+closed, nil)
 	require.NoError(t, err)
 	answers(t, connection)
 	require.Equal(t, []string{"CONNECT lockd.example:" + closed + " Basic YW5uOnNlY3JldA=="}, *asked)
 
 	proxy, _ = forwarder(t, "127.0.0.1:"+closed)
-	_, err = namedDialer(proxy, "127.0.0.1").dial(within(t), "lockd.example:"+closed)
+	_, err = namedDialer(proxy, "127.0.0.1").dial(within(t), "lockd.example:"+closed, nil)
 	require.ErrorContains(t, err, "connection refused; by the proxy "+proxy.Host+" of the environment: it answered 502 Bad Gateway")
 }

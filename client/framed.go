@@ -119,7 +119,7 @@ func (l *link) dialWithPreface(ctx context.Context) (connection net.Conn, prefac
 
 // dialFramed connects. With TLS, the server must agree to a framed connection in the handshake.
 func (l *link) dialFramed(ctx context.Context) (net.Conn, error) {
-	connection, err := l.client.dialer.dial(ctx, l.address)
+	connection, err := l.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -134,10 +134,12 @@ func (l *link) dialFramed(ctx context.Context) (net.Conn, error) {
 		config.ServerName, _, _ = net.SplitHostPort(l.address)
 	}
 	secure := tls.Client(connection, config)
-	limited, cancel := context.WithTimeout(ctx, greetingTimeout)
+	limited, cancel := context.WithTimeoutCause(ctx, greetingTimeout, errNoAnswer)
 	defer cancel()
 	err = secure.HandshakeContext(limited)
-	if err == nil && secure.ConnectionState().NegotiatedProtocol != wire.FramedProtocol {
+	if err != nil && limited.Err() != nil {
+		err = context.Cause(limited)
+	} else if err == nil && secure.ConnectionState().NegotiatedProtocol != wire.FramedProtocol {
 		err = errNoFrames
 	}
 	if err != nil {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -178,7 +177,7 @@ func (l *link) checkIdentity(ctx context.Context, replies []wire.Reply) error {
 	leader := l.leader
 	l.mutex.Unlock()
 	if !l.client.sameCluster(seen) {
-		return errors.New("a server of another cluster answers there")
+		return errOtherCluster
 	}
 	if uint64(seen.Node.ID) != leader {
 		return fmt.Errorf("member %d answers there, and not member %d, which leads", seen.Node.ID, leader)
@@ -208,6 +207,7 @@ func (c *Client) updateMembers(answer server.Answer) {
 	if len(seen.Node.Membership.All()) == 0 {
 		return
 	}
+	c.prefetchMembers(seen)
 	c.leaders.mutex.Lock()
 	defer c.leaders.mutex.Unlock()
 	if len(c.leaders.seen.Node.Membership.All()) == 0 {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"lockd/client/session"
+	"lockd/internal/product/backoff"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -43,6 +44,9 @@ type link struct {
 	backoff     dialBackoff // of framed connections
 	hinted      uint64      // leaders.hints at the last hint to this leader, guarded by its mutex
 
+	setup       backoff.Timeout // for gRPC's connecting and handshake
+	singleCalls atomic.Int32    // running calls that are not repeated, and for which gRPC therefore waits for a lookup
+
 	denied atomic.Pointer[deniedStream] // the latest stream that was not authenticated, or nil
 
 	mutex    sync.Mutex
@@ -60,12 +64,11 @@ func (c *Client) newLink(kind linkKind, endpoint session.Endpoint, address strin
 	if kind == toEndpoint {
 		l.connections = new(connections)
 	}
-	if file := c.settings.credential; file != nil {
-		options = append(options, grpc.WithPerRPCCredentials(bearer{file, address}))
-	}
+	l.setup.Min, l.setup.Max = minSetup, maxSetup
+	options = append(c.dialOptions(address, l.connections, grpc.WithContextDialer(l.dialRPC)), options...)
 	var err error
-	// The name is resolved anew by each attempt to connect, not by a resolver that keeps addresses.
-	l.connection, err = grpc.NewClient("passthrough:///"+address, append(c.dialOptions(l.connections), options...)...)
+	// The dialer resolves the name, anew for each attempt to connect.
+	l.connection, err = grpc.NewClient("passthrough:///"+address, options...)
 	return l, err
 }
 

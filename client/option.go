@@ -109,7 +109,7 @@ func WithServerTimeout(limit time.Duration) Option {
 // endpoints and with the address that the leader advertises, which need not be an endpoint. If dial can't reach the
 // leader, another server relays the traffic. While a call of dial takes longer than two seconds, the client makes a
 // second one beside it, and uses the first connection that it gets. For a gRPC connection, the context of dial ends
-// after four seconds, or as soon as the connection is set up.
+// as soon as the connection is set up, or after four seconds; that limit doubles when it is exceeded, up to sixteen.
 func WithDialer(dial func(ctx context.Context, address string) (net.Conn, error)) Option {
 	return func(s *settings) { s.dial = dial }
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"time"
 )
 
 // proxyFor returns the proxy that HTTPS_PROXY and NO_PROXY name for an address, or nil.
@@ -31,18 +30,33 @@ func (t *tunnel) RemoteAddr() net.Addr { return beyondProxy{t.Conn.RemoteAddr()}
 type beyondProxy struct{ net.Addr }
 
 // dialThrough connects to the address through an HTTP proxy.
-func dialThrough(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+func (d *dialer) dialThrough(ctx context.Context, proxy *url.URL, address string, check serverCheck) (net.Conn, error) {
 	host := proxy.Host
 	if proxy.Port() == "" {
 		host = net.JoinHostPort(proxy.Hostname(), "443")
 	}
-	connection, err := new(net.Dialer).DialContext(ctx, "tcp", host)
+	if proxy.User != nil {
+		check = nil // the password is sent before anything can be confirmed
+	}
+	d.names.Await(ctx, host)
+	connection, _, err := d.names.Dial(ctx, host, check.over(func(ctx context.Context, target string) (net.Conn, error) {
+		connection, err := d.connectTCP(ctx, target)
+		if err != nil {
+			return nil, err
+		}
+		return openTunnel(ctx, connection, proxy, address)
+	}))
 	if err != nil {
 		return nil, err
 	}
+	return openTunnel(ctx, connection, proxy, address)
+}
+
+// openTunnel turns a connection to a proxy into one to the address. If that fails, it closes the connection.
+func openTunnel(ctx context.Context, connection net.Conn, proxy *url.URL, address string) (net.Conn, error) {
 	through := &tunnel{Conn: connection, reader: bufio.NewReader(connection)}
-	interrupted := context.AfterFunc(ctx, func() { _ = connection.SetDeadline(time.Unix(1, 0)) })
-	err = through.open(proxy.User, address)
+	interrupted := context.AfterFunc(ctx, func() { interrupt(connection) })
+	err := through.open(proxy.User, address)
 	if !interrupted() {
 		err = context.Cause(ctx)
 	}

@@ -135,6 +135,8 @@ func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected,
 		return server.Inspected{}, fmt.Errorf("client: %s is not among the endpoints", endpoint)
 	}
 	try, l := invoking(&lockdv1.StatusRequest{}), c.links[at]
+	l.singleCalls.Add(1)
+	defer l.singleCalls.Add(-1)
 	shown := c.settings.credential.present(l.address)
 	answer, _, _, err := try(ctx, l)
 	if refusal, _ := answer.(server.Refusal); refusal.Denial == server.Unauthenticated && l.refreshIdentity(shown) {
@@ -143,7 +145,7 @@ func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected,
 		}
 	}
 	if answer == nil {
-		return server.Inspected{}, fmt.Errorf("status of %w", &EndpointError{Endpoint: endpoint, Err: err})
+		return server.Inspected{}, fmt.Errorf("status of %w", &EndpointError{Endpoint: endpoint, Err: c.explainSilence(l.address, err)})
 	}
 	return as[server.Inspected]("status", answer, nil)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // attemptTimeout limits one attempt of most unary calls, so that a server whose packets are lost does not use up the
-// caller's time.
+// caller's time. It doubles, up to maxDoublings times, when as many attempts as there are endpoints have exceeded it.
 const attemptTimeout = 5 * time.Second
 
 // try makes one attempt at an endpoint. The answer is nil if the outcome is unknown. sent is false if certainly nothing
@@ -34,6 +34,7 @@ type unaryCall struct {
 	try           try
 	timeout       time.Duration // for one attempt
 	unrepeatable  bool          // the call ends with the first attempt that may have been executed
+	timeouts      int           // attempts that exceeded their limit
 	misses        int           // failed attempts since the last hint
 	hints         int           // followed hints to a leader
 	maybeExecuted bool          // an attempt may have been executed, or may still be
@@ -70,13 +71,16 @@ func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 
 // once makes one attempt. done is true if the lock machine or a query has answered.
 func (u *unaryCall) once(ctx context.Context, at *link) (answer server.Answer, done bool, err error) {
-	attempt, cancel := context.WithTimeout(ctx, u.timeout)
+	attempt, cancel := context.WithTimeout(ctx, u.timeout<<min(u.timeouts/len(u.client.endpoints), maxDoublings))
 	defer cancel()
 	u.shown = u.client.settings.credential.present(at.address)
 	answer, leader, sent, err := u.try(attempt, at)
 	if answer == nil {
 		if !hasEnded(ctx) {
 			u.client.recentErrors.add(at.address, err)
+			if hasEnded(attempt) {
+				u.timeouts++
+			}
 			if attempt.Err() != nil && !at.busy() { // otherwise sessions notice the silence themselves
 				at.connections.replace()
 			}
