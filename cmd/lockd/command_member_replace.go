@@ -171,9 +171,12 @@ func (c memberChange) replace(ctx context.Context, reached *client.Client, r rep
 	}
 }
 
+// longestView limits one look at the cluster. Lookups and connections go on, so the next look gets further.
+const longestView = 5 * time.Second
+
 // plan looks at the cluster, and returns the next step.
 func (r replacement) plan(ctx context.Context, reached *client.Client, timeout time.Duration) (memberView, replaceStep, error) {
-	view, found, err := viewMembers(ctx, reached, min(timeout, longestStatus))
+	view, found, err := viewMembers(ctx, reached, min(timeout, longestView))
 	if err != nil {
 		return view, replaceStep{}, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,13 +13,6 @@ import (
 	"lockd/internal/product/overview"
 	"lockd/raft"
 	"lockd/server"
-)
-
-// Servers that are down must not delay the status of the others. Once one has answered, the others have three times as
-// long as that took, and statusTimeout at least. Without any answer the command exits after longestStatus.
-const (
-	statusTimeout = 2 * time.Second
-	longestStatus = 5 * time.Second
 )
 
 // nodeRow is the status of the server at one endpoint, or the error.
@@ -139,31 +131,6 @@ may fail, and 75 otherwise.`,
 		return nil
 	}
 	return command
-}
-
-// inspection is one server's answer.
-type inspection struct {
-	answer server.Inspected
-	err    error
-}
-
-func inspectAll(ctx context.Context, reached *client.Client) []inspection {
-	ctx, cancel := context.WithTimeout(ctx, longestStatus)
-	defer cancel()
-	endpoints, began := reached.Endpoints(), time.Now()
-	inspections := make([]inspection, len(endpoints))
-	var asked sync.WaitGroup
-	var first sync.Once
-	for i, endpoint := range endpoints {
-		asked.Go(func() {
-			inspections[i].answer, inspections[i].err = reached.Status(ctx, endpoint)
-			if took := time.Since(began); inspections[i].err == nil {
-				first.Do(func() { time.AfterFunc(max(statusTimeout, 3*took)-took, cancel) })
-			}
-		})
-	}
-	asked.Wait()
-	return inspections
 }
 
 // summarize takes the leader of the highest term: an old leader may not have heard yet that it is deposed.
