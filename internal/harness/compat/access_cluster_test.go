@@ -47,9 +47,9 @@ type securedCluster struct {
 	credentialFile string // which holders show, if any
 }
 
-// startSecured starts a cluster with these rules, or without any if they are empty.
-func startSecured(t *testing.T, b build, rules string) *securedCluster {
-	c := &securedCluster{TLSCluster: fixture.NewTLSCluster(t, 3), t: t}
+// startSecured starts a cluster with these rules, or without any if they are empty. Names are the members' hosts.
+func startSecured(t *testing.T, b build, rules string, names ...string) *securedCluster {
+	c := &securedCluster{TLSCluster: fixture.NewTLSCluster(t, 3, names...), t: t}
 	c.Start(b.lockd(), c.flagsFor(rules)...)
 	c.commands = c.commandsOf("admin")
 	secret := fixture.WriteFile(t, c.Folder, "admin.credential", []byte(adminSecret))
@@ -122,9 +122,9 @@ func (c *securedCluster) holder(kind holderKind, lock, certificate string, membe
 		case kind.uncertified:
 			addresses = append(addresses, c.sidecar(m, certificate))
 		case kind.http:
-			addresses = append(addresses, "https://"+m.HTTP)
+			addresses = append(addresses, "https://"+m.Named(m.HTTP))
 		default:
-			addresses = append(addresses, m.Client)
+			addresses = append(addresses, m.Named(m.Client))
 		}
 	}
 	holder := kind.command(lock, addresses, 0)

@@ -47,10 +47,13 @@ type contender struct {
 // turn is a span of the monotonic clock in which a contender has worked.
 type turn struct{ first, last time.Duration }
 
+func (c *securedCluster) newWorkload() *workload {
+	return &workload{securedCluster: c, certificate: c.Certificate("worker", "worker"), done: filepath.Join(c.t.TempDir(), "done")}
+}
+
 // startWorkload starts a pair and a contender of each kind. Each of the three asks another member first.
 func (c *securedCluster) startWorkload(kinds []holderKind) *workload {
-	w := &workload{securedCluster: c, certificate: c.Certificate("worker", "worker")}
-	w.done = filepath.Join(c.t.TempDir(), "done")
+	w := c.newWorkload()
 	for i, kind := range kinds {
 		w.addPair(kind, i)
 	}
