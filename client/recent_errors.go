@@ -84,7 +84,7 @@ func plain(err error) string {
 	switch {
 	case !is:
 		return err.Error()
-	case rpc.Code() == codes.DeadlineExceeded, rpc.Code() == codes.Canceled && rpc.Message() == context.Canceled.Error():
+	case rpc.Code() == codes.DeadlineExceeded, rpc.Code() == codes.Canceled && strings.HasPrefix(rpc.Message(), context.Canceled.Error()):
 		return errNoAnswer.Error()
 	case rpc.Code() == codes.Unimplemented && strings.HasPrefix(rpc.Message(), "unknown "): // service or method
 		return "the server or its leader is too old for this call: " + rpc.Message()
