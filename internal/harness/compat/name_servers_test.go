@@ -33,6 +33,7 @@ func startNamedWorkload(t *testing.T) *workload {
 	typeScript.uncertified = false
 	kinds := append(holderKinds(t, "now", current), typeScript)
 	w := startSecured(t, current, enforcing, memberNames...).newWorkload()
+	w.credentialFile = fixture.WriteFile(t, w.Folder, "worker.credential", []byte(adminSecret))
 	leader := w.awaitLeader().ID - 1
 	for _, kind := range kinds {
 		w.addPair(kind, leader)
