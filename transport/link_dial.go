@@ -97,9 +97,9 @@ func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
 // unconfirmed is a connection to an address that a name had earlier. Another cluster may have got the address since.
 type unconfirmed struct{ net.Conn }
 
-// confirmAddress returns an error if the connection is unconfirmed, and the other hello does not come from this member's
-// cluster. Nothing may be learned from such a hello, or from the verdict that follows it. A member that is about to
-// join has no cluster yet, and is recognised by its incarnation.
+// confirmAddress returns an error if the connection is unconfirmed, and the other hello does not come from this
+// member's cluster. Nothing may be learned from such a hello, or from the verdict that follows it. A member that is
+// about to join has no cluster yet, and is recognised by its incarnation.
 func confirmAddress(connection net.Conn, own, other wire.Hello) error {
 	isOther := func(m raft.Member) bool { return m.ID == other.From && m.Incarnation == other.Incarnation }
 	if _, is := connection.(unconfirmed); !is || other.Cluster == own.Cluster ||
