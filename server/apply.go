@@ -180,7 +180,7 @@ func (s *Server) answerProposal(p *proposal) {
 	}
 	switch c := p.call; {
 	case p.ticket != nil:
-		p.ticket.refusal = refusal
+		p.ticket.refusal, p.ticket.pending = refusal, false
 	case c == nil:
 	case c.stage == ended:
 		if _, acquires := p.command.(lockfsm.Acquire); acquires && (result.Status == lockfsm.OK || result.Status == lockfsm.Waiting) {

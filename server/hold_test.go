@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 )
 
 // ticket makes the first call, and returns the request of all later ones.
@@ -105,6 +106,19 @@ func TestAMemberWithoutALeaderPromisesNothingAndThenRefuses(t *testing.T) {
 	c.pass(leaderlessTimeouts * electionTimeout)
 	require.Equal(t, NotLeader, c.ask(cut, holder).(Refusal).Reason)
 	require.Equal(t, HoldHeld, c.stateOf(holder))
+}
+
+// The Acquire of a Hold goes into the log at once, and its renewal with the next Drain.
+func TestAHoldWhoseAcquireIsInTheLogIsNotRefused(t *testing.T) {
+	c := newCluster(t, 3)
+	waiter, leader, rival := c.ticket(Hold{Name: "a"}), c.leader(), c.followers()[0]
+	call := c.send(leader, waiter)
+	leader.inbox = append(leader.inbox, raft.Receive{Envelope: raft.Envelope{
+		From: rival.id, To: leader.id, Message: &raft.StaleTerm{Term: leader.server.node.Term() + 1},
+	}})
+	c.settle()
+	require.False(t, leader.server.leads())
+	require.Equal(t, Holding{State: HoldWaiting, Ticket: waiter.Ticket, Next: holdRetry}, c.answers[call])
 }
 
 func TestWaitingHoldsLeaveRoomForRenewals(t *testing.T) {

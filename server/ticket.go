@@ -29,6 +29,7 @@ type ticket struct {
 	step    int           // the index in order of the lock that the call is about
 	began   time.Duration // when the leader took it
 	refusal Answer        // of its Acquire, at a limit or by an objection of the lock machine
+	pending bool          // its Acquire is proposed, and not applied yet
 }
 
 // asTicket returns the ticket of a Hold or an Unhold, and any other request as it is.
@@ -54,7 +55,7 @@ func (t *ticket) answerAlone(answer Answer) Answer {
 	case ItemAnswer:
 		return a.Holding
 	case Refusal:
-		if a.Reason == Unknown && t.isRepeatable() {
+		if (a.Reason == Unknown || t.pending) && t.isRepeatable() { // its Acquire outlasts a refusal of its renewal
 			return t.undecided()
 		}
 	}
@@ -203,6 +204,7 @@ func (s *Server) proposeHold(c *call, t *ticket) {
 			s.refuse(c, reasonOf(err), err.Error())
 			return
 		}
+		t.pending = true
 	}
 	s.renew(c, t.renewal())
 	if !asks && s.hasUntoldGrant(t) { // the lock stands idle for as long as this renewal waits for others

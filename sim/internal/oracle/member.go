@@ -87,6 +87,8 @@ type call struct {
 	mustWait  time.Duration   // it must not be refused for want of a leader before then
 	stopping  bool
 
+	lastEntry   raft.Index    // of the member's log, when a Hold arrived
+	asked       *raft.Entry   // the Acquire that a Hold has added to that log at once; nil: none
 	place       lockfsm.Place // in the queue, if the server has told it
 	harmful     string        // why a Transfer must not begin; empty: it may
 	installing  bool          // the target of a Transfer was being sent a snapshot
@@ -144,6 +146,9 @@ func (j *Judge) BeforeInput(member Member, input any) {
 func (j *Judge) AfterInput(member Member, input any) {
 	m := j.process(member)
 	j.noteLeader(m)
+	if arrived, is := input.(server.Call); is {
+		m.noteAsked(m.calls[arrived.ID])
+	}
 	m.led = m.led || m.leader == m.id
 	j.longestElection = max(j.longestElection, m.Node().ElectionTime())
 	j.noteTimeOfDay(m, input)
@@ -210,6 +215,8 @@ func (j *Judge) noteRequest(m *process, c *call) {
 	case server.Resume:
 		c.place, c.firstResume = r.Place, !slices.Contains(m.resumed, r.Place)
 		m.resumed = append(m.resumed, r.Place)
+	case server.Hold:
+		c.lastEntry = m.Node().Status().Last
 	case server.HoldBatch:
 		m.noteRivals(c, r)
 	case server.Transfer:

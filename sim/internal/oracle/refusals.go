@@ -11,10 +11,14 @@ import (
 	"lockd/sim/internal/probe"
 )
 
-// A refusal is always safe, so only a reason tells a right one from a wrong one. The judge demands the reason that the
-// refusal names, unless a fault has touched the member since the call arrived.
+// The refusal of a call that was not executed is always safe, so only a reason tells a right one from a wrong one. The
+// judge demands the reason that the refusal names, unless a fault has touched the member since the call arrived.
 
 func (j *Judge) checkRefusal(m *process, c *call, r server.Refusal) {
+	if r.Reason != server.Unknown && m.mayCommit(c.asked) {
+		j.fail(Reply, "server %d refuses %T%+v as not executed, and its Acquire may still be committed as entry %d: %+v",
+			m.id, c.Request, c.Request, c.asked.Index, r)
+	}
 	calm := j.calmSince(m, c)
 	if calm && !j.hasReason(m, c, r) || len(strings.Fields(r.Detail)) < 2 {
 		j.fail(Reason, "server %d refuses %T%+v without a reason: %+v", m.id, c.Request, c.Request, r)
@@ -25,6 +29,27 @@ func (j *Judge) checkRefusal(m *process, c *call, r server.Refusal) {
 	if r.Reason == server.Overloaded {
 		j.hit(probe.CallRefusedAtLimit)
 	}
+}
+
+// noteAsked looks for the Acquire of a Hold that the member has just taken. The call may be nil.
+func (m *process) noteAsked(c *call) {
+	if c == nil || !is[server.Hold](c.Request) {
+		return
+	}
+	for _, e := range m.Node().Entries(c.lastEntry + 1) {
+		if acquire, is := CommandIn(&e).(lockfsm.Acquire); is && acquire.Session == c.Request.(server.Hold).Ticket {
+			c.asked = &e
+		}
+	}
+}
+
+// mayCommit reports whether an entry is in the member's log, and not applied yet. The entry may be nil.
+func (m *process) mayCommit(e *raft.Entry) bool {
+	if e == nil || uint64(e.Index) <= m.server.Machine().Revision() {
+		return false
+	}
+	rest := m.Node().Entries(e.Index)
+	return len(rest) > 0 && rest[0].Index == e.Index && rest[0].Term == e.Term
 }
 
 func (j *Judge) hasReason(m *process, c *call, r server.Refusal) bool {
