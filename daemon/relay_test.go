@@ -177,19 +177,77 @@ func TestAWaitGoesOnAtTheNextLeader(t *testing.T) {
 
 func TestAWaitAtAMemberThatStopsSaysHowToGoOn(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.leader()
-	follower := c.follower()
-	session, token := c.acquireThrough(c.clients[follower], "door")
-	bare, numbered := c.waiting(follower, "door", session, 0, 0), c.waiting(follower, "door", session, 2, 1)
-	c.StopMember(follower)
-	require.Equal(t, lockdv1.Refusal_STOPPING, wire.RefusalIn((<-bare).err).GetReason(), "it was taken back")
-	refusal := wire.RefusalIn((<-numbered).err)
-	require.Equal(t, lockdv1.Refusal_UNKNOWN, refusal.GetReason())
-	require.Contains(t, refusal.GetDetail(), "repeated with its sequence")
-	c.awaitWaiters("door", 1)
-	again := c.waiting(c.leader(), "door", session, 2, 0)
-	_, err := c.clients[c.leader()].Release(within(t), &lockdv1.ReleaseRequest{Name: "door", Token: token})
-	require.NoError(t, err)
-	require.Equal(t, lockdv1.Result_OK, (<-again).result.GetStatus())
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.leader()
+		follower := c.follower()
+		session, token := c.acquireThrough(c.clients[follower], "door")
+		bare, numbered := c.waiting(follower, "door", session, 0, 0), c.waiting(follower, "door", session, 2, 1)
+		c.StopMember(follower)
+		require.Equal(t, lockdv1.Refusal_STOPPING, wire.RefusalIn((<-bare).err).GetReason(), "it was taken back")
+		refusal := wire.RefusalIn((<-numbered).err)
+		require.Equal(t, lockdv1.Refusal_UNKNOWN, refusal.GetReason())
+		require.Contains(t, refusal.GetDetail(), "repeated with its sequence")
+		c.awaitWaiters("door", 1)
+		again := c.waiting(c.leader(), "door", session, 2, 0)
+		_, err := c.clients[c.leader()].Release(within(t), &lockdv1.ReleaseRequest{Name: "door", Token: token})
+		require.NoError(t, err)
+		require.Equal(t, lockdv1.Result_OK, (<-again).result.GetStatus())
+	})
+}
+
+// Without a leader, nobody can withdraw a wait. The next leader may grant it, and the one after that keeps the grant.
+func TestAWaitThatCanNotBeWithdrawnHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	for name, pick := range map[string]func(*cluster) raft.ID{"at the leader": (*cluster).leader, "at a follower": (*cluster).follower} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startCluster(t, 3)
+				at := pick(c)
+				_, token := c.acquireThrough(c.clients[at], "door")
+				waiter := c.session(c.clients[at])
+				waiting := c.waiting(at, "door", waiter, 0, 0)
+				for id := range c.Members {
+					if id != at {
+						c.Crash(id, false)
+					}
+				}
+				c.StopMember(at)
+				err := (<-waiting).err
+				require.Equal(t, codes.Unknown, status.Code(err), err)
+				require.ErrorContains(t, err, "close the session")
+
+				c.Restart()
+				client := c.clients[c.leader()]
+				_, err = client.Release(within(t), &lockdv1.ReleaseRequest{Name: "door", Token: token})
+				require.NoError(t, err)
+				_, err = client.TransferLeader(within(t), &lockdv1.TransferLeaderRequest{})
+				require.NoError(t, err)
+				<-time.After(5 * time.Second)
+				shown, err := client.Show(within(t), &lockdv1.ShowRequest{Name: "door"})
+				require.NoError(t, err)
+				require.Equal(t, waiter, shown.GetLock().GetSession(), "which is why the request must not be repeated")
+
+				_, err = client.CloseSession(within(t), &lockdv1.CloseSessionRequest{Session: waiter})
+				require.NoError(t, err)
+				c.acquireThrough(client, "door")
+			})
+		})
+	}
+}
+
+// The member still takes the leader for alive, but its hang-up does not arrive.
+func TestAWithdrawalThatTheLeaderDoesNotConfirmHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		leader, follower := c.leader(), c.follower()
+		session, _ := c.acquireThrough(c.clients[follower], "door")
+		waiting := c.waiting(follower, "door", session, 0, 0)
+		defer c.Host(follower).Cut(c.Host(leader))()
+		c.StopMember(follower)
+		err := (<-waiting).err
+		require.Equal(t, codes.Unknown, status.Code(err), err)
+		require.ErrorContains(t, err, "close the session")
+	})
 }

@@ -224,11 +224,10 @@ func (c *Clients) Streams() int { return int(c.streams.Load()) }
 func (c *Clients) Close(ctx context.Context) {
 	c.closed.Do(func() {
 		c.Withdraw()
-		close(c.closing)
-		c.SetLeader(0) // ends relayed calls
 		if c.relay != nil {
-			c.relay.others.close()
+			c.relay.close()
 		}
+		close(c.closing)
 	})
 	cut := context.AfterFunc(ctx, func() {
 		for _, s := range c.servers {

@@ -45,6 +45,10 @@ type relay struct {
 	mutex   sync.Mutex
 	current *leadership
 
+	closed     context.Context // ends in close
+	markClosed context.CancelFunc
+	last       *leadership // before close; valid once closed has ended
+
 	others otherMembers
 }
 
@@ -58,10 +62,28 @@ type leadership struct {
 }
 
 func newRelay(peers *Peers, most int, closing <-chan struct{}) *relay {
-	return &relay{
+	r := &relay{
 		peers: peers, limit: int64(most), closing: closing, current: &leadership{ended: make(chan struct{})},
 		others: otherMembers{peers: peers, connections: map[raft.ID]*relayConnection{}},
 	}
+	r.closed, r.markClosed = context.WithCancel(context.Background())
+	return r
+}
+
+// close ends the relayed calls, when the leader has had its time to answer them.
+func (r *relay) close() {
+	r.last = r.leadership()
+	r.setLeader(0)
+	r.markClosed()
+	r.others.close()
+}
+
+// lastConnection returns the connection to the leader that close has left to drain, or nil if there is none.
+func (r *relay) lastConnection() *relayConnection {
+	if r.closed.Err() == nil {
+		return nil
+	}
+	return r.connectionTo(r.last)
 }
 
 // leaderWait is how long a call waits for a leader.

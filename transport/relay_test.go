@@ -29,7 +29,8 @@ type relayMember struct {
 	*member
 	*node
 	*transport.Clients
-	service lockdv1.LockdClient
+	connection *grpc.ClientConn
+	service    lockdv1.LockdClient
 }
 
 // newRelayMembers starts two members, the second of which leads.
@@ -50,7 +51,7 @@ func newRelayMembers(t *testing.T, adjust func(*member, *transport.PeersConfig))
 			require.NoError(t, connection.Close())
 			r.Clients.Close(within(t))
 		})
-		r.service = lockdv1.NewLockdClient(connection)
+		r.connection, r.service = connection, lockdv1.NewLockdClient(connection)
 		both = append(both, r)
 	}
 	both[0].node.refuse = &server.Refusal{Reason: server.NotLeader, Leader: 2}

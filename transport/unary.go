@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -61,17 +62,20 @@ func unary[Response proto.Message](ctx context.Context, c *Clients, message prot
 
 func answerOrRelay[Response proto.Message](ctx context.Context, c *Clients, call unaryCall) (Response, error) {
 	request := call.request
+	var first error // of an attempt at the leader
 	if to := c.knownLeader(ctx, call); to != nil {
 		response, err := remote[Response](ctx, c.relay, to, call)
 		if search := (leaderSearch{Search: leadersearch.New(request)}); !search.shouldRetry(err) {
 			return response, err
 		}
+		first = err
 	}
 	response, err := local[Response](ctx, c, call.request)
-	if err == nil || !c.relays() || isRelayed(ctx) || call.traits.Path == operation.Local {
+	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == operation.Local {
 		return response, err
 	}
-	search := leaderSearch{leadersearch.New(request), c, unsequencedIn(ctx), time.Now()}
+	search := leaderSearch{leadersearch.New(request), c, call.message, unsequencedIn(ctx), time.Now()}
+	search.shouldRetry(first) // so that it knows if that attempt may have been executed
 	for search.shouldRetry(err) && c.relays() {
 		refusal, leadership := err, c.relay.leadership()
 		if to := c.relay.connectionTo(leadership); to != nil {
@@ -92,7 +96,7 @@ func answerOrRelay[Response proto.Message](ctx context.Context, c *Clients, call
 }
 
 // knownLeader returns the connection to the leader for a call that this node would only refuse. It is nil if this node
-// is to be asked first. That is so for all calls whose retries depend on the outcome of earlier attempts.
+// is to be asked first. That is so for all calls that are not idempotent.
 func (c *Clients) knownLeader(ctx context.Context, call unaryCall) *relayConnection {
 	if !c.relays() || call.traits.Path != operation.Log || call.traits.Retry != operation.Idempotent || isRelayed(ctx) {
 		return nil
@@ -120,7 +124,7 @@ func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConn
 	}
 	defer r.finish(call.traits)
 	var reached peer.Peer
-	outgoing, header, acquire := relayMetadata(ctx), metadata.MD{}, unsequencedIn(ctx)
+	outgoing, acquire := relayMetadata(ctx), unsequencedIn(ctx)
 	if acquire != nil && acquire.place != 0 {
 		outgoing.Set(placeKey, strconv.FormatUint(uint64(acquire.place), 10))
 	}
@@ -128,12 +132,9 @@ func remote[Response proto.Message](ctx context.Context, r *relay, to *relayConn
 	if acquire != nil {
 		invoke = acquire.relay
 	}
-	answer, err := invoke(metadata.NewOutgoingContext(ctx, outgoing), to, call.message, grpc.Peer(&reached), grpc.Header(&header))
+	answer, err := invoke(metadata.NewOutgoingContext(ctx, outgoing), to, call.message, grpc.Peer(&reached))
 	if err == nil {
 		response = answer.(Response)
-	}
-	if place := placeIn(header.Get(placeKey)); place != 0 && acquire != nil {
-		acquire.place = place
 	}
 	switch code := status.Code(err); {
 	case ctx.Err() != nil && err != nil:
@@ -168,6 +169,7 @@ func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil
 type leaderSearch struct {
 	leadersearch.Search
 	clients *Clients
+	message proto.Message
 	acquire *unsequencedAcquire // the Acquire without a sequence number; nil for other requests
 	began   time.Time
 }
@@ -197,18 +199,30 @@ func (s *leaderSearch) wait(ctx context.Context, leadership *leadership) bool {
 	return false
 }
 
-// finalError is the error for the client. If an earlier attempt may have been executed, a refusal must not claim that
-// nothing was done.
+// finalError is the error for the client. If an earlier attempt may have been executed, it must not claim that nothing
+// was done.
 func (s *leaderSearch) finalError(err error) error {
-	if !s.MayHaveApplied() {
+	if !s.MayHaveApplied() || !deniesExecution(err) {
 		return err
 	}
-	refusal := wire.RefusalIn(err)
-	switch {
-	case refusal == nil || refusal.GetReason() == lockdv1.Refusal_UNKNOWN:
-		return err
-	case refusal.GetResult() != nil && refusal.GetResult().GetStatus() != lockdv1.Result_UNKNOWN_SESSION:
-		return err // the answer of the first attempt
+	detail := strings.TrimSuffix(status.Convert(err).Message(), ".") + "; an earlier attempt may have been carried out"
+	switch numbered, _ := s.message.(interface{ GetSequence() uint64 }); {
+	case s.acquire != nil: // acquireUnsequenced says what to do
+	case numbered != nil && numbered.GetSequence() != 0:
+		detail += ": repeated with its sequence, it finds its answer, or its place"
+	default:
+		detail += ": the request is safe to retry"
 	}
-	return refuse(server.Unknown, refusal.GetDetail()+"; an earlier attempt may have been carried out: repeated with its sequence, it finds its answer, or its place")
+	return refuse(server.Unknown, detail)
+}
+
+// deniesExecution returns whether the error of an attempt says that nothing was executed, without knowing of earlier
+// attempts. The lock machine knows of them for as long as their session lives.
+func deniesExecution(err error) bool {
+	switch status.Code(err) {
+	case codes.OK, codes.Unknown, codes.Canceled, codes.DeadlineExceeded:
+		return false
+	}
+	result := wire.RefusalIn(err).GetResult()
+	return result.GetRevision() == 0 || result.GetStatus() == lockdv1.Result_UNKNOWN_SESSION
 }

@@ -31,8 +31,9 @@ const releaseTimeout = 10 * time.Second
 // A grant is either taken back or sent, never both. A context that has ended does not prove that nobody listens: an
 // HTTP client may have closed only its sending side. So acquireUnsequenced decides once, and what it returns stands.
 type unsequencedAcquire struct {
-	place   lockfsm.Place // its last place in the queue; zero: not queued yet
-	relayed bool          // this member has relayed it
+	place   lockfsm.Place   // its last place in the queue; zero: not queued yet
+	relayed bool            // this member has relayed it
+	closed  context.Context // hangs up its relayed wait when it ends; nil: nothing does
 }
 
 type unsequencedKey struct{}
@@ -48,6 +49,8 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 	began, waiting := time.Now(), &unsequencedAcquire{}
 	if isRelayed(ctx) {
 		waiting.place = placeIn(metadata.ValueFromIncomingContext(ctx, placeKey))
+	} else if c.relay != nil {
+		waiting.closed = c.relay.closed
 	}
 	ctx = context.WithValue(ctx, unsequencedKey{}, waiting)
 	for request := m; ; {
@@ -59,8 +62,11 @@ func (c *Clients) acquireUnsequenced(ctx context.Context, m *lockdv1.AcquireRequ
 		if err != nil && ctx.Err() != nil && waiting.relayed && waiting.place != 0 {
 			go c.withdrawRelayed(originIn(ctx), m, &unsequencedAcquire{place: waiting.place})
 		}
+		if !isRelayed(ctx) && wire.RefusalIn(err).GetReason() == lockdv1.Refusal_UNKNOWN {
+			return c.resolveUnknown(ctx, request, waiting, err)
+		}
 		if isRelayed(ctx) || result.GetStatus() != lockdv1.Result_CANCELED {
-			return result, c.withdrawnError(waiting, err)
+			return result, err
 		}
 		// No client can cancel this call, so the leader or the connection to it was lost, and the Acquire was given up.
 		// It starts again, with the time that is left.
@@ -83,18 +89,24 @@ func remaining(wait *durationpb.Duration, passed time.Duration) (left *durationp
 	return durationpb.New(wait.AsDuration() - passed), wait.AsDuration() <= passed
 }
 
-// withdrawnError is the error of an Acquire that waits in the queue when this node stops. The node has hung up, so the
-// leader withdraws the Acquire.
-func (c *Clients) withdrawnError(waiting *unsequencedAcquire, err error) error {
-	if waiting.place == 0 || wire.RefusalIn(err).GetReason() == lockdv1.Refusal_UNSPECIFIED {
-		return err
+// unknownAdvice is the only remedy that is safe. A repeated Acquire could wait behind the first one. A look at the lock
+// proves nothing either, because the first one may be granted later.
+const unknownAdvice = "; the session may hold the lock or be granted it later, so don't repeat the request in it: " +
+	"close the session, which releases all its locks, and acquire in a new one"
+
+// resolveUnknown answers an Acquire whose outcome is unknown. If that is because this member shuts down, the leader may
+// still tell what has become of it.
+//
+// A hang-up alone does not make the withdrawal certain. If the leader is lost first, the next one may grant the lock
+// while it waits for the caller to resume, and the one after that can't tell that the grant has reached nobody.
+func (c *Clients) resolveUnknown(ctx context.Context, m *lockdv1.AcquireRequest, u *unsequencedAcquire, unknown error) (*lockdv1.Result, error) {
+	switch result := c.withdrawAtClose(ctx, m, u.place); {
+	case result.GetStatus() == lockdv1.Result_CANCELED:
+		return nil, refuse(server.Stopping, "this member is shutting down, and the request was withdrawn: repeat it")
+	case result != nil:
+		return result, nil
 	}
-	select {
-	case <-c.closing:
-		return refuse(server.Stopping, "this member is shutting down, and the request was withdrawn: repeat it")
-	default:
-		return err
-	}
+	return nil, refuse(server.Unknown, status.Convert(unknown).Message()+unknownAdvice)
 }
 
 // releaseUndelivered releases a lock whose grant was not sent. Call is the context of the Acquire.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire/lockdv1"
 )
@@ -43,6 +44,9 @@ func (u *unsequencedAcquire) relay(ctx context.Context, leader grpc.ClientConnIn
 	if u.place != 0 {
 		defer context.AfterFunc(ctx, cancel)()
 	}
+	if u.place != 0 && u.closed != nil {
+		defer context.AfterFunc(u.closed, cancel)() // which leaves withdrawAtClose the time until the connection is closed
+	}
 	result := new(lockdv1.Result)
 	if err := stream.RecvMsg(result); err != nil {
 		return nil, err
@@ -67,4 +71,19 @@ func (c *Clients) withdrawRelayed(from server.Origin, m *lockdv1.AcquireRequest,
 			return
 		}
 	}
+}
+
+// withdrawAtClose resumes a wait that was hung up because this member shuts down, as withdrawRelayed does. It returns
+// the leader's answer, or nil if there is none before the connection to the leader is closed.
+func (c *Clients) withdrawAtClose(ctx context.Context, m *lockdv1.AcquireRequest, place lockfsm.Place) *lockdv1.Result {
+	if place == 0 || c.relay == nil {
+		return nil
+	}
+	to := c.relay.lastConnection()
+	if to == nil {
+		return nil
+	}
+	resumed := context.WithValue(ctx, unsequencedKey{}, &unsequencedAcquire{place: place})
+	result, _ := remote[*lockdv1.Result](resumed, c.relay, to, unaryCall{message: m}) // an error leaves the outcome unknown
+	return result
 }

@@ -24,7 +24,8 @@
 //   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED, NOT_RENEWED
 //   ALREADY_EXISTS       SEQUENCE_REUSED
 //   UNKNOWN              UNKNOWN: may have been executed, or may yet be; repeat it with the
-//                        same sequence to learn its answer
+//                        same sequence to learn its answer. After an Acquire without a
+//                        sequence, close the session instead
 //
 // BUSY, TIMED_OUT and CANCELED are not errors: an Acquire that ends so was answered, and
 // says so in its status.
@@ -404,7 +405,7 @@ const (
 	Refusal_DISK_FULL Refusal_Reason = 4
 	// This server is handing over and shutting down.
 	Refusal_STOPPING Refusal_Reason = 5
-	// Nobody knows whether it was executed: repeat it with the same sequence.
+	// Nobody knows whether it was executed: repeat it with the same sequence. After an Acquire without one, close the session.
 	Refusal_UNKNOWN Refusal_Reason = 6
 )
 
@@ -791,7 +792,7 @@ func (x *RevokeRequest) GetPlace() uint64 {
 
 type RevokeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The grant had ended before the call, which has changed nothing.
+	// The grant had already ended. If a leader was lost during the call, an earlier attempt may have ended it.
 	Over bool `protobuf:"varint,1,opt,name=over,proto3" json:"over,omitempty"`
 	// How long the lock stays unavailable at most. Absent: it has passed on, or is free.
 	Left          *durationpb.Duration `protobuf:"bytes,2,opt,name=left,proto3" json:"left,omitempty"`

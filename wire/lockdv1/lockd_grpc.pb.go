@@ -24,7 +24,8 @@
 //   FAILED_PRECONDITION  STALE_TOKEN, FUTURE_TOKEN, WRONG_NAME, SEQUENCE_FORGOTTEN, UNSUPPORTED, NOT_RENEWED
 //   ALREADY_EXISTS       SEQUENCE_REUSED
 //   UNKNOWN              UNKNOWN: may have been executed, or may yet be; repeat it with the
-//                        same sequence to learn its answer
+//                        same sequence to learn its answer. After an Acquire without a
+//                        sequence, close the session instead
 //
 // BUSY, TIMED_OUT and CANCELED are not errors: an Acquire that ends so was answered, and
 // says so in its status.

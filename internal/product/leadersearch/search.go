@@ -26,13 +26,15 @@ type Search struct {
 	pause    time.Duration
 	waiting  bool          // the call has waited since a leader last took it
 	deadline time.Duration // when to give up, if it is waiting
+	changes  bool          // its caller can tell whether it was executed
 	applied  bool
 }
 
 // New begins the search for a request. An Acquire that waits for its lock is more patient than other calls: on a busy
 // machine an election takes seconds, which should not end a wait of hours.
 func New(request server.Request) Search {
-	s := Search{retry: operation.Of(request).Retry, pause: minPause}
+	traits := operation.Of(request)
+	s := Search{retry: traits.Retry, pause: minPause, changes: changesState(traits)}
 	if acquire, is := request.(lockfsm.Acquire); is && acquire.Wait == lockfsm.Forever {
 		s.patience = maxWait
 	} else if is {
@@ -41,16 +43,23 @@ func New(request server.Request) Search {
 	return s
 }
 
+// changesState is false for queries, and for a mere renewal: a lease may always last longer than its holder was told.
+func changesState(t operation.Traits) bool {
+	onlyRenews := t.Renews && t.Items == 0
+	return t.Path != operation.Read && t.Path != operation.Local && !onlyRenews
+}
+
 // Repeats reports whether to repeat the call after a refusal; zero stands for any other outcome. That is safe if no
 // leader has executed the call. If the outcome is unknown, it is safe only if a repeated call finds the answer of the
 // first one, or if the call is an Acquire whose place in the queue is known, so that its wait can be resumed.
 func (s *Search) Repeats(refused server.Reason, queued bool) bool {
+	s.applied = s.applied || queued // a leader of 0.4.0 that stops refuses a queued Acquire as if it had never taken it
 	switch refused {
 	case server.NotLeader, server.Stopping:
 		return true
 	case server.Unknown:
 		s.waiting, s.pause = false, minPause // a leader had taken the call, perhaps for hours
-		s.applied = s.applied || s.retry != operation.Idempotent
+		s.applied = s.applied || s.changes
 		return s.retry != operation.Unsafe || queued
 	}
 	return false

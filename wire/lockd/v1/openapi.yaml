@@ -39,7 +39,7 @@ openapiOptions:
             description: A limit is reached or a disk is full, and nothing was done.
             schema: {jsonSchema: {ref: ".lockd.v1.Failure"}}
           "500":
-            description: The outcome is unknown. Repeat the request with the same sequence.
+            description: The outcome is unknown. Repeat the request with the same sequence. After an acquire without one, close the session.
             schema: {jsonSchema: {ref: ".lockd.v1.Failure"}}
           "501":
             description: A member of the cluster needs an upgrade for this call.
