@@ -69,8 +69,11 @@ type RefusedError struct {
 	denial server.Denial // nonzero if access rules have refused the request
 }
 
-func (e *RefusedError) Error() string {
-	text := title(e.Operation, e.Subject) + ": refused: " + e.Why()
+func (e *RefusedError) Error() string { return title(e.Operation, e.Subject) + ": " + e.text() }
+
+// text is the message without the operation.
+func (e *RefusedError) text() string {
+	text := "refused: " + e.Why()
 	if detail := cmp.Or(e.Detail, e.limit()); detail != "" {
 		text += ": " + strings.TrimSuffix(detail, ".")
 	}

@@ -23,11 +23,12 @@ import (
 // askNewer is ask for a call that servers of earlier versions don't know. It is refused as unsupported when they have
 // said so as often as there are endpoints.
 func (c *Client) askNewer(ctx context.Context, operation, subject string, request proto.Message) (server.Answer, error) {
-	invoke, unknown := invoking(request), 0
-	u := &unaryCall{client: c, operation: operation, subject: subject, timeout: attemptTimeout}
+	u := c.newCall(operation, subject, request)
+	invoke, unknown := u.try, 0
 	u.try = func(ctx context.Context, l *link) (server.Answer, wire.Address, bool, error) {
 		answer, leader, sent, err := invoke(ctx, l)
 		if status.Code(err) == codes.Unimplemented {
+			sent = false // to nothing that could execute it
 			if unknown++; unknown >= len(c.endpoints) {
 				answer = lockfsm.Result{Status: lockfsm.Unsupported}
 			}

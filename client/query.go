@@ -17,7 +17,8 @@ import (
 
 // The calls below need no session. Each is tried at the endpoints in turn until one answers it or ctx ends, so give the
 // context a deadline. Any member answers queries, and only the leader answers the others. The error is a
-// *RefusedError, an *OutOfTimeError with the latest errors of the servers, or ErrClosed.
+// *RefusedError, an *OutOfTimeError with the latest errors of the servers, or ErrClosed. A call that changes something
+// returns ErrUnknownOutcome if it is refused after an attempt whose answer was lost.
 
 // CheckOption configures a Check.
 type CheckOption func(*server.Check)
@@ -67,7 +68,7 @@ func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err er
 
 // ChangeMembers adds, promotes and removes members in one step, and returns the resulting voters and learners. It is
 // not idempotent: if an earlier attempt made the change but its reply was lost, the retry is refused as an invalid
-// change.
+// change, and the error is ErrUnknownOutcome. Status then shows the membership.
 func (c *Client) ChangeMembers(ctx context.Context, change server.ChangeMembers) (server.MembersChanged, error) {
 	return query[server.MembersChanged](ctx, c, "change-members", "", change)
 }
@@ -98,8 +99,7 @@ func (c *Client) Renew(ctx context.Context, session uint64) error {
 // CloseSession closes a session, and the servers grant its locks to the next waiters. If the session does not exist,
 // the error matches ErrLost. Events and histories report the end of its locks as "forced".
 func (c *Client) CloseSession(ctx context.Context, session uint64) error {
-	request := &lockdv1.CloseSessionRequest{Session: session, Forced: true}
-	u := &unaryCall{client: c, operation: "close", subject: fmt.Sprint(session), try: invoking(request), timeout: attemptTimeout}
+	u := c.newCall("close", fmt.Sprint(session), &lockdv1.CloseSessionRequest{Session: session, Forced: true})
 	_, err := u.run(ctx)
 	if errors.Is(err, ErrLost) && u.maybeExecuted {
 		return nil // an earlier attempt has closed the session, and its answer was lost
@@ -108,8 +108,8 @@ func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 }
 
 // Release releases the lock name if it is held under token, regardless of who holds it. ErrUnknownOutcome means that
-// the lock is no longer held under token, and that an earlier attempt whose reply was lost may have released it. To
-// take a lock from a holder that may still be working, use Revoke.
+// an earlier attempt whose reply was lost may have released it, and that the retry was refused, usually because the
+// token is stale by then. To take a lock from a holder that may still be working, use Revoke.
 //
 // The token of a shared lock is refused, because all its holders have it. Use ReleaseAt.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
@@ -118,12 +118,7 @@ func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 
 // ReleaseAt is Release for the grant at place, as in a Grant or a Holder. place may be zero unless the lock is shared.
 func (c *Client) ReleaseAt(ctx context.Context, name string, token, place uint64) error {
-	request := &lockdv1.ReleaseRequest{Name: name, Token: token, Place: place}
-	u := &unaryCall{client: c, operation: "release", subject: name, try: invoking(request), timeout: attemptTimeout}
-	_, err := u.run(ctx)
-	if refusal, ok := errors.AsType[*RefusedError](err); ok && refusal.Status == lockfsm.StaleToken && u.maybeExecuted {
-		return about("release", name, ErrUnknownOutcome)
-	}
+	_, err := c.ask(ctx, "release", name, &lockdv1.ReleaseRequest{Name: name, Token: token, Place: place})
 	return err
 }
 

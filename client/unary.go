@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
+	"lockd/wire/lockdv1"
 )
 
 // attemptTimeout limits one attempt of most unary calls, so that a server whose packets are lost does not use up the
@@ -39,6 +41,7 @@ type unaryCall struct {
 	hints         int           // followed hints to a leader
 	maybeExecuted bool          // an attempt may have been executed, or may still be
 	failure       string        // why the outcome of the latest attempt is unknown, if it is
+	changes       bool          // it is neither a query nor a renewal, so its caller must know if it was executed
 
 	shown           string // the credential when the latest attempt began
 	reauthenticated bool   // the call was repeated with another identity
@@ -47,8 +50,17 @@ type unaryCall struct {
 
 // ask makes a unary call, at any endpoint that answers it.
 func (c *Client) ask(ctx context.Context, operation, subject string, request proto.Message) (server.Answer, error) {
+	return c.newCall(operation, subject, request).run(ctx)
+}
+
+func (c *Client) newCall(operation, subject string, request proto.Message) *unaryCall {
 	u := &unaryCall{client: c, operation: operation, subject: subject, try: invoking(request), timeout: attemptTimeout}
-	return u.run(ctx)
+	switch request.(type) {
+	case *lockdv1.ReleaseRequest, *lockdv1.CloseSessionRequest, *lockdv1.RevokeRequest, *lockdv1.ChangeMembersRequest,
+		*lockdv1.DisableRulesRequest:
+		u.changes = true
+	}
+	return u
 }
 
 // run follows leaders and retries the call until ctx ends, even after an unknown outcome, which it records. A refusal
@@ -58,15 +70,39 @@ func (u *unaryCall) run(ctx context.Context) (server.Answer, error) {
 		at := u.client.links[u.client.guess.Load()]
 		answer, done, err := u.once(ctx, at)
 		if done || err != nil {
-			return answer, err
+			return answer, u.finalError(err)
 		}
 		if u.unrepeatable && u.maybeExecuted && !hasEnded(ctx) {
 			return nil, about(u.operation, u.subject, fmt.Errorf("%w: %s", ErrUnknownOutcome, u.failure))
 		}
 		if err := u.pause(ctx); err != nil {
-			return nil, err
+			return nil, u.finalError(err)
 		}
 	}
+}
+
+// finalError is the error for the caller. If an earlier attempt may have been executed, the refusal of a later one must
+// not claim that nothing was done. It may even be the effect of that attempt.
+func (u *unaryCall) finalError(err error) error {
+	if !u.changes || !u.maybeExecuted {
+		return err
+	}
+	switch e := err.(type) {
+	case *OutOfTimeError:
+		if refusal, is := errors.AsType[*RefusedError](e.Trouble); is && (refusal.Reason == server.Overloaded || refusal.Reason == server.DiskFull) {
+			e.Trouble = u.unknownOutcome(refusal)
+		}
+	case *RefusedError:
+		if e.Reason != 0 || e.Status == lockfsm.StaleToken || e.Status == lockfsm.Unsupported {
+			return u.unknownOutcome(e)
+		}
+	}
+	return err
+}
+
+// unknownOutcome quotes the refusal, but does not wrap it.
+func (u *unaryCall) unknownOutcome(refusal *RefusedError) error {
+	return about(u.operation, u.subject, fmt.Errorf("%w: an attempt may have been executed, and another was %s", ErrUnknownOutcome, refusal.text()))
 }
 
 // once makes one attempt. done is true if the lock machine or a query has answered.

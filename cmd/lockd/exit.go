@@ -171,6 +171,8 @@ func hint(err error) string {
 		return identityHint
 	}
 	switch text := err.Error(); { // the servers give these causes only in words
+	case mayHaveTakenEffect(err):
+		return "the answer was lost; check the result with lockd show, or lockd status for members"
 	case strings.Contains(text, "lacks the right to"):
 		return "lockd access whoami shows what you may do"
 	case strings.Contains(text, "a node of that number belongs to the cluster already"):
@@ -185,8 +187,6 @@ func hint(err error) string {
 		return "the servers refuse for now; try again later"
 	}
 	switch {
-	case errors.Is(err, client.ErrUnknownOutcome):
-		return "the answer was lost; check the result with lockd show"
 	case errors.Is(err, context.DeadlineExceeded) && isHTTP(err):
 		return "an address at --endpoints serves HTTP; give the one at which the server serves gRPC (--listen, port 7400 by default)"
 	case errors.Is(err, context.DeadlineExceeded) && tlsHint(err) != "":
@@ -199,6 +199,12 @@ func hint(err error) string {
 		return "does this user have the permission?"
 	}
 	return ""
+}
+
+// mayHaveTakenEffect reports whether an attempt got no answer, whatever the servers have said to later ones.
+func mayHaveTakenEffect(err error) bool {
+	late, is := errors.AsType[*client.OutOfTimeError](err)
+	return errors.Is(err, client.ErrUnknownOutcome) || is && errors.Is(late.Trouble, client.ErrUnknownOutcome)
 }
 
 // isHTTP says that a server answered in HTTP, and not in gRPC.

@@ -43,6 +43,7 @@ func TestEachErrorHasItsExitCode(t *testing.T) {
 		{fmt.Errorf("no answer: %w", context.DeadlineExceeded), exitUnavailable},
 		{late(refused(0, server.NotLeader)), exitUnavailable},
 		{late(nil), exitUnavailable},
+		{late(client.ErrUnknownOutcome), exitUnavailable},
 		{late(refused(0, server.DiskFull)), exitLater},
 		{late(refused(0, server.Overloaded)), exitLater},
 		{fmt.Errorf("release: %w", client.ErrUnknownOutcome), exitUnavailable},
@@ -77,6 +78,9 @@ func TestAnErrorIsOneLineThatSaysWhatToDo(t *testing.T) {
 	require.Contains(t, sentence(&client.RefusedError{Operation: "lock", Status: lockfsm.InvalidName}), "1 to 255 bytes of text")
 	require.Contains(t, sentence(late(&client.RefusedError{Operation: "command", Reason: server.DiskFull})), "disk full): the servers refuse for now; try again later")
 	require.Contains(t, sentence(late(errors.New("connection error: error reading server preface: EOF"))), "--tls?")
+	require.Contains(t, sentence(late(client.ErrUnknownOutcome)), "check the result")
+	added := fmt.Errorf("%w: a node of that number belongs to the cluster already", client.ErrUnknownOutcome)
+	require.Contains(t, sentence(added), "check the result", "it may have been added by this command")
 	require.Contains(t, sentence(os.ErrPermission), "does this user have the permission?")
 }
 

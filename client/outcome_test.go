@@ -1,0 +1,119 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/internal/harness/bubble"
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+func errorOf(answer server.Answer) error {
+	_, err := wire.Response[*lockdv1.Result](answer, wire.Address{})
+	return err
+}
+
+// failingInTurn returns a client of servers that fail the first call with first, and all further ones with later.
+func failingInTurn(t *testing.T, first, later error) *Client {
+	host := new(bubble.Network).Host("127.0.0.1")
+	var failed atomic.Bool
+	failing := grpc.NewServer(grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error {
+		if failed.Swap(true) {
+			return later
+		}
+		return first
+	}))
+	t.Cleanup(failing.Stop)
+	endpoints := []string{"127.0.0.1:1", "127.0.0.1:2"}
+	for _, address := range endpoints {
+		listener, err := host.Listen(address)
+		require.NoError(t, err)
+		go failing.Serve(listener)
+	}
+	made, err := New(endpoints, WithDialer(host.Dial))
+	require.NoError(t, err)
+	t.Cleanup(func() { made.Close() })
+	return made
+}
+
+// changingCalls are the calls without a session whose callers must know whether they were executed.
+var changingCalls = map[string]func(context.Context, *Client) error{
+	"release":       func(ctx context.Context, c *Client) error { return c.Release(ctx, "a", 1) },
+	"close":         func(ctx context.Context, c *Client) error { return c.CloseSession(ctx, 1) },
+	"disable rules": func(ctx context.Context, c *Client) error { return c.DisableRules(ctx) },
+	"revoke": func(ctx context.Context, c *Client) error {
+		_, err := c.Revoke(ctx, "a", RevokeOptions{Token: 1})
+		return err
+	},
+	"change members": func(ctx context.Context, c *Client) error {
+		_, err := c.ChangeMembers(ctx, server.ChangeMembers{Change: raft.Change{Remove: []raft.ID{3}}})
+		return err
+	},
+}
+
+var (
+	errConnectionLost = status.Error(codes.Unavailable, "the connection broke")
+	errLeadershipLost = errorOf(server.Refusal{Reason: server.Unknown})
+	errNotLeader      = errorOf(server.Refusal{Reason: server.NotLeader})
+)
+
+func TestARefusalAfterALostAnswerIsAnUnknownOutcome(t *testing.T) {
+	for name, call := range changingCalls {
+		for _, refusal := range []server.Refusal{
+			{Reason: server.Invalid, Detail: "the cause"},
+			{Reason: server.DiskFull, Detail: "the cause"},
+			{Reason: server.Invalid, Denial: server.Forbidden, Detail: "the cause"},
+		} {
+			for first, unknown := range map[error]bool{errConnectionLost: true, errLeadershipLost: true, errNotLeader: false} {
+				synctest.Test(t, func(t *testing.T) {
+					err := call(within(t), failingInTurn(t, first, errorOf(refusal)))
+					_, refused := errors.AsType[*RefusedError](err)
+					require.Equal(t, unknown, errors.Is(err, ErrUnknownOutcome), "%s: %v", name, err)
+					require.Equal(t, !unknown, refused, "%s: %v", name, err)
+					require.ErrorContains(t, err, "the cause")
+				})
+			}
+		}
+	}
+}
+
+// A change of the membership that is under way makes the servers refuse its own retries as overloaded.
+func TestATimeoutAfterALostAnswerDoesNotBlameALimit(t *testing.T) {
+	for first, unknown := range map[error]bool{errConnectionLost: true, errNotLeader: false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := failingInTurn(t, first, errorOf(server.Refusal{Reason: server.Overloaded}))
+			var late *OutOfTimeError
+			require.ErrorAs(t, changingCalls["change members"](within(t), c), &late)
+			_, refused := errors.AsType[*RefusedError](late.Trouble)
+			require.Equal(t, unknown, errors.Is(late.Trouble, ErrUnknownOutcome))
+			require.Equal(t, !unknown, refused)
+		})
+	}
+}
+
+func TestSomeRefusalsStandAfterALostAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		denied := errorOf(server.Refusal{Reason: server.Invalid, Denial: server.Forbidden})
+		_, err := failingInTurn(t, errConnectionLost, denied).Check(within(t), "a", 1)
+		require.ErrorIs(t, err, ErrDenied, "a query")
+
+		ended := errorOf(lockfsm.Result{Status: lockfsm.UnknownSession})
+		require.ErrorIs(t, failingInTurn(t, errConnectionLost, ended).Renew(within(t), 1), ErrLost)
+		require.NoError(t, failingInTurn(t, errConnectionLost, ended).CloseSession(within(t), 1))
+
+		err = changingCalls["revoke"](within(t), failingInTurn(t, status.Error(codes.Unimplemented, ""), denied))
+		require.ErrorIs(t, err, ErrDenied, "a server that does not know the call has not executed it")
+	})
+}
