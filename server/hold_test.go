@@ -114,7 +114,7 @@ func TestAHoldWhoseAcquireIsInTheLogIsNotRefused(t *testing.T) {
 	waiter, leader, rival := c.ticket(Hold{Name: "a"}), c.leader(), c.followers()[0]
 	call := c.send(leader, waiter)
 	leader.inbox = append(leader.inbox, raft.Receive{Envelope: raft.Envelope{
-		From: rival.id, To: leader.id, Message: &raft.StaleTerm{Term: leader.server.node.Term() + 1},
+		From: rival.id, To: leader.id, Incarnation: uint64(rival.id), Message: &raft.StaleTerm{Term: leader.server.node.Term() + 1},
 	}})
 	c.settle()
 	require.False(t, leader.server.leads())

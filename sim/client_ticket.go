@@ -108,6 +108,7 @@ func (t *ticketClient) act() {
 		t.chooseLock()
 		t.drawBatching()
 		t.drawClaims()
+		t.drawValue()
 	case over, t.Stage == oracle.Holding && !t.Believes():
 		t.Stage = oracle.Leaving
 	}
@@ -133,6 +134,14 @@ func (t *ticketClient) chooseLock() {
 		if !t.lateRounds.take(&w.knobs) {
 			t.Request.Name = probeLock
 		}
+	}
+}
+
+// drawValue sometimes makes the Acquire of a Hold so large that a tiny log has no room for its renewal.
+func (t *ticketClient) drawValue() {
+	w := t.client.world
+	if room := w.knobs.uncommittedBytes; room < lockfsm.MaxValue && !t.batched && !w.Healed() && t.draws.Chance(draw.Million/4) {
+		t.Request.Value = make([]byte, room)
 	}
 }
 

@@ -217,6 +217,9 @@ func (j *Judge) noteRequest(m *process, c *call) {
 		m.resumed = append(m.resumed, r.Place)
 	case server.Hold:
 		c.lastEntry = m.Node().Status().Last
+		if len(r.Value) >= j.settings.Server.Raft.MaxUncommittedBytes { // it reaches that limit by itself
+			m.busyThrough = c.id
+		}
 	case server.HoldBatch:
 		m.noteRivals(c, r)
 	case server.Transfer:

@@ -16,8 +16,7 @@ import (
 
 func (j *Judge) checkRefusal(m *process, c *call, r server.Refusal) {
 	if r.Reason != server.Unknown && m.mayCommit(c.asked) {
-		j.fail(Reply, "server %d refuses %T%+v as not executed, and its Acquire may still be committed as entry %d: %+v",
-			m.id, c.Request, c.Request, c.asked.Index, r)
+		j.fail(Reply, "server %d refuses a Hold as not executed, and its Acquire may still be committed as entry %d: %+v", m.id, c.asked.Index, r)
 	}
 	calm := j.calmSince(m, c)
 	if calm && !j.hasReason(m, c, r) || len(strings.Fields(r.Detail)) < 2 {
