@@ -37,6 +37,10 @@ func (d *Daemon) bootstrap() {
 
 // promise reports whether the promise was made durable.
 func (d *Daemon) promise(m raft.Membership) bool {
+	if err := d.config.checkBootstrap(); err != nil {
+		d.fail(err)
+		return false
+	}
 	if !d.persist(func() error { return d.log.Promise(m) }) {
 		return false
 	}

@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"fmt"
+
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -61,6 +63,10 @@ func (d *Daemon) refuseEarly(call transport.Call) server.Refusal {
 	if request, is := call.Request.(server.Init); is {
 		if denial, allowed := d.gatekeeper.allowsInit(call); !allowed {
 			return denial
+		}
+		if err := d.config.checkBootstrap(); err != nil && !d.formation.onlyJoins() {
+			d.logger.Error("lockd init is refused", "cause", err)
+			return server.Refusal{Reason: server.Invalid, Detail: fmt.Sprintf("member %d: %v", d.config.Member, err)}
 		}
 		d.formation.init(request.Above, d.connectedMembers())
 	}

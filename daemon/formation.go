@@ -81,6 +81,11 @@ func (s *sharedFormation) removedBy(hello wire.Hello, reason string) bool {
 	return s.formation.RemovedBy(hello, reason)
 }
 
+func (s *sharedFormation) onlyJoins() bool {
+	defer s.lock()()
+	return s.formation.OnlyJoins()
+}
+
 func (s *sharedFormation) pending() error {
 	defer s.lock()()
 	return s.formation.Pending()

@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"lockd/internal/product/backupfile"
 )
 
 const (
@@ -32,10 +35,43 @@ func (c *Config) checkPlacement() error {
 		}
 	}
 	entries, _ := os.ReadDir(directory) // opening the log reports an error
-	if c.Join || holdsLog(entries) {
+	posing := backupsAsLogFiles(directory, entries)
+	switch {
+	case holdsLog(slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return slices.Contains(posing, e.Name()) })):
+		return nil
+	case len(posing) > 0: // the log would delete the file, or report it as damaged
+		return &backupfile.FoundError{Path: filepath.Join(directory, posing[0])}
+	case c.Join:
 		return nil
 	}
-	return findMemberBelow(directory, entries, searchDepth)
+	if err := findMemberBelow(directory, entries, searchDepth); err != nil || c.AutoJoin {
+		return err // with AutoJoin it may find a cluster to join; checkBootstrap decides if it finds none
+	}
+	return backupfile.Check(directory)
+}
+
+// checkBootstrap refuses to bootstrap a cluster beside a backup, which may have been copied since the member started.
+func (c *Config) checkBootstrap() error {
+	if c.Files != nil {
+		return nil
+	}
+	if err := backupfile.Check(c.Directory); err != nil {
+		return fmt.Errorf("data directory %s: %w", c.Directory, err)
+	}
+	return nil
+}
+
+// logFile matches the names of the files that package wal writes.
+var logFile = regexp.MustCompile(`^((identity|successor|[[:xdigit:]]{16}\.segment|snapshot-[[:xdigit:]]{16})(\.new)?|room\.new)$`)
+
+// backupsAsLogFiles returns the names of the entries that are named like a file of the log, and hold a backup.
+func backupsAsLogFiles(directory string, entries []fs.DirEntry) (names []string) {
+	for _, e := range entries {
+		if logFile.MatchString(e.Name()) && backupfile.Is(filepath.Join(directory, e.Name())) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
 }
 
 func holdsLog(entries []fs.DirEntry) bool {

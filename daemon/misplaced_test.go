@@ -1,12 +1,16 @@
 package daemon
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/formation"
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
 )
@@ -34,5 +38,31 @@ func TestNothingStartsInAnUnfinishedRecovery(t *testing.T) {
 	for _, data := range []string{".", "1", unfinishedRecovery + "/1"} {
 		_, err := Start(Config{Member: 1, Directory: filepath.Join(into, data), Members: map[raft.ID]string{1: "127.0.0.1:0"}, ClientAddress: "127.0.0.1:0"})
 		require.ErrorContains(t, err, "a recovery into "+into+" has not finished")
+	}
+}
+
+func TestABackupStopsOnlyAMemberThatWouldBootstrapOrOverwriteIt(t *testing.T) {
+	backup := formation.RecoveredSnapshot(1<<53, lockfsm.Newest, lockfsm.Settings{}).Data
+	ownNames := []string{"identity", "identity.new", "successor", "room.new", "0000000000000001.segment", "snapshot-0000000000000001"}
+	for _, name := range append([]string{"monday", "LOCK", "backup.new", "snapshot-20250101"}, ownNames...) {
+		data := t.TempDir()
+		log, _, err := wal.Open(wal.OS(data), wal.Options{Member: 1}) // a member has waited here before
+		require.NoError(t, err)
+		require.NoError(t, log.Close())
+		path := filepath.Join(data, name)
+		require.NoError(t, os.WriteFile(path, backup, 0o600))
+		require.ErrorContains(t, (&Config{Directory: data}).checkPlacement(), path+" is a backup")
+		for _, joins := range []Config{{Directory: data, Join: true}, {Directory: data, AutoJoin: true}} {
+			require.Equal(t, slices.Contains(ownNames, name), joins.checkPlacement() != nil, name)
+		}
+		if slices.Contains(ownNames, name) {
+			continue
+		}
+		log, _, err = wal.Open(wal.OS(data), wal.Options{Member: 1})
+		require.NoError(t, err)
+		_, err = log.Join(wal.ClusterID{1})
+		require.NoError(t, errors.Join(err, log.Close()))
+		require.NoError(t, (&Config{Directory: data}).checkPlacement(), "it has data of its own")
+		require.FileExists(t, path)
 	}
 }

@@ -426,7 +426,7 @@ func TestPowerFailsAgainAfterATornWrite(t *testing.T) {
 // leaveUnsynced leaves a new name and a write of several sectors unsynced. The next process removes the file.
 func (m *member) leaveUnsynced() {
 	m.Disk().ClearFaults() // a second power loss may be planned
-	file, err := m.Disk().Create("leftover.new")
+	file, err := m.Disk().Create("successor.new")
 	must(err)
 	_, err = file.WriteAt(bytes.Repeat([]byte("x"), 4*disk.SectorSize), 0)
 	must(err)

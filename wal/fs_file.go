@@ -145,4 +145,11 @@ func removeDurably(directory FS, name string) error {
 	return directory.SyncDir()
 }
 
-func isLeftover(name string) bool { return strings.HasSuffix(name, newSuffix) }
+// isLeftover reports whether the log has begun to write a file, and not finished. Other files whose names end in the
+// same way are an operator's.
+func isLeftover(name string) bool {
+	final, unfinished := strings.CutSuffix(name, newSuffix)
+	_, isSegment := segmentNumber(final)
+	_, isSnapshot := snapshotIndex(final)
+	return unfinished && (isSegment || isSnapshot || final == identityFile || final == successorFile || name == probeFile)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/daemon"
+	"lockd/internal/product/backupfile"
 	"lockd/raft"
 )
 
@@ -65,6 +67,9 @@ func runDev(printer *printer, config daemon.Config, data string, base int) (err 
 		}
 		defer os.RemoveAll(data)
 	}
+	if err := checkDevData(data); err != nil {
+		return fail(exitSystem, "data directory %s: %w", data, err)
+	}
 	nodes, err := startDev(config, data, base)
 	if err != nil {
 		return explainStart(err, "--base-port")
@@ -81,6 +86,14 @@ func runDev(printer *printer, config daemon.Config, data string, base int) (err 
 		}
 	}()
 	return untilStopped(nodes, signals)
+}
+
+// checkDevData refuses to bootstrap a cluster beside a backup. The members look only into their own subdirectories.
+func checkDevData(data string) error {
+	if segments, _ := fs.Glob(os.DirFS(data), fmt.Sprintf("[1-%d]/*.segment", devNodes)); len(segments) > 0 {
+		return nil
+	}
+	return backupfile.Check(data)
 }
 
 // startDev starts the members. config has the settings that they share.

@@ -45,6 +45,11 @@ func (f *Formation) Init(above lockfsm.Token, connected []raft.ID) {
 	}
 }
 
+// OnlyJoins reports whether the node bootstraps no cluster, because it was started to join one or has heard of one.
+func (f *Formation) OnlyJoins() bool {
+	return len(f.config.Initial) == 0 || len(f.formedPeers) > 0 || f.identity.Formed()
+}
+
 // followInit releases the member if the hello has a promise that stems from an Init, and includes its data directory.
 func (f *Formation) followInit(hello wire.Hello) {
 	expected, _ := incarnationOf(hello.Membership, f.identity.Member)
