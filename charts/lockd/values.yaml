@@ -11,7 +11,7 @@ replicas: 3
 
 # Run lockd init, which forms a new cluster of empty members. Set it on the command line of the first install only.
 bootstrap: false
-# With bootstrap: a token of an earlier cluster, as a string. The new cluster's tokens will be higher.
+# With bootstrap: a token of the cluster that was lost last, as a string. The new tokens will be higher than its tokens.
 above: ""
 
 # Skip the Job that refuses an upgrade unless one more voter may fail and the access rules are usable. It is for the

@@ -21,8 +21,10 @@ import (
 )
 
 const newClusterHelp = `All sessions and locks are lost, so clients have to acquire their locks again. The tokens of the new cluster are higher
-than all tokens that the old cluster granted, including those granted after %[1]s was written. Resources that compare
-tokens therefore refuse the old holders.
+than all tokens of the cluster that wrote %[1]s, including those that it granted afterwards. Resources that compare
+tokens therefore refuse its holders. The new tokens begin at a random number, which is drawn at --confirm.
+
+%[2]s
 
 First stop the other members of the old cluster permanently: if they are a majority, they still serve clients. An old
 holder may consider its lease valid for up to one TTL after that. Set --grant-delay to the longest TTL that clients use,
@@ -33,10 +35,20 @@ each member in --members, and prints the commands that put its files into that m
 copies of the same subdirectory.
 
 Members find each other through --peers, and through the addresses that the new cluster stores: those given in
---members, as in 1=10.0.0.1:7401, and those in %[1]s.
+--members, as in 1=10.0.0.1:7401, and those in %[1]s.`
 
-If the old cluster was already recovered once from data other than %[1]s, set --above to the highest token that a
-resource has seen since, or to the token that the earlier recovery printed. Otherwise the new tokens may be lower.`
+// The advice about --above, in the words of the manual. A directory records the clusters that were recovered from it,
+// and a backup can't.
+const (
+	aboveForBackup = `If the cluster was recovered or restored since this backup was taken, add --above with the highest token that you
+know of. Otherwise the new tokens may be lower than those that your resources have seen. An earlier restore of this
+same backup counts, and so does a bootstrap with --above.`
+	aboveForDirectory = `If the cluster was recovered or restored since this directory was last used, add --above with the highest token that
+you know of. Otherwise the new tokens may be lower than those that your resources have seen. A recovery from a copy of
+this directory counts, and so does a bootstrap with --above.`
+	aboveGiven = `If the cluster was recovered or restored since the token in --above was granted, give --above the highest token that
+you know of. Otherwise the new tokens may be lower than those that your resources have seen.`
+)
 
 func newRecover() *cobra.Command {
 	const what = "DIRECTORY"
@@ -46,7 +58,7 @@ func newRecover() *cobra.Command {
 		Long: `Bootstrap a new cluster from the data DIRECTORY of one member, after a majority of the members is permanently lost. No
 member may be running on DIRECTORY. The command keeps the directory, but marks it so that lockd serve refuses it.
 
-` + fmt.Sprintf(newClusterHelp, what),
+` + fmt.Sprintf(newClusterHelp, what, aboveForDirectory),
 	}, daemon.ExamineDirectory)
 }
 
@@ -57,7 +69,7 @@ func newSnapshotRestore() *cobra.Command {
 		Example: `lockd snapshot restore lockd.snapshot --into new --grant-delay 1m \
   --members 1=10.0.0.1:7401,2=10.0.0.2:7401,3=10.0.0.3:7401`,
 		Long: "Bootstrap a new cluster from FILE, which lockd snapshot save has written, after the old cluster is permanently lost.\n\n" +
-			fmt.Sprintf(newClusterHelp, what),
+			fmt.Sprintf(newClusterHelp, what, aboveForBackup),
 	}, daemon.ExamineSnapshot)
 }
 
@@ -75,7 +87,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	flags := command.Flags()
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
 	flags.StringVar(&s.into, "into", "", "new or empty `directory`, which gets a subdirectory for each member; required")
-	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the old cluster was already recovered from other data, or restored from a backup")
+	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the cluster was recovered or restored since this data was written, even from the same backup")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
 	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
 	printer := newPrinter(command)
@@ -103,6 +115,7 @@ func (s *newClusterFlags) carryOut(printer *printer, report recoveryReport, salv
 	if err := salvage.Check(recovery); err != nil {
 		return err
 	}
+	report.boundTokens(recovery.Above, salvage.Successor)
 	report.locate(s.members.ids, salvage.Locate(recovery))
 	if s.confirm == "" {
 		if err := printer.print(report, report.text); err != nil {
@@ -138,20 +151,23 @@ func explainSalvageError(err error) error {
 
 // recoveryReport is what a recovery has found, and what it has made. The counts are of what will be lost.
 type recoveryReport struct {
-	From       string            `json:"from"`
-	Identity   string            `json:"identity"` // of the cluster, or of the saved snapshot
-	Member     number            `json:"member"`   // zero: a saved snapshot
-	Index      number            `json:"index"`
-	Damage     []string          `json:"damage"`
-	Sessions   int               `json:"sessions"`
-	Locks      int               `json:"locks"`
-	Waiters    int               `json:"waiters"`
-	Token      number            `json:"lastToken"`
-	LongestTTL float64           `json:"longestTtlSeconds"` // of these sessions
-	GrantDelay float64           `json:"grantDelaySeconds"`
-	Successor  string            `json:"earlierSuccessor,omitempty"` // recovered from the same directory
-	Members    []memberAddress   `json:"members"`                    // of the new cluster
-	New        *newClusterReport `json:"new,omitempty"`
+	From     string   `json:"from"`
+	Identity string   `json:"identity"` // of the cluster, or of the saved snapshot
+	Member   number   `json:"member"`   // zero: a saved snapshot
+	Index    number   `json:"index"`
+	Damage   []string `json:"damage"`
+	Sessions int      `json:"sessions"`
+	Locks    int      `json:"locks"`
+	Waiters  int      `json:"waiters"`
+	Token    number   `json:"lastToken"`
+	// TokenFloor is below all new tokens. They exceed another cluster's for certain only if those are below it, too.
+	TokenFloor   number            `json:"tokenFloor"`
+	TokenWarning string            `json:"tokenWarning"`      // when --above is needed
+	LongestTTL   float64           `json:"longestTtlSeconds"` // of these sessions
+	GrantDelay   float64           `json:"grantDelaySeconds"`
+	Successor    string            `json:"earlierSuccessor,omitempty"` // recovered from the same directory
+	Members      []memberAddress   `json:"members"`                    // of the new cluster
+	New          *newClusterReport `json:"new,omitempty"`
 }
 
 // memberAddress is a member of the new cluster.
@@ -189,6 +205,19 @@ func longestTTL(machine *lockfsm.Machine) (longest time.Duration) {
 		longest = max(longest, session.TTL)
 	}
 	return longest
+}
+
+// boundTokens sets what can be promised about the new tokens before their start is drawn.
+func (r *recoveryReport) boundTokens(above lockfsm.Token, successor wal.Successor) {
+	floor, _ := lockfsm.NextEpoch(max(lockfsm.Token(r.Token), above, lockfsm.Token(successor.Index)), 0) // see Salvage.Check
+	advice := aboveForDirectory
+	switch {
+	case above > lockfsm.Token(r.Token):
+		advice = aboveGiven
+	case r.Member == 0:
+		advice = aboveForBackup
+	}
+	r.TokenFloor, r.TokenWarning = number(floor), strings.ReplaceAll(advice, "\n", " ")
 }
 
 func (r *recoveryReport) locate(ids []raft.ID, addresses map[raft.ID]string) {
@@ -235,19 +264,22 @@ func (r recoveryReport) text(out io.Writer) {
 	}
 	if r.New == nil {
 		fmt.Fprintf(out, `WILL BE LOST: %s, and everything that was committed after that entry.
-The new tokens will be higher than all old ones. The highest token in this data is %d.
-If the old cluster was already recovered once from other data, pass a token of that recovered cluster as --above.
+The highest token in this data is %d. The new tokens will begin at a random number, which is drawn at --confirm.
 %s
-`, r.losses(), r.Token, r.leaseWarning())
+%s
+`, r.losses(), r.Token, r.tokenPromise(), r.leaseWarning())
 		return
 	}
 	fmt.Fprintf(out, `Lost: %s, and everything that was committed after that entry.
-The new cluster is %s. Its tokens are above %d.
+The new cluster is %s. Its tokens are above %d. They begin at %d.
+%s
+To change --above, delete the new directories before any member has started on them, and run this command again.
 %s
 The new data directories are %s.
 Copy the files in each, and not the directory itself, into its member's data directory, in place of the old files.
 With the package's data directory, %s:
-`, r.losses(), r.New.Cluster, r.New.Above, r.leaseWarning(), strings.Join(r.New.Directories, ", "), packageData)
+`, r.losses(), r.New.Cluster, r.New.Above, r.New.Above+1, r.tokenPromise(), r.leaseWarning(),
+		strings.Join(r.New.Directories, ", "), packageData)
 	for _, m := range r.Members {
 		host, _, err := net.SplitHostPort(m.Address)
 		if err != nil {
@@ -267,6 +299,12 @@ const packageData = "/var/lib/lockd"
 // fails if it is run again, so that a member that has started is not put back to its first state.
 const setOldFilesAside = "systemctl stop lockd && mkdir -p " + packageData + " && mkdir " + packageData + ".old && find " +
 	packageData + "/ -maxdepth 1 -type f -exec mv -t " + packageData + ".old {} +"
+
+// tokenPromise says exactly when the new tokens are higher than the old ones.
+func (r recoveryReport) tokenPromise() string {
+	return fmt.Sprintf("They are certain to be higher than the old ones only if no cluster has granted a token above %d.\n%s",
+		r.TokenFloor, strings.ReplaceAll(r.TokenWarning, ". ", ".\n"))
+}
 
 // leaseWarning says for how long old holders may believe in locks that the new cluster grants again.
 func (r recoveryReport) leaseWarning() string {

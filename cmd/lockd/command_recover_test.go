@@ -15,6 +15,7 @@ import (
 
 	"lockd/client"
 	"lockd/fence"
+	"lockd/wal"
 )
 
 // trio is three nodes in processes of their own, at addresses that stay the same.
@@ -147,6 +148,24 @@ func TestASavedSnapshotIsRestored(t *testing.T) {
 	require.Empty(t, readTold(t, placed).Members[1].Address)
 	third := readTold(t, restore("third", "--confirm", about.Identity, "--above", strconv.FormatUint(uint64(max(first.Above, second.Above)), 10))).New
 	require.Greater(t, third.Above, max(first.Above, second.Above))
+
+	require.Greater(t, first.Above, about.TokenFloor, "so the preview of a second restore promises nothing about the first")
+	require.Contains(t, about.TokenWarning, "An earlier restore of this same backup counts")
+	raised := readTold(t, restore("fourth", "--above", strconv.FormatUint(uint64(first.Above), 10)))
+	require.Greater(t, raised.TokenFloor, max(first.Above, second.Above))
+	require.LessOrEqual(t, raised.TokenFloor, third.Above)
+	require.Contains(t, raised.TokenWarning, "since the token in --above was granted")
+}
+
+func TestTheAdviceAboutAboveIsThatOfTheManual(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/operate/recovery.md")
+	require.NoError(t, err)
+	words := func(text string) string {
+		return strings.Join(strings.Fields(strings.NewReplacer("*", "", "`", "").Replace(text)), " ")
+	}
+	require.Contains(t, words(string(manual)), words(aboveForBackup))
+	require.Contains(t, words(lockd(nil, "snapshot", "restore", "--help").out), words(aboveForBackup))
+	require.Contains(t, words(lockd(nil, "recover", "--help").out), words(aboveForDirectory))
 }
 
 func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
@@ -156,18 +175,21 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 		Sessions: 12, Locks: 4, Waiters: 7, Token: 311, LongestTTL: 90, Successor: "c0",
 		Members: []memberAddress{{Member: 1}, {Member: 2, Address: "b:1"}, {Member: 4}},
 	}
+	about.boundTokens(0, wal.Successor{Index: 1<<53 + 5})
 	about.text(&out)
 	for _, said := range []string{
 		"/var/lib/lockd is the data of member 3 of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
 		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "The highest token in this data is 311", "--above",
 		"No address is known of the members 1, 4.", "--members 1=HOST:PORT", "wait for the longest TTL", "known here is 90s",
+		"drawn at --confirm", "only if no cluster has granted a token above 18014398509481984.", "A recovery from a copy",
 	} {
 		require.Contains(t, out.String(), said)
 	}
 	out.Reset()
 	about.New = &newClusterReport{Cluster: "c2", Above: 1 << 53, Directories: []string{"/new/1", "/new/2"}}
 	about.text(&out)
-	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992.")
+	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992. They begin at 9007199254740993.")
+	require.Contains(t, out.String(), "add --above with the highest token that you know of")
 	require.Contains(t, out.String(), "-exec mv -t /var/lib/lockd.old {} +' &&\n    scp -p /new/1/* root@HOST-1:/var/lib/lockd/ &&\n", "the files, because a mount point can't be replaced")
 	require.Contains(t, out.String(), "scp -p /new/2/* root@b:/var/lib/lockd/ &&\n")
 	require.NotContains(t, out.String(), "WILL BE")
