@@ -21,7 +21,7 @@ import (
 // ErrUnknownOutcome. The lock may then stay taken although nobody has done the work.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
-// members whose binaries are too old.
+// members that are too old or have not been heard from.
 func AtLeast(atLeast time.Duration) MutexOption {
 	return func(m *Mutex) { m.atLeast = atLeast }
 }

@@ -142,8 +142,8 @@ func (c *lockCall) judgeMinimum(order string) {
 // The first member leads. The released binary calls the request invalid, and a later one says what is missing.
 func TestTheErrorNamesTheMembersThatKnowNoMinimumTimes(t *testing.T) {
 	for detail, released := range map[string]map[int]bool{
-		"a minimum time needs a newer binary on member 1, member 3": {0: true, 2: true},
-		"a minimum time needs a newer binary on member 3":           {2: true},
+		"a minimum time needs a newer binary on member 1, member 3: for each, upgrade it or remove it": {0: true, 2: true},
+		"a minimum time needs a newer binary on member 3: upgrade it or remove it":                     {2: true},
 	} {
 		c := newCluster(t, 3)
 		c.released = released

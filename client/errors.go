@@ -110,8 +110,8 @@ func (e *RefusedError) Why() string {
 }
 
 // Is reports whether the refusal matches target. A busy lock matches ErrBusy, a wait that timed out matches
-// ErrTimedOut, an unknown session matches ErrLost, a denial matches ErrDenied, and a request that some members are too
-// old for matches errors.ErrUnsupported.
+// ErrTimedOut, an unknown session matches ErrLost, a denial matches ErrDenied, and a request that needs a later cluster
+// version than the one in force matches errors.ErrUnsupported.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:

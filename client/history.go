@@ -43,7 +43,7 @@ func (c *Client) History(ctx context.Context, name string) (History, error) {
 	answer, err := c.askNewer(ctx, operation, name, &lockdv1.HistoryRequest{Name: name})
 	listed, err := as[server.HistoryListed](operation, answer, err)
 	if err != nil {
-		return History{}, c.explainUnsupported(ctx, err, "a history", lockfsm.Revoke{})
+		return History{}, c.explainUnknownCall(ctx, err, "a history")
 	}
 	history := History{CompleteAfterRevision: listed.Horizon.Revision, CompleteAfter: timeOfDay(listed.Horizon.At)}
 	for _, g := range listed.Grants {

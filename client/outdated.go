@@ -3,10 +3,7 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +11,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"lockd/internal/product/clusterversion"
+	"lockd/internal/product/overview"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -45,11 +44,24 @@ func (m *Mutex) explainOptions(ctx context.Context, err error) error {
 	if !is || refusal.denial != 0 || m.newestFeature() == "" {
 		return err
 	}
-	if refusal.Reason == server.Invalid {
-		err = &RefusedError{Operation: refusal.Operation, Subject: refusal.Subject, Status: lockfsm.Unsupported}
+	needed := versionFor(lockfsm.Acquire{AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape})
+	if refusal.Reason != server.Invalid {
+		return m.session.client.explainUnsupported(ctx, err, m.newestFeature(), needed)
 	}
-	command := lockfsm.Acquire{AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape}
-	return m.session.client.explainUnsupported(ctx, err, m.newestFeature(), command)
+	statuses := m.session.client.statuses(ctx)
+	if slices.ContainsFunc(statuses, func(seen server.Inspected) bool { return seen.Version >= needed }) {
+		return err // all members know the request, so it is invalid for the reason given
+	}
+	return unsupported(refusal, clusterversion.Explain(m.newestFeature(), needed, statuses.Binaries()))
+}
+
+// versionFor returns the first version that supports a command.
+func versionFor(command lockfsm.Command) lockfsm.Version {
+	version := lockfsm.Oldest
+	for !version.Supports(command) {
+		version++
+	}
+	return version
 }
 
 // newestFeature names the option that needs the highest version. It is empty if all versions know the request.
@@ -67,29 +79,46 @@ func (m *Mutex) newestFeature() string {
 	return ""
 }
 
-// explainUnsupported adds to a refusal as unsupported which members need an upgrade for a feature. The feature came
-// with the same version as command. Other errors are returned as they are.
-func (c *Client) explainUnsupported(ctx context.Context, err error, feature string, command lockfsm.Command) error {
+// explainUnsupported adds to a refusal as unsupported which members keep the version that a feature needs from coming
+// into force. Other errors are returned as they are.
+func (c *Client) explainUnsupported(ctx context.Context, err error, feature string, needed lockfsm.Version) error {
 	refusal, is := errors.AsType[*RefusedError](err)
 	if !is || refusal.Status != lockfsm.Unsupported {
 		return err
 	}
-	detail := feature + " needs newer binaries on all members"
-	if outdated := c.outdatedMembers(ctx, command); len(outdated) > 0 {
-		detail = feature + " needs a newer binary on " + strings.Join(outdated, ", ")
+	return unsupported(refusal, clusterversion.Explain(feature, needed, c.statuses(ctx).Binaries()))
+}
+
+// explainUnknownCall is explainUnsupported for the calls that came with revocations, but need no version in force. Only
+// a server that is too old refuses them, and silent members play no part.
+func (c *Client) explainUnknownCall(ctx context.Context, err error, feature string) error {
+	refusal, is := errors.AsType[*RefusedError](err)
+	if !is || refusal.Status != lockfsm.Unsupported {
+		return err
 	}
+	var older []clusterversion.Member
+	for _, m := range c.statuses(ctx).Binaries() {
+		if m.Supports != 0 && m.Supports < lockfsm.RevocationVersion {
+			older = append(older, clusterversion.Member{ID: m.ID, Supports: m.Supports})
+		}
+	}
+	if len(older) == 0 {
+		return unsupported(refusal, feature+" needs newer binaries on all members")
+	}
+	return unsupported(refusal, clusterversion.Explain(feature, lockfsm.RevocationVersion, older))
+}
+
+func unsupported(refusal *RefusedError, detail string) error {
 	return &RefusedError{Operation: refusal.Operation, Subject: refusal.Subject, Status: lockfsm.Unsupported, Detail: detail}
 }
 
-// defaultStatusTimeout limits the search for members that are too old.
+// defaultStatusTimeout limits the search for the members that hold a version back.
 const defaultStatusTimeout = time.Second
 
-// outdatedMembers returns the members that do not support a command, as far as the servers know. That includes
-// those that are down and have not told the leader their version.
-func (c *Client) outdatedMembers(ctx context.Context, command lockfsm.Command) (outdated []string) {
+// statuses returns the statuses of the servers that answer in time.
+func (c *Client) statuses(ctx context.Context) (all overview.Statuses) {
 	ctx, cancel := context.WithTimeout(ctx, c.settings.statusTimeout)
 	defer cancel()
-	versions := map[uint64]lockfsm.Version{}
 	var mutex sync.Mutex
 	var asked sync.WaitGroup
 	for _, l := range c.allLinks() {
@@ -98,24 +127,13 @@ func (c *Client) outdatedMembers(ctx context.Context, command lockfsm.Command) (
 		}
 		asked.Go(func() {
 			answer, _, _, _ := invoking(&lockdv1.StatusRequest{})(ctx, l)
-			seen, answered := answer.(server.Inspected)
-			if !answered {
-				return // the leader knows the version of that member
-			}
-			mutex.Lock()
-			defer mutex.Unlock()
-			versions[uint64(seen.Node.ID)] = seen.Supports
-			for _, member := range seen.Members {
-				id := uint64(member.Member)
-				versions[id] = max(versions[id], member.Supports)
+			if seen, answered := answer.(server.Inspected); answered {
+				mutex.Lock()
+				defer mutex.Unlock()
+				all = all.With(seen)
 			}
 		})
 	}
 	asked.Wait()
-	for _, id := range slices.Sorted(maps.Keys(versions)) {
-		if !versions[id].Supports(command) {
-			outdated = append(outdated, fmt.Sprintf("member %d", id))
-		}
-	}
-	return outdated
+	return all
 }

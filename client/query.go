@@ -85,7 +85,7 @@ func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error
 // give the caller the right to manage all the same.
 func (c *Client) DisableRules(ctx context.Context) error {
 	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
-	return err
+	return c.explainUnsupported(ctx, err, "the call", lockfsm.AccessVersion)
 }
 
 // Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those

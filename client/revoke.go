@@ -22,7 +22,7 @@ import (
 // delayed that, it learns of it with its next renewal.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
-// members whose binaries are too old.
+// members that are too old or have not been heard from.
 func AtMost(atMost time.Duration) MutexOption {
 	return func(m *Mutex) { m.atMost = atMost }
 }
@@ -62,7 +62,7 @@ type Revoked struct {
 // the error is a *RefusedError: see RevokeAll.
 //
 // If options.Token is zero and the lock is free, the error matches ErrNotHeld. Until all members of the cluster support
-// revocations, it matches errors.ErrUnsupported and names the members whose binaries are too old.
+// revocations, it matches errors.ErrUnsupported and names the members that are too old or have not been heard from.
 func (c *Client) Revoke(ctx context.Context, name string, options RevokeOptions) (Revoked, error) {
 	if err := options.refuse(name); err != nil {
 		return Revoked{}, err
@@ -141,7 +141,8 @@ func (c *Client) revoke(ctx context.Context, name string, token, place uint64, o
 	})
 	revoked, err := as[server.Revoked](revoking, answer, err)
 	if err != nil {
-		return Revoked{}, c.explainUnsupported(ctx, err, "a revocation", lockfsm.Revoke{Place: lockfsm.Place(place)})
+		needed := versionFor(lockfsm.Revoke{Place: lockfsm.Place(place)})
+		return Revoked{}, c.explainUnsupported(ctx, err, "a revocation", needed)
 	}
 	return Revoked{Token: token, Place: place, Over: revoked.Over, Left: revoked.Left}, nil
 }

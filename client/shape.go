@@ -15,7 +15,7 @@ import (
 // Exclusive and shared requests for the name wait until all seats are free, and later requests wait behind them.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
-// members whose binaries are too old.
+// members that are too old or have not been heard from.
 func Seats(n int) MutexOption { return withShape(lockfsm.Seats(n)) }
 
 // Shared holds the lock together with any other callers that use this option, as the read side of a reader-writer lock

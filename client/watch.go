@@ -131,7 +131,7 @@ func (w *watch) failed(ctx context.Context, at *link, err error) error {
 		return w.call.refusal(0, server.Invalid, status.Convert(err).Message())
 	case status.Code(err) == codes.Unimplemented:
 		if w.unknown++; w.unknown >= len(c.endpoints) {
-			return c.explainUnsupported(ctx, w.call.refusal(lockfsm.Unsupported, 0, ""), "a watch", lockfsm.Revoke{})
+			return c.explainUnknownCall(ctx, w.call.refusal(lockfsm.Unsupported, 0, ""), "a watch")
 		}
 	case refused:
 		err = w.call.refusal(0, refusal.Reason, refusal.Detail)

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 
-	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire/lockdv1"
 )
@@ -15,7 +14,7 @@ func (c *Client) WhoAmI(ctx context.Context) (server.Caller, error) {
 	answer, err := c.askNewer(ctx, operation, "", &lockdv1.WhoAmIRequest{})
 	caller, err := as[server.Caller](operation, answer, err)
 	if err != nil {
-		return server.Caller{}, c.explainUnsupported(ctx, err, "an identity", lockfsm.Revoke{})
+		return server.Caller{}, c.explainUnknownCall(ctx, err, "an identity")
 	}
 	return caller, nil
 }

@@ -50,5 +50,8 @@ func TestARecoveredClusterSaysThatItDelaysGrants(t *testing.T) {
 	service := c.clients[c.leader()]
 	_, err = service.Acquire(within(t), &lockdv1.AcquireRequest{Session: c.session(service), Name: "a"})
 	require.ErrorContains(t, err, "until the old leases are over")
+	seen, err := service.Status(within(t), &lockdv1.StatusRequest{})
+	require.NoError(t, err)
+	require.InDelta(t, time.Hour, seen.GetGrantDelay().AsDuration(), float64(10*time.Minute))
 	c.awaitLog(1, "grants no lock until the old leases are over")
 }

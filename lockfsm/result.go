@@ -32,8 +32,8 @@ const (
 	TooManyRequests   Status = 28 // one session has too many unacknowledged requests
 	InvalidAtLeast    Status = 29
 	// Unsupported is the refusal of a server, before the log: not every member is known to run a binary that can do
-	// what the command asks for. A member runs an older one, or has been down since before the upgrade. The command was
-	// not executed, and its number is not used up.
+	// what the command asks for. A member runs an older one, or has not been heard from since the cluster was
+	// bootstrapped or upgraded. The command was not executed, and its number is not used up.
 	Unsupported Status = 30
 
 	InvalidAtMost Status = 31

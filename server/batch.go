@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -84,12 +83,10 @@ const (
 	codeRecovering    ItemCode = "RECOVERING"
 	codeDenied        ItemCode = "DENIED"
 	codeQuota         ItemCode = "QUOTA"
+	codeUnsupported   ItemCode = "UNSUPPORTED"
 )
 
-const (
-	duplicateMessage   = "an earlier item of this call holds or asks with the same ticket"
-	unsupportedMessage = " needs a newer lockd on every member: upgrade the old ones, start them, or remove them"
-)
+const duplicateMessage = "an earlier item of this call holds or asks with the same ticket"
 
 // statusRefusals has the state and the code for each status with which the lock machine may refuse a Hold.
 var statusRefusals = map[lockfsm.Status]struct {
@@ -103,7 +100,6 @@ var statusRefusals = map[lockfsm.Status]struct {
 	lockfsm.InvalidAtLeast:  {HoldInvalid, "INVALID_AT_LEAST"},
 	lockfsm.InvalidAtMost:   {HoldInvalid, "INVALID_AT_MOST"},
 	lockfsm.InvalidSeats:    {HoldInvalid, "INVALID_SEATS"},
-	lockfsm.Unsupported:     {HoldInvalid, "UNSUPPORTED"},
 	lockfsm.TooManySessions: {HoldDeferred, "TOO_MANY_SESSIONS"},
 	lockfsm.TooManyLocks:    {HoldDeferred, "TOO_MANY_LOCKS"},
 	lockfsm.TooManyWaiters:  {HoldDeferred, "TOO_MANY_WAITERS"},
@@ -115,10 +111,10 @@ func (item *BatchItem) refusedBy(status lockfsm.Status) ItemAnswer {
 	if !known {
 		panic("server: a Hold was refused with a status that has no code")
 	}
-	return item.refused(refusal.state, refusal.code, cmp.Or(status.Limit(), item.newestAbility()+unsupportedMessage))
+	return item.refused(refusal.state, refusal.code, status.Limit())
 }
 
-// newestAbility names what an old member keeps the cluster from doing for an item.
+// newestAbility names the part of an item that needs the highest version.
 func (item *BatchItem) newestAbility() string {
 	switch {
 	case len(item.Names) > 0:

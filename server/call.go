@@ -163,6 +163,9 @@ type Inspected struct {
 	RulesRequired bool
 	// RulesStale says that this member can't use its present rules file, so older rules are in force.
 	RulesStale bool
+
+	// GrantDelay is how long a recovered cluster still grants no lock, from Time on. Zero: no delay is running.
+	GrantDelay time.Duration
 }
 
 // Unreached is a member that a node can't send to.

@@ -102,8 +102,10 @@ func TestNoLockIsGrantedBeforeTheDelayIsOver(t *testing.T) {
 		require.Contains(t, c.ask(c.leader(), request).(Refusal).Detail, "grants no lock for another 1s")
 	}
 	c.requireDeferred("RECOVERING", Hold{Name: "a"})
+	require.InDelta(t, time.Second, c.ask(c.leader(), Inspect{}).(Inspected).GrantDelay, float64(time.Second/2))
 	c.pass(time.Second)
 	c.grant(ann, 1, "a")
+	require.Zero(t, c.ask(c.leader(), Inspect{}).(Inspected).GrantDelay)
 }
 
 func TestListingsDelayNoOtherCall(t *testing.T) {

@@ -135,6 +135,7 @@ func (s *Server) inspect() Inspected {
 	status := s.node.Status()
 	seen := Inspected{Node: status, Time: s.machine.Time(), Counts: s.machine.Counts(), Version: s.machine.Version(), Supports: s.config.Version}
 	seen.RulesRequired = s.rulesRequired()
+	seen.GrantDelay = max(0, s.machine.Settings().GrantsFrom-seen.Time)
 	for _, f := range s.node.Followers() {
 		seen.Members = append(seen.Members, Progress{
 			Member: f.ID, Match: f.Match, Lag: lag(&status, f.Match), Active: f.Active, Learner: f.Learner, Slow: f.Slow, Full: f.Full,

@@ -118,7 +118,7 @@ func TestRevocationsNeedAllMembersAndTheRestGoesOnWithoutThem(t *testing.T) {
 	require.Equal(t, lockfsm.Unsupported, c.result(lockfsm.Revoke{Name: "a", Token: h.Token}).Status)
 	items := c.ask(c.leader(), HoldBatch{Items: []BatchItem{{Hold: h}, {Hold: Hold{Name: "b"}, AtMost: time.Minute}}}).(BatchAnswered).Items
 	require.Equal(t, HoldHeld, items[0].State)
-	require.Equal(t, ItemAnswer{Holding: Holding{State: HoldInvalid}, Code: "UNSUPPORTED", Message: "a maximum time" + unsupportedMessage}, items[1])
+	require.Equal(t, ItemAnswer{Holding: Holding{State: HoldInvalid}, Code: "UNSUPPORTED", Message: "a maximum time needs a newer binary on member 3: upgrade it or remove it"}, items[1])
 	require.Equal(t, lockfsm.OK, c.renewal(h.Ticket, 1).Status)
 	require.Equal(t, lockfsm.OK, c.result(lockfsm.Close{Session: h.Ticket, Forced: true}).Status)
 }

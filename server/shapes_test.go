@@ -178,6 +178,22 @@ func TestShapesNeedAllMembers(t *testing.T) {
 	} {
 		require.Equal(t, lockfsm.Unsupported, c.result(command).Status)
 	}
-	require.Contains(t, c.once(&BatchItem{Names: []string{"a"}}).Message, "a set of locks needs a newer lockd")
-	require.Contains(t, c.once(&BatchItem{Hold: Hold{Name: "a"}, Shape: lockfsm.Shared}).Message, "shared lock needs a newer lockd")
+	require.Contains(t, c.once(&BatchItem{Names: []string{"a"}}).Message, "a set of locks needs a newer binary on member 3")
+	require.Contains(t, c.once(&BatchItem{Hold: Hold{Name: "a"}, Shape: lockfsm.Shared}).Message, "shared lock needs a newer binary on member 3")
+}
+
+// All binaries are equal, and member 3 is gone before the newest version is in force.
+func TestASilentMemberIsNotCalledOld(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Version = lockfsm.ShapeVersion - 1 })
+	c.pass(2 * electionTimeout)
+	for _, m := range c.members {
+		require.NoError(t, c.install(m, lockfsm.Newest))
+		m.cut = m.server.config.Raft.ID == 3
+	}
+	c.until(func() bool { return c.leader() != nil })
+	c.pass(2 * electionTimeout)
+	answer := c.once(&BatchItem{Hold: Hold{Name: "a"}, Shape: lockfsm.Shared})
+	require.EqualValues(t, "UNSUPPORTED", answer.Code)
+	require.Equal(t, "a semaphore or a shared lock needs cluster version 9, which is not yet in force, because "+
+		"member 3 has not been heard from: start it or remove it", answer.Message)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/product/clusterversion"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -63,7 +64,7 @@ func (s *Server) proposeUpgrade() {
 func (s *Server) handleUnsupported(c *call) {
 	switch {
 	case !s.awaitsVersion():
-		s.reply(c, lockfsm.Result{Status: lockfsm.Unsupported})
+		s.refuseUnsupported(c)
 	case s.onlyReserveIsLeft():
 		s.refuse(c, Overloaded, crowded)
 	default:
@@ -71,6 +72,23 @@ func (s *Server) handleUnsupported(c *call) {
 			s.versionUpgrade.heldIn = s.machine.Version()
 		}
 	}
+}
+
+// refuseUnsupported refuses a call for lack of a version. Only the answer for an item of a batch has a message. The
+// others are explained from the leader's status.
+func (s *Server) refuseUnsupported(c *call) {
+	t, isTicket := c.Request.(*ticket)
+	if !isTicket || t.batch == nil {
+		s.reply(c, lockfsm.Result{Status: lockfsm.Unsupported})
+		return
+	}
+	members := []clusterversion.Member{{ID: s.config.Raft.ID, Supports: s.config.Version}}
+	for _, f := range s.node.Followers() {
+		silent := !f.Active || f.Version == 0
+		members = append(members, clusterversion.Member{ID: f.ID, Supports: lockfsm.Version(f.Version), Silent: silent})
+	}
+	why := clusterversion.Explain(t.newestAbility(), t.version(), members)
+	s.reply(c, t.refused(HoldInvalid, codeUnsupported, why))
 }
 
 // awaitsVersion tells whether this leader may soon know of a later version in force. There is none after the latest

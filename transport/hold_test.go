@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -20,6 +21,7 @@ func TestARefusedHoldNamesTheUpgradeAndNoOtherAddress(t *testing.T) {
 		code    codes.Code
 		says    string
 	}{
+		"a member is silent":     {lockfsm.Oldest + 1, lockfsm.Result{Status: lockfsm.Unsupported}, codes.Unimplemented, "not yet in force, because member 3 has not been heard from"},
 		"a follower is old":      {lockfsm.Oldest, lockfsm.Result{Status: lockfsm.Unsupported}, codes.Unimplemented, "upgrade"},
 		"the leader is old":      {lockfsm.Oldest, server.Refusal{Reason: server.NotLeader, Leader: 2}, codes.Unimplemented, "upgrade"},
 		"this member is new":     {lockfsm.Oldest, server.Refusal{Reason: server.NotLeader}, codes.Unavailable, "ask another"},
@@ -28,7 +30,11 @@ func TestARefusedHoldNamesTheUpgradeAndNoOtherAddress(t *testing.T) {
 		node := func(calls []Call) {
 			answer := test.answer
 			if _, is := calls[0].Request.(server.Inspect); is {
-				answer = server.Inspected{Version: test.inForce}
+				third := server.Progress{Member: 3, Active: test.inForce == lockfsm.Oldest}
+				if third.Active {
+					third.Supports = lockfsm.Oldest
+				}
+				answer = server.Inspected{Node: raft.Status{ID: 1, Role: raft.Leader}, Version: test.inForce, Members: []server.Progress{third}}
 			}
 			calls[0].Caller.Answer(answer, wire.Address{HTTP: "127.0.0.1:7412"})
 		}
@@ -36,6 +42,9 @@ func TestARefusedHoldNamesTheUpgradeAndNoOtherAddress(t *testing.T) {
 		_, err := service.Hold(t.Context(), &lockdv1.HoldRequest{Name: "a"})
 		require.Equal(t, test.code, status.Code(err), name)
 		require.ErrorContains(t, err, test.says, name)
+		if test.code == codes.Unimplemented {
+			require.Equal(t, lockdv1.Result_UNSUPPORTED, wire.RefusalIn(err).GetResult().GetStatus(), name)
+		}
 		require.Empty(t, wire.RefusalIn(err).GetLeaderHttp(), name)
 	}
 }

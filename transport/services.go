@@ -8,10 +8,7 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
-	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -146,7 +143,7 @@ func (s operationsService) Init(ctx context.Context, m *lockdv1.InitRequest) (*l
 
 func (s operationsService) HoldBatch(ctx context.Context, m *lockdv1.HoldBatchRequest) (*lockdv1.HoldBatchResponse, error) {
 	response, err := unary[*lockdv1.HoldBatchResponse](ctx, s.clients, m)
-	return response, holdService{clients: s.clients}.plainError(ctx, err, errBatchUnsupported)
+	return response, holdService{clients: s.clients}.plainError(ctx, err)
 }
 
 func (s operationsService) AcquireStrict(ctx context.Context, m *lockdv1.AcquireStrictRequest) (*lockdv1.Result, error) {
@@ -174,13 +171,4 @@ func (s operationsService) DisableRules(ctx context.Context, m *lockdv1.DisableR
 
 func (s operationsService) WhoAmI(ctx context.Context, m *lockdv1.WhoAmIRequest) (*lockdv1.WhoAmIResponse, error) {
 	return unary[*lockdv1.WhoAmIResponse](ctx, s.clients, m)
-}
-
-// unsupportedIfUnknown gives a call that was relayed to a leader which lacks its method the same refusal as a newer
-// leader gives while another member is old.
-func unsupportedIfUnknown(err error) error {
-	if status.Code(err) == codes.Unimplemented {
-		_, err = wire.Response[*lockdv1.Result](lockfsm.Result{Status: lockfsm.Unsupported}, wire.Address{})
-	}
-	return err
 }

@@ -16,6 +16,7 @@ import (
 	"lockd/internal/product/grpccall"
 	"lockd/internal/product/leadersearch"
 	"lockd/internal/product/operation"
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -113,6 +114,10 @@ func local[Response proto.Message](ctx context.Context, c *Clients, request serv
 	}
 	if isPage(a.answer) {
 		return pageResponse[Response](ctx, c, a.answer)
+	}
+	if result, _ := a.answer.(lockfsm.Result); result.Status == lockfsm.Unsupported {
+		var none Response
+		return none, c.explainUnsupported(ctx, request)
 	}
 	return wire.Response[Response](a.answer, a.leader)
 }

@@ -70,7 +70,7 @@ var advice = map[lockfsm.Status]string{
 	lockfsm.TooManyRequests: fmt.Sprintf(" The session has not acknowledged the answers to %d requests, which is the limit. "+
 		"Send the highest sequence up to which you have all answers as acknowledged.", lockfsm.MaxRequests),
 	lockfsm.InvalidAtLeast: fmt.Sprintf(" A minimum time is from 0 to %v.", lockfsm.MaxTTL),
-	lockfsm.Unsupported:    " A member runs an older binary, or has been down since before the upgrade: upgrade it, start it, or remove it.",
+	lockfsm.Unsupported:    " The cluster version that the call needs is not in force: lockd status shows which member holds it back.",
 	lockfsm.InvalidAtMost:  fmt.Sprintf(" A maximum time is from the minimum time to %v.", lockfsm.MaxAtMost),
 	lockfsm.InvalidReason:  fmt.Sprintf(" A reason is at most %d bytes of UTF-8 without control characters.", lockfsm.MaxReason),
 	lockfsm.InvalidSeats:   fmt.Sprintf(" A semaphore has 1 to %d seats, and can't be shared as well.", lockfsm.MaxSeats),

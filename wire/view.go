@@ -85,7 +85,7 @@ func inspectedToProto(i server.Inspected) *lockdv1.StatusResponse {
 		LeaderAddress: i.LeaderClient, LeaderHttp: i.LeaderHTTP, Unreached: each(i.Unreached, unreachedToProto),
 		Removed: uint64(n.Removed), ElectionTimeout: duration(n.ElectionTimeout), ElectionTime: duration(n.ElectionTime),
 		Sync: duration(n.Sync), Links: each(n.Links, linkToProto), AccessRules: i.AccessRules, ReportOnly: i.ReportOnly,
-		RulesRequired: i.RulesRequired, RulesStale: i.RulesStale,
+		RulesRequired: i.RulesRequired, RulesStale: i.RulesStale, GrantDelay: duration(i.GrantDelay),
 	}
 }
 
@@ -98,7 +98,7 @@ func inspectedFromProto(m *lockdv1.StatusResponse) server.Inspected {
 	}
 	return server.Inspected{
 		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(), RulesRequired: m.GetRulesRequired(),
-		RulesStale: m.GetRulesStale(),
+		RulesStale: m.GetRulesStale(), GrantDelay: m.GetGrantDelay().AsDuration(),
 		Node: raft.Status{
 			ID: raft.ID(m.GetId()), Role: role, Term: raft.Term(m.GetTerm()),
 			Vote: raft.ID(m.GetVote()), Leader: raft.ID(m.GetLeader()), Transfer: raft.ID(m.GetTransfer()),

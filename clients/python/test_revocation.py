@@ -67,6 +67,13 @@ def test_a_cluster_that_does_not_support_maximum_times_yet_is_an_error(bench):
     assert type(ticket.error) is lockd.Error and "needs a newer lockd" in str(ticket.error)
 
 
+def test_a_server_that_names_the_cause_is_not_called_old(bench):
+    ticket = bench.acquire(at_most=5)
+    cause = "member 3 has not been heard from"
+    bench.respond(bench.call(), 501, {"message": cause, "details": [{"result": {"status": "UNSUPPORTED"}}]})
+    assert type(ticket.error) is lockd.Error and cause in str(ticket.error) and "upgrade" not in str(ticket.error)
+
+
 def test_closing_the_client_leaves_a_revoked_ticket_to_its_holder(bench):
     ticket = bench.hold()
     bench.answer(bench.next_call(), "LOST", revocation=REVOCATION)

@@ -70,6 +70,8 @@ type clusterStatus struct {
 	Waiters  int    `json:"waiters"`
 	Grants   number `json:"grants"`
 	Version  int    `json:"version"` // in force
+	// GrantDelay is how many seconds a recovered cluster still grants no lock; zero: no delay is running.
+	GrantDelay float64 `json:"grant_delay_seconds,omitempty"`
 	// Spare is how many more voters may fail, or be restarted, before the cluster stops; nil: no leader was asked.
 	Spare *int      `json:"spare,omitempty"`
 	Nodes []nodeRow `json:"nodes"`
@@ -97,9 +99,10 @@ func newStatus() *cobra.Command {
 		Example: `lockd status --config lockd-cluster/admin/lockd.yaml
 lockd status --await-spare 5m   # before you stop a member`,
 		Long: `Show the leader, and the state of each server at --endpoints. The other members follow, as the leader sees them.
-Warnings name members that can't be reached, damaged logs, and slow disks and links. A line says whether the servers
-have access rules and enforce them. Warnings follow if the rules of any members differ or look mistyped, if keys can't
-be fetched, and if an identity is near its quota or has to renew its certificate.
+Warnings name members that can't be reached, damaged logs, slow disks and links, and what is left of the grant delay
+after a recovery. A line says whether the servers have access rules and enforce them. Warnings follow if the rules of
+any members differ or look mistyped, if keys can't be fetched, and if an identity is near its quota or has to renew its
+certificate.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the

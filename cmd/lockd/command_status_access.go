@@ -44,6 +44,7 @@ func (s *clusterStatus) addOverview(ctx context.Context, reached *client.Client)
 // assess sets what follows from the statuses of all members together.
 func (s *clusterStatus) assess(all overview.Statuses) {
 	s.statuses, s.Slow, s.Access, s.AccessWarnings = all, all.Slow(), all.Mode(), all.RuleWarnings()
+	s.GrantDelay = all.GrantDelay().Seconds()
 	s.RulesRequired = slices.ContainsFunc(all, func(seen server.Inspected) bool { return seen.RulesRequired })
 }
 

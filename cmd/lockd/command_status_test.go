@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -19,6 +20,22 @@ func TestStatusNamesWhatCantBeRead(t *testing.T) {
 	summarize([]string{"a:1", "b:1"}, []inspection{sound, damaged}).text(&text)
 	require.Contains(t, text.String(), "member 2 can't read its log from entry 7 on, up to 9 at most")
 	require.NotContains(t, text.String(), "member 1 can't")
+}
+
+func TestStatusShowsARunningGrantDelay(t *testing.T) {
+	leader, lagging, restarted := inspected(1, raft.Leader, 5), inspected(2, raft.Follower, 5), inspected(3, raft.Follower, 5)
+	leader.answer.Time, leader.answer.GrantDelay = 18500*time.Millisecond, 41500*time.Millisecond
+	lagging.answer.Node.Leader, lagging.answer.GrantDelay, restarted.answer.GrantDelay = 1, time.Minute, time.Minute
+	restarted.answer.Node.Leader = 0
+	status := summarize([]string{"a:1", "b:1"}, []inspection{leader, lagging})
+	var text bytes.Buffer
+	status.text(&text)
+	require.Contains(t, text.String(), "the grant delay of the recovery is running: no lock is granted for another 42s")
+	require.Equal(t, 42.0, status.GrantDelay)
+
+	leader.answer.GrantDelay = 0
+	require.Zero(t, summarize([]string{"a:1", "b:1"}, []inspection{leader, lagging}).GrantDelay)
+	require.Zero(t, summarize([]string{"c:1"}, []inspection{restarted}).GrantDelay, "it is back at its snapshot")
 }
 
 // A follower that is asked alone names the leader, and gives its own counts.

@@ -40,7 +40,7 @@ var exitCodes = []commandline.ExitCode{
 		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
 	{Code: exitRefused, Meaning: "The servers refused the request: the token is not the holder's, the session has expired " +
 		"or was closed, the lock was revoked (renew, acquire), nobody holds it (revoke), " +
-		"one of several locks was taken away before the command began (lock), or a member's version is too old for the request."},
+		"one of several locks was taken away before the command began (lock), or the request needs a cluster version that is not in force."},
 	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost. In the latter case the " +
 		"request may have taken effect."},
 	{Code: exitSystem, Meaning: "An error on this machine, such as a port or a data directory that is in use, " +

@@ -289,8 +289,8 @@ const (
 	// Of one session, without an acknowledged answer: to try later doesn't help, `acknowledged` does.
 	Result_TOO_MANY_REQUESTS Result_Status = 28
 	Result_INVALID_AT_LEAST  Result_Status = 29
-	// A member of the cluster runs an older binary, which does not know what the command asks for, or has
-	// been down since before the upgrade. The command was not executed.
+	// The cluster version that the command needs is not in force: a member runs an older binary, or has not been heard
+	// from since the cluster was bootstrapped or upgraded. The command was not executed.
 	Result_UNSUPPORTED     Result_Status = 30
 	Result_INVALID_AT_MOST Result_Status = 31
 	Result_INVALID_REASON  Result_Status = 32
@@ -5487,7 +5487,9 @@ type StatusResponse struct {
 	// A member without access rules serves no client, as far as this one has applied the log.
 	RulesRequired bool `protobuf:"varint,36,opt,name=rules_required,json=rulesRequired,proto3" json:"rules_required,omitempty"`
 	// This member can't use its present rules file, so older rules are in force. Its log says why.
-	RulesStale    bool `protobuf:"varint,37,opt,name=rules_stale,json=rulesStale,proto3" json:"rules_stale,omitempty"`
+	RulesStale bool `protobuf:"varint,37,opt,name=rules_stale,json=rulesStale,proto3" json:"rules_stale,omitempty"`
+	// How long a recovered cluster still grants no lock, as far as this member has applied the log. Absent: no delay runs.
+	GrantDelay    *durationpb.Duration `protobuf:"bytes,38,opt,name=grant_delay,json=grantDelay,proto3" json:"grant_delay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5779,6 +5781,13 @@ func (x *StatusResponse) GetRulesStale() bool {
 		return x.RulesStale
 	}
 	return false
+}
+
+func (x *StatusResponse) GetGrantDelay() *durationpb.Duration {
+	if x != nil {
+		return x.GrantDelay
+	}
+	return nil
 }
 
 // Link is what a member knows of the way to another one, and of that one's disk.
@@ -7029,8 +7038,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x1a\n" +
 	"\bidentity\x18\a \x01(\tR\bidentity\"\x0f\n" +
-	"\rStatusRequest\"\xfc\n" +
-	"\n" +
+	"\rStatusRequest\"\xb8\v\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1d.lockd.v1.StatusResponse.RoleR\x04role\x12\x12\n" +
@@ -7073,7 +7081,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"reportOnly\x12%\n" +
 	"\x0erules_required\x18$ \x01(\bR\rrulesRequired\x12\x1f\n" +
 	"\vrules_stale\x18% \x01(\bR\n" +
-	"rulesStale\"S\n" +
+	"rulesStale\x12:\n" +
+	"\vgrant_delay\x18& \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"grantDelay\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +
@@ -7369,72 +7379,73 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	71,  // 105: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
 	60,  // 106: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
 	71,  // 107: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	71,  // 108: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	71,  // 109: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	62,  // 110: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	62,  // 111: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	62,  // 112: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	71,  // 113: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	62,  // 114: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	62,  // 115: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	62,  // 116: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	37,  // 117: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	38,  // 118: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	39,  // 119: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	40,  // 120: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	41,  // 121: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	42,  // 122: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	47,  // 123: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	49,  // 124: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	51,  // 125: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	53,  // 126: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	58,  // 127: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	65,  // 128: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	67,  // 129: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	69,  // 130: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	33,  // 131: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	26,  // 132: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	27,  // 133: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	24,  // 134: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	29,  // 135: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 136: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 137: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	18,  // 138: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	21,  // 139: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	12,  // 140: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	14,  // 141: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
-	11,  // 142: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
-	43,  // 143: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	43,  // 144: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	43,  // 145: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	43,  // 146: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	43,  // 147: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	43,  // 148: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	48,  // 149: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	50,  // 150: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	52,  // 151: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	54,  // 152: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	59,  // 153: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	66,  // 154: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	68,  // 155: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	70,  // 156: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	35,  // 157: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	28,  // 158: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	28,  // 159: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	25,  // 160: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	31,  // 161: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	43,  // 162: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 163: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	19,  // 164: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	22,  // 165: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	13,  // 166: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	15,  // 167: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
-	43,  // 168: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
-	143, // [143:169] is the sub-list for method output_type
-	117, // [117:143] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	71,  // 108: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
+	71,  // 109: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	71,  // 110: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	62,  // 111: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	62,  // 112: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	62,  // 113: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	71,  // 114: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	62,  // 115: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	62,  // 116: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	62,  // 117: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	37,  // 118: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	38,  // 119: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	39,  // 120: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	40,  // 121: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	41,  // 122: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	42,  // 123: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	47,  // 124: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	49,  // 125: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	51,  // 126: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	53,  // 127: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	58,  // 128: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	65,  // 129: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	67,  // 130: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	69,  // 131: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	33,  // 132: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	26,  // 133: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	27,  // 134: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	24,  // 135: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	29,  // 136: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 137: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 138: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	18,  // 139: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	21,  // 140: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 141: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	14,  // 142: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
+	11,  // 143: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	43,  // 144: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	43,  // 145: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	43,  // 146: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	43,  // 147: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	43,  // 148: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	43,  // 149: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	48,  // 150: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	50,  // 151: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	52,  // 152: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	54,  // 153: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	59,  // 154: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	66,  // 155: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	68,  // 156: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	70,  // 157: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	35,  // 158: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	28,  // 159: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	28,  // 160: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	25,  // 161: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	31,  // 162: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	43,  // 163: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 164: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	19,  // 165: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	22,  // 166: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 167: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	15,  // 168: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
+	43,  // 169: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	144, // [144:170] is the sub-list for method output_type
+	118, // [118:144] is the sub-list for method input_type
+	118, // [118:118] is the sub-list for extension type_name
+	118, // [118:118] is the sub-list for extension extendee
+	0,   // [0:118] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }

@@ -59,10 +59,13 @@ class Response(NamedTuple):
 class Failure(Exception):
     """A call has brought no usable answer."""
 
-    def __init__(self, message: str, status: int = 200, *, unauthenticated: bool = False) -> None:
+    def __init__(
+        self, message: str, status: int = 200, *, unauthenticated: bool = False, explained: bool = False
+    ) -> None:
         super().__init__(message)
         self.status = status
         self.unauthenticated = unauthenticated  # by lockd itself; a 401 may also come from a proxy
+        self.explained = explained  # the call is unsupported, and the message says why: no binary need be old
 
     @property
     def is_final(self) -> bool:
@@ -81,7 +84,7 @@ class Failure(Exception):
     def as_error(self, member: Member, feature: str) -> Error:
         if self.is_denial:
             return Denied(f"{member.address}: {self}")
-        if self.status in (404, 501) or self.is_unknown_shape:
+        if (self.status in (404, 501) and not self.explained) or self.is_unknown_shape:
             return Error(f"{member.address} does not support {feature}: upgrade every lockd server ({self})")
         return Error(f"{member.address}: {self}")
 
@@ -177,13 +180,20 @@ def decode_object(response: Response) -> dict[str, Any]:
         raise Failure(f"HTTP {response.status} without a JSON object: {response.body[:80]!r}", response.status)
     if response.status != 200:
         message = _message(body) or f"HTTP {response.status}"
-        raise Failure(message, response.status, unauthenticated=_denial(body) == "UNAUTHENTICATED")
+        refusal = _refusal(body)
+        result = refusal.get("result")
+        raise Failure(
+            message,
+            response.status,
+            unauthenticated=refusal.get("denial") == "UNAUTHENTICATED",
+            explained=isinstance(result, dict) and result.get("status") == "UNSUPPORTED",
+        )
     return body
 
 
-def _denial(body: dict[str, Any]) -> object:
+def _refusal(body: dict[str, Any]) -> dict[str, Any]:
     details = body.get("details")
-    return details[0].get("denial") if isinstance(details, list) and details and isinstance(details[0], dict) else None
+    return details[0] if isinstance(details, list) and details and isinstance(details[0], dict) else {}
 
 
 def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:

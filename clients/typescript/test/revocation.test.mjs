@@ -86,6 +86,14 @@ test("a cluster that does not support maximum times yet is an error", () => {
   assert.deepEqual(simulation.news(id, "ended").problem, { code: "refused", detail: "needs a newer lockd" });
 });
 
+test("a server that names the cause is not called old", () => {
+  const simulation = new Simulation();
+  const id = simulation.acquire("a", { atMostMs: 5000 });
+  const json = { message: "member 3 has not been heard from", details: [{ result: { status: "UNSUPPORTED" } }] };
+  simulation.reply(simulation.one(), { status: 501, json });
+  assert.deepEqual(simulation.news(id, "ended").problem, { code: "refused", detail: json.message });
+});
+
 test("a revoked grant that never reached its caller is ended when the caller gives up", () => {
   const simulation = revokedHolder();
   simulation.command("cancel", 1);

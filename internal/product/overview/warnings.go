@@ -27,7 +27,7 @@ func (s Statuses) has(id raft.ID) bool {
 
 // Warnings says what an operator should know or do about the members. A warning may have several lines.
 func (s Statuses) Warnings() []string {
-	warnings := append(s.unreached(), strings.Join(s.Slow(), "\n"))
+	warnings := append(s.unreached(), strings.Join(s.Slow(), "\n"), s.grantDelayWarning())
 	if s.lacksSpare() {
 		warnings = append(warnings, "no other voter may fail or be restarted now: the cluster would stop")
 	}
@@ -53,14 +53,10 @@ func (s Statuses) unreached() (warnings []string) {
 	return warnings
 }
 
-// lacksSpare believes only the leader of the highest term: an old one may not have heard yet that it is deposed.
 func (s Statuses) lacksSpare() bool {
-	return slices.ContainsFunc(s, func(leader server.Inspected) bool {
-		deposed := slices.ContainsFunc(s, func(other server.Inspected) bool { return other.Node.Term > leader.Node.Term })
-		voters := Voters(leader)
-		return leader.Node.Role == raft.Leader && !deposed && !leader.Node.Membership.Joint() &&
-			len(voters) > 2 && Spare(voters, leader) <= 0
-	})
+	leader, found := s.leader()
+	voters := Voters(leader)
+	return found && !leader.Node.Membership.Joint() && len(voters) > 2 && Spare(voters, leader) <= 0
 }
 
 // repairWarning says what to do about a member that was removed, or lacks a part of its log.

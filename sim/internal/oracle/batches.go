@@ -54,7 +54,10 @@ func (j *Judge) wrongItem(m *process, c *call, item server.BatchItem, answer ser
 		return j.wrongDeferral(m, c, item, answer)
 	case answer.Code == "UNSUPPORTED":
 		needs := versionForItem(item)
-		return unless(answer.State == server.HoldInvalid && needs > batchVersion && j.mayLackVersion(m, c, needs), "the version in force supports it")
+		if answer.State != server.HoldInvalid || needs <= batchVersion || !j.mayLackVersion(m, c, needs) {
+			return "the version in force supports it"
+		}
+		return wrongBlame(answer.Message, j.ranOlderBinaries(m, needs))
 	case answer.State == server.HoldInvalid:
 		reused := c.Erratic && (answer.Code == "TICKET_REUSED" || answer.Code == "DUPLICATE_TICKET")
 		return unless(reused || slices.Contains(faults, answer.Code), "that is not its fault")

@@ -18,6 +18,7 @@ type process struct {
 	clock leaderClock
 	// supportedUntil is, for each version, the true time at which a process last ran here that supported it.
 	supportedUntil [lockfsm.Newest + 1]time.Duration
+	lackedUntil    [lockfsm.Newest + 1]time.Duration // the same for a process that did not support it
 
 	stepped          bool          // it has had an input since the last drain
 	inputs           int           // of the last drain
@@ -122,6 +123,9 @@ func (j *Judge) Exited(member Member) {
 	m := j.process(member)
 	for version := range m.Supports() + 1 {
 		m.supportedUntil[version] = j.env.Now()
+	}
+	for version := m.Supports() + 1; version <= lockfsm.Newest; version++ {
+		m.lackedUntil[version] = j.env.Now()
 	}
 	m.stepped, m.serving = false, serving{}
 }

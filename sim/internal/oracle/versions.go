@@ -1,6 +1,10 @@
 package oracle
 
 import (
+	"fmt"
+	"regexp"
+	"slices"
+
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -88,6 +92,54 @@ func versionForItem(item server.BatchItem) lockfsm.Version {
 func (j *Judge) mayLackVersion(m *process, c *call, needs lockfsm.Version) bool {
 	asked := m.Now() >= m.electedAt+j.settings.Server.Raft.Heartbeat || m.server.Machine().Version() == m.Supports()
 	return m.stopping || m.Supports() < needs || asked && j.stateAt(min(c.committed, m.Status().Last)).version < needs
+}
+
+// ranOlderBinaries returns the members that have run a binary without a version since a leader was elected.
+func (j *Judge) ranOlderBinaries(leader *process, needs lockfsm.Version) (ids []raft.ID) {
+	_, since := j.Consensus.LastLed(leader.Member)
+	for _, m := range j.members {
+		if m.Running() && m.Supports() < needs || m.lackedUntil[needs] >= since {
+			ids = append(ids, m.id)
+		}
+	}
+	return ids
+}
+
+var (
+	blame       = regexp.MustCompile(`\b(newer|older)\b[^:.]*`)
+	namedMember = regexp.MustCompile(`member (\d+)`)
+)
+
+// wrongBlame checks a refusal that asks for a newer binary: some member has run an older one, and so has each member
+// that the clause names.
+func wrongBlame(message string, older []raft.ID) string {
+	clause := blame.FindString(message)
+	if clause != "" && len(older) == 0 {
+		return "it asks for a newer binary, and no member has run an older one under this leader"
+	}
+	for _, named := range namedMember.FindAllStringSubmatch(clause, -1) {
+		if !slices.ContainsFunc(older, func(id raft.ID) bool { return fmt.Sprint(uint64(id)) == named[1] }) {
+			return "it blames the binary of " + named[0] + ", which is not too old"
+		}
+	}
+	return ""
+}
+
+// blameCases calibrate wrongBlame.
+func blameCases() []Case {
+	check := func(message string, older ...raft.ID) func() {
+		return func() {
+			if wrong := wrongBlame(message, older); wrong != "" {
+				Fail(Reply, "%s", wrong)
+			}
+		}
+	}
+	return []Case{
+		{"an old binary is blamed", "", check("it needs a newer binary on member 2: member 3 is silent", 2)},
+		{"a silent member is named as such", "", check("member 3 has not been heard from")},
+		{"a new binary is blamed", Reply, check("it needs a newer binary on member 2, member 3", 2)},
+		{"equal binaries are blamed", Reply, check("it needs a newer lockd on every member")},
+	}
 }
 
 // CheckOutdated checks that a server stops if it was sent what its binary can't read, and only then.

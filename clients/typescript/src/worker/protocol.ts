@@ -203,11 +203,18 @@ export function isUnknownShape({ status, json }: Reply): boolean {
   return status === 400 && /unknown field "(seats|shared|names)"/.test(textOf(fieldsOf(json).message));
 }
 
+/** Returns whether the call is unsupported, and the message says why. No binary need be old then. */
+function isExplained(json: unknown): boolean {
+  const { details } = fieldsOf(json);
+  return Array.isArray(details) && fieldsOf(fieldsOf(details[0]).result).status === "UNSUPPORTED";
+}
+
 /** Describes a reply that brought no usable answer. */
 export function parseFailure({ status, json, error }: Reply): Failure {
   const { message, state } = fieldsOf(json);
   const fallback = status === 200 ? "the response is not a valid answer of lockd" : `HTTP ${status}`;
   const text = error ?? (state === "NOT_RENEWED" ? "the member knows no leader" : textOf(message) || fallback);
+  if (status === 501 && isExplained(json)) return { kind: "refusal", message: text };
   if (status === 404 || status === 501 || isUnknownShape({ status, json })) {
     return { kind: "refusal", message: `the call is not supported, upgrade every lockd server: ${text}` };
   }

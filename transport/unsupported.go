@@ -1,0 +1,54 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"lockd/internal/product/clusterversion"
+	"lockd/internal/product/operation"
+	"lockd/internal/product/overview"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// explainUnsupported returns the error for a request that this leader has refused as unsupported. It names the members
+// that hold the version back.
+func (c *Clients) explainUnsupported(ctx context.Context, request server.Request) error {
+	a, _ := c.ask(withoutUnsequenced(ctx), server.Inspect{})
+	seen, _ := a.answer.(server.Inspected) // without a status, nobody is named
+	why := clusterversion.Explain("the call", operation.Of(request).Since, overview.Statuses{seen}.Binaries())
+	return unsupportedError(wire.Code(lockfsm.Unsupported), "The lock service refused: UNSUPPORTED: "+why)
+}
+
+// withoutUnsequenced returns a context for another request than the Acquire that ctx may belong to.
+func withoutUnsequenced(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unsequencedKey{}, nil)
+}
+
+// leaderTooOld explains a relayed call whose method the leader lacks.
+const leaderTooOld = "the call needs a newer binary on the leader: upgrade it"
+
+// unsupportedError returns an error whose details have the status UNSUPPORTED. Clients conclude from these details that
+// the message names the cause, and add no guess of their own.
+func unsupportedError(code codes.Code, detail string) error {
+	result := &lockdv1.Refusal_Result{Result: &lockdv1.Result{Status: lockdv1.Result_UNSUPPORTED}}
+	detailed, err := status.New(code, detail).WithDetails(&lockdv1.Refusal{Cause: result, Detail: detail})
+	if err != nil {
+		panic(fmt.Sprintf("transport: a refusal does not fit into a status: %v", err))
+	}
+	return detailed.Err()
+}
+
+// unsupportedIfUnknown gives a call that was relayed to a leader which lacks its method the same refusal as a newer
+// leader gives while another member is old.
+func unsupportedIfUnknown(err error) error {
+	if status.Code(err) == codes.Unimplemented {
+		return unsupportedError(wire.Code(lockfsm.Unsupported), "The lock service refused: UNSUPPORTED: "+leaderTooOld)
+	}
+	return err
+}
