@@ -110,14 +110,14 @@ var (
 	namedMember = regexp.MustCompile(`member (\d+)`)
 )
 
-// wrongBlame checks a refusal that asks for a newer binary: some member has run an older one, and so has each member
-// that the clause names.
+// wrongBlame checks a refusal that asks for a newer binary: it names members, and each of them has run an older one.
 func wrongBlame(message string, older []raft.ID) string {
 	clause := blame.FindString(message)
-	if clause != "" && len(older) == 0 {
-		return "it asks for a newer binary, and no member has run an older one under this leader"
+	blamed := namedMember.FindAllStringSubmatch(clause, -1)
+	if clause != "" && len(blamed) == 0 {
+		return "it asks for a newer binary, and does not say which member runs an older one"
 	}
-	for _, named := range namedMember.FindAllStringSubmatch(clause, -1) {
+	for _, named := range blamed {
 		if !slices.ContainsFunc(older, func(id raft.ID) bool { return fmt.Sprint(uint64(id)) == named[1] }) {
 			return "it blames the binary of " + named[0] + ", which is not too old"
 		}
@@ -138,7 +138,7 @@ func blameCases() []Case {
 		{"an old binary is blamed", "", check("it needs a newer binary on member 2: member 3 is silent", 2)},
 		{"a silent member is named as such", "", check("member 3 has not been heard from")},
 		{"a new binary is blamed", Reply, check("it needs a newer binary on member 2, member 3", 2)},
-		{"equal binaries are blamed", Reply, check("it needs a newer lockd on every member")},
+		{"all binaries are blamed", Reply, check("it needs a newer lockd on every member", 2)},
 	}
 }
 
