@@ -26,8 +26,8 @@ type Recovery struct {
 	// Directory is the directory in which the recovery creates a subdirectory for each member, named after its ID. If
 	// it exists, it must be empty but for lost+found.
 	Directory string
-	// Above is the highest known token of the clusters that have succeeded the old one, or zero if there is none. A saved
-	// snapshot does not record that it was restored, so without Above a second restore may get lower tokens.
+	// Above is the highest known token of the clusters that have succeeded the old one, or zero if there is none. A
+	// saved snapshot does not record that it was restored, so without Above a second restore may get lower tokens.
 	Above lockfsm.Token
 	// GrantDelay is how long the new cluster waits before it grants any lock. Only time during which it has a leader
 	// counts. If GrantDelay is the longest TTL of the old cluster, the leases of all old holders have expired by then.
