@@ -91,7 +91,8 @@ test("a server that names the cause is not called old", () => {
   const id = simulation.acquire("a", { atMostMs: 5000 });
   const json = { message: "member 3 has not been heard from", details: [{ result: { status: "UNSUPPORTED" } }] };
   simulation.reply(simulation.one(), { status: 501, json });
-  assert.deepEqual(simulation.news(id, "ended").problem, { code: "refused", detail: json.message });
+  const detail = `a lock with atMostMs needs /v2/hold: ${json.message}`;
+  assert.deepEqual(simulation.news(id, "ended").problem, { code: "refused", detail });
 });
 
 test("a revoked grant that never reached its caller is ended when the caller gives up", () => {
