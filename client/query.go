@@ -59,8 +59,8 @@ const transferTimeout = time.Minute
 // the ID of the new leader. A member that does not answer the leader is refused. Writes pause during a transfer, so one
 // that may have begun is not retried: the error then matches ErrUnknownOutcome.
 func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
-	request := &lockdv1.TransferLeaderRequest{To: to}
-	u := &unaryCall{client: c, operation: "transfer-leader", try: invoking(request), timeout: transferTimeout, unrepeatable: true}
+	u := c.newCall("transfer-leader", "", &lockdv1.TransferLeaderRequest{To: to})
+	u.timeout, u.unrepeatable = transferTimeout, true
 	answer, err := u.run(ctx)
 	transferred, err := as[server.Transferred]("transfer-leader", answer, err)
 	return uint64(transferred.Leader), err

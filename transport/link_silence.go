@@ -3,7 +3,9 @@ package transport
 import (
 	"errors"
 	"io"
+	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -35,6 +37,7 @@ var errSilent = errors.New("it does not answer what is sent on the connection")
 type silence struct {
 	unanswered atomic.Int32 // zero: no Ping waits; otherwise one more than the checks since the oldest one was queued
 	stalls     atomic.Int32 // connections in a row that were closed because their writes made no progress
+	relays     sync.Map     // the open companions, as keys
 
 	// Only the watcher of the present connection uses these.
 	doublings, calm int
@@ -86,11 +89,35 @@ func (s *silence) check() bool {
 
 // noteEnd records why a connection has ended.
 func (s *silence) noteEnd(err error) {
-	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT) {
+	switch {
+	case err == errSilent:
+		s.relays.Range(func(connection, _ any) bool {
+			_ = connection.(net.Conn).Close() // gRPC dials again
+			return true
+		})
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.ETIMEDOUT):
 		s.stalls.Store(min(s.stalls.Load()+1, maxDoublings))
-	} else if err != errSilent {
+	default:
 		s.stalls.Store(0)
 	}
+}
+
+// companion is a connection for relayed calls, which is closed if the link to its member falls silent. It takes the
+// same path, and the pings of gRPC would notice the silence only after a lease of the default length.
+type companion struct {
+	net.Conn
+	of *silence
+}
+
+func (s *silence) accompany(connection net.Conn) net.Conn {
+	c := &companion{connection, s}
+	s.relays.Store(c, nil)
+	return c
+}
+
+func (c *companion) Close() error {
+	c.of.relays.Delete(c)
+	return c.Conn.Close()
 }
 
 // writeTimeout returns how long the next connection may leave written data unacknowledged.

@@ -143,6 +143,20 @@ func TestASilentLinkIsDialledAgain(t *testing.T) {
 	}
 }
 
+func TestRelayedCallsLeaveASilentPathWithTheLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		pingFor(5, a, b)
+		relayed, err := a.peers.Load().dialRelay(t.Context(), b.id)
+		require.NoError(t, err)
+		pingFor(5, a, b)
+		require.NoError(t, relayed.SetDeadline(time.Time{}))
+		a.silentUpTo.Store(a.dials.Load())
+		pingFor(4, a, b)
+		require.ErrorIs(t, relayed.SetDeadline(time.Time{}), net.ErrClosed)
+	})
+}
+
 func TestALinkThatWorksIsKept(t *testing.T) {
 	for name, c := range map[string]struct {
 		supports lockfsm.Version

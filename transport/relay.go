@@ -261,5 +261,5 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 		_ = connection.Close() // it was refused
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)
 	}
-	return connection, nil
+	return l.silence.accompany(connection), nil
 }

@@ -172,7 +172,7 @@ func hint(err error) string {
 	}
 	switch text := err.Error(); { // the servers give these causes only in words
 	case mayHaveTakenEffect(err):
-		return "the answer was lost; check the result with lockd show, or lockd status for members"
+		return "check the result with lockd show, or with lockd status for members and the leader"
 	case strings.Contains(text, "lacks the right to"):
 		return "lockd access whoami shows what you may do"
 	case strings.Contains(text, "a node of that number belongs to the cluster already"):
