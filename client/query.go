@@ -52,7 +52,7 @@ func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.Ses
 	return query[server.SessionsListed](ctx, c, "sessions", "", page)
 }
 
-// transferTimeout replaces attemptTimeout for a transfer, which takes distant members longer and gets no second attempt.
+// transferTimeout replaces attemptTimeout, because a transfer takes distant members longer and has only one attempt.
 const transferTimeout = time.Minute
 
 // Transfer transfers leadership to the member whose ID is to, or to the most suitable member if to is zero. It returns

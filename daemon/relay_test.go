@@ -251,3 +251,18 @@ func TestAWithdrawalThatTheLeaderDoesNotConfirmHasAnUnknownOutcome(t *testing.T)
 		require.ErrorContains(t, err, "close the session")
 	})
 }
+
+func TestAWaiterWhoseSessionEndsIsToldSo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.acquireThrough(c.clients[c.leader()], "door")
+		for _, at := range []raft.ID{c.leader(), c.follower()} {
+			session := c.session(c.clients[at])
+			waiting := c.waiting(at, "door", session, 0, 0)
+			_, err := c.clients[at].CloseSession(within(t), &lockdv1.CloseSessionRequest{Session: session})
+			require.NoError(t, err)
+			require.Equal(t, codes.NotFound, status.Code((<-waiting).err))
+		}
+	})
+}

@@ -27,7 +27,7 @@ type Unreachable struct{ Member ID }
 // Closed reports that a member closed the connection on which it sends, as happens when its process exits. It is only a
 // hint: if that member is the leader, the follower starts a pre-vote soon instead of waiting for the election timeout,
 // and members that still hear from the leader reject it. A follower that has promised the leader a lease first waits
-// for the lease to expire.
+// for the lease to expire. A leader relies on that member in no membership change until it has answered again.
 type Closed struct{ Member ID }
 
 // Room reports whether the disk has free space for more records. Followers pass this on to their leader, so that

@@ -115,7 +115,11 @@ func (n *Node) tickHeartbeat() {
 		return
 	}
 	n.transferFromStalledDisk()
-	if n.now-time.Duration(n.quorumValue((*Node).heardOf)) >= n.ElectionTimeout() {
+	silence := n.now - time.Duration(n.quorumValue((*Node).heardOf))
+	if silence >= n.ElectionTimeout() {
+		n.updateTimeouts() // the quorum may now need a member that often pauses for longer
+	}
+	if silence >= n.ElectionTimeout() {
 		n.reason = reasonNoQuorum
 		n.stepDown(n.term)
 	}
@@ -274,6 +278,13 @@ func (n *Node) roundOf(id ID) uint64 {
 		return n.lead.round
 	}
 	return n.lead.peer(id).round
+}
+
+// followerConnectionClosed keeps a change of the membership from relying on a follower that has probably just died.
+func (n *Node) followerConnectionClosed(member ID) {
+	if n.role == Leader && n.lead.peer(member) != nil {
+		n.lead.peer(member).answered = false
+	}
 }
 
 // unreachable goes back to what a follower has, because messages to it were lost on this side.

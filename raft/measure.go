@@ -46,7 +46,8 @@ type measurements struct {
 // measuredLink is what is known of the link to another member, and of that member's disk.
 type measuredLink struct {
 	member        ID
-	roundTrips    samples
+	roundTrips    samples       // without pauses: see measureTrip
+	delays        samples       // with them
 	answered      time.Duration // when it last answered
 	repeated      time.Duration // when a Ping to it was last repeated: see measureTrip
 	sync          time.Duration // how long its disk takes, as it said
@@ -72,9 +73,6 @@ func (s *samples) add(took time.Duration) {
 
 // median is zero if there are no samples.
 func (s *samples) median() time.Duration { return s.middle }
-
-// latest must not be called without samples.
-func (s *samples) latest() time.Duration { return s.last[(s.count-1)%len(s.last)] }
 
 // ElectionTimeout returns how long a leader may be silent before other members campaign. It is Config.ElectionTimeout,
 // or up to Config.MaxElectionTimeout if links are slow.
@@ -181,6 +179,7 @@ func (n *Node) updateTimeouts() {
 			}
 		}
 	}
+	m.roundTrip = max(m.roundTrip, n.quorumDelay(n.config.clampTimeout(tripsInTimeout*m.roundTrip)))
 	m.roundTrip = min(m.roundTrip, n.config.clampTimeout(tripsInTimeout*m.roundTrip))
 	m.electionTimeout = n.config.clampTimeout(tripsInTimeout * m.roundTrip)
 	m.electionTime = n.config.clampTimeout(tripsInTimeout*m.roundTrip + syncsInElection*sync)

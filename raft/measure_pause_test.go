@@ -9,14 +9,14 @@ import (
 )
 
 // pauseRepeatedly pauses a member for half a minute, with short runs in between. It returns the longest election
-// timeout that any member has had.
+// timeout that another member has had.
 func (s *scenario) pauseRepeatedly(sick *host, pause, run time.Duration) (longest time.Duration) {
 	for end := s.now + 30*time.Second; s.now < end; {
 		sick.pausedUntil = s.now + pause
 		for s.now < sick.pausedUntil+run {
 			s.run(min(s.now+10*ms, sick.pausedUntil+run))
 			for _, a := range s.hosts {
-				if a.node != nil {
+				if a.node != nil && a != sick {
 					longest = max(longest, a.node.ElectionTimeout())
 				}
 			}
@@ -50,13 +50,20 @@ func TestAPauseIsNotTakenForDistance(t *testing.T) {
 	}
 }
 
-// Without a spare voter there is no failover to slow down, and a longer timeout keeps the leader in its post.
-func TestThePausesOfANecessaryMemberCount(t *testing.T) {
-	s := newFarScenario(t, 3, ms, ms)
-	s.run(10 * time.Second)
-	followers := s.followers()
-	s.crash(followers[0])
-	require.Greater(t, s.pauseRepeatedly(followers[1], 900*ms, 130*ms), 600*ms)
+func TestALeaderStaysWhenAMemberThatPausesBecomesNecessary(t *testing.T) {
+	for _, c := range []struct{ pause, run time.Duration }{{2 * time.Second, 300 * ms}, {1500 * ms, 200 * ms}, {700 * ms, 70 * ms}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			s := newFarScenario(t, 3, ms, ms)
+			s.run(10 * time.Second)
+			leader, healthy, sick := s.leader(), s.followers()[0], s.followers()[1]
+			term := leader.node.Term()
+			require.Equal(t, 300*ms, s.pauseRepeatedly(sick, c.pause, c.run))
+			s.crash(healthy)
+			s.pauseRepeatedly(sick, c.pause, c.run)
+			require.Equal(t, Leader, leader.node.Role())
+			require.Equal(t, term, leader.node.Term())
+		})
+	}
 }
 
 func TestAMemberThatBecomesDistantCountsBeforeItIsNeeded(t *testing.T) {

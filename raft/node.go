@@ -110,6 +110,7 @@ func (n *Node) Step(now time.Duration, input Input) {
 		n.unreachable(in.Member)
 	case Closed:
 		n.leaderConnectionClosed(in.Member)
+		n.followerConnectionClosed(in.Member)
 	case Room:
 		n.disk.full = in.Full
 	case Timeout:

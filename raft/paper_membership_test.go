@@ -501,6 +501,7 @@ func TestASilentLearnerHoldsNothingUp(t *testing.T) {
 func TestAChangeNeedsVotersThatStoreEntries(t *testing.T) {
 	for name, sicken := range map[string]func(*solo){
 		"its disk is full": func(s *solo) { s.hear(3, &Appended{Term: s.Term(), Match: s.committed(), Full: true}) },
+		"it has just died": func(s *solo) { s.step(Closed{Member: 3}) },
 		"its disk hangs": func(s *solo) {
 			stored := s.committed()
 			s.appended(3, stored)

@@ -45,7 +45,7 @@ type peer struct {
 
 	heard                time.Duration // when it last answered; at first, when this leader was elected
 	progressed           time.Duration // when its match last rose, or it last had all committed entries
-	answered             bool          // it has answered this leader
+	answered             bool          // it has answered this leader, and not closed its connection since
 	diskFull             bool          // as it last said
 	transferBackoffUntil time.Duration // until then no transfer to it: it was told to campaign and did not win
 	round                uint64        // the latest confirmation round that it answered

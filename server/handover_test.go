@@ -17,7 +17,7 @@ func TestATransferToASilentMemberIsRefusedAtOnce(t *testing.T) {
 	c.pass(electionTimeout + heartbeat)
 	refusal := c.ask(c.leader(), Transfer{To: gone.id}).(Refusal)
 	require.Equal(t, Invalid, refusal.Reason)
-	require.Contains(t, refusal.Detail, "does not answer")
+	require.Contains(t, refusal.Detail, "does not answer the leader", "the command line finds its exit code by these words")
 	c.open(time.Second)
 }
 

@@ -12,7 +12,7 @@
 // flood it with stale messages on its return.
 //
 // A link also dials again if its member does not answer Raft's pings (link_silence.go), because a proxy may accept
-// bytes that it never delivers.
+// bytes that it never delivers. Connections for relayed calls are watched likewise (relay_silence.go).
 //
 // The receiving half (incoming.go) decodes what has arrived and delivers it in one batch. Delivery blocks while the
 // node is busy. Then the sender's socket fills up, and after it the sender's queue, which is where drops are counted.

@@ -221,8 +221,9 @@ func (l *link) connect() (connected bool, err error) {
 	if l.peers.config.Reached != nil {
 		l.peers.config.Reached(l.member, l.dialledAddress())
 	}
+	began := time.Now()
 	err = l.send(&outgoingConnection{Conn: connection, writeTimeout: writeTimeout, supports: other.Supports})
-	l.silence.noteEnd(err)
+	l.silence.noteEnd(err, time.Since(began))
 	l.setConnected(false)
 	l.peers.config.Lost(l.member)
 	return true, err

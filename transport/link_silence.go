@@ -3,9 +3,7 @@ package transport
 import (
 	"errors"
 	"io"
-	"net"
 	"os"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -22,10 +20,12 @@ import (
 
 const (
 	// Silence is counted in checks, not by the clock, so that a pause of this process counts only once.
-	checksInPatience = 2  // checks in each PeersConfig.Patience
-	silentChecks     = 4  // checks without an answer after which the connection is closed
-	calmChecks       = 16 // checks in a row with prompt answers, which undo the doublings
+	checksInPatience = 2 // checks in each PeersConfig.Patience
+	silentChecks     = 4 // checks without an answer after which the connection is closed
+	calmChecks       = 6 // checks in a row with prompt answers, which undo the doublings
 	maxDoublings     = 6
+	oneWayDoublings  = 2 // the maximum while the member has no connection to this one
+	longLived        = 2 * time.Minute
 
 	// bulkBytes is the payload from which a message may hold up the answers that follow it.
 	bulkBytes = 16 << 10
@@ -37,7 +37,6 @@ var errSilent = errors.New("it does not answer what is sent on the connection")
 type silence struct {
 	unanswered atomic.Int32 // zero: no Ping waits; otherwise one more than the checks since the oldest one was queued
 	stalls     atomic.Int32 // connections in a row that were closed because their writes made no progress
-	relays     sync.Map     // the open companions, as keys
 
 	// Only the watcher of the present connection uses these.
 	doublings, calm int
@@ -67,15 +66,19 @@ func isAnswer(message raft.Message) bool {
 	return payloadSize(message) >= bulkBytes
 }
 
-// check reports whether the connection has been silent for too long.
-func (s *silence) check() bool {
+// check reports whether the connection has been silent for too long. Without an inbound connection no answer can
+// arrive, but this one may be dead as well, and the two members must not wait for each other.
+func (s *silence) check(hasInbound bool) bool {
 	checks := s.unanswered.Load()
 	if checks != 0 {
 		s.unanswered.CompareAndSwap(checks, checks+1)
 	}
 	switch {
 	case checks >= silentChecks<<s.doublings:
-		s.doublings, s.calm = min(s.doublings+1, maxDoublings), 0
+		if s.doublings < maxDoublings && hasInbound || s.doublings < oneWayDoublings {
+			s.doublings++
+		}
+		s.calm = 0
 		return true
 	case checks > silentChecks/2:
 		s.calm = 0
@@ -87,37 +90,15 @@ func (s *silence) check() bool {
 	return false
 }
 
-// noteEnd records why a connection has ended.
-func (s *silence) noteEnd(err error) {
+// noteEnd records why a connection has ended, and after how long. One that has worked for long was not too slow.
+func (s *silence) noteEnd(err error, lifetime time.Duration) {
+	stalled := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT)
 	switch {
-	case err == errSilent:
-		s.relays.Range(func(connection, _ any) bool {
-			_ = connection.(net.Conn).Close() // gRPC dials again
-			return true
-		})
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.ETIMEDOUT):
-		s.stalls.Store(min(s.stalls.Load()+1, maxDoublings))
-	default:
+	case lifetime > longLived || !stalled && err != errSilent:
 		s.stalls.Store(0)
+	case stalled:
+		s.stalls.Store(min(s.stalls.Load()+1, maxDoublings))
 	}
-}
-
-// companion is a connection for relayed calls, which is closed if the link to its member falls silent. It takes the
-// same path, and the pings of gRPC would notice the silence only after a lease of the default length.
-type companion struct {
-	net.Conn
-	of *silence
-}
-
-func (s *silence) accompany(connection net.Conn) net.Conn {
-	c := &companion{connection, s}
-	s.relays.Store(c, nil)
-	return c
-}
-
-func (c *companion) Close() error {
-	c.of.relays.Delete(c)
-	return c.Conn.Close()
 }
 
 // writeTimeout returns how long the next connection may leave written data unacknowledged.
@@ -126,7 +107,7 @@ func (l *link) writeTimeout() time.Duration {
 }
 
 // watch returns when the connection has ended or is silent. The other member never sends on it, so a read returns only
-// when it ends, or when the next check is due. Checks don't count while no answer can arrive.
+// when it ends, or when the next check is due.
 func (l *link) watch(connection *outgoingConnection) error {
 	answersPings := wire.Speaks(l.peers.versionFor(connection.supports), (*raft.Ping)(nil))
 	for buffer := make([]byte, 1); ; {
@@ -139,7 +120,7 @@ func (l *link) watch(connection *outgoingConnection) error {
 			return errors.New("it closed the connection")
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
-		case answersPings && l.peers.hasInbound(l.member) && l.silence.check():
+		case answersPings && l.silence.check(l.peers.hasInbound(l.member)):
 			return errSilent
 		}
 	}

@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"lockd/internal/harness/bubble"
 	"lockd/internal/product/socket"
@@ -31,6 +34,7 @@ type pinger struct {
 
 	dials       atomic.Int32
 	silentUpTo  atomic.Int32 // connections up to this dial deliver nothing
+	silentOnly  atomic.Int32 // and so does this one
 	rate        atomic.Int64 // bytes in a second; zero: no limit
 	pongs, data atomic.Int64
 }
@@ -60,7 +64,7 @@ func (c *proxied) SetWriteDeadline(at time.Time) error {
 }
 
 func (c *proxied) Write(data []byte) (int, error) {
-	if c.dial <= c.by.silentUpTo.Load() {
+	if c.dial <= c.by.silentUpTo.Load() || c.dial == c.by.silentOnly.Load() {
 		return len(data), nil
 	}
 	if rate := c.by.rate.Load(); rate > 0 {
@@ -129,7 +133,7 @@ func TestASilentLinkIsDialledAgain(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a, b := startPingers(t, lockfsm.Newest, 0)
 				for range 4 { // each time as soon as the first
-					pingFor(15, a, b)
+					pingFor(5, a, b)
 					a.silentUpTo.Store(a.dials.Load())
 					if both {
 						b.silentUpTo.Store(b.dials.Load())
@@ -143,18 +147,66 @@ func TestASilentLinkIsDialledAgain(t *testing.T) {
 	}
 }
 
-func TestRelayedCallsLeaveASilentPathWithTheLink(t *testing.T) {
+// The tunnels have closed their far ends, and still accept the bytes of the senders.
+func TestMembersDoNotWaitForEachOtherToDial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := startPingers(t, lockfsm.Newest, 0)
 		pingFor(5, a, b)
-		relayed, err := a.peers.Load().dialRelay(t.Context(), b.id)
-		require.NoError(t, err)
+		for _, p := range []*pinger{a, b} {
+			p.silentUpTo.Store(p.dials.Load())
+			p.peers.Load().mutex.Lock()
+			clear(p.peers.Load().inbound)
+			p.peers.Load().mutex.Unlock()
+		}
+		before := a.pongs.Load()
 		pingFor(5, a, b)
-		require.NoError(t, relayed.SetDeadline(time.Time{}))
-		a.silentUpTo.Store(a.dials.Load())
-		pingFor(4, a, b)
-		require.ErrorIs(t, relayed.SetDeadline(time.Time{}), net.ErrClosed)
+		require.Greater(t, a.pongs.Load(), before)
 	})
+}
+
+// Only this connection is silent, so the link notices nothing.
+func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		pingFor(1, a, b)
+		leader := grpc.NewServer()
+		grpc_health_v1.RegisterHealthServer(leader, health.NewServer())
+		go leader.Serve(b.peers.Load().relayed) //nolint:errcheck // it ends with Stop
+		defer leader.Stop()
+		relay := newRelayConnection(a.peers.Load(), b.id)
+		defer relay.Close()
+		calls := grpc_health_v1.NewHealthClient(relay)
+		call := func() error {
+			_, err := calls.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
+			return err
+		}
+
+		waiting, err := calls.Watch(t.Context(), &grpc_health_v1.HealthCheckRequest{})
+		require.NoError(t, err)
+		_, err = waiting.Recv()
+		require.NoError(t, err)
+		_, err = relay.NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true}, grpc_health_v1.Health_Check_FullMethodName)
+		require.NoError(t, err, "a call that gets no answer for long")
+		dials := a.dials.Load()
+		pingFor(9, a, b)
+		require.NoError(t, call())
+		require.Equal(t, dials, a.dials.Load())
+
+		a.silentOnly.Store(dials)
+		began := time.Now()
+		require.Error(t, call())
+		require.Less(t, time.Since(began), 4*time.Second)
+		synctest.Wait()
+		require.NoError(t, call())
+	})
+}
+
+func TestAnOutageOfAnOldConnectionRaisesNoTimeout(t *testing.T) {
+	var s silence
+	s.noteEnd(os.ErrDeadlineExceeded, time.Second)
+	require.EqualValues(t, 1, s.stalls.Load())
+	s.noteEnd(os.ErrDeadlineExceeded, time.Hour)
+	require.Zero(t, s.stalls.Load())
 }
 
 func TestALinkThatWorksIsKept(t *testing.T) {

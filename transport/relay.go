@@ -218,12 +218,10 @@ func (c *relayConnection) dial(ctx context.Context) (net.Conn, error) {
 	if errors.Is(err, errNotRelayed) {
 		c.refusal, c.until = err, time.Now().Add(refusalTimeout)
 	}
-	if err == nil {
-		// The handshake of gRPC takes one more round trip, after which gRPC cancels ctx.
-		silence := time.AfterFunc(relayPingTimeout+c.dialTime, func() { _ = connection.Close() }) // gRPC dials again
-		context.AfterFunc(ctx, func() { silence.Stop() })
+	if err != nil {
+		return nil, err
 	}
-	return connection, err
+	return c.watch(connection, c.dialTime), nil // which also limits the handshake of gRPC
 }
 
 // extraDrain is how much longer than drainTimeout the leader may take for its last answers.
@@ -261,5 +259,5 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 		_ = connection.Close() // it was refused
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)
 	}
-	return l.silence.accompany(connection), nil
+	return connection, nil
 }

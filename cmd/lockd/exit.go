@@ -131,6 +131,9 @@ func refusalCode(refused *client.RefusedError) int {
 	if errors.Is(refused, client.ErrDenied) {
 		return exitDenied
 	}
+	if strings.Contains(refused.Detail, "does not answer the leader") { // refused as invalid, so that no client retries it
+		return exitUnavailable
+	}
 	switch refused.Reason {
 	case server.Invalid:
 		return exitUsage

@@ -38,6 +38,7 @@ func TestEachErrorHasItsExitCode(t *testing.T) {
 		{refused(lockfsm.InvalidTTL, 0), exitUsage},
 		{refused(lockfsm.ZeroToken, 0), exitUsage},
 		{refused(0, server.Invalid), exitUsage},
+		{&client.RefusedError{Reason: server.Invalid, Detail: "member 2 does not answer the leader"}, exitUnavailable},
 		{refused(lockfsm.StaleToken, 0), exitRefused},
 		{refused(lockfsm.UnknownSession, 0), exitRefused},
 		{fmt.Errorf("no answer: %w", context.DeadlineExceeded), exitUnavailable},

@@ -57,6 +57,7 @@ func TestOnlyCallsThatCannotTakeEffectTwiceAreRepeated(t *testing.T) {
 		{request: unnumbered, refused: server.Unknown, queued: true, repeats: true, applied: true},
 		{request: numbered, refused: server.Unknown, repeats: true, applied: true},
 		{request: numbered},
+		{request: unnumbered, queued: true}, // the lock machine has decided, for example that the session has ended
 	} {
 		s := New(c.request)
 		require.Equal(t, c.repeats, s.Repeats(c.refused, c.queued), "%+v", c)

@@ -21,6 +21,8 @@ type measurements struct {
 	pingedAt time.Duration
 
 	longestTrip, longestSync time.Duration // of any link and disk
+	longestDistance          time.Duration // longestTrip without the mere pauses
+	paused                   uint          // the set of the members that had such a pause
 	longestElection          time.Duration // of the election times that it has had
 }
 
@@ -52,14 +54,18 @@ func (m *measurements) noteSync(took span) {
 	m.longestSync = max(m.longestSync, took.most)
 }
 
-// notePong records an answer. Of its round trip, only distance is a reason for longer timeouts.
-func (m *measurements) notePong(from raft.ID, pong *raft.Pong, trip, distance time.Duration) {
+func (m *measurements) notePong(from raft.ID, pong *raft.Pong, trip time.Duration, onlyPaused bool) {
 	l := &m.links[from-1]
 	l.trips.add(span{trip, trip})
 	l.syncs.add(span{pong.Sync, pong.Sync})
-	m.longestTrip, m.longestSync = max(m.longestTrip, distance), max(m.longestSync, pong.Sync)
+	m.longestTrip, m.longestSync = max(m.longestTrip, trip), max(m.longestSync, pong.Sync)
+	if onlyPaused {
+		m.paused |= 1 << (from - 1)
+	} else {
+		m.longestDistance = max(m.longestDistance, trip)
+	}
 	for _, reported := range pong.RoundTrips {
-		m.longestTrip = max(m.longestTrip, reported.Time)
+		m.longestTrip, m.longestDistance = max(m.longestTrip, reported.Time), max(m.longestDistance, reported.Time)
 		l.reaches |= 1 << reported.Member
 	}
 }
@@ -76,11 +82,7 @@ func (c *Monitor) checkMeasured(v *view) {
 	if !belongs(&status.Membership, s.from) {
 		return
 	}
-	distance := trip
-	if c.onlyPaused(v, c.view(s.from.ID), status.Links) {
-		distance = min(trip, c.Slowest(c.Trip()))
-	}
-	m.notePong(s.from.ID, pong, trip, distance)
+	m.notePong(s.from.ID, pong, trip, trip > c.Slowest(c.Trip()) && c.onlyPaused(v, c.view(s.from.ID)))
 	counts := hasLink(status.Links, s.from.ID)
 	if counts {
 		m.links[s.from.ID-1].counted = true
@@ -102,23 +104,30 @@ type Pause struct {
 	Began, Ended time.Duration
 }
 
-// onlyPaused reports whether nothing but one pause has delayed the answers of another member, on a local network on
-// which a quorum without that member is healthy. Such a pause must not raise the timeouts.
-func (c *Monitor) onlyPaused(v, other *view, links []raft.LinkStatus) bool {
+// onlyPaused reports whether nothing but one pause has delayed the answers of another member on a local network.
+func (c *Monitor) onlyPaused(v, other *view) bool {
 	if c.config.LastPause == nil || !v.measured.links[other.place()].counted {
 		return false
 	}
 	pause := c.config.LastPause(other.ID())
-	since := pause.Began - c.Slowest(2*c.config.Raft.MeasureInterval) - c.recovery()
-	if pause.CalmSince > since || c.calmSince(other) != pause.Ended || c.linkCalmSince(v, other) > since ||
-		delaysInTimeout*c.Slowest(c.Trip()) > v.ElectionTimeout() {
-		return false
-	}
+	since := pause.Began - c.timeToMeasure()
+	return max(pause.CalmSince, c.calmSince(v), c.linkCalmSince(v, other)) <= since && c.calmSince(other) == pause.Ended &&
+		delaysInTimeout*c.Slowest(c.Trip()) <= v.ElectionTimeout()
+}
+
+// timeToMeasure returns the true time after which a member has measured each calm link.
+func (c *Monitor) timeToMeasure() time.Duration {
+	return c.Slowest(2*c.config.Raft.MeasureInterval) + c.recovery()
+}
+
+// hasPromptQuorum reports whether a member has a healthy quorum without those that have paused.
+func (c *Monitor) hasPromptQuorum(v *view, links []raft.LinkStatus) bool {
 	measured := uint(1) << v.place()
 	for _, l := range links {
 		measured |= 1 << (l.Member - 1)
 	}
-	return c.calmQuorumAmong(measured, since, v)
+	return c.Round() < c.Fastest(v.ElectionTimeout())/2 &&
+		c.calmQuorumAmong(measured&^v.measured.paused, c.env.Now()-c.timeToMeasure(), v)
 }
 
 func hasLink(links []raft.LinkStatus, to raft.ID) bool {
@@ -139,7 +148,7 @@ func (c *Monitor) checkDelays(v *view, status *raft.Status) {
 }
 
 // checkTimeouts checks that the timeouts allow for a round trip to each voter and for an election with it, and are not
-// much longer than any delay demands.
+// much longer than any delay demands. The pause of a member that the quorum does not need demands nothing.
 func (c *Monitor) checkTimeouts(v *view, status *raft.Status) {
 	limit := c.config.Raft.MaxElectionTimeout
 	for _, l := range status.Links {
@@ -150,6 +159,9 @@ func (c *Monitor) checkTimeouts(v *view, status *raft.Status) {
 		}
 	}
 	trip, sync := v.measured.longestTrip, v.measured.longestSync
+	if v.measured.paused != 0 && c.hasPromptQuorum(v, status.Links) {
+		trip = v.measured.longestDistance
+	}
 	if status.ElectionTime > max(v.ElectionTimeout(), delaysInTimeout*(trip+sync)) {
 		c.fail(TimeBound, "server %d gives an election %v, and knows of no round trip above %v and no record above %v",
 			v.ID(), status.ElectionTime, trip, sync)

@@ -1,0 +1,70 @@
+package transport
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/health/grpc_health_v1"
+)
+
+// A connection for relayed calls can fall silent like a link (link_silence.go). The pings of gRPC can't be sent often
+// enough to notice that within a lease of the default length. So a member that has written to the connection and hears
+// nothing asks for a sign of life, and closes the connection if none comes. gRPC then dials again.
+
+// probeAfter is the number of checks without an answer after which the other member is asked. A call that waits for a
+// lock has no answer either.
+const probeAfter = 2
+
+// watchedConnection knows for how long the other side has said nothing to what was written.
+type watchedConnection struct {
+	net.Conn
+	unanswered atomic.Int32 // as in silence
+	closed     context.Context
+	markClosed context.CancelFunc
+}
+
+func (w *watchedConnection) Write(data []byte) (int, error) {
+	w.unanswered.CompareAndSwap(0, 1)
+	return w.Conn.Write(data)
+}
+
+func (w *watchedConnection) Read(into []byte) (int, error) {
+	n, err := w.Conn.Read(into)
+	w.unanswered.Store(0)
+	return n, err
+}
+
+func (w *watchedConnection) Close() error {
+	w.markClosed()
+	return w.Conn.Close()
+}
+
+// watch returns a connection that closes itself when it is silent. A distant member gets as much more time as it took
+// to dial it.
+func (c *relayConnection) watch(connection net.Conn, dialTime time.Duration) net.Conn {
+	w := &watchedConnection{Conn: connection}
+	w.closed, w.markClosed = context.WithCancel(context.Background())
+	go c.checkUntilClosed(w, c.peers.config.Patience/checksInPatience+dialTime/probeAfter)
+	return w
+}
+
+func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-w.closed.Done():
+			return
+		case <-ticker.C:
+		}
+		switch checks := w.unanswered.Load(); {
+		case checks == 0 || !w.unanswered.CompareAndSwap(checks, checks+1):
+		case checks == probeAfter:
+			go grpc_health_v1.NewHealthClient(c).Check(w.closed, new(grpc_health_v1.HealthCheckRequest)) //nolint:errcheck // any answer will do
+		case checks >= probeAfter+silentChecks:
+			_ = w.Close() // its reader returns
+		}
+	}
+}
