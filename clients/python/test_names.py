@@ -10,10 +10,12 @@ import threading
 import pytest
 
 import lockd
-from lockd import _http, _names
+from lockd import _http, _names, _network
+from lockd._settings import Address
 from test_support import HANG, MockHandler, MockMember, run_program
 
 TEMPORARY = socket.gaierror(socket.EAI_AGAIN, "try again")
+NO_SUCH_NAME = socket.gaierror(socket.EAI_NONAME, "no such name")
 
 
 class Resolver:
@@ -67,7 +69,6 @@ def resolver(monkeypatch):
     fake, now = Resolver(), _names.now
     monkeypatch.setattr("_socket.getaddrinfo", fake)
     monkeypatch.setattr("lockd._names.now", lambda: now() + fake.skipped)
-    monkeypatch.setattr("lockd._names.SLOW_LOOKUP", 10 * HANG)
     yield fake
     fake.awake.set()
 
@@ -122,7 +123,7 @@ def test_a_waiter_outlasts_a_lookup_that_takes_longer_than_its_ttl(bench):
         member.resolving = True
     ticket = bench.acquire(ttl=2)
     bench.fail_until(lambda: ticket.error, status=0)
-    assert 60 <= bench.now < 61
+    assert 45 <= bench.now < 46
 
 
 @pytest.mark.parametrize("outage", ["silent", "failing"])
@@ -152,9 +153,78 @@ def test_a_fresh_answer_replaces_the_remembered_one(warm, resolver, serve):
     moved = serve(incarnation="8")
     resolver.hosts = {"a.test": [moved], "b.test": [moved]}
     until(lambda: lock_once(client) or moved.paths)
-    resolver.hosts = dict.fromkeys(resolver.hosts, socket.gaierror(socket.EAI_NONAME, "no such name"))
+    resolver.hosts = dict.fromkeys(resolver.hosts, NO_SUCH_NAME)
     with pytest.raises(lockd.Unavailable, match="no such name"):
         until(lambda: lock_once(client, ttl=1))
+
+
+def answer_during_dial(resolver, monkeypatch, old):
+    """Lookups hang until `old` is dialled, which from now on drops packets."""
+    ended = _network.Exchange.ended_dials
+
+    def drop(exchange):
+        dropped = [dial for dial, (target, _) in exchange.dials.items() if target[1] == old.server_address]
+        if dropped:
+            resolver.awake.set()
+        return [dial for dial in ended(exchange) if dial not in dropped]
+
+    resolver.awake.clear()
+    monkeypatch.setattr(_network.Exchange, "ended_dials", drop)
+    monkeypatch.setattr("lockd._members.MIN_TIMEOUT", HANG)
+
+
+def test_an_answer_that_comes_during_the_dial_is_used_without_a_confirmation(warm, resolver, serve, monkeypatch):
+    _, a, _ = warm
+    resolver.hosts["a.test"] = [serve(incarnation="8")]
+    answer_during_dial(resolver, monkeypatch, a)
+    with lockd.Client("a.test:1,b.test:1") as client:
+        assert client.holder("a") is None
+        assert client._cluster.scheduler[1].members.failures == 0
+
+
+def test_an_answer_that_repeats_the_addresses_during_the_dial_confirms_them(warm, resolver, monkeypatch):
+    _, a, _ = warm
+    a.incarnation, ended = "8", _network.Exchange.ended_dials
+
+    def end_after_answer(exchange):
+        resolver.awake.set()
+        return ended(exchange) if exchange.name.targets()[1] else []
+
+    resolver.awake.clear()
+    monkeypatch.setattr(_network.Exchange, "ended_dials", end_after_answer)
+    monkeypatch.setattr("lockd._members.MIN_TIMEOUT", HANG)
+    with lockd.Client("a.test:1,b.test:1") as client:
+        assert client.holder("a") is None
+        assert client._cluster.scheduler[1].members.failures == 0
+
+
+def test_an_answer_that_comes_during_the_dial_takes_no_credential_off_loopback(resolver, serve, monkeypatch, tmp_path):
+    old, remote = serve(), serve()
+    (file := tmp_path / "credential").write_text("secret" * 8)
+    monkeypatch.setattr("lockd._names.FRESH", 10 * HANG)
+    resolver.hosts["localhost"] = [old]
+    with lockd.Client("localhost:1", credential_file=file) as client:
+        client.holder("a")
+        resolver.hosts["localhost"] = [remote]
+        answer_during_dial(resolver, monkeypatch, old)
+        monkeypatch.setattr("lockd._network.is_loopback", lambda _: not resolver.awake.is_set())
+        with pytest.raises(lockd.Unavailable, match="not a loopback address"):
+            lock_once(client, ttl=1)
+    assert not remote.paths
+
+
+@pytest.mark.parametrize(("seconds", "kept"), [(0, 0), (1, 1)])
+def test_no_such_name_is_not_believed_after_a_timeout(resolver, serve, monkeypatch, seconds, kept):
+    def deny(*_):
+        resolver.skipped += seconds
+        raise NO_SUCH_NAME
+
+    monkeypatch.setattr("lockd._names.now", lambda: resolver.skipped)
+    resolver.hosts["a.test"], name = [serve()], _names.Name(Address(False, "a.test", 1, ""))
+    name.look_up(None)
+    monkeypatch.setattr("_socket.getaddrinfo", deny)
+    assert name.look_up(None).error is NO_SUCH_NAME
+    assert len(name.targets()[0]) == kept
 
 
 @pytest.mark.parametrize("verified", [True, False])
@@ -191,6 +261,28 @@ def test_a_silent_address_holds_up_no_other_and_a_slow_one_is_not_given_up(resol
     with lockd.Client("a.test:1") as client:
         assert client.holder("a") is None
         assert client._cluster.scheduler[1].members.failures == 0
+
+
+def test_a_dial_that_fails_demotes_its_own_address(resolver, serve, monkeypatch):
+    first, second = resolver.hosts["a.test"] = serve(), serve()
+    connect, demoted = _http.Connection.connect, []
+
+    def fail_late(connection, address):
+        yield from connect(connection, address)
+        if address == first.server_address:
+            raise ConnectionRefusedError
+
+    def end_in_order(exchange):
+        dialled = [target[1] for target, _ in exchange.dials.values()]
+        return list(exchange.dials)[:1] if second.server_address in dialled else []
+
+    monkeypatch.setattr(_http.Connection, "connect", fail_late)
+    monkeypatch.setattr(_network.Exchange, "ended_dials", end_in_order)
+    monkeypatch.setattr(_names.Name, "demote", lambda _, target: demoted.append(target[1]))
+    monkeypatch.setattr("lockd._members.MIN_TIMEOUT", HANG)
+    with lockd.Client("a.test:1") as client:
+        client.holder("a")
+    assert set(demoted) == {first.server_address}
 
 
 def test_an_address_whose_server_fails_is_tried_last(resolver, serve, monkeypatch):

@@ -13,7 +13,7 @@ from ._settings import Address
 from ._system import Task, now
 
 BRIEF_WAIT = 0.05  # for a lookup, if the name has addresses from before
-SLOW_LOOKUP = 1.0  # such a lookup is not repeated while its answer is fresh
+SLOW_LOOKUP = 0.9  # such a lookup may have met a timeout, which is at least a second
 FRESH = 5.0  # for how long an answer is used without a confirmation
 REFRESH = 60.0  # how often a client at work looks up all names, and asks for the cluster's identity
 IDENTITY_RETRY = 3.0
@@ -36,11 +36,9 @@ class Name:
         self._lookup: Task | None = None
 
     def look_up(self, wake: Callable[[], None]) -> Task:
-        """Returns the lookup that is running or has just brought a late answer, or else starts one."""
-        lookup, (_, answered_at) = self._lookup, self._answer
-        if lookup and (lookup.is_running() or lookup.began + SLOW_LOOKUP <= answered_at > now() - FRESH):
-            return lookup
-        self._lookup = Task(self._resolve, None if self.is_literal else wake)
+        """Returns the lookup that is running, or else starts one."""
+        if not (self._lookup and self._lookup.is_running()):
+            self._lookup = Task(self._resolve, None if self.is_literal else wake)
         return self._lookup
 
     def targets(self) -> tuple[list[Target], bool]:
@@ -53,11 +51,13 @@ class Name:
         self._failed_at[target] = now()
 
     def _resolve(self) -> None:
+        began = now()
         try:
             # As bytes, the host needs no codec, whose import would take a mutex.
             found = _socket.getaddrinfo(self._address.host.encode(), self._address.port, 0, _socket.SOCK_STREAM)
         except _socket.gaierror as error:
-            if error.errno in _NO_SUCH_NAME:
+            # glibc also says so if a search domain has timed out, and the name does not exist without it.
+            if error.errno in _NO_SUCH_NAME and now() < began + SLOW_LOOKUP:
                 self._answer = [], now()
             raise
         self._answer = [(each[0], each[4]) for each in found], now()

@@ -86,6 +86,12 @@ class Exchange:
     def name(self) -> Name:
         return self.route.directory.names[self.call.member.address]
 
+    def has_targets(self) -> bool:
+        """Returns whether there are addresses to dial. Those that are not fresh count if they can be confirmed."""
+        targets, fresh = self.name.targets()
+        can_confirm = self.route.verifies(self.call.member.address) or self.route.directory.identity
+        return bool(targets and (fresh or can_confirm))
+
     def wait(self, condition: Callable[[], object], until: float = math.inf) -> Steps[None]:
         self.wake_at = until
         while not condition() and now() < until:
@@ -314,12 +320,10 @@ class Network:
         route, address = exchange.route, exchange.call.member.address
         tls = route.tls if address.secure else None
         reload = self._reread(tls, tls.reload) if tls else None
-        targets, fresh = yield from self._look_up(exchange)
-        if route.credential and not tls and not all(is_loopback(target[0]) for _, target in targets):
-            raise ConnectionError(f"{address.host} is not a loopback address, so the credential needs TLS")
+        lookup = yield from self._look_up(exchange)
         if reload:
             yield from _join(exchange, reload)
-        connection = yield from _dial(exchange, targets)
+        connection, fresh = yield from _dial_name(exchange, lookup)
         if tls:
             yield from connection.start_tls(tls.context, address.host)
         if not (fresh or route.verifies(address)):  # another cluster may have got the address since
@@ -328,31 +332,46 @@ class Network:
                 raise ConnectionError(f"{address.host} does not resolve, and this cluster is not at its last address")
         return connection
 
-    def _look_up(self, exchange: Exchange) -> Steps[tuple[list[Target], bool]]:
-        """Returns the addresses to dial, and whether they are fresh. Older ones are used if they can be confirmed."""
-        member, name, route = exchange.call.member, exchange.name, exchange.route
-        lookup = name.look_up(self._wake)
-        route.directory.refresh(self._wake)
-
-        def has_targets() -> bool:
-            targets, fresh = name.targets()
-            return bool(targets and (fresh or route.verifies(member.address) or route.directory.identity))
-
+    def _look_up(self, exchange: Exchange) -> Steps[Task]:
+        """Waits until the name's addresses are as good as they will get in time. The lookup may still be running."""
+        member, lookup = exchange.call.member, exchange.name.look_up(self._wake)
+        exchange.route.directory.refresh(self._wake)
         member.resolving = True
         yield from _join(exchange, lookup, lookup.began + BRIEF_WAIT)
-        yield from exchange.wait(lambda: has_targets() or not lookup.is_running())
+        yield from exchange.wait(lambda: exchange.has_targets() or not lookup.is_running())
         member.resolving = False
-        if not has_targets():
-            raise lookup.error or ConnectionError(f"the resolver has no present address for {member.address.host}")
-        return name.targets()
+        return lookup
 
 
 def _join(exchange: Exchange, task: Task, until: float = math.inf) -> Steps[None]:
     return exchange.wait(lambda: not task.is_running(), until)
 
 
-def _dial(exchange: Exchange, targets: list[Target]) -> Steps[Connection]:
-    """Dials the targets one after the other, without giving up on the earlier ones, and keeps the first to connect."""
+def _dial_name(exchange: Exchange, lookup: Task) -> Steps[tuple[Connection, bool]]:
+    """Returns a connection, and whether its address is fresh. It begins again if the lookup brings other addresses."""
+    name, route, address = exchange.name, exchange.route, exchange.call.member.address
+    was_running = lookup.is_running()
+    if not exchange.has_targets():
+        raise lookup.error or ConnectionError(f"the resolver has no present address for {address.host}")
+    targets, was_fresh = name.targets()
+    is_encrypted = address.secure and route.tls
+    if route.credential and not is_encrypted and not all(is_loopback(target[0]) for _, target in targets):
+        raise ConnectionError(f"{address.host} is not a loopback address, so the credential needs TLS")
+
+    def has_moved() -> bool:
+        return was_running and not lookup.is_running() and set(name.targets()[0]) != set(targets)
+
+    if not (connection := (yield from _dial(exchange, list(targets), has_moved))):
+        return (yield from _dial_name(exchange, lookup))
+    latest, is_fresh = name.targets()
+    return connection, was_fresh or (is_fresh and exchange.target in latest)
+
+
+def _dial(exchange: Exchange, targets: list[Target], has_moved: Callable[[], bool]) -> Steps[Connection | None]:
+    """Dials the targets one after the other, without giving up on the earlier ones, and keeps the first to connect.
+
+    Returns None if the name has moved before that.
+    """
     error = OSError("there is no address")
     while targets or exchange.dials:
         if targets:
@@ -361,20 +380,27 @@ def _dial(exchange: Exchange, targets: list[Target]) -> Steps[Connection]:
                 _start_dial(exchange, target)
             except OSError as failure:
                 error = failure
+                exchange.name.demote(target)
                 continue
-        yield from exchange.wait(exchange.ended_dials, now() + NEXT_TARGET if targets else math.inf)
-        for dial in exchange.ended_dials():
+        until = now() + NEXT_TARGET if targets else math.inf
+        yield from exchange.wait(lambda: exchange.ended_dials() or has_moved(), until)
+        if has_moved():
+            exchange.disconnect()
+            return None
+        if not (ended := exchange.ended_dials()):
+            exchange.name.demote(target)  # it has been silent for its whole turn
+        for dial in ended:
             exchange.target, steps = exchange.dials.pop(dial)
             try:
                 next(steps, None)
             except OSError as failure:
                 error = failure
                 dial.socket.close()
+                exchange.name.demote(exchange.target)
             else:
                 exchange.disconnect()
                 exchange.connection = dial
                 return dial
-        exchange.name.demote(target)
     raise error
 
 

@@ -17,7 +17,7 @@ from ._members import DENIAL_PATIENCE, DENIAL_PAUSE, RETRY_PAUSE, Members
 from ._outbox import HoldCall, Outbox, has_shape
 from ._protocol import ROOM_CODES, Answer, Call, Failure, Response, Sent, decode_batch, decode_single
 from ._queries import Queries, Query
-from ._request import Request
+from ._request import MAX_PATIENCE, Request
 from ._settings import Address
 from ._spares import Spares, spare_lifetime
 from ._ticket import NO_ID, Caller, Phase, Ticket
@@ -29,7 +29,7 @@ MAX_RELEASE_TIME = 60.0
 OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
 MAX_DRAIN_TIME = 2.0
 MAX_TRY_SILENCE = 10.0  # how long a request that does not wait for its lock waits for each answer
-LOOKUP_PATIENCE = 60.0  # how long a waiter is retried while a lookup is pending, however short its TTL is
+LOOKUP_PATIENCE = MAX_PATIENCE  # how long a waiter is retried while a lookup is pending, however short its TTL is
 MAX_SET_PAUSE = 0.5  # before a set that has met a limit begins again
 MIN_SET_ATTEMPTS = 10  # a set may have spent its patience in a queue, and not at the limit
 

@@ -22,6 +22,8 @@ export interface Dialler {
   /** The event with which a socket is ready. */
   event: "connect" | "secureConnect";
   demote(address: string): void;
+  /** Ends the race if it resolves with true, which means that the name has got other addresses. */
+  moved?: Promise<boolean>;
 }
 
 export interface Link {
@@ -33,7 +35,8 @@ export interface Link {
  * Dials the addresses one after the other, and keeps the first to connect. Node's own `autoSelectFamily` gives up on
  * the earlier ones, so it never reaches a member that is more than 250 ms away if the last address does not work.
  */
-export function race(addresses: string[], { open, event, demote }: Dialler, signal: AbortSignal): Promise<Link> {
+export function race(addresses: string[], dialler: Dialler, signal: AbortSignal): Promise<Link> {
+  const { open, event, demote, moved } = dialler;
   return step(signal, (resolve, reject) => {
     const [left, dials, errors] = [[...addresses], new Set<Socket>(), [] as unknown[]];
     let timer: NodeJS.Timeout | undefined;
@@ -59,6 +62,7 @@ export function race(addresses: string[], { open, event, demote }: Dialler, sign
         fail(error);
       }
     };
+    void moved?.then((hasMoved) => hasMoved && reject(new Error("the name has got other addresses")));
     next();
     return () => {
       clearTimeout(timer);

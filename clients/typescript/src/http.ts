@@ -8,7 +8,7 @@ import { type Credential, isLoopback } from "./credential.js";
 import { ask, join, type Link, race } from "./dial.js";
 import { messageOf } from "./errors.js";
 import type { Settings } from "./messages.js";
-import type { Directory, Name } from "./names.js";
+import type { Directory, Lookup, Name } from "./names.js";
 import { loadTls } from "./tls.js";
 import type { HttpRequest, Reply } from "./worker/protocol.js";
 import type { Response } from "./worker/response.js";
@@ -47,16 +47,7 @@ export class Endpoint {
       this.directory.refresh();
       return this.#dial([host], signal);
     }
-    const error = await this.#lookUp(signal, progress);
-    if (!this.#hasTargets) throw error ?? new Error(`the resolver has no present address for ${host}`);
-    const [targets, isTrusted] = [this.#name.targets(this.#port), this.#name.isFresh || this.#verifies];
-    // The settings allow the name "localhost", but the resolver decides what that means.
-    if (this.credential && !this.#isSecure && !targets.every(isLoopback)) {
-      throw new Error(`${host} is not a loopback address, so the credential needs TLS`);
-    }
-    const link = await this.#dial(targets, signal);
-    if (!isTrusted) await this.#confirm(link, signal);
-    return link;
+    return this.#dialName(await this.#lookUp(signal, progress), signal);
   }
 
   /** Has the next connection try the name's other addresses first. */
@@ -100,24 +91,43 @@ export class Endpoint {
     return Boolean(addresses?.length) && (isFresh || this.#verifies || this.directory.hasIdentity);
   }
 
-  /** Waits until the name's addresses are as good as they will get in time. Resolves with the lookup's error. */
-  async #lookUp(signal: AbortSignal, progress: { isResolving: boolean }): Promise<Error | undefined> {
+  /** Waits until the name's addresses are as good as they will get in time. The lookup may still be running. */
+  async #lookUp(signal: AbortSignal, progress: { isResolving: boolean }): Promise<Lookup> {
     const lookup = this.#name.lookUp();
     this.directory.refresh();
     progress.isResolving = true;
     await join(lookup.done, signal, lookup.began + BRIEF_WAIT_MS - steady());
     if (!this.#hasTargets) await join(lookup.done, signal);
     progress.isResolving = false;
-    return lookup.error;
+    return lookup;
+  }
+
+  /** Begins again if the lookup brings other addresses during the dial. */
+  async #dialName(lookup: Lookup, signal: AbortSignal): Promise<Link> {
+    const name = this.#name;
+    if (!this.#hasTargets) throw lookup.error ?? new Error(`the resolver has no present address for ${name.host}`);
+    const [targets, wasFresh, wasRunning] = [name.targets(this.#port), name.isFresh, lookup.isRunning];
+    // The settings allow the name "localhost", but the resolver decides what that means.
+    if (this.credential && !this.#isSecure && !targets.every(isLoopback)) {
+      throw new Error(`${name.host} is not a loopback address, so the credential needs TLS`);
+    }
+    const hasMoved = () => wasRunning && !lookup.isRunning && !haveSameItems(name.addresses ?? [], targets);
+    const link = await this.#dial(targets, signal, lookup.done.then(hasMoved)).catch((error) => {
+      if (signal.aborted || !hasMoved()) throw error;
+    });
+    if (!link) return this.#dialName(lookup, signal);
+    const isFresh = wasFresh || (name.isFresh && name.addresses?.includes(link.address));
+    if (!isFresh && !this.#verifies) await this.#confirm(link, signal);
+    return link;
   }
 
   /** Reads the TLS files each time, so that it picks up renewed certificates. */
-  #dial(targets: string[], signal: AbortSignal): Promise<Link> {
+  #dial(targets: string[], signal: AbortSignal, moved?: Promise<boolean>): Promise<Link> {
     const [port, name] = [this.#port, this.#name.host];
     const secure = this.#isSecure && { servername: net.isIP(name) ? undefined : name, ...loadTls(this.files) };
     const open = (host: string) => (secure ? tls.connect({ host, port, ...secure }) : net.connect({ host, port }));
     const demote = (address: string) => this.demote(address);
-    return race(targets, { open, event: secure ? "secureConnect" : "connect", demote }, signal);
+    return race(targets, { open, event: secure ? "secureConnect" : "connect", demote, moved }, signal);
   }
 
   /** Another cluster may have got a remembered address since. */
@@ -188,6 +198,10 @@ export function toReply({ status, body }: Response, credential: string | undefin
       .slice(0, 120);
     return { status, json: status !== 200 && text ? { message: `HTTP ${status}: ${text}` } : undefined };
   }
+}
+
+function haveSameItems(a: string[], b: string[]): boolean {
+  return a.every((each) => b.includes(each)) && b.every((each) => a.includes(each));
 }
 
 /** A name with several addresses fails with an error for each. */

@@ -5,8 +5,8 @@ import { isIP } from "node:net";
 import { isNode, steady } from "./clock.js";
 import type { Remembered } from "./messages.js";
 
-/** Such a lookup is not repeated while its answer is fresh. */
-const SLOW_LOOKUP_MS = 1000;
+/** Such a lookup may have met a timeout, which is at least a second. */
+const SLOW_LOOKUP_MS = 900;
 /** For this long, an answer is used without a confirmation. */
 const FRESH_MS = 5000;
 /** How often a client at work looks up all names, and asks for the cluster's identity. */
@@ -14,7 +14,7 @@ const REFRESH_MS = 60_000;
 const IDENTITY_RETRY_MS = 3000;
 const MAX_DIRECTORIES = 64;
 
-interface Lookup {
+export interface Lookup {
   began: number;
   /** Never rejects. */
   done: Promise<void>;
@@ -45,7 +45,10 @@ export class Name {
     return steady() < this.#answeredAt + FRESH_MS;
   }
 
-  /** Returns the lookup that is running or has just brought a late answer, or else starts one. */
+  /**
+   * Returns the lookup that is running or has just brought a late answer, or else starts one. Another slow one would
+   * take one of Node's threads, and delay the exit.
+   */
   lookUp(): Lookup {
     const last = this.#lookup;
     if (last && (last.isRunning || (this.isFresh && this.#answeredAt >= last.began + SLOW_LOOKUP_MS))) return last;
@@ -93,6 +96,7 @@ export class Name {
   }
 
   async #resolve(): Promise<Error | undefined> {
+    const began = steady();
     let failure: NodeJS.ErrnoException | undefined;
     try {
       const hints = process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as net.connect does
@@ -100,6 +104,8 @@ export class Name {
     } catch (error) {
       failure = error as NodeJS.ErrnoException;
       if (failure.code !== dns.NOTFOUND || !isNode) return failure; // Deno has this code for timeouts too
+      // glibc also says so if a search domain has timed out, and the name does not exist without it.
+      if (steady() >= began + SLOW_LOOKUP_MS) return failure;
       this.addresses = [];
     }
     this.#answeredAt = steady();

@@ -8,7 +8,7 @@ import https from "node:https";
 import net from "node:net";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Now } from "../dist/clock.js";
+import clock, { Now } from "../dist/clock.js";
 import { race } from "../dist/dial.js";
 import { Endpoint } from "../dist/http.js";
 import { Directory, Name } from "../dist/names.js";
@@ -104,7 +104,7 @@ test("a waiter outlasts a lookup that takes longer than its TTL", () => {
     }
     sim.clock.at += 100;
   }
-  assert.ok(sim.clock.at >= 60_000 && sim.clock.at < 61_000, `it ended at ${sim.clock.at}`);
+  assert.ok(sim.clock.at >= 45_000 && sim.clock.at < 46_000, `it ended at ${sim.clock.at}`);
 });
 
 for (const [outage, answer] of Object.entries({ silent: silence, failing: failure("EAI_AGAIN") })) {
@@ -133,6 +133,77 @@ test("a fresh answer replaces the remembered one", async (t) => {
   assert.match((await call(1)).error, /ECONNREFUSED 127.0.0.2/);
   resolver.answer = failure("ENOTFOUND");
   assert.equal((await call(1)).error, "ENOTFOUND");
+});
+
+/** The next lookup answers with `fresh` when the first dial has begun. Only a dial of 127.0.0.1 goes out. */
+function answerDuringDial(t, resolver, ...fresh) {
+  const [connect, dials] = [net.connect, []];
+  const dialled = new Promise((resolve) => {
+    t.mock.method(net, "connect", (options) => {
+      resolve();
+      dials.push(options.host === "127.0.0.1" ? connect(options) : new net.Socket());
+      return dials.at(-1);
+    });
+  });
+  resolver.answer = () => dialled.then(at(...fresh));
+  return dials;
+}
+
+test("an answer that comes during the dial is used without a confirmation", async (t) => {
+  const { resolver, b, directory, call } = await warm(t);
+  directory.nameOf("http://b.test").addresses = ["127.0.0.2"];
+  b.incarnation = "8";
+  const dials = answerDuringDial(t, resolver, "127.0.0.1");
+  assert.equal((await call(1, 10_000)).status, 200);
+  assert.ok(dials[0].destroyed);
+});
+
+test("an answer that repeats the addresses during the dial confirms them", async (t) => {
+  const { resolver, b, call } = await warm(t);
+  b.incarnation = "8";
+  const dials = answerDuringDial(t, resolver, "127.0.0.1");
+  assert.deepEqual([(await call(1)).status, dials.length], [200, 1]);
+});
+
+test("an answer that comes during the dial takes no credential off loopback", async (t) => {
+  const [resolver, url] = [mockResolver(t), "http://localhost:1"];
+  const directory = Directory.of([url]);
+  directory.adopt({ addresses: [["127.0.0.2"]], identity: ["1/7"] });
+  const dials = answerDuringDial(t, resolver, "192.0.2.1");
+  await assert.rejects(new Endpoint(url, directory, {}, {}).connect(AbortSignal.timeout(10_000)), /not a loopback/);
+  assert.equal(dials.length, 1);
+});
+
+/** Returns a name on a clock that stands still, and a function that looks it up and lets the answer take `ms`. */
+function timedName(t) {
+  const [resolver, name, time] = [mockResolver(t), new Name("a.test", () => {}), { ms: 0 }];
+  t.mock.method(clock, "steady", () => time.ms);
+  const lookUp = (ms, answer = at("127.0.0.1")) => {
+    resolver.answer = () => {
+      time.ms += ms;
+      return answer();
+    };
+    return name.lookUp().done;
+  };
+  return { name, time, lookUp, asked: resolver.asked };
+}
+
+test("only a slow lookup is not repeated, and only while its answer is fresh", async (t) => {
+  const { time, lookUp, asked } = timedName(t);
+  for (const ms of [100, 1000, 0]) await lookUp(ms);
+  assert.equal(asked.length, 2);
+  time.ms += 5000;
+  await lookUp(0);
+  assert.equal(asked.length, 3);
+});
+
+test("no such name is not believed after a timeout", async (t) => {
+  const { name, lookUp } = timedName(t);
+  await lookUp(0);
+  await lookUp(1000, failure("ENOTFOUND"));
+  assert.deepEqual(name.addresses, ["127.0.0.1"]);
+  await lookUp(0, failure("ENOTFOUND"));
+  assert.deepEqual(name.addresses, []);
 });
 
 test("TLS confirms a remembered address only if it verifies the name", async (t) => {

@@ -1,8 +1,8 @@
 import type { Members } from "./members.js";
-import type { Failure } from "./protocol.js";
+import { type Failure, patienceMs } from "./protocol.js";
 
 /** How long a waiter is retried while a lookup is pending, however short its TTL is. */
-const LOOKUP_PATIENCE_MS = 60_000;
+const LOOKUP_PATIENCE_MS = patienceMs(Infinity);
 
 /** The failures that a request has met since its last answer. */
 export class Outage {
