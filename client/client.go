@@ -86,6 +86,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 		return nil, err
 	}
 	c.dialer.endpoints = c.endpoints
+	c.dialer.usesNames = sync.OnceFunc(func() { go c.refreshNames() })
 	c.checkUnit("WithServerTimeout", settings.timeout)
 	for i, address := range c.endpoints {
 		l, err := c.newLink(toEndpoint, session.Endpoint(i), address)

@@ -23,13 +23,14 @@ type dialer struct {
 	proxy     func(address string) (*url.URL, error) // returns the proxy for an address, or nil
 	names     *hostnames.Dialer
 	endpoints []string           // whose names are looked up with the first dial
+	usesNames func()             // is called whenever names are looked up early
 	close     context.CancelFunc // ends the lookups
 	direct    atomic.Bool        // a direct connection has succeeded
 }
 
 func newDialer(own func(context.Context, string) (net.Conn, error)) *dialer {
 	lifetime, cancel := context.WithCancel(context.Background())
-	d := &dialer{own: own, connect: new(net.Dialer).DialContext, proxy: proxyFor, close: cancel}
+	d := &dialer{own: own, connect: new(net.Dialer).DialContext, proxy: proxyFor, usesNames: func() {}, close: cancel}
 	d.names = hostnames.NewDialer(lifetime, d.connectTCP)
 	return d
 }
@@ -86,6 +87,7 @@ func (d *dialer) prefetch(addresses ...string) {
 	for _, address := range addresses {
 		if d.looksUp(address) {
 			d.names.Prefetch(address)
+			d.usesNames()
 		}
 	}
 }
@@ -95,14 +97,14 @@ func (d *dialer) looksUp(address string) bool {
 	return d.own == nil && !strings.HasPrefix(address, "unix:") && hostnames.IsName(address)
 }
 
-// awaitName waits for the first lookup of an address, unless a proxy may get there without it.
-func (d *dialer) awaitName(ctx context.Context, address string) {
+// awaitName waits for the lookup of an address if a dial needs it, unless a proxy may get there without it.
+func (d *dialer) awaitName(ctx context.Context, address string, check serverCheck) {
 	if !d.looksUp(address) {
 		return
 	}
 	if proxy, _ := d.proxyFor(address); proxy == nil { // dial reports the error
 		d.prefetch(d.endpoints...)
-		d.names.Await(ctx, address)
+		d.names.Await(ctx, address, check.over(d.connectTCP))
 	}
 }
 

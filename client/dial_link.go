@@ -26,7 +26,7 @@ func (l *link) dial(ctx context.Context) (net.Conn, error) {
 // because that of gRPC can't grow.
 func (l *link) dialRPC(ctx context.Context, _ string) (net.Conn, error) {
 	if l.singleCalls.Load() > 0 {
-		l.client.dialer.awaitName(ctx, l.address)
+		l.client.dialer.awaitName(ctx, l.address, l.serverCheck())
 	}
 	began := time.Now()
 	limited, cancel := context.WithTimeoutCause(ctx, l.setup.Limit(), errNoAnswer)
@@ -65,6 +65,8 @@ func (l *link) serverCheck() serverCheck {
 	switch {
 	case l.verifiesName():
 		return func(context.Context, connector) error { return nil } // the handshake follows
+	case l.client.settings.credential != nil:
+		return nil // checkCluster would show it to whoever has the address now
 	case l.client.knowsMembers():
 		return l.checkCluster
 	}
@@ -96,10 +98,11 @@ func (l *link) checkCluster(ctx context.Context, connect connector) error {
 	return nil
 }
 
-// needsMembers reports whether the client could not confirm a remembered address of this endpoint. That is the case
-// with a client that opens no session, because only sessions greet the servers.
+// needsMembers reports whether the client lacks only the members to confirm a remembered address of this endpoint. That
+// is the case with a client that opens no session, because only sessions greet the servers.
 func (l *link) needsMembers() bool {
-	return l.kind == toEndpoint && l.client.dialer.looksUp(l.address) && l.serverCheck() == nil
+	c := l.client
+	return l.kind == toEndpoint && c.dialer.looksUp(l.address) && c.settings.credential == nil && l.serverCheck() == nil
 }
 
 // learnMembers asks the endpoint for the members. If that fails, the next connection asks again.
@@ -108,18 +111,6 @@ func (l *link) learnMembers() {
 	defer cancel()
 	answer, _, _, _ := invoking(&lockdv1.StatusRequest{})(ctx, l)
 	l.client.updateMembers(answer)
-}
-
-// prefetchMembers looks up the names at which the next leader will probably be. Unless it is told otherwise, a member
-// advertises the host at which the other members reach it.
-func (c *Client) prefetchMembers(seen server.Inspected) {
-	if !c.dialer.direct.Load() {
-		return // somebody else may be resolving the names
-	}
-	c.dialer.prefetch(seen.LeaderClient)
-	for _, member := range seen.Node.Membership.All() {
-		c.dialer.prefetch(member.Address)
-	}
 }
 
 // explainSilence replaces the error of an address that has not answered, if the reason is that its lookup hangs.

@@ -2,8 +2,12 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"net"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 
 	"lockd/lockfsm"
 )
@@ -138,6 +143,112 @@ func TestAnotherClusterAtARememberedAddressGetsNoCall(t *testing.T) {
 		require.True(t, held.Held())
 
 		require.NoError(t, kindsOfCalls["unary"](timeLimit(t, time.Minute), n.Client), "a fresh answer needs no confirmation")
+	})
+}
+
+func TestAClientWithACredentialUsesARememberedAddressOnlyIfTLSVerifiesTheName(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "credential")
+	require.NoError(t, os.WriteFile(path, []byte("secret"), 0o600))
+	for option, verifies := range map[*Option]bool{
+		new(WithTLS(&tls.Config{})):                         true,
+		new(WithTLS(&tls.Config{ServerName: "lockd"})):      false,
+		new(WithTLS(&tls.Config{InsecureSkipVerify: true})): false,
+		new(WithDialOptions(grpc.WithUserAgent("test"))):    false,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, err := New([]string{"lock1.example:1"}, WithCredentialFile(path), *option)
+			require.NoError(t, err)
+			defer c.Close()
+			var reached atomic.Bool
+			c.dialer = namedDialer(nil, "127.0.0.1")
+			c.dialer.connect = func(context.Context, string, string) (net.Conn, error) {
+				reached.Store(true)
+				return nil, net.ErrClosed
+			}
+			c.updateMembers(newCluster(t, 1).inspect(0))
+			rememberThenSlowDown(t, c.dialer, c.endpoints[0], hanging)
+			require.Error(t, kindsOfCalls["unary"](timeLimit(t, time.Second), c))
+			require.Equal(t, verifies, reached.Load())
+		})
+	}
+}
+
+// rememberThenSlowDown looks up an address. Later lookups take long.
+func rememberThenSlowDown(t *testing.T, d *dialer, address string, takes time.Duration) {
+	d.names.Await(t.Context(), address, nil)
+	d.names.Lookup = func(ctx context.Context, _ string) ([]string, error) { return lookUpAfter(ctx, takes) }
+}
+
+func TestAStatusCallWaitsForALookupIfItCantConfirmTheLastAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNamedClient(t, newCluster(t, 1), 0)
+		rememberThenSlowDown(t, n.dialer, n.endpoints[0], 2*time.Second)
+		require.NoError(t, kindsOfCalls["status"](within(t), n.Client))
+	})
+}
+
+func TestAProxyWithAPasswordIsNeverReachedAtARememberedAddress(t *testing.T) {
+	for user, want := range map[*url.Userinfo]string{nil: "127.0.0.9:3128", url.UserPassword("ann", "secret"): "127.0.0.1:3128"} {
+		synctest.Test(t, func(t *testing.T) {
+			proxy := &url.URL{Host: "proxy.example:3128", User: user}
+			d := namedDialer(proxy, "127.0.0.9")
+			defer d.close()
+			d.connect = func(_ context.Context, _, target string) (net.Conn, error) { return nil, errors.New(target) }
+			rememberThenSlowDown(t, d, proxy.Host, 2*time.Second)
+			_, err := d.dialThrough(t.Context(), proxy, "lock1.example:1", func(context.Context, connector) error { return nil })
+			require.EqualError(t, err, want)
+		})
+	}
+}
+
+func TestAHolderKnowsTheNewAddressOfAFollowerWhenLookupsAndTheLeaderFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n := newNamedClient(t, c, 0)
+		var moved atomic.Bool
+		n.dialer.names.Lookup = func(ctx context.Context, name string) ([]string, error) {
+			if name == "lock2.example" && !moved.Load() {
+				return []string{"127.0.0.9"}, nil
+			}
+			return lookUpAfter(ctx, time.Duration(n.lookupTakes.Load()))
+		}
+		held := open(t, n.Client).Mutex("film")
+		require.NoError(t, held.Lock(within(t)))
+		synctest.Wait()
+		moved.Store(true)
+		<-time.After(refreshInterval + time.Second)
+
+		n.lookupTakes.Store(int64(hanging))
+		c.members[0].stop()
+		c.lead(1)
+		<-time.After(5 * time.Minute)
+		require.True(t, held.Held())
+	})
+}
+
+func TestTheNamesOfMembersAreRefreshedOnlyWhileTheClientIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		n := newNamedClient(t, c, 0)
+		var lookups atomic.Int32
+		n.dialer.names.Lookup = func(ctx context.Context, name string) ([]string, error) {
+			if name == "member.example" {
+				lookups.Add(1)
+				return nil, &net.DNSError{IsNotFound: true}
+			}
+			return lookUpAfter(ctx, 0)
+		}
+		require.NoError(t, kindsOfCalls["unary"](within(t), n.Client))
+		<-time.After(time.Second)
+		seen := c.inspect(0)
+		seen.Node.Membership.Members[0].Address = "member.example:2"
+		n.updateMembers(seen)
+		<-time.After(2 * refreshInterval)
+		require.EqualValues(t, 3, lookups.Load())
+
+		c.members[0].stop()
+		<-time.After(2 * refreshInterval)
+		require.EqualValues(t, 3, lookups.Load())
 	})
 }
 

@@ -207,7 +207,7 @@ func (c *Client) updateMembers(answer server.Answer) {
 	if len(seen.Node.Membership.All()) == 0 {
 		return
 	}
-	c.prefetchMembers(seen)
+	c.dialer.prefetch(c.likelyLeaders(seen)...)
 	c.leaders.mutex.Lock()
 	defer c.leaders.mutex.Unlock()
 	if len(c.leaders.seen.Node.Membership.All()) == 0 {

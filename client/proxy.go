@@ -38,14 +38,15 @@ func (d *dialer) dialThrough(ctx context.Context, proxy *url.URL, address string
 	if proxy.User != nil {
 		check = nil // the password is sent before anything can be confirmed
 	}
-	d.names.Await(ctx, host)
-	connection, _, err := d.names.Dial(ctx, host, check.over(func(ctx context.Context, target string) (net.Conn, error) {
+	confirm := check.over(func(ctx context.Context, target string) (net.Conn, error) {
 		connection, err := d.connectTCP(ctx, target)
 		if err != nil {
 			return nil, err
 		}
 		return openTunnel(ctx, connection, proxy, address)
-	}))
+	})
+	d.names.Await(ctx, host, confirm)
+	connection, _, err := d.names.Dial(ctx, host, confirm)
 	if err != nil {
 		return nil, err
 	}

@@ -96,7 +96,7 @@ func dial(ctx context.Context, names *hostnames.Dialer, address string, proxy *u
 	if proxy != nil && proxy.User != nil {
 		confirm = nil // the proxy's password is sent before that
 	}
-	names.Await(ctx, address)
+	names.Await(ctx, address, confirm)
 	connection, _, err := names.Dial(ctx, address, confirm)
 	if err == nil {
 		context.AfterFunc(ctx, func() { _ = connection.Close() }) // the transport may have closed it already

@@ -1,12 +1,18 @@
 package credentials
 
 import (
+	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,6 +46,26 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 		_, err := address.fetch(t.Context(), names)
 		require.ErrorContains(t, err, cause)
 	}
+}
+
+func TestAProxyWithAPasswordIsReachedOnlyAtAFreshAddressHoweverSlowTheLookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		proxy := &url.URL{Host: "proxy.example:3128", User: url.UserPassword("ann", "secret")}
+		names := hostnames.NewDialer(t.Context(), func(_ context.Context, target string) (net.Conn, error) {
+			return nil, errors.New(target)
+		})
+		lookups := 0
+		names.Lookup = func(context.Context, string) ([]string, error) {
+			<-time.After(2 * time.Second)
+			lookups++
+			return []string{fmt.Sprint("127.0.0.", lookups)}, nil
+		}
+		for _, want := range []string{"127.0.0.1:3128", "127.0.0.3:3128"} { // each dial leaves a lookup behind
+			_, err := dial(t.Context(), names, proxy.Host, proxy)
+			<-time.After(fetchPause + maxBackoff)
+			require.EqualError(t, err, want)
+		}
+	})
 }
 
 func TestAnAddressOfKeysNeedsHTTPSAndNoPassword(t *testing.T) {

@@ -43,7 +43,9 @@ type Dialer struct {
 
 // NewDialer returns a dialer whose work in the background stops when lifetime ends.
 func NewDialer(lifetime context.Context, connect Connect) *Dialer {
-	return &Dialer{Lookup: net.DefaultResolver.LookupHost, connect: connect, lifetime: lifetime, hosts: map[string]*host{}}
+	d := &Dialer{connect: connect, lifetime: lifetime, hosts: map[string]*host{}}
+	d.Lookup = d.resolve
+	return d
 }
 
 var errReplaced = errors.New("the name has other addresses now")
@@ -59,7 +61,7 @@ func (d *Dialer) Dial(ctx context.Context, address string, confirm Confirm) (_ n
 		return connection, false, err
 	}
 	_, port, _ := net.SplitHostPort(address)
-	for before := d.refresh(ctx, h, confirm != nil); ; {
+	for before := d.askAgain(ctx, h, confirm != nil); ; {
 		found, remembered, err := d.choose(h, before, confirm != nil)
 		if err != nil {
 			return nil, false, err

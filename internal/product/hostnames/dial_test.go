@@ -156,9 +156,29 @@ func TestTheLastAddressIsUsedOnlyIfItCanBeConfirmed(t *testing.T) {
 func TestTheAnswerOfASlowLookupAges(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.reply.Store(&reply{after: slow, ip: oldIP})
-		w.Await(w.Context(), address)
+		w.Await(w.Context(), address, Later)
 		w.pass(freshFor)
 		require.Equal(w, "remembered 10.0.0.1 after 50ms", w.dial(address, Later))
+	})
+}
+
+func TestAwaitWaitsUnlessItsCallerCanUseTheAddresses(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.dial(address, Later)
+		w.reply.Store(&reply{after: slow, ip: newIP})
+		began := time.Now()
+		w.Await(w.Context(), address, Later)
+		require.Zero(w, time.Since(began))
+
+		impatient, cancel := context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		w.Await(impatient, address, nil)
+		require.ErrorContains(w, w.Unresolved(address), "lookup lock.example: no answer")
+
+		w.Await(w.Context(), address, nil)
+		w.Await(w.Context(), address, nil) // the answer is fresh now
+		require.Equal(w, slow, time.Since(began))
+		require.Equal(w, newIP+" after 50ms", w.dial(address, nil))
 	})
 }
 

@@ -15,7 +15,8 @@ const (
 	// briefWait is for how long after the start of a lookup dials wait for it although they have addresses from before.
 	// firstWait is the same for dials that have none.
 	briefWait, firstWait = 50 * time.Millisecond, 500 * time.Millisecond
-	// freshFor is how long the answer of a slow lookup counts as fresh. It exceeds the callers' pauses between dials.
+	// freshFor is how long the answer of a slow lookup counts as fresh. A caller that pauses for longer between
+	// dials has to use Await.
 	freshFor = 5 * time.Second
 	// maxHosts limits the hosts that are kept. The one that has been unused for longest makes way.
 	maxHosts = 1024
@@ -41,9 +42,15 @@ type answer struct {
 	replaced   chan struct{} // closed when an answer with other addresses arrives
 }
 
+// usable reports whether a dial that begins now may use the answer.
+func (a *answer) usable(acceptsRemembered bool) bool {
+	return len(a.addresses) > 0 && (acceptsRemembered || time.Now().Before(a.freshUntil))
+}
+
 type lookup struct {
-	began time.Time
-	done  chan struct{}
+	began   time.Time
+	done    chan struct{}
+	awaited bool // by a caller that can't do without it
 }
 
 // nameIn returns the host of an address, and whether that has to be looked up.
@@ -144,19 +151,32 @@ func (d *Dialer) Prefetch(addresses ...string) {
 	}
 }
 
-// Await waits until ctx ends for the lookup of a name that has no addresses. It is for callers that dial only once.
-func (d *Dialer) Await(ctx context.Context, address string) {
+// Refresh starts to look up the names in the addresses, whatever is known about them.
+func (d *Dialer) Refresh(addresses ...string) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	for _, address := range addresses {
+		if name, is := nameIn(address); is {
+			d.lookUp(d.host(name))
+		}
+	}
+}
+
+// Await waits until ctx ends for the lookup of a name, unless it has addresses that Dial would use with this confirm.
+// It is for callers that dial only once.
+func (d *Dialer) Await(ctx context.Context, address string, confirm Confirm) {
 	name, is := nameIn(address)
 	if !is {
 		return
 	}
 	d.mutex.Lock()
 	h := d.host(name)
-	if len(h.answer.addresses) > 0 {
+	if h.answer.usable(confirm != nil) {
 		d.mutex.Unlock()
 		return
 	}
 	pending := d.lookUp(h)
+	pending.awaited = true
 	d.mutex.Unlock()
 	select {
 	case <-pending.done:
@@ -164,24 +184,25 @@ func (d *Dialer) Await(ctx context.Context, address string) {
 	}
 }
 
-// Unresolved returns an error if the name in an address has no addresses and is being looked up, and nil otherwise.
+// Unresolved returns an error if the name in an address is being looked up, and has no addresses or none that a caller
+// of Await could use. Otherwise it returns nil.
 func (d *Dialer) Unresolved(address string) error {
 	name, _ := nameIn(address)
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	if h := d.hosts[name]; h != nil && h.pending != nil && len(h.answer.addresses) == 0 {
+	if h := d.hosts[name]; h != nil && h.pending != nil && (h.pending.awaited || len(h.answer.addresses) == 0) {
 		return h.unresolved()
 	}
 	return nil
 }
 
-// refresh asks for a new answer, and waits a moment for it. It returns the answer from before.
-func (d *Dialer) refresh(ctx context.Context, h *host, acceptsRemembered bool) (before *answer) {
+// askAgain asks for a new answer, and waits a moment for it. It returns the answer from before.
+func (d *Dialer) askAgain(ctx context.Context, h *host, acceptsRemembered bool) (before *answer) {
 	d.mutex.Lock()
 	before, pending := h.answer, d.lookUp(h)
 	d.mutex.Unlock()
 	wait := firstWait
-	if len(before.addresses) > 0 && (acceptsRemembered || time.Now().Before(before.freshUntil)) {
+	if before.usable(acceptsRemembered) {
 		wait = briefWait
 	}
 	timer := time.NewTimer(wait - time.Since(pending.began))
