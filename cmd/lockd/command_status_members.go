@@ -63,9 +63,9 @@ func (s clusterStatus) hasSpare() bool { return s.Spare != nil && *s.Spare > 0 }
 
 // status asks the endpoints, and also the leader if it is none of them, because only it knows how the members fare.
 func (f *serverFlags) status(ctx context.Context, reached *client.Client) clusterStatus {
-	asking, cancel := f.within(ctx)
+	ctx, cancel := f.within(ctx)
 	defer cancel()
-	inspections := inspectAll(asking, reached)
+	inspections := inspectAll(ctx, reached)
 	found := summarize(reached.Endpoints(), inspections)
 	answered := slices.ContainsFunc(found.Nodes, func(n nodeRow) bool { return n.Member == found.Leader })
 	if found.Address == "" || answered || slices.Contains(reached.Endpoints(), found.Address) {
@@ -85,8 +85,6 @@ func (f *serverFlags) inspect(ctx context.Context, address string) (i inspection
 		return inspection{err: err}
 	}
 	defer reached.Close()
-	ctx, cancel := f.within(ctx) // the name may be slow to look up; the client gives up on a dead server by itself
-	defer cancel()
 	i.answer, i.err = reached.Status(ctx, address)
 	return i
 }
