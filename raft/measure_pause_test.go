@@ -50,6 +50,18 @@ func TestAPauseIsNotTakenForDistance(t *testing.T) {
 	}
 }
 
+func TestAFailoverIsAsFastAfterPauses(t *testing.T) {
+	for _, size := range []int{3, 5} {
+		s := newFarScenario(t, size, ms, ms)
+		s.run(10 * time.Second)
+		s.pauseRepeatedly(s.followers()[0], 5*time.Second, 500*ms)
+		s.crash(s.leader())
+		began := s.now
+		s.leader()
+		require.Less(t, s.now-began, time.Second, "%d members", size)
+	}
+}
+
 func TestALeaderStaysWhenAMemberThatPausesBecomesNecessary(t *testing.T) {
 	for _, c := range []struct{ pause, run time.Duration }{{2 * time.Second, 300 * ms}, {1500 * ms, 200 * ms}, {700 * ms, 70 * ms}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {

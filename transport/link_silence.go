@@ -73,12 +73,13 @@ func (s *silence) check(hasInbound bool) bool {
 	if checks != 0 {
 		s.unanswered.CompareAndSwap(checks, checks+1)
 	}
+	doublings := s.doublings
+	if !hasInbound {
+		doublings = min(doublings, oneWayDoublings)
+	}
 	switch {
-	case checks >= silentChecks<<s.doublings:
-		if s.doublings < maxDoublings && hasInbound || s.doublings < oneWayDoublings {
-			s.doublings++
-		}
-		s.calm = 0
+	case checks >= silentChecks<<doublings:
+		s.doublings, s.calm = min(doublings+1, maxDoublings), 0
 		return true
 	case checks > silentChecks/2:
 		s.calm = 0

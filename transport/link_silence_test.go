@@ -198,6 +198,9 @@ func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 		require.Less(t, time.Since(began), 4*time.Second)
 		synctest.Wait()
 		require.NoError(t, call())
+
+		defer b.Delay(a.Host, 4*time.Second)()
+		require.NoError(t, call(), "the second connection has more time")
 	})
 }
 

@@ -172,8 +172,9 @@ func (r *leadership) closeDrained() {
 // when the connection broke.
 type relayConnection struct {
 	*grpc.ClientConn
-	peers  *Peers
-	leader raft.ID
+	peers     *Peers
+	leader    raft.ID
+	doublings atomic.Int32 // of the limit for silence
 
 	mutex    sync.Mutex
 	refusal  error // why the leader refused relayed calls the last time; nil if it did not, or was not reached

@@ -46,12 +46,13 @@ func (w *watchedConnection) Close() error {
 func (c *relayConnection) watch(connection net.Conn, dialTime time.Duration) net.Conn {
 	w := &watchedConnection{Conn: connection}
 	w.closed, w.markClosed = context.WithCancel(context.Background())
-	go c.checkUntilClosed(w, c.peers.config.Patience/checksInPatience+dialTime/probeAfter)
+	interval := c.peers.config.Patience / checksInPatience
+	go c.checkUntilClosed(w, interval, probeAfter+silentChecks<<c.doublings.Load()+int32(dialTime/interval))
 	return w
 }
 
-func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration) {
-	ticker := time.NewTicker(interval)
+func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration, limit int32) {
+	ticker, began := time.NewTicker(interval), time.Now()
 	defer ticker.Stop()
 	for {
 		select {
@@ -62,9 +63,24 @@ func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.D
 		switch checks := w.unanswered.Load(); {
 		case checks == 0 || !w.unanswered.CompareAndSwap(checks, checks+1):
 		case checks == probeAfter:
-			go grpc_health_v1.NewHealthClient(c).Check(w.closed, new(grpc_health_v1.HealthCheckRequest)) //nolint:errcheck // any answer will do
-		case checks >= probeAfter+silentChecks:
+			go c.probe(w.closed)
+		case checks >= limit:
+			c.noteSilence(time.Since(began))
 			_ = w.Close() // its reader returns
 		}
+	}
+}
+
+func (c *relayConnection) probe(ctx context.Context) {
+	_, _ = grpc_health_v1.NewHealthClient(c).Check(ctx, new(grpc_health_v1.HealthCheckRequest)) // any answer will do
+}
+
+// noteSilence gives the next connection more time if this one was young: the probe may have waited behind a large call
+// on a thin link.
+func (c *relayConnection) noteSilence(lifetime time.Duration) {
+	if lifetime > longLived {
+		c.doublings.Store(0)
+	} else {
+		c.doublings.Store(min(c.doublings.Load()+1, maxDoublings))
 	}
 }
