@@ -20,11 +20,11 @@ import (
 
 const (
 	// Silence is counted in checks, not by the clock, so that a pause of this process counts only once.
-	checksInPatience = 2 // checks in each PeersConfig.Patience
-	silentChecks     = 4 // checks without an answer after which the connection is closed
-	calmChecks       = 6 // checks in a row with prompt answers, which undo the doublings
+	checksInPatience = 2  // checks in each PeersConfig.Patience
+	silentChecks     = 4  // checks without an answer after which the connection is closed
+	oneWayChecks     = 16 // the same, whatever the doublings, while the member has no connection to this one
+	calmChecks       = 6  // checks in a row with prompt answers, which undo the doublings
 	maxDoublings     = 6
-	oneWayDoublings  = 2 // the maximum while the member has no connection to this one
 	longLived        = 2 * time.Minute
 
 	// bulkBytes is the payload from which a message may hold up the answers that follow it.
@@ -39,7 +39,7 @@ type silence struct {
 	stalls     atomic.Int32 // connections in a row that were closed because their writes made no progress
 
 	// Only the watcher of the present connection uses these.
-	doublings, calm int
+	doublings, calm, oneWay int
 }
 
 func (s *silence) noteSent(message raft.Message) {
@@ -73,13 +73,12 @@ func (s *silence) check(hasInbound bool) bool {
 	if checks != 0 {
 		s.unanswered.CompareAndSwap(checks, checks+1)
 	}
-	doublings := s.doublings
-	if !hasInbound {
-		doublings = min(doublings, oneWayDoublings)
+	if s.oneWay++; hasInbound || checks == 0 {
+		s.oneWay = 0
 	}
 	switch {
-	case checks >= silentChecks<<doublings:
-		s.doublings, s.calm = min(doublings+1, maxDoublings), 0
+	case checks >= silentChecks<<s.doublings || s.oneWay >= oneWayChecks:
+		s.doublings, s.calm, s.oneWay = min(s.doublings+1, maxDoublings), 0, 0
 		return true
 	case checks > silentChecks/2:
 		s.calm = 0

@@ -204,6 +204,15 @@ func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 	})
 }
 
+func TestEarlierSilencesDoNotProlongAOneWayLink(t *testing.T) {
+	s := silence{doublings: maxDoublings}
+	s.noteSent(&raft.Ping{})
+	for range oneWayChecks - 1 {
+		require.False(t, s.check(false))
+	}
+	require.True(t, s.check(false))
+}
+
 func TestAnOutageOfAnOldConnectionRaisesNoTimeout(t *testing.T) {
 	var s silence
 	s.noteEnd(os.ErrDeadlineExceeded, time.Second)
