@@ -90,13 +90,11 @@ function checkNames(given: unknown): string[] {
 
 export function checkWatch(prefix: unknown, options: WatchOptions): void {
   checkLabel("the prefix", prefix);
-  checkObject("the options", options);
   checkLabel("the cursor", options.cursor ?? "");
   checkSignal(options.signal);
 }
 
 export function checkRequest(name: unknown, options: LockOptions, defaultOwner: string): Request {
-  checkObject("the options", options);
   const { signal, onLost } = options;
   if (onLost != null) checkFunction("onLost", onLost);
   checkSignal(signal);

@@ -14,6 +14,7 @@ import { Channel } from "./channel.js";
 import { errorOf, LockError } from "./errors.js";
 import type { Request } from "./messages.js";
 import { Directory } from "./names.js";
+import { CLIENT_KEYS, checkKeys, type Keys, LOCK_KEYS, SET_KEYS, WATCH_KEYS } from "./options.js";
 import { findCredential, findSettings } from "./settings.js";
 import type {
   ClientOptions,
@@ -40,6 +41,7 @@ export class Client implements AsyncDisposable {
   constructor(options: ClientOptions = {}) {
     checkObject("the options", options);
     const warn = warnerFor(options.logger);
+    checkKeys(options, CLIENT_KEYS, warn);
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
     const settings = findSettings(options, warn);
     const credential = findCredential(options, settings, warn);
@@ -50,6 +52,7 @@ export class Client implements AsyncDisposable {
 
   /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
   async lock(name: string, options: LockOptions = {}): Promise<Readonly<Grant>> {
+    this.#checkKeys("lock", options, LOCK_KEYS);
     return this.#acquire(checkRequest(name, options, this.#owner), options, proveLock);
   }
 
@@ -58,12 +61,11 @@ export class Client implements AsyncDisposable {
    * deadlock each other. Earlier names are held while later ones are awaited.
    */
   async lockAll(names: readonly string[], options: LockSetOptions = {}): Promise<Readonly<LockSet>> {
+    this.#checkKeys("lock", options, SET_KEYS);
     return this.#acquire(checkSetRequest(names, options, this.#owner), options, proveSet);
   }
 
   #acquire<Proof>(request: Request, options: LockOptions, prove: Prover<Proof>): Promise<Holding<Proof>> {
-    if ("urls" in options && options.urls != null)
-      throw new TypeError("lockd: give urls to new Client, not to its lock");
     this.#checkOpen();
     if (options.signal?.aborted) throw options.signal.reason;
     return new Acquisition(this.#channel, request, options, prove).granted;
@@ -115,9 +117,8 @@ export class Client implements AsyncDisposable {
    * it goes on at the next. The iteration rejects with the code "refused" if the servers need an upgrade.
    */
   watch(prefix = "", options: WatchOptions = {}): Watch {
+    this.#checkKeys("watch", options, WATCH_KEYS);
     checkWatch(prefix, options);
-    if ("urls" in options && options.urls != null)
-      throw new TypeError("lockd: give urls to new Client, not to its watch");
     this.#checkOpen();
     return new Watcher(this.#host, prefix, options);
   }
@@ -131,6 +132,11 @@ export class Client implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #checkKeys(method: string, options: object, keys: Keys): void {
+    if (Object(options).urls != null) throw new TypeError(`lockd: give urls to new Client, not to its ${method}`);
+    checkKeys(options, keys, this.#host.warn);
   }
 
   #checkOpen(): void {
@@ -160,13 +166,16 @@ export async function runLocked<Options, Result, Held extends Pick<Lock, "releas
   return result;
 }
 
+export function emitWarning(message: string): void {
+  process.emitWarning(`lockd: ${message}`, "LockdWarning");
+}
+
 function warnerFor(logger: ClientOptions["logger"]): (message: string) => void {
-  const emit = (message: string) => process.emitWarning(`lockd: ${message}`, "LockdWarning");
-  if (logger == null) return emit;
+  if (logger == null) return emitWarning;
   checkFunction("logger.warn", logger.warn);
   return (message) =>
     void runIsolated(
       () => logger.warn(`lockd: ${message}`),
-      () => emit(message),
+      () => emitWarning(message),
     );
 }

@@ -1,7 +1,7 @@
 // The module's functions. Calls with the same addresses and the same environment share a client.
 
-import { checkObject } from "./arguments.js";
-import { Client, runLocked, type UsingArguments } from "./client.js";
+import { Client, emitWarning, runLocked, type UsingArguments } from "./client.js";
+import { checkKeys, type Keys, keysOf, LOCK_KEYS, SET_KEYS, WATCH_KEYS, withUrls } from "./options.js";
 import { DEV_ADDRESSES, readEnvironment, splitAddresses } from "./settings.js";
 import type {
   Grant,
@@ -18,12 +18,18 @@ import type {
 type SetOptions = LockSetOptions & Pick<Options, "urls">;
 
 const MAX_CLIENTS = 64;
+const KEYS = {
+  lock: withUrls(LOCK_KEYS),
+  set: withUrls(SET_KEYS),
+  watch: withUrls(WATCH_KEYS),
+  holder: withUrls(keysOf()),
+};
 
 const clients = new Map<string, Client>();
 
 /** Takes the lock, and renews it until it is released. Rejects with a LockError, or with the signal's reason. */
 export async function lock(name: string, options: Options = {}): Promise<Readonly<Grant>> {
-  return clientFor(options).lock(name, withoutUrls(options));
+  return clientFor(options, KEYS.lock).lock(name, withoutUrls(options));
 }
 
 /**
@@ -31,7 +37,7 @@ export async function lock(name: string, options: Options = {}): Promise<Readonl
  * deadlock each other. Earlier names are held while later ones are awaited.
  */
 export async function lockAll(names: readonly string[], options: SetOptions = {}): Promise<Readonly<LockSet>> {
-  return clientFor(options).lockAll(names, withoutUrls(options));
+  return clientFor(options, KEYS.set).lockAll(names, withoutUrls(options));
 }
 
 /**
@@ -60,12 +66,12 @@ export function usingAll<Result>(
 
 /** Returns who holds the lock, or undefined if it is free. The answer may be out of date when it arrives. */
 export async function holder(name: string, options: Pick<Options, "urls"> = {}): Promise<Holder | undefined> {
-  return clientFor(options).holder(name);
+  return clientFor(options, KEYS.holder).holder(name);
 }
 
 /** Returns the present state of the locks whose names have the prefix, and then all their events. */
 export function watch(prefix = "", options: WatchOptions & Pick<Options, "urls"> = {}): Watch {
-  return clientFor(options).watch(prefix, { cursor: options.cursor, signal: options.signal });
+  return clientFor(options, KEYS.watch).watch(prefix, { cursor: options.cursor, signal: options.signal });
 }
 
 function withoutUrls(options: Options): LockOptions {
@@ -73,8 +79,8 @@ function withoutUrls(options: Options): LockOptions {
   return { ttlMs, waitMs, atLeastMs, atMostMs, seats, shared, owner, value, signal, onLost };
 }
 
-function clientFor(options: Pick<Options, "urls">): Client {
-  checkObject("the options", options);
+function clientFor(options: Pick<Options, "urls">, keys: Keys): Client {
+  checkKeys(options, keys, emitWarning);
   const given = options.urls == null ? undefined : splitAddresses(options.urls);
   const urls = given?.length === 0 ? DEV_ADDRESSES : given;
   const key = JSON.stringify([urls, readEnvironment()]);

@@ -6,6 +6,7 @@ import { checkObject, wrongType } from "./arguments.js";
 import { Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Pem, Settings } from "./messages.js";
+import { checkKeys, TLS_KEYS } from "./options.js";
 import { loadTls } from "./tls.js";
 import type { ClientOptions } from "./types.js";
 
@@ -29,6 +30,7 @@ export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert"
 export function findSettings(options: ClientOptions, warn: (message: string) => void): Settings {
   const environment = readEnvironment();
   if (options.tls != null) checkObject("tls", options.tls);
+  checkKeys(options.tls ?? {}, TLS_KEYS, warn);
   const tls = {
     ca: toPem("tls.ca", options.tls?.ca ?? environment.ca),
     cert: toPem("tls.cert", options.tls?.cert ?? environment.cert),
