@@ -124,7 +124,11 @@ func (a *attempt) unclaimed() bool {
 // granted waits for the answer to the Acquire. The error is that of ctx, or says that the session was abandoned or
 // disowned, or that the client is being closed.
 func (a *attempt) granted(ctx context.Context) (session.Event, error) {
-	return a.next(ctx, a.session.client.closing, a.session.disowned)
+	event, err := a.next(ctx, a.session.client.closing, a.session.disowned)
+	if _, granted := event.(session.Granted); granted && ctx.Err() != nil { // a select takes either if both are ready
+		return nil, context.Cause(ctx)
+	}
+	return event, err
 }
 
 // answerGrace is how long Unlock and Close wait for an answer at least, even if their context has ended. A program that

@@ -64,5 +64,6 @@ func (c *Client) inUse() bool {
 func (l *link) connected() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return len(l.streams) > 0 || l.connection.GetState() == connectivity.Ready
+	return len(l.streams) > 0 || l.connection.GetState() == connectivity.Ready ||
+		slices.ContainsFunc(l.watchLinks, (*watchLink).connected)
 }

@@ -74,11 +74,13 @@ func (e *RefusedError) Error() string { return title(e.Operation, e.Subject) + "
 // text is the message without the operation.
 func (e *RefusedError) text() string {
 	text := "refused: " + e.Why()
-	if detail := cmp.Or(e.Detail, e.limit()); detail != "" {
-		text += ": " + strings.TrimSuffix(detail, ".")
+	if detail := e.detail(); detail != "" {
+		text += ": " + detail
 	}
 	return text
 }
+
+func (e *RefusedError) detail() string { return strings.TrimSuffix(cmp.Or(e.Detail, e.limit()), ".") }
 
 // limit describes the limit that the request exceeded, if any.
 func (e *RefusedError) limit() string {
@@ -129,7 +131,8 @@ func (e *RefusedError) Is(target error) bool {
 }
 
 // OutOfTimeError reports that the caller's context was done before a server answered. It wraps only the context's
-// error, because the other errors say nothing about the outcome of the request.
+// error, because the other errors say nothing about the outcome of the request. If the servers kept refusing the
+// request at a limit or a quota, the text begins with that.
 type OutOfTimeError struct {
 	Operation string           // the operation and its subject, such as: release "film"
 	Cause     error            // why the context ended
@@ -139,7 +142,9 @@ type OutOfTimeError struct {
 
 func (e *OutOfTimeError) Error() string {
 	text := e.Operation + ": " + e.Cause.Error()
-	switch {
+	switch limit := limitIn(e.Trouble); {
+	case limit != nil: // the servers were reached, and more time would not have helped
+		text = e.Operation + ": " + cmp.Or(limit.detail(), limit.Why()) + " (" + e.Cause.Error() + ")"
 	case len(e.Endpoints) > 0:
 		said := make([]string, len(e.Endpoints))
 		for i, endpoint := range e.Endpoints {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -56,6 +57,8 @@ type link struct {
 	retry    time.Time // when to try again after these
 	leader   uint64    // the member that must answer there, unless the link is to an endpoint
 	direct   *link     // for relaying: the link to the leader that failed, or nil
+
+	watchLinks []*watchLink
 }
 
 // newLink makes a link with a connection of its own.
@@ -85,11 +88,16 @@ func (l *link) close() error {
 	for _, s := range l.streams {
 		s.cancel(ErrClosed)
 	}
+	watchLinks := l.watchLinks
 	l.mutex.Unlock()
 	if l.kind == throughRelay {
 		return nil // the connection is that of the endpoint
 	}
-	return l.connection.Close()
+	failures := l.connection.Close()
+	for _, w := range watchLinks {
+		failures = errors.Join(failures, w.close())
+	}
+	return failures
 }
 
 // send queues a command and never blocks. If the stream breaks before the answer arrives, the session is told that the
@@ -99,7 +107,8 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	defer l.mutex.Unlock()
 	acquire, _ := sending.Command.(lockfsm.Acquire)
 	pending := pendingCall{
-		session: from, correlation: sending.Correlation, command: sending.Command, waits: acquire.Wait != lockfsm.NoWait,
+		session: from, correlation: sending.Correlation, command: sending.Command,
+		waits: acquire.Wait != lockfsm.NoWait, queued: now,
 	}
 	s := l.streamFor(pending)
 	s.calls++

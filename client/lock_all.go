@@ -113,8 +113,12 @@ func (l *Locks) fill(ctx context.Context, set *LockSet, names []string, wait tim
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(set.ctx, func() { cancel(context.Cause(set.ctx)) })()
+	roundTrips := uint8(len(names)) // after the first grant: one for each further name, and one to confirm
 	for i, more := set.progress.Next(); more; i, more = set.progress.Next() {
-		part, err := l.takePart(ctx, set, newMutex(nil, names[i], options), wait)
+		mutex := newMutex(nil, names[i], options)
+		mutex.laterRoundTrips = roundTrips
+		roundTrips--
+		part, err := l.takePart(ctx, set, mutex, wait)
 		if err != nil {
 			return err
 		}

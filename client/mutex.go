@@ -34,7 +34,8 @@ type Mutex struct {
 	inSet   bool
 	asking  atomic.Bool // a call is acquiring a seat or a shared grant
 
-	yieldsAlways, mayStepBack bool // at a limit: see limit.go
+	yieldsAlways, mayStepBack bool  // at a limit: see limit.go
+	laterRoundTrips           uint8 // that its set needs after this grant
 }
 
 // MutexOption configures a Mutex.
@@ -64,6 +65,9 @@ func (m *Mutex) Name() string { return m.name }
 // Lock waits until the lock is granted or ctx is done. When ctx is done, Lock returns the context's error immediately
 // and cancels the request in the background. The other possible errors are a *RefusedError, ErrLost, ErrUnknownOutcome
 // and ErrClosed.
+//
+// If ctx has a deadline, the request leaves the queue a few round trips before it, so that an overloaded lock is not
+// granted to callers that are about to give up. Lock still returns only at the deadline.
 func (m *Mutex) Lock(ctx context.Context) error { return m.acquire(ctx, lockfsm.Forever) }
 
 // TryLock is like Lock, but does not wait. If the lock has another holder, the error matches ErrBusy.
@@ -98,7 +102,7 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	m.session.client.checkUnit("AtLeast", m.atLeast)
 	m.session.client.checkUnit("AtMost", m.atMost)
 	for denials := (denials{}); ; {
-		if err := m.ask(ctx, wait); !isForbidden(err) || !denials.awaitRetry(ctx, m.session.client) {
+		if err := m.ask(ctx, wait); err != errAskAgain && (!isForbidden(err) || !denials.awaitRetry(ctx, m.session.client)) {
 			return err
 		}
 	}
@@ -107,7 +111,8 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 // ask makes one attempt.
 func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
 	const operation = "lock"
-	a := m.session.attempt(m, wait)
+	asked := m.serverWait(ctx, wait)
+	a := m.session.attempt(m, asked)
 	event, err := a.granted(ctx)
 	if err != nil {
 		err = m.waitError(ctx, a, wait, err)
@@ -116,6 +121,9 @@ func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
 	}
 	if a.limit != nil {
 		return a.limit
+	}
+	if refused, is := event.(session.Refused); is && refused.Result.Status == lockfsm.TimedOut && asked != wait {
+		return m.awaitDeadline(ctx)
 	}
 	if _, granted := event.(session.Granted); !granted {
 		return m.explainOptions(ctx, m.outcome(operation, event))

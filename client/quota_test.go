@@ -54,6 +54,18 @@ func TestBoundedCallsEndAtAQuotaWhileHeldLocksAreRenewed(t *testing.T) {
 	})
 }
 
+func TestAnErrorAtAQuotaBeginsWithIt(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("locks: 1")
+		c, _ := g.connect(oldSecret)
+		g.hold(c, time.Hour)
+		for _, err := range []error{c.Do(within(t), "app/a", noWork), c.DoAll(within(t), []string{"app/a"}, noWork)} {
+			require.Regexp(t, `^lock "app/a": secret:app has reached its quota \(locks: 1\)`, err.Error())
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+		}
+	})
+}
+
 func TestTheQuotaOfSessionsIsNamedAlthoughOtherCallsSucceed(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		g.limitApp("sessions: 1")

@@ -34,6 +34,7 @@ type stream struct {
 	begun   time.Time     // used by the reader only; zero once the server has answered
 	wake    chan struct{} // signals that calls are queued
 	shown   string        // the credential when the stream was opened
+	opened  time.Duration // when calls could first be sent, by the client's clock
 
 	// The link's mutex guards these.
 	calls            uint64
@@ -54,6 +55,7 @@ type pendingCall struct {
 	correlation session.Correlation
 	command     lockfsm.Command
 	waits       bool
+	queued      time.Duration // by the client's clock
 }
 
 // run serves the stream until it ends. Calls that are pending then will not be answered.
@@ -99,6 +101,7 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 		s.link.streamOpened()
 	}
 	s.allowDirectWrites(to)
+	s.opened = s.link.client.settings.clock()
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -277,6 +280,7 @@ func (s *stream) setDelivering(delivering bool) {
 
 // deliver passes replies to the sessions that wait for them.
 func (s *stream) deliver(replies []wire.Reply) error {
+	timed := false // one call of a frame is enough
 	for _, reply := range replies {
 		if err := authenticationError(reply); err != nil {
 			return err
@@ -299,24 +303,33 @@ func (s *stream) deliver(replies []wire.Reply) error {
 			return err
 		}
 		refusal, refused := reply.Answer.(server.Refusal)
-		if refusal.Denial != 0 {
-			s.deny(pending, input.(session.Refusal), refusedCommand(refusal))
-			continue
+		if c := s.link.client; !timed && !refused && !pending.waits {
+			timed = true
+			c.roundTrips.add(c.settings.clock() - max(pending.queued, s.opened))
 		}
-		if _, opens := pending.command.(lockfsm.Open); opens && refusal.Reason == server.Overloaded {
-			s.link.client.noteRefusedOpen(refusedCommand(refusal))
-		}
-		if refusal.Reason == server.Overloaded {
-			pending.session.refusedAtLimit(input.(session.Refusal))
-		} else {
-			pending.session.step(input)
-		}
-		// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.
-		if refused {
-			s.link.client.logRefusal(s.link.address, refusal)
-		}
+		s.pass(pending, input, refusal)
 	}
 	return nil
+}
+
+// pass steps a session with the reply to its call. refusal is zero if the command was executed.
+func (s *stream) pass(call pendingCall, input session.Input, refusal server.Refusal) {
+	switch {
+	case refusal.Denial != 0:
+		s.deny(call, input.(session.Refusal), refusedCommand(refusal))
+		return
+	case refusal.Reason == server.Overloaded:
+		if _, opens := call.command.(lockfsm.Open); opens {
+			s.link.client.noteRefusedOpen(refusedCommand(refusal))
+		}
+		call.session.refusedAtLimit(input.(session.Refusal))
+	default:
+		call.session.step(input)
+	}
+	// The log comes after the step, so that a caller who gives up on reading it finds the refusal in its error.
+	if refusal.Reason != 0 {
+		s.link.client.logRefusal(s.link.address, refusal)
+	}
 }
 
 // maxLatency limits the measured latency to four round trips of half a second. A server that takes longer is not

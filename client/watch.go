@@ -53,6 +53,7 @@ type watch struct {
 	call    unaryCall // chooses the servers, and the pauses between them; its subject is the prefix
 	cursor  string    // of the last event that was delivered
 	unknown int       // how often a server did not know the call, since the last event
+	skipped int       // how many endpoints past the client's guess the watch is, because they had no room for it
 	yield   func(Event, error) bool
 }
 
@@ -66,20 +67,31 @@ func (w *watch) run(ctx context.Context) error {
 		return w.call.refusal(status, 0, "")
 	}
 	for {
-		at := c.links[c.guess.Load()]
-		w.call.shown = c.settings.credential.present(at.address)
-		err := w.receive(ctx, at)
-		if err == errLoopEnded {
+		if err := w.attempt(ctx, c.links[(int(c.guess.Load())+w.skipped)%len(c.endpoints)]); err != nil {
 			return err
-		}
-		if !hasEnded(ctx) && !c.isClosing() {
-			if err := w.failed(ctx, at, err); err != nil {
-				return err
-			}
 		}
 		if err := w.call.pause(ctx); err != nil {
 			return err
 		}
+	}
+}
+
+// attempt watches at one endpoint until that fails. It returns nil if the watch goes on.
+func (w *watch) attempt(ctx context.Context, endpoint *link) error {
+	c := w.call.client
+	at, err := endpoint.addWatch()
+	if err != nil {
+		return about(w.call.operation, w.call.subject, err)
+	}
+	defer endpoint.removeWatch(at)
+	w.call.shown = c.settings.credential.present(at.address)
+	switch err := w.receive(ctx, at.link); {
+	case err == errLoopEnded:
+		return err
+	case hasEnded(ctx) || c.isClosing():
+		return nil // the pause reports that
+	default:
+		return w.failed(ctx, at.link, err)
 	}
 }
 
@@ -126,6 +138,7 @@ func (w *watch) failed(ctx context.Context, at *link, err error) error {
 	refusal, refused := answer.(server.Refusal)
 	switch {
 	case refusal.Denial != 0:
+		w.skipped = 0 // the denial moves the client's guess
 		return w.call.refused(ctx, at, refusal, wire.Address{})
 	case status.Code(err) == codes.InvalidArgument:
 		return w.call.refusal(0, server.Invalid, status.Convert(err).Message())
@@ -138,10 +151,15 @@ func (w *watch) failed(ctx context.Context, at *link, err error) error {
 		if refusal.Reason == server.NotLeader {
 			at.noteLeaderless()
 		}
-	case err == errNoAnswer && !at.busy(): // otherwise sessions notice the silence themselves
+	case err == errNoAnswer:
 		at.connections.replace()
 	}
 	c.recentErrors.add(at.address, err)
-	w.call.tryNextEndpoint(at)
+	if refusal.Reason == server.Overloaded || w.skipped > 0 { // other calls stay where they are
+		w.skipped++
+		w.call.misses++
+	} else {
+		w.call.tryNextEndpoint(at)
+	}
 	return nil
 }

@@ -167,6 +167,7 @@ func TestACommandAtAQuotaWaitsForRoomOrExitsWith75(t *testing.T) {
 				o := bounded.wait()
 				require.Equal(t, exitLater, o.code, o.errors)
 				require.Contains(t, o.errors, "has reached its quota ("+quota)
+				require.NotRegexp(t, "deadline.*quota", o.errors)
 			}
 			_, session, _ := strings.Cut(held.out, "session")
 			require.Zero(t, g.ask("revoke", "sessions", "close", strings.Fields(session)[0]).code)

@@ -1,0 +1,79 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// When more callers want a lock than it can serve, the head of its queue is always about to reach its deadline. If
+// callers left the queue only then, most grants would go to one that gives up while the grant travels. So the servers
+// are asked to end the wait a little before the deadline.
+
+const (
+	// marginRoundTrips and marginSlack make up that margin. The request and the grant take one round trip together, and
+	// the rest allows for delays.
+	marginRoundTrips = 3
+	marginSlack      = 10 * time.Millisecond
+)
+
+// serverWait returns the wait to ask the servers for, which is less than wait if the deadline of ctx comes first.
+func (m *Mutex) serverWait(ctx context.Context, wait time.Duration) time.Duration {
+	deadline, limited := ctx.Deadline()
+	if !limited || wait == lockfsm.NoWait {
+		return wait
+	}
+	left := time.Until(deadline)
+	if left <= 0 || left > lockfsm.MaxWait || wait != lockfsm.Forever && wait < left {
+		return wait
+	}
+	return left - min(m.margin(), left/4)
+}
+
+func (m *Mutex) margin() time.Duration {
+	return time.Duration(marginRoundTrips+m.laterRoundTrips)*m.session.client.roundTrips.typical() + marginSlack
+}
+
+// errAskAgain ends an attempt that has decided nothing.
+var errAskAgain = errors.New("the request has to be made again")
+
+// awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. If far more than the margin
+// is left, their clock has run ahead during a long wait, and it returns errAskAgain.
+func (m *Mutex) awaitDeadline(ctx context.Context) error {
+	if deadline, _ := ctx.Deadline(); time.Until(deadline) > 2*m.margin() {
+		return errAskAgain
+	}
+	select {
+	case <-ctx.Done():
+		return about("lock", m.name, context.Cause(ctx))
+	case <-m.session.client.closing:
+		return about("lock", m.name, ErrClosed)
+	}
+}
+
+// roundTrips has the durations of the latest commands that waited for no lock.
+type roundTrips struct {
+	median atomic.Int64
+
+	mutex  sync.Mutex
+	latest [5]time.Duration
+	count  int
+}
+
+// typical returns the lower median, which an election or a lost packet does not change. It is zero at first.
+func (r *roundTrips) typical() time.Duration { return time.Duration(r.median.Load()) }
+
+func (r *roundTrips) add(took time.Duration) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.latest[r.count%len(r.latest)] = took
+	r.count++
+	sorted, known := r.latest, min(r.count, len(r.latest))
+	slices.Sort(sorted[:known])
+	r.median.Store(int64(sorted[(known-1)/2]))
+}

@@ -1,0 +1,57 @@
+package client
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOneSlowAnswerDoesNotChangeTheRoundTrip(t *testing.T) {
+	var r roundTrips
+	for _, step := range [][2]time.Duration{{5, 5}, {900, 5}, {7, 7}, {6, 6}, {800, 7}, {700, 700}} {
+		r.add(step[0])
+		require.Equal(t, step[1], r.typical())
+	}
+}
+
+func TestAWaitGoesOnIfTheServersClockRunsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		locks := c.client().Locks(TTL(time.Hour))
+		held, err := locks.Lock(t.Context(), "a")
+		require.NoError(t, err)
+		done := make(chan error)
+		go func() { done <- locks.Do(within(t), "a", func(context.Context) error { return nil }) }()
+		c.until("it waits", waiters("a", 1))
+		c.advance(time.Minute)
+		require.NoError(t, held.Unlock(t.Context()))
+		require.NoError(t, <-done)
+	})
+}
+
+// lateContext ends when it is asked for its channel, and returns that only when the grant has arrived, too.
+type lateContext struct {
+	context.Context
+	cancel context.CancelFunc
+}
+
+func (c lateContext) Done() <-chan struct{} {
+	c.cancel()
+	synctest.Wait()
+	return c.Context.Done()
+}
+
+func TestACanceledCallerNeverGetsTheLock(t *testing.T) {
+	flowing(t, func(t *testing.T, n *heldBack) {
+		mutex := open(t, n.client()).Mutex("a")
+		for range 20 { // a select chooses at random
+			ctx, cancel := context.WithCancel(t.Context())
+			require.ErrorIs(t, mutex.Lock(lateContext{ctx, cancel}), context.Canceled)
+			synctest.Wait()
+			require.Zero(t, n.current("a"))
+		}
+	})
+}
