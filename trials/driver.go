@@ -11,10 +11,12 @@ import (
 // DriverError says that a driver has ended, is silent, or does not speak docs/reference/driver.md.
 type DriverError = driver.Error
 
-// startDriver runs a shell command, which finds the members at these addresses.
-func startDriver(command, logFile string, addresses []string) (*driver.Process, error) {
+// startDriver runs a shell command, which finds the members at these HTTP addresses. The variables are added to its
+// environment, which must not lead it to the user's own cluster.
+func startDriver(command, logFile string, addresses []string, variables ...string) (*driver.Process, error) {
 	shell := exec.Command("sh", "-c", command)
-	shell.Env = append(os.Environ(), "LOCKD_URLS=http://"+strings.Join(addresses, ",http://"))
+	shell.Env = append(os.Environ(), "LOCKD_URLS=http://"+strings.Join(addresses, ",http://"), "LOCKD_ENDPOINTS=")
+	shell.Env = append(shell.Env, variables...)
 	return driver.Start(command, shell, driver.Lockd, logFile)
 }
 

@@ -25,6 +25,8 @@ func TestDrivers(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { t.Run("under faults", func(t *testing.T) { testDriverUnderFaults(t, trial) }) })
+	running.Go(func() { t.Run("scenarios", func(t *testing.T) { testScenarios(t, s) }) })
+	running.Go(func() { t.Run("without callers", func(t *testing.T) { testDriverWithoutCallers(t, s) }) })
 	for _, c := range []struct{ flaws, trials, broken string }{
 		{"none", "", ""},
 		{"from-answer no-timeout", "half a lease", ruleDeadline},

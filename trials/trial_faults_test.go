@@ -25,6 +25,10 @@ func TestMain(m *testing.M) {
 		runFakeDriver()
 		return
 	}
+	if rewrite := os.Getenv(rewriteVariable); rewrite != "" {
+		rewriteAnswers(rewrite)
+		return
+	}
 	os.Exit(m.Run())
 }
 

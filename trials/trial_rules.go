@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/internal/harness/driver"
+	"lockd/lockfsm"
 )
 
 // The rules of docs/reference/clients.md that can be seen from outside.
@@ -19,24 +20,36 @@ const (
 	ruleBusy     = "the answer BUSY (tell your caller)"
 )
 
-// ruleTrial brings a client into the one situation that a rule is for.
+// ruleTrial brings a client into the one situation that a rule or a scenario is for.
 type ruleTrial struct {
 	name, rule string
 	run        func(*ruleRun)
+	needs      trialNeeds
 }
 
+// trialNeeds is what a trial needs of the driver, the servers and the machine.
+type trialNeeds struct {
+	http    bool            // it reads the client's calls, or changes their answers
+	knows   []string        // what the driver must know
+	version lockfsm.Version // the minimum cluster version
+	quota   string          // of the client's identity, as in a rules file
+	alone   bool            // it measures, so no other trial runs beside it
+}
+
+var overHTTP = trialNeeds{http: true}
+
 var ruleTrials = []ruleTrial{
-	{"a renewal is answered half a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 2) }},
+	{"a renewal is answered half a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 2) }, overHTTP},
 	// A client that keeps rule 6 has hung up after half a lease, however it counts.
-	{"a renewal is answered a sixth of a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 6) }},
-	{"HELD arrives after the loss", ruleLost, (*ruleRun).heldAfterLoss},
-	{"stopped past its lease", ruleClock, (*ruleRun).stoppedPastLease},
-	{"busy for longer than the TTL", ruleRenew, (*ruleRun).busyCaller},
-	{"the first member is dead", ruleNext, func(r *ruleRun) { r.badFirstMember(breakConnection) }},
-	{"the first member is silent", ruleNext, func(r *ruleRun) { r.badFirstMember(neverAnswer) }},
-	{"another client has the lock", ruleBusy, (*ruleRun).busyLock},
-	{"unlock frees the lock", ruleUnhold, (*ruleRun).unlockFrees},
-	{"tokens above 2^53", ruleNumbers, (*ruleRun).largeToken},
+	{"a renewal is answered a sixth of a lease late", ruleDeadline, func(r *ruleRun) { r.lateRenewal(r.ttl / 6) }, overHTTP},
+	{"HELD arrives after the loss", ruleLost, (*ruleRun).heldAfterLoss, overHTTP},
+	{"stopped past its lease", ruleClock, (*ruleRun).stoppedPastLease, trialNeeds{}},
+	{"busy for longer than the TTL", ruleRenew, (*ruleRun).busyCaller, trialNeeds{}},
+	{"the first member is dead", ruleNext, func(r *ruleRun) { r.badFirstMember(breakConnection) }, overHTTP},
+	{"the first member is silent", ruleNext, func(r *ruleRun) { r.badFirstMember(neverAnswer) }, overHTTP},
+	{"another client has the lock", ruleBusy, (*ruleRun).busyLock, trialNeeds{}},
+	{"unlock frees the lock", ruleUnhold, (*ruleRun).unlockFrees, trialNeeds{}},
+	{"tokens above 2^53", ruleNumbers, (*ruleRun).largeToken, overHTTP},
 }
 
 func breakConnection(holdCall) holdAnswer { return holdAnswer{} }
@@ -101,6 +114,7 @@ func (r *ruleRun) heldAfterLoss() {
 func (r *ruleRun) stoppedPastLease() {
 	r.lock()
 	r.intercept(func(_ int, call holdCall) holdAnswer { return neverAnswer(call) })
+	r.network.silenceAll()
 	r.need(r.driver.Suspend(), "the driver was not seen to stop")
 	r.takeOver()
 	r.driver.Send(driver.Held)

@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,69 +26,127 @@ type RuleResult struct {
 	Broken  string // the rule of docs/reference/clients.md; empty: the problem is that the trial shows nothing
 }
 
-// ClientRules tries a client against the rules of docs/reference/clients.md, each in a situation made for it. The shell
-// command starts a driver. The error is a *DriverError if that does not keep to docs/reference/driver.md.
+// ClientRules tries a client against the rules and the scenarios of docs/reference/clients.md, each in a situation made
+// for it. Those that the driver or the servers can't take part in have no result. The shell command starts a driver.
+// The error is a *DriverError if that does not keep to docs/reference/driver.md.
 func (s Setup) ClientRules(ctx context.Context, command string) ([]RuleResult, error) {
-	return s.runRuleTrials(ctx, command, ruleTrials)
+	return s.runRuleTrials(ctx, command, slices.Concat(ruleTrials, scenarioTrials()))
 }
 
 func (s Setup) runRuleTrials(ctx context.Context, command string, trials []ruleTrial) ([]RuleResult, error) {
-	c, err := s.startWithLargeTokens(ctx)
+	m, err := s.startRuleMember(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	defer c.Stop()
-	if err := c.awaitHold(ctx); err != nil {
+	defer m.stop()
+	t := ruleTable{setup: s, command: command, member: m, options: driver.OptionsOf(ctx)}
+	if t.knows, err = t.askWhatItKnows(ctx); err != nil {
 		return nil, err
 	}
-	rivals, err := client.New(c.Endpoints())
+	return t.decideAll(ctx, t.choose(trials))
+}
+
+// ruleTable is what the trials of one driver share.
+type ruleTable struct {
+	setup   Setup
+	command string
+	knows   []string
+	member  *ruleMember
+	options driver.Options
+}
+
+func (t *ruleTable) askWhatItKnows(ctx context.Context) ([]string, error) {
+	n := t.member.node
+	p, err := startDriver(t.command, filepath.Join(t.member.folder, "driver.log"), []string{n.HTTP}, "LOCKD_ENDPOINTS="+n.Client)
 	if err != nil {
 		return nil, err
 	}
-	defer rivals.Close() //nolint:errcheck // the cluster ends, too
-	session, err := rivals.NewSession(ctx, time.Minute)
-	if err != nil {
-		return nil, err
+	defer p.Kill()
+	a, err := p.Ask(ctx, driver.Held, driver.Timeout)
+	return a.Knows, err
+}
+
+// choose returns the trials that are asked for and can run, and reports those that can't.
+func (t *ruleTable) choose(trials []ruleTrial) (chosen []ruleTrial) {
+	for _, trial := range trials {
+		if only := t.options.Only; only != nil && !only.MatchString(trial.name) {
+			continue
+		}
+		if reason := t.whyNot(trial.needs); reason != "" {
+			t.options.NotRun(trial.name, reason)
+			continue
+		}
+		chosen = append(chosen, trial)
 	}
+	return chosen
+}
+
+// whyNot returns why a trial with these needs can't run, or "" if it can.
+func (t *ruleTable) whyNot(needs trialNeeds) string {
+	for _, word := range needs.knows {
+		if !slices.Contains(t.knows, word) {
+			return fmt.Sprintf("the driver does not know %q", word)
+		}
+	}
+	switch {
+	case needs.http && slices.Contains(t.knows, driver.KnowsGRPC):
+		return "it applies only to clients that use HTTP"
+	case needs.version > t.member.version:
+		return fmt.Sprintf("it needs servers with cluster version %d", needs.version)
+	}
+	return ""
+}
+
+// decideAll runs the trials in their order, as many at once as their shares of the machine allow.
+func (t *ruleTable) decideAll(ctx context.Context, trials []ruleTrial) ([]RuleResult, error) {
 	results, failures := make([]RuleResult, len(trials)), make([]error, len(trials))
 	var running sync.WaitGroup
-	done := s.countProgress(len(trials), "rules tried")
-	for i, t := range trials {
+	machine := make(chan struct{}, machineShares)
+	done := t.setup.countProgress(len(trials), "rules tried")
+	for i, trial := range trials {
+		for range trial.shares() {
+			machine <- struct{}{}
+		}
 		running.Go(func() {
-			defer done()
-			results[i], failures[i] = t.decide(ctx, c, command, session, fmt.Sprint("trial-", i+1))
+			results[i], failures[i] = t.decide(ctx, trial, fmt.Sprint("trial-", i+1))
+			done()
+			for range trial.shares() {
+				<-machine
+			}
 		})
 	}
 	running.Wait()
 	return results, cmp.Or(failures...)
 }
 
-// startWithLargeTokens starts a single member, so that no election disturbs a trial.
-func (s Setup) startWithLargeTokens(ctx context.Context) (*Cluster, error) {
-	folder, err := os.MkdirTemp(s.Folder, "rules-")
-	if err != nil {
-		return nil, err
+// machineShares lets all rules run at once, since they mostly wait for leases, and four scenarios.
+const machineShares = 12
+
+func (t ruleTrial) shares() int {
+	switch {
+	case t.needs.alone:
+		return machineShares
+	case t.isScenario():
+		return machineShares / 4
 	}
-	c, err := newCluster(s.Binary, folder, 1, "--above", fmt.Sprint(uint64(1)<<60))
-	if err != nil {
-		return nil, err
-	}
-	return c, c.start(ctx)
+	return 1
 }
 
+func (t ruleTrial) isScenario() bool { return slices.Contains(t.needs.knows, driver.KnowsCallers) }
+
 // decide runs the trial until its result is certain, or no longer TTL is left. The ID names its locks and its log.
-func (t ruleTrial) decide(ctx context.Context, c *Cluster, command string, rival *client.Session, id string) (RuleResult, error) {
+func (t *ruleTable) decide(ctx context.Context, trial ruleTrial, id string) (RuleResult, error) {
 	var f *ruleError
 	for _, ttl := range ruleTTLs {
-		r := &ruleRun{trial: t, ttl: ttl, rival: rival.Mutex(fmt.Sprint(id, "/", ttl))}
-		if err := r.run(ctx, c.Node(1), command, filepath.Join(c.folder, id+".log")); !errors.As(err, &f) {
-			return RuleResult{Name: t.name}, err
+		r := &ruleRun{table: t, trial: trial, ttl: ttl, member: t.member, log: filepath.Join(t.member.folder, id+".log")}
+		if err := r.run(ctx, fmt.Sprint(id, "/", ttl)); !errors.As(err, &f) {
+			return RuleResult{Name: trial.name}, err
 		}
 		if f.certain {
 			break
 		}
 	}
-	return RuleResult{t.name, f.problem, f.rule}, nil
+	return RuleResult{trial.name, f.problem, f.rule}, nil
 }
 
 // ruleError ends a ruleRun that has not passed.
@@ -101,42 +160,67 @@ func (e *ruleError) Error() string { return e.problem }
 // ruleRun is one run of a ruleTrial, with a driver of its own. The first problem ends ctx, as its cause. All later
 // steps then return at once and count for nothing, so a trial need not check for errors.
 type ruleRun struct {
-	trial  ruleTrial
-	ttl    time.Duration
-	rival  *client.Mutex // the same lock, for another client
-	driver *driver.Process
-	ctx    context.Context
-	end    context.CancelCauseFunc
+	table   *ruleTable
+	trial   ruleTrial
+	ttl     time.Duration
+	member  *ruleMember
+	network *ruleNetwork
+	rival   *client.Mutex // the same lock, for another client
+	driver  *driver.Process
+	log     string
+	ctx     context.Context
+	end     context.CancelCauseFunc
 
 	interceptor atomic.Pointer[func(member int, call holdCall) holdAnswer]
 	told        sync.Map // the tickets and tokens in the member's answers
 	granted     sync.Map // the tokens alone
+
+	started  []time.Duration  // when each caller was started, on the monotonic clock
+	outcomes []driver.Outcome // of the callers, in the order in which their waits have ended
 }
 
-// run shows the node to the driver as three members.
-func (r *ruleRun) run(ctx context.Context, n *Node, command, log string) (err error) {
+// run shows one member to the driver as three. The trial's lock has this name.
+func (r *ruleRun) run(ctx context.Context, name string) (err error) {
 	r.ctx, r.end = context.WithCancelCause(ctx)
 	defer r.end(nil)
-	r.intercept(func(_ int, call holdCall) holdAnswer { return call.forward() })
-	var addresses []string
-	for member := 1; member <= 3; member++ {
-		p, err := newHoldProxy(n.HTTP, func(call holdCall) holdAnswer { return r.serve(member, call) })
-		if err != nil {
+	if quota := r.trial.needs.quota; quota != "" {
+		if r.member, err = r.table.setup.startRuleMember(ctx, quota); err != nil {
 			return err
 		}
-		defer p.close()
-		addresses = append(addresses, p.address)
+		defer r.member.stop()
 	}
-	if r.driver, err = startDriver(command, log, addresses); err != nil {
+	r.rival = r.member.session.Mutex(name)
+	if r.network, err = newRuleNetwork(r.member.node); err != nil {
+		return err
+	}
+	defer r.network.close()
+	if !r.trial.isScenario() {
+		r.intercept(func(_ int, call holdCall) holdAnswer { return call.forward() })
+		if err := r.network.readCalls(r.member.node, r.serve); err != nil {
+			return err
+		}
+	}
+	if err := r.startDriver(); err != nil {
 		return err
 	}
 	defer r.driver.Kill()
-	if _, err := r.driver.Ask(ctx, driver.Held, driver.Timeout); err != nil {
-		return err
-	}
 	r.trial.run(r)
 	return context.Cause(r.ctx)
 }
+
+// startDriver returns when the driver answers.
+func (r *ruleRun) startDriver() (err error) {
+	variables := append(r.member.variables(), "LOCKD_ENDPOINTS="+strings.Join(r.network.grpc, ","))
+	if r.driver, err = startDriver(r.table.command, r.log, r.network.http, variables...); err != nil {
+		return err
+	}
+	if _, err = r.driver.Ask(r.ctx, driver.Held, driver.Timeout); err != nil {
+		r.driver.Kill()
+	}
+	return err
+}
+
+func (r *ruleRun) knows(word string) bool { return slices.Contains(r.table.knows, word) }
 
 // intercept says what becomes of the calls from now on.
 func (r *ruleRun) intercept(f func(member int, call holdCall) holdAnswer) { r.interceptor.Store(&f) }
@@ -167,9 +251,9 @@ func (r *ruleRun) checkToken(token uint64) {
 }
 
 // must states what a right client does on any machine.
-func (r *ruleRun) must(holds bool, problem string) {
+func (r *ruleRun) must(holds bool, problem string, args ...any) {
 	if !holds {
-		r.end(&ruleError{r.trial.rule, problem, true})
+		r.end(&ruleError{r.trial.rule, fmt.Sprintf(problem, args...), true})
 	}
 }
 
@@ -196,7 +280,7 @@ func (r *ruleRun) ask(request driver.Request) driver.Answer {
 }
 
 func (r *ruleRun) receive(request driver.Request) driver.Answer {
-	a, err := r.driver.Receive(r.ctx, request, driver.Timeout+2*r.ttl)
+	a, err := r.driver.Receive(r.ctx, request, driver.Timeout+3*r.ttl)
 	if err != nil {
 		r.end(fmt.Errorf("in the trial %q, of %s: %w", r.trial.name, r.trial.rule, err))
 	}
@@ -209,7 +293,9 @@ func (r *ruleRun) held() bool { return r.ask(driver.Held).IsHeld() }
 func (r *ruleRun) lock() {
 	a := r.ask(driver.Lock(r.rival.Name(), r.ttl, true))
 	r.need(a.Token != 0, "the client did not get a free lock (error %q)", a.Error)
-	r.checkToken(a.Token)
+	if !r.trial.isScenario() && !r.knows(driver.KnowsGRPC) {
+		r.checkToken(a.Token)
+	}
 }
 
 // awaitRenewal waits for the time that an interceptor sends when it has seen a renewal.

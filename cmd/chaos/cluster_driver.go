@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/driver"
 	"lockd/trials"
 )
 
@@ -19,17 +21,24 @@ const clientFlagHelp = "test the client that this shell `command` drives (docs/r
 const driverMembers, driverClients = 3, 6
 
 func (t *trialFlags) rules() *cobra.Command {
-	var driver string
-	command := t.trial("rules", "Try a client in any language against the rules of docs/reference/clients.md", func(ctx context.Context, s trials.Setup) error {
-		code, err := tryRules(ctx, stdout(), s, driver)
+	var client, only string
+	var names *regexp.Regexp
+	command := t.trial("rules", "Try a client in any language against the rules and scenarios of docs/reference/clients.md", func(ctx context.Context, s trials.Setup) error {
+		code, err := tryRules(ctx, stdout(), s, client, names)
 		if err != nil {
 			return err
 		}
 		return exitWith(code)
 	})
 	command.Example = `chaos cluster rules --client "python3 clients/python/driver.py"`
-	command.PreRunE = func(*cobra.Command, []string) error { return checkDriver(driver, 1) }
-	command.Flags().StringVar(&driver, "client", "", clientFlagHelp)
+	command.PreRunE = func(*cobra.Command, []string) (err error) {
+		if names, err = regexp.Compile(only); err != nil {
+			return fmt.Errorf("--only: %w", err)
+		}
+		return checkDriver(client, 1)
+	}
+	command.Flags().StringVar(&client, "client", "", clientFlagHelp)
+	command.Flags().StringVar(&only, "only", "", "try only the rules and scenarios whose names match this `regexp` (default: all)")
 	return command
 }
 
@@ -43,11 +52,23 @@ func checkDriver(command string, clients int) error {
 	return nil
 }
 
-// tryRules prints a line for each trial of the rules, and returns the exit code.
-func tryRules(ctx context.Context, out io.Writer, s trials.Setup, driver string) (int, error) {
-	results, err := s.ClientRules(ctx, driver)
+// tryRules prints a line for each rule and scenario, or for those with these names, and returns the exit code.
+func tryRules(ctx context.Context, out io.Writer, s trials.Setup, client string, only *regexp.Regexp) (int, error) {
+	notRun := 0
+	results, err := s.ClientRules(driver.WithOptions(ctx, driver.Options{
+		Only:     only,
+		Measured: func(name, figures string) { fmt.Fprintf(out, "measured: %s: %s\n", name, figures) },
+		NotRun: func(name, reason string) {
+			fmt.Fprintf(out, "not run: %s: %s\n", name, reason)
+			notRun++
+		},
+	}), client)
 	if err != nil {
 		return 0, err
+	}
+	if len(results) == 0 {
+		verdict.explain("no rule or scenario was run")
+		return campaign.ExitUnknown, nil
 	}
 	var codes []int
 	for _, r := range results {
@@ -63,7 +84,7 @@ func tryRules(ctx context.Context, out io.Writer, s trials.Setup, driver string)
 			codes = append(codes, campaign.ExitPass)
 		}
 	}
-	verdict.explain("%d of %s passed", countOf(codes, campaign.ExitPass), counted(len(codes), "rule"))
+	verdict.explain("%d of %s passed, %d not run", countOf(codes, campaign.ExitPass), counted(len(codes), "rule"), notRun)
 	return campaign.WorstExit(codes), nil
 }
 

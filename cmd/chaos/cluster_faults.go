@@ -134,7 +134,7 @@ func (t *faultTrial) carryOut(ctx context.Context, s schedule.Schedule, setup tr
 	out := messagesBeside(stdout(), t.save, t.history, t.html)
 	rules := campaign.ExitPass
 	if t.driver != "" {
-		if rules, err = tryRules(ctx, out, setup, t.driver); err != nil {
+		if rules, err = tryRules(ctx, out, setup, t.driver, nil); err != nil {
 			return err
 		}
 	}

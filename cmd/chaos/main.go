@@ -18,7 +18,7 @@
 // docs/reference/chaos.md lists its flags and exit codes.
 package main
 
-//go:generate go test -run ^TestReference -update
+//go:generate go test . ../../trials -run ^TestReference -update
 
 import (
 	"errors"

@@ -17,6 +17,9 @@ import (
 // Timeout is how long a driver may take for an answer.
 const Timeout = 30 * time.Second
 
+// maxLine has room for the outcomes of thousands of callers.
+const maxLine = 16 << 20
+
 // Error says that a driver has ended, is silent, or does not speak docs/reference/driver.md.
 type Error struct {
 	Command string
@@ -37,7 +40,7 @@ type Process struct {
 	name     string
 	dialect  Dialect
 	answered bool
-	input    io.Writer
+	input    io.WriteCloser
 	lines    chan []byte // closed at the end of its output
 	excess   []byte      // a line that was not asked for; valid when lines is closed
 }
@@ -60,7 +63,9 @@ func Start(name string, command *exec.Cmd, dialect Dialect, logFile string) (p *
 func (p *Process) listen(answers io.ReadCloser) {
 	defer close(p.lines)
 	defer answers.Close() //nolint:errcheck // it was only read
-	for lines := bufio.NewScanner(answers); lines.Scan(); {
+	lines := bufio.NewScanner(answers)
+	lines.Buffer(nil, maxLine)
+	for lines.Scan() {
 		line := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))
 		if len(line) == 0 {
 			continue
@@ -82,6 +87,9 @@ func (p *Process) Ask(ctx context.Context, r Request, timeout time.Duration) (An
 
 // Send sends a request. If the driver has ended, Receive says how.
 func (p *Process) Send(r Request) { _ = json.NewEncoder(p.input).Encode(r) }
+
+// EndInput tells the driver to exit.
+func (p *Process) EndInput() { _ = p.input.Close() }
 
 // Receive waits for the answer to a request. Time in which the driver is stopped does not count. The error is an
 // *Error, or the cause of ctx.

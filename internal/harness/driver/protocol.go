@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,6 +21,12 @@ type Request struct {
 	TTLMs  int64    `json:"ttl_ms,omitempty"`
 	Wait   *bool    `json:"wait,omitempty"`
 	BusyMs int64    `json:"busy_ms,omitempty"`
+
+	Count      int   `json:"count,omitempty"`
+	WaitMs     int64 `json:"wait_ms,omitempty"`
+	DeadlineMs int64 `json:"deadline_ms,omitempty"`
+	WorkMs     int64 `json:"work_ms,omitempty"`
+	Caller     int   `json:"caller,omitempty"`
 }
 
 // The requests without arguments.
@@ -41,6 +49,8 @@ type Answer struct {
 	Busy   bool              `json:"busy,omitempty"`
 	Held   *bool             `json:"held,omitempty"`
 	Error  string            `json:"error,omitempty"`
+
+	Outcomes []Outcome `json:"outcomes,omitempty"`
 }
 
 // IsHeld reports whether the answer says that the lock is held.
@@ -62,7 +72,7 @@ func (d Dialect) parse(r Request, line []byte) (a Answer, mistake string) {
 		return a, "an answer is one JSON object on one line, and all other output belongs on standard error"
 	}
 	err := json.Unmarshal(line, &a)
-	if wrong, is := errors.AsType[*json.UnmarshalTypeError](err); is && wrong.Field != "token" {
+	if wrong, is := errors.AsType[*json.UnmarshalTypeError](err); is && !strings.HasSuffix(wrong.Field, "token") {
 		return a, fmt.Sprintf("%q must be of type %v", wrong.Field, wrong.Type)
 	}
 	if err != nil {
@@ -83,6 +93,8 @@ func (d Dialect) missing(r Request, a Answer) string {
 		return `it needs "held", as true or false`
 	case r.Op == "use" && a.Token == 0 && d == Lockd:
 		return `it needs the "token"`
+	case slices.ContainsFunc(a.Outcomes, Outcome.isIncomplete):
+		return `each outcome needs its "caller", and a "token" above 0, "busy", "cancelled" or an "error" with a text`
 	}
 	return ""
 }

@@ -1,0 +1,101 @@
+package trials
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"lockd/client"
+	"lockd/lockfsm"
+)
+
+// ruleMember is a cluster of one member, so that no election disturbs a trial, and the driver's rival: an independent
+// client, which reaches the member directly.
+type ruleMember struct {
+	node       *Node
+	folder     string
+	version    lockfsm.Version
+	credential string // the file of the one identity, which the driver and the rival share; empty: no access rules
+	rivals     *client.Client
+	session    *client.Session
+}
+
+// startRuleMember starts a member whose tokens are above 2^60. With a quota, it has access rules.
+func (s Setup) startRuleMember(ctx context.Context, quota string) (m *ruleMember, err error) {
+	m = &ruleMember{}
+	if m.folder, err = os.MkdirTemp(s.Folder, "rules-"); err != nil {
+		return nil, err
+	}
+	c, err := newCluster(s.Binary, m.folder, 1, "--above", fmt.Sprint(uint64(1)<<60))
+	if err != nil {
+		return nil, err
+	}
+	m.node = c.Node(1)
+	var options []client.Option
+	if quota != "" {
+		if err := m.writeAccessRules(quota); err != nil {
+			return nil, err
+		}
+		options = append(options, client.WithCredentialFile(m.credential))
+	}
+	if m.rivals, err = client.New(c.Endpoints(), options...); err != nil {
+		return nil, err
+	}
+	if err = c.start(ctx); err == nil {
+		err = m.awaitVersion(ctx)
+	}
+	if err == nil {
+		m.session, err = m.rivals.NewSession(ctx, time.Minute)
+	}
+	if err != nil {
+		m.stop()
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *ruleMember) writeAccessRules(quota string) error {
+	const text = `secrets: [{name: team, sha256: %x}]
+rules: [{identities: ["secret:team"], rights: [lock, see], prefixes: [""]}]
+quotas: [{identities: ["secret:team"], %s}]
+`
+	secret, rules := []byte(rand.Text()+rand.Text()), filepath.Join(m.folder, "rules.yaml")
+	m.credential = filepath.Join(m.folder, "secret")
+	m.node.addFlags("--access-rules", rules)
+	return errors.Join(
+		os.WriteFile(m.credential, secret, 0o600),
+		os.WriteFile(rules, fmt.Appendf(nil, text, sha256.Sum256(secret), quota), 0o600))
+}
+
+// awaitVersion waits until the latest cluster version that the member supports is in force.
+func (m *ruleMember) awaitVersion(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, healTimeout)
+	defer cancel()
+	for ; ; sleep(ctx, 20*time.Millisecond) {
+		seen, err := m.rivals.Status(ctx, m.node.Client)
+		if err != nil {
+			return fmt.Errorf("waiting for the cluster version: %w", err)
+		}
+		if m.version = seen.Version; m.version == seen.Supports {
+			return nil
+		}
+	}
+}
+
+// variables returns what a driver needs in its environment, besides addresses.
+func (m *ruleMember) variables() []string {
+	if m.credential == "" {
+		return nil
+	}
+	return []string{"LOCKD_CREDENTIAL_FILE=" + m.credential}
+}
+
+func (m *ruleMember) stop() {
+	_ = m.rivals.Close() // the member is killed, too
+	m.node.Kill()
+}

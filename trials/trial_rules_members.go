@@ -1,0 +1,61 @@
+package trials
+
+import (
+	"time"
+
+	"lockd/internal/harness/driver"
+)
+
+// silenceBound is how soon a lone waiter leaves a silent member on a local network.
+const silenceBound = 5 * time.Second
+
+func (r *ruleRun) deadMember() {
+	r.queue(4, driver.Call{})
+	r.network.inUse().kill()
+	r.keepPlaces(r.ttl/4, r.ttl)
+}
+
+// farMember waits for longer than a client takes to leave a silent member.
+func (r *ruleRun) farMember() {
+	const roundTrip = 1200 * time.Millisecond
+	r.queue(2, driver.Call{})
+	r.network.setRoundTrip(roundTrip)
+	r.keepPlaces(silenceBound, 5*roundTrip+r.ttl)
+}
+
+// keepPlaces states that after a pause the waiters are still ahead of the rival, which queues behind them.
+func (r *ruleRun) keepPlaces(pause, limit time.Duration) {
+	token := r.queueRival()
+	sleep(r.ctx, pause)
+	r.release()
+	r.allServed(limit)
+	r.inOrder()
+	rival := <-token
+	for _, o := range r.outcomes {
+		r.should(o.Token < rival, "caller %d lost its place to another client", o.Caller)
+	}
+}
+
+// grantAtSilentMember has the lock granted to a waiter whose member has just fallen silent.
+func (r *ruleRun) grantAtSilentMember() {
+	r.queue(1, driver.Call{})
+	sleep(r.ctx, r.ttl/10) // the client hears that it is queued
+	r.network.inUse().silence()
+	r.release()
+}
+
+func (r *ruleRun) silentMember() {
+	r.grantAtSilentMember()
+	silenced := monotonic()
+	r.served(1, silenceBound)
+	if r.ctx.Err() == nil {
+		r.measured("served after %v", (monotonic() - silenced).Round(10*time.Millisecond))
+	}
+}
+
+func (r *ruleRun) silentMemberFoundOut() {
+	r.grantAtSilentMember()
+	r.start(1, driver.Call{Name: r.otherName(1)})
+	r.served(2, silenceBound+r.ttl)
+	r.served(1, r.soon())
+}

@@ -1,0 +1,70 @@
+package trials
+
+import (
+	"time"
+
+	"lockd/internal/harness/driver"
+)
+
+// bursts has calls arrive at all stages of those before them, with what earlier bursts have left in the client.
+func (r *ruleRun) bursts() {
+	for burst := range 12 {
+		for _, count := range []int{1, 3, 1, 3} {
+			r.startInOrder(count, driver.Call{Work: time.Millisecond})
+			sleep(r.ctx, time.Duration(burst%4)*time.Millisecond)
+		}
+		r.allServed(r.ttl)
+		r.inOrder()
+	}
+}
+
+// slowFirstRequest tries a new client, and then one that has connections and may have a ticket in store.
+func (r *ruleRun) slowFirstRequest() {
+	const delay = 300 * time.Millisecond // no member counts as silent after that
+	for range 3 {
+		r.network.delayNextRequest(delay)
+		r.start(1, driver.Call{})
+		r.need(r.within(r.ttl, func() bool { return r.network.nextDelay.Load() == 0 }), "the client sent nothing")
+		sleep(r.ctx, delay/10)
+		r.startInOrder(4, driver.Call{})
+		r.allServed(r.ttl)
+		r.inOrder()
+		r.need(r.within(r.ttl, func() bool { return r.holder(r.rival.Name()).Token == 0 }), "the lock was not released")
+	}
+}
+
+func (r *ruleRun) burstAtFarMember() {
+	const count, roundTrips = 40, 12
+	roundTrip := r.ttl / 20
+	r.warmUp()
+	r.takeOver()
+	r.network.setRoundTrip(roundTrip)
+	r.start(count, driver.Call{})
+	queued := r.hasWaiters(count, roundTrips*roundTrip)
+	r.should(queued, "%d of %d callers were queued after %d round trips", r.holder(r.rival.Name()).Waiters, count, roundTrips)
+}
+
+func (r *ruleRun) rivalBetweenCallers() {
+	r.queue(1, driver.Call{})
+	token := r.queueRival()
+	r.start(1, driver.Call{})
+	r.should(r.hasWaiters(3, r.ttl), "the second caller got no place of its own")
+	r.start(1, driver.Call{Name: r.otherName(1)})
+	r.served(3, r.soon())
+	r.release()
+	first, second := r.served(1, r.soon()), r.served(2, r.soon())
+	rival := <-token
+	r.must(first.Token < rival && rival < second.Token, "the tokens were %d, %d and %d", first.Token, rival, second.Token)
+}
+
+// manyCallers has more callers than fit into one call, or than a client gives places. Threads start in no known order.
+func (r *ruleRun) manyCallers() {
+	r.takeOver()
+	r.start(1100, driver.Call{})
+	r.need(r.within(5*r.ttl, func() bool { return r.holder(r.rival.Name()).Waiters > 0 }), "no caller joined the queue")
+	r.release()
+	r.allServed(15 * r.ttl)
+	if r.knows(driver.KnowsLoop) {
+		r.inOrder()
+	}
+}

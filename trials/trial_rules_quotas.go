@@ -1,0 +1,59 @@
+package trials
+
+import (
+	"regexp"
+	"strings"
+
+	"lockd/internal/harness/driver"
+)
+
+// backlog has more callers than the quota has sessions or waiters, and fewer names than half of it. They come one by
+// one, so that a client which only reacts to refusals fills the quota.
+func (r *ruleRun) backlog() {
+	const names, depth, free, taken = 20, 6, 15, 10
+	for i := range names + taken {
+		r.holdOther(i)
+	}
+	for i := range names * depth {
+		r.start(1, driver.Call{Name: r.otherName(i % names), TTL: r.ttl})
+		sleep(r.ctx, r.ttl/200)
+	}
+	sleep(r.ctx, r.ttl) // it may have to give places back
+	r.should(len(r.collect()) == 0, "a wait of the backlog has ended: %v", r.outcomes)
+
+	other := &ruleRun{
+		table: r.table, trial: r.trial, ttl: r.ttl, member: r.member, network: r.network, rival: r.rival, log: r.log,
+		ctx: r.ctx, end: r.end,
+	}
+	if err := other.startDriver(); err != nil {
+		r.end(err)
+		return
+	}
+	defer other.driver.Kill()
+	for i := range free {
+		other.start(1, driver.Call{Name: r.otherName(names + taken + i), Work: longTTL})
+	}
+	other.allServed(r.ttl)
+	for i := range taken {
+		name := r.otherName(names + i)
+		other.start(1, driver.Call{Name: name})
+		queued := r.within(r.soon(), func() bool { return r.holder(name).Waiters == 1 })
+		r.should(queued, "the other process got %d of %d places in queues", i, taken)
+	}
+}
+
+// otherCause matches what an error may not say before it names the quota.
+var otherCause = regexp.MustCompile(`(?i)deadline|time|within|no (member|server)|answer|cancel|busy|[0-9] ?m?s\b`)
+
+// errorAtQuota finds the team's only session taken by the rival.
+func (r *ruleRun) errorAtQuota() {
+	within := withLimit
+	if r.knows(driver.KnowsContext) {
+		within = withDeadline
+	}
+	r.start(1, within(r.ttl/2))
+	o := r.outcome(1, 2*r.ttl)
+	before, _, named := strings.Cut(strings.ReplaceAll(o.Error, r.rival.Name(), ""), "has reached its quota")
+	r.should(named, "%v, which does not name the quota", o)
+	r.must(!otherCause.MatchString(before), "%v, which does not begin with the quota", o)
+}

@@ -1,0 +1,142 @@
+package trials
+
+import (
+	"slices"
+	"time"
+
+	"lockd/internal/harness/driver"
+	"lockd/lockfsm"
+)
+
+// scenario is a situation of the callers in one process, and the outcome that they may expect of any client.
+type scenario struct {
+	situation, outcome string
+	run                func(*ruleRun)
+	needs              trialNeeds
+}
+
+// scenarios is what a caller may expect. The table in docs/reference/clients.md is generated from it.
+var scenarios = []scenario{
+	{"order: bursts of calls for one lock",
+		"the callers get the lock in the order of their calls",
+		(*ruleRun).bursts, callers},
+	{"order: the first request is slow",
+		"no later caller overtakes it",
+		(*ruleRun).slowFirstRequest, callers},
+	{"order: 40 calls at once to a far member",
+		"all are queued within 12 round trips",
+		(*ruleRun).burstAtFarMember, callers},
+	{"order: another process asks between two callers",
+		"it is served between them, and a call for another lock waits for none of them",
+		(*ruleRun).rivalBetweenCallers, callers},
+
+	{"limit: the lock stays taken",
+		"the caller gets Busy at its limit and not before, and leaves the queue",
+		(*ruleRun).limitEnds, callers},
+	{"limit: the lock is freed shortly before it",
+		"the caller gets the lock",
+		func(r *ruleRun) { r.freedShortlyBefore(withLimit) }, callers},
+	{"limit: it ends on the way to a far member",
+		"a free lock is never Busy",
+		(*ruleRun).freeLockAtFarMember, callers},
+	{"limit: all members fall silent",
+		"the wait ends with an error, and a free lock is not Busy",
+		(*ruleRun).freeLockAtSilentMembers, callers},
+
+	{"deadline: the lock stays taken",
+		"the wait ends at the deadline and not before, and the caller leaves the queue",
+		(*ruleRun).deadlineEnds, cancellable},
+	{"deadline: the lock is freed shortly before it",
+		"the caller gets the lock",
+		func(r *ruleRun) { r.freedShortlyBefore(withDeadline) }, cancellable},
+	{"cancel: the first of three waiters",
+		"it leaves the queue, and the others are served in order",
+		(*ruleRun).cancelWaiter, cancellable},
+	{"cancel: requests are on their way",
+		"no place is left behind",
+		(*ruleRun).cancelRequests, cancellable},
+	{"cancel: the grant is on its way",
+		"the caller never gets the lock, and the next one does at once",
+		(*ruleRun).cancelGrant, cancellable},
+
+	{"close: the client has waiters",
+		"their waits end with an error, and they leave the queue",
+		(*ruleRun).closeWithWaiters, callers},
+	{"exit: the process has waiters",
+		"it exits, and others lose at most about one TTL",
+		(*ruleRun).exitWithWaiters, callers},
+	{"stuck: the event loop of six waiters is blocked",
+		"others lose about one TTL, and a lock that a caller has received is kept. Afterwards the waiters are served " +
+			"in order, none with a grant that was given up",
+		(*ruleRun).stuckLoop, callers.knowing(driver.KnowsLoop)},
+
+	{"quota: a process has a backlog",
+		"another process of its team still gets free locks, and places in queues",
+		(*ruleRun).backlog, callers.under("sessions: 80, waiters: 80").since(10)},
+	{"quota: the team has no session left",
+		"the caller's error begins with the quota",
+		(*ruleRun).errorAtQuota, callers.under("sessions: 1")},
+
+	{"member: it dies while callers wait",
+		"they keep their places, and are served in order",
+		(*ruleRun).deadMember, callers},
+	{"member: it is 1.2 s away",
+		"its waiters keep their places, and are served in order",
+		(*ruleRun).farMember, callers},
+	{"member: it falls silent, and another call finds that out",
+		"the waiters move to the next member with that call",
+		(*ruleRun).silentMemberFoundOut, callers},
+	{"member: it falls silent while a lone caller waits",
+		"the caller gets its grant within 5 s, at a TTL of 60 s",
+		(*ruleRun).silentMember, callers.measuring()},
+
+	{"backlog: 1,100 callers for one lock",
+		"all are served, in order",
+		(*ruleRun).manyCallers, callers.measuring()},
+	{"overload: limits, at a round trip of 0 ms", overloadOutcome,
+		func(r *ruleRun) { r.overload(withLimit, 0) }, callers.measuring().since(10)},
+	{"overload: limits, at a round trip of 20 ms", overloadOutcome,
+		func(r *ruleRun) { r.overload(withLimit, 20*time.Millisecond) }, callers.measuring().since(10)},
+	{"overload: deadlines, at a round trip of 0 ms", overloadOutcome + ifItCanKnow,
+		func(r *ruleRun) { r.overload(withDeadline, 0) }, cancellable.measuring().since(10)},
+	{"overload: deadlines, at a round trip of 20 ms", overloadOutcome + ifItCanKnow,
+		func(r *ruleRun) { r.overload(withDeadline, 20*time.Millisecond) }, cancellable.measuring().since(10)},
+}
+
+const (
+	overloadOutcome = "with 50 ms of work and a wait of 1 s, 200 requests a second serve at least 0.8 of what 20 do"
+	ifItCanKnow     = ", if the client can read the deadline"
+)
+
+// Every scenario needs the servers of 0.3.0, before which each lock of an HTTP client made calls of its own.
+var (
+	callers     = trialNeeds{knows: []string{driver.KnowsCallers}, version: 9}
+	cancellable = callers.knowing(driver.KnowsCancel)
+)
+
+func (n trialNeeds) knowing(word string) trialNeeds {
+	n.knows = append(slices.Clone(n.knows), word)
+	return n
+}
+
+func (n trialNeeds) under(quota string) trialNeeds {
+	n.quota = quota
+	return n
+}
+
+func (n trialNeeds) since(version lockfsm.Version) trialNeeds {
+	n.version = version
+	return n
+}
+
+func (n trialNeeds) measuring() trialNeeds {
+	n.alone = true
+	return n
+}
+
+func scenarioTrials() (trials []ruleTrial) {
+	for _, s := range scenarios {
+		trials = append(trials, ruleTrial{s.situation, "what a caller may expect (" + s.outcome + ")", s.run, s.needs})
+	}
+	return trials
+}
