@@ -25,8 +25,10 @@ type attempt struct {
 	provisional bool
 	asker       *Mutex
 	observer    clienthook.Observer // or nil
-	// limit is set by the step in which the caller yields, and explains the event that follows.
-	limit *RefusedError
+	// caller is the asker's, until its local queue knows the outcome. The session's mutex guards it.
+	caller *localCaller
+	// yielded is set by the step in which the caller has to make way for others, and replaces the event that follows.
+	yielded error
 
 	releasing time.Duration // since when the caller waits for the answer to the Release, by the client's clock
 }
@@ -37,7 +39,7 @@ func (s *Session) newAttempt() *attempt {
 
 func (s *Session) attempt(m *Mutex, wait time.Duration) *attempt {
 	a := s.newAttempt()
-	a.asker, a.provisional = m, m.inSet
+	a.asker, a.caller, a.provisional = m, m.caller, m.inSet
 	if observe := s.client.settings.observe; observe != nil {
 		a.observer = observe(m.name)
 	}
@@ -53,11 +55,29 @@ func (a *attempt) cancel() {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	a.report(clienthook.GivenBack, nil)
+	a.tellQueue(session.Canceled{})
 	if a.revoked != nil {
 		s.giveBack(a.revoked)
 		return
 	}
 	s.advance(s.client.settings.clock(), session.Cancel{Handle: a.handle})
+}
+
+// tellQueue reports the outcome of the Acquire to the caller's local queue. That happens during the step, so that the
+// queue learns of outcomes in the servers' order, and not in that in which goroutines wake up.
+func (a *attempt) tellQueue(event session.Event) {
+	caller := a.caller
+	a.caller = nil
+	switch _, granted := event.(session.Granted); {
+	case granted:
+		if !caller.granted() {
+			a.yielded = errAskAgain
+		}
+	case timedOut(event), a.session.forbidden != nil: // later callers have no reason to wait for this one
+		caller.dequeue()
+	default:
+		caller.withdrawn()
+	}
 }
 
 // refusal is why the servers have refused the request so far, or nil if they have not.

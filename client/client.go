@@ -60,7 +60,7 @@ type Client struct {
 	closed   bool                           // closing is closed
 	sessions map[*Session]struct{}          // those that have not ended; none is added after the client is closed
 	pools    map[time.Duration]*sessionPool // by their TTL
-	turns    turns
+	queues   queues
 }
 
 // New returns a client of the cluster that serves gRPC at endpoints, each in the form host:port. One endpoint is
@@ -76,6 +76,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 		stopped:  make(chan struct{}),
 		sessions: make(map[*Session]struct{}),
 		pools:    make(map[time.Duration]*sessionPool),
+		queues:   queues{byName: make(map[string]*queue)},
 	}
 	c.leaders.known = make(chan struct{})
 	var err error

@@ -13,7 +13,5 @@ func WithDenialPatience(patience time.Duration) Option {
 
 // TakeAllPlaces makes further callers of a name wait in the process, until leave is called.
 func (c *Client) TakeAllPlaces(name string) (leave func()) {
-	caller := c.turns.join(name, lockfsm.Exclusive)
-	caller.turn.places = 1
-	return caller.leave
+	return c.queues.join(&Mutex{name: name}, lockfsm.Forever, true).leave // it never sends its request
 }

@@ -26,13 +26,21 @@ func (s *Session) refusedAtLimit(refusal session.Refusal) {
 	now := s.client.settings.clock()
 	s.advance(now, refusal)
 	handle, waits := s.logic.Awaits(refusal.Correlation)
-	if a := s.attempts[handle]; waits && a != nil && a.asker.yields() {
-		a.limit = &RefusedError{Operation: "lock", Subject: a.asker.name, Reason: server.Overloaded, Detail: refusal.Detail}
-		s.advance(now, session.Cancel{Handle: handle})
+	a := s.attempts[handle]
+	if !waits || a == nil {
+		return
 	}
+	limit := &RefusedError{Operation: "lock", Subject: a.asker.name, Reason: server.Overloaded, Detail: refusal.Detail}
+	switch {
+	case a.caller.stepBack(limit, session.DefaultLongestPause+session.DefaultResend):
+		a.yielded = errAskAgain
+	case a.asker.yieldsAlways:
+		a.yielded = limit
+	default:
+		return
+	}
+	s.advance(now, session.Cancel{Handle: handle})
 }
-
-func (m *Mutex) yields() bool { return m.yieldsAlways || m.mayStepBack && m.caller.stepBack() }
 
 // limitIn returns the refusal at a limit or a quota that has ended a request, or nil.
 func limitIn(err error) *RefusedError {

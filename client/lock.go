@@ -96,10 +96,12 @@ func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 		return l, nil
 	}
 	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast), AtMost(l.mutex.atMost), withShape(l.mutex.shape)}
-	again, err := l.locks.acquire(ctx, l.mutex.caller, lockfsm.Forever, options)
-	if err != nil {
+	call := acquisition{client: l.locks.client, mutex: newMutex(nil, l.Name(), options), wait: lockfsm.Forever, pool: l.locks.pool}
+	if err := call.run(ctx); err != nil {
 		return nil, err
 	}
+	call.mutex.caller = l.mutex.caller // which has remained a holder in the local queue
+	again := newLock(ctx, l.locks, call.mutex, call.pooled.leave)
 	before, leave := l.done.Swap(nil), *again.done.Load()
 	if before == nil { // l was unlocked meanwhile
 		_ = again.Unlock(ctx) // it is given back in the background otherwise

@@ -78,7 +78,7 @@ func (l *Locks) lockAll(ctx context.Context, names []string, wait time.Duration,
 		switch {
 		case ctx.Err() != nil && limitIn(err) == nil && limitIn(before) != nil:
 			return nil, outOfTimeAt(ctx, limitIn(before))
-		case set.session == nil:
+		case set.session == nil && limitIn(err) == nil:
 			return nil, err
 		case !needsOtherSession(err, before) || ctx.Err() != nil:
 			if err := l.client.awaitRoomForSet(ctx, len(names), err, retries); err != nil {
@@ -163,24 +163,15 @@ var errPartLost error = lossError("the lock was released or revoked while the re
 
 // takePart takes the lock of one name.
 func (l *Locks) takePart(ctx context.Context, set *LockSet, mutex *Mutex, wait time.Duration) (*Lock, error) {
-	turn, err := l.takeTurn(mutex, wait)
+	mutex.inSet, mutex.yieldsAlways = true, true
+	if set.session != nil {
+		mutex.session = set.session.Session
+	}
+	entered, err := l.acquire(ctx, mutex, wait)
 	if err != nil {
 		return nil, err
 	}
-	if set.session != nil { // it has earlier names
-		turn.insist()
-	}
-	if err = turn.awaitPlace(ctx, l.client.closing); err == nil && set.session == nil {
-		set.session, err = l.pool.enter(ctx)
-	}
-	if err == nil {
-		mutex.session, mutex.inSet, mutex.yieldsAlways = set.session.Session, true, true
-		err = turn.acquire(ctx, mutex, wait)
-	}
-	if err != nil {
-		turn.leave()
-		return nil, err
-	}
+	set.session = cmp.Or(set.session, entered)
 	return newLock(ctx, l, mutex, func() {}), nil
 }
 

@@ -14,9 +14,11 @@ const DefaultTTL = 10 * time.Second
 // Locks acquires locks and manages the sessions that they need. It opens a session for the first lock, and a new one
 // whenever a session is lost, so a long-running program works again after an outage. It is safe for concurrent use.
 //
-// Goroutines that share a Client are served as fairly as separate clients: up to 1,000 callers of one name each have a
-// place in the servers' queue. Further ones, and those that a limit or a quota keeps out, wait in the process for a
-// place. A caller counts as a holder until it calls Unlock, even if its lock was lost. So no two of them work under an
+// Goroutines that share a Client get a lock in the order of their calls, and are served as fairly as separate clients:
+// up to 1,000 callers of one name each have a place in the servers' queue. Further ones, and those that a limit or a
+// quota keeps out, wait in the process for a place.
+//
+// A caller counts as a holder until it calls Unlock, even if its lock was lost. So no two of them work under an
 // exclusive name at the same time, no writer works beside a reader, and no more work than a semaphore has seats. That
 // does not protect a seat: one that was lost may be granted to another goroutine before its holder has called Unlock.
 // A caller that is granted a lock while it would break these rules gives it back, and queues again after that Unlock.
@@ -104,19 +106,35 @@ func (l *Locks) TryLock(ctx context.Context, name string, options ...MutexOption
 }
 
 func (l *Locks) lock(ctx context.Context, name string, wait time.Duration, options []MutexOption) (*Lock, error) {
-	asked := newMutex(nil, name, options)
-	if err := l.refuse(ctx, asked, wait); err != nil {
+	mutex := newMutex(nil, name, options)
+	if err := l.refuse(ctx, mutex, wait); err != nil {
 		return nil, err
 	}
-	turn, err := l.takeTurn(asked, wait)
+	session, err := l.acquire(ctx, mutex, wait)
 	if err != nil {
 		return nil, err
 	}
-	lock, err := l.acquire(ctx, turn, wait, options)
-	if err != nil {
-		turn.leave()
+	return newLock(ctx, l, mutex, session.leave), nil
+}
+
+// acquire locks a Mutex as a caller in the local queue of its name. If the Mutex has no session, it gets one from the
+// pool, which is returned and must be left in the end.
+//
+// A Mutex with a session belongs to a set that holds other names, and is not enqueued. If it waited in the process, it
+// would never learn that those names have to be given back at a quota.
+func (l *Locks) acquire(ctx context.Context, mutex *Mutex, wait time.Duration) (*pooledSession, error) {
+	call := acquisition{client: l.client, mutex: mutex, wait: wait}
+	if mutex.session == nil {
+		call.pool = l.pool
 	}
-	return lock, err
+	if mutex.caller = l.client.queues.join(mutex, wait, call.pool != nil); mutex.caller == nil {
+		return nil, busy(mutex.name)
+	}
+	if err := call.run(ctx); err != nil {
+		mutex.caller.leave()
+		return nil, mutex.caller.explain(ctx, err)
+	}
+	return call.pooled, nil
 }
 
 // refuse returns the error of a request that is invalid, or whose caller holds the name already.
@@ -128,76 +146,6 @@ func (l *Locks) refuse(ctx context.Context, asked *Mutex, wait time.Duration) er
 		return &RefusedError{Operation: "lock", Subject: asked.name, Status: lockfsm.Busy, Detail: errNested.Error()}
 	}
 	return about("lock", asked.name, errNested)
-}
-
-// takeTurn adds the caller to those of its name.
-func (l *Locks) takeTurn(asked *Mutex, wait time.Duration) (*turnTaker, error) {
-	if wait != lockfsm.NoWait {
-		return l.client.turns.join(asked.name, asked.shape), nil
-	}
-	if turn := l.client.turns.try(asked.name, asked.shape); turn != nil {
-		return turn, nil
-	}
-	return nil, &RefusedError{Operation: "lock", Subject: asked.name, Status: lockfsm.Busy}
-}
-
-// acquire asks until the lock is granted. A caller that has met a limit waits for the place of another one. If there is
-// none, it retries a full queue for the server timeout, while the other clients step back.
-func (l *Locks) acquire(ctx context.Context, turn *turnTaker, wait time.Duration, options []MutexOption) (*Lock, error) {
-	var refusedSince time.Time
-	for retry := 0; ; {
-		lock, err := l.acquireInAnySession(ctx, turn, wait, options)
-		limit := limitIn(err)
-		switch {
-		case limit == nil || wait == lockfsm.NoWait || ctx.Err() != nil:
-			return lock, err
-		case err == error(limit) && limit.Status == 0, turn.stepBack(): // the former has stepped back when it yielded
-			if err = turn.awaitPlace(ctx, l.client.closing); err != nil && ctx.Err() != nil {
-				return nil, outOfTimeAt(ctx, limit)
-			}
-		case limit.Status == lockfsm.TooManyWaiters && (retry == 0 || time.Since(refusedSince) < l.client.serverTimeout()):
-			if retry++; retry == 1 {
-				refusedSince = time.Now()
-			}
-			err = l.client.backOff(ctx, limit, retry)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-}
-
-func (l *Locks) acquireInAnySession(ctx context.Context, turn *turnTaker, wait time.Duration, options []MutexOption) (*Lock, error) {
-	if err := turn.awaitPlace(ctx, l.client.closing); err != nil {
-		return nil, err
-	}
-	for before := error(nil); ; {
-		session, err := l.pool.enter(ctx)
-		if err != nil {
-			return nil, err
-		}
-		mutex := session.Mutex(turn.name, options...)
-		mutex.mayStepBack = wait != lockfsm.NoWait
-		if err = turn.acquire(ctx, mutex, wait); err == nil {
-			return newLock(ctx, l, mutex, session.leave), nil
-		}
-		session.leave()
-		if !needsOtherSession(err, before) || ctx.Err() != nil || wait == lockfsm.NoWait && mutex.mayBeKept(err) {
-			return nil, err
-		}
-		before = err
-	}
-}
-
-// needsOtherSession reports whether a Lock that failed may succeed in another session. The one that it used was lost,
-// belongs to an earlier identity, or has no room because too many callers chose it at the same time. before is the
-// error of the previous attempt, if any.
-func needsOtherSession(err, before error) bool {
-	if isDisowned(err) {
-		return !isDisowned(before) // no session helps if each connection has another identity
-	}
-	refusal, is := errors.AsType[*RefusedError](err)
-	return errors.Is(err, ErrLost) || is && refusal.Status == lockfsm.TooManyRequests
 }
 
 // Token returns the fencing token that Do, TryDo or Lock.Context stored in ctx, or zero if there is none. Pass it to

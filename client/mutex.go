@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"lockd/client/session"
-	"lockd/internal/product/clienthook"
 	"lockd/lockfsm"
 )
 
@@ -29,13 +28,13 @@ type Mutex struct {
 	atLeast time.Duration
 	atMost  time.Duration
 	grant   atomic.Pointer[grant] // nil: not locked
-	caller  *turnTaker            // nil unless it is acquired through Locks
+	caller  *localCaller          // nil unless it is acquired through Locks
 	shape   lockfsm.Shape
 	inSet   bool
 	asking  atomic.Bool // a call is acquiring a seat or a shared grant
 
-	yieldsAlways, mayStepBack bool  // at a limit: see limit.go
-	laterRoundTrips           uint8 // that its set needs after this grant
+	yieldsAlways    bool  // at a limit: see limit.go
+	laterRoundTrips uint8 // that its set needs after this grant
 }
 
 // MutexOption configures a Mutex.
@@ -90,68 +89,14 @@ func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	if err := m.refuse(wait); err != nil {
 		return err
 	}
-	if denial := m.session.disownedBy.Load(); denial != nil && m.session.Err() == nil {
-		return denial.about(operation, m.name)
-	}
 	if m.shape != lockfsm.Exclusive {
 		if !m.reserve() {
 			return about(operation, m.name, errMutexInUse)
 		}
 		defer m.asking.Store(false)
 	}
-	m.session.client.checkUnit("AtLeast", m.atLeast)
-	m.session.client.checkUnit("AtMost", m.atMost)
-	for denials := (denials{}); ; {
-		if err := m.ask(ctx, wait); err != errAskAgain && (!isForbidden(err) || !denials.awaitRetry(ctx, m.session.client)) {
-			return err
-		}
-	}
-}
-
-// ask makes one attempt.
-func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
-	const operation = "lock"
-	asked := m.serverWait(ctx, wait)
-	a := m.session.attempt(m, asked)
-	event, err := a.granted(ctx)
-	if err != nil {
-		err = m.waitError(ctx, a, wait, err)
-		a.cancel()
-		return err
-	}
-	if a.limit != nil {
-		return a.limit
-	}
-	if refused, is := event.(session.Refused); is && refused.Result.Status == lockfsm.TimedOut && asked != wait {
-		return m.awaitDeadline(ctx)
-	}
-	if _, granted := event.(session.Granted); !granted {
-		return m.explainOptions(ctx, m.outcome(operation, event))
-	}
-	if earlier := m.grant.Swap(a.grant); earlier != nil {
-		earlier.disowned.Store(true)
-	}
-	a.report(clienthook.Returning, nil)
-	return nil
-}
-
-// waitError is the error of a caller whose wait has ended. It includes problems at the servers, if that was the reason
-// and not just another holder.
-func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, err error) error {
-	const operation = "lock"
-	if ctx.Err() == nil {
-		return about(operation, m.name, err)
-	}
-	if denied := m.session.withDenial(err); errors.Is(denied, ErrDenied) {
-		return &OutOfTimeError{Operation: title(operation, m.name), Cause: denied}
-	}
-	if refusal := a.refusal(); refusal != nil {
-		return &OutOfTimeError{Operation: title(operation, m.name), Cause: err, Trouble: refusal}
-	}
-	if wait == lockfsm.NoWait || m.session.State() == StateJeopardy {
-		return m.session.client.outOfTimeError(ctx, title(operation, m.name))
-	}
-	return about(operation, m.name, err)
+	call := acquisition{client: m.session.client, mutex: m, wait: wait}
+	return call.run(ctx)
 }
 
 // refuse returns the error of a request that the servers would refuse.

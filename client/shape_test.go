@@ -81,7 +81,7 @@ func TestAReaderWaitsBehindAWriterOfItsProcess(t *testing.T) {
 			require.Equal(t, first.Token()+1+uint64(i), lock.Token())
 			require.NoError(t, lock.Unlock(ctx))
 		}
-		require.Empty(t, c.turns.byName)
+		require.Empty(t, c.queues.byName)
 	})
 }
 
@@ -98,7 +98,7 @@ func TestAWriterBehindItsOwnProcessIsNotOvertakenByOtherClients(t *testing.T) {
 				require.Len(t, next, 1)
 				require.NoError(t, (<-next).Unlock(ctx))
 			}
-			require.Empty(t, c.turns.byName)
+			require.Empty(t, c.queues.byName)
 		})
 	}
 }

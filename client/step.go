@@ -26,6 +26,7 @@ func (s *Session) begin(a *attempt, acquire session.Acquire) {
 	}
 	s.attempts[a.handle] = a
 	s.advance(s.client.settings.clock(), acquire)
+	a.caller.sent() // unless the step has rejected it
 }
 
 // onTimer is the step of the timer.
@@ -218,6 +219,7 @@ func (s *Session) answer(event session.Event) {
 		delete(s.attempts, handle)
 		a.endGrant(s.loss())
 	}
+	a.tellQueue(event)
 	a.events <- event
 }
 

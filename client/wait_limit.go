@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,9 +37,6 @@ func (m *Mutex) serverWait(ctx context.Context, wait time.Duration) time.Duratio
 func (m *Mutex) margin() time.Duration {
 	return time.Duration(marginRoundTrips+m.laterRoundTrips)*m.session.client.roundTrips.typical() + marginSlack
 }
-
-// errAskAgain ends an attempt that has decided nothing.
-var errAskAgain = errors.New("the request has to be made again")
 
 // awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. If far more than the margin
 // is left, their clock has run ahead during a long wait, and it returns errAskAgain.
