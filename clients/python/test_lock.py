@@ -241,7 +241,7 @@ def test_a_task_that_is_cancelled_again_and_again_ends_its_ticket(member, state)
 
     member.state, lock = state, lockd.lock("a")
     assert asyncio.run(main()) and not lock.held
-    member.expect("RELEASE")
+    member.expect("CANCEL" if state == "WAITING" else "RELEASE", "CANCEL")  # the task may not have taken its grant
 
 
 def test_leaving_needs_no_executor(client, name):
@@ -264,7 +264,7 @@ def test_a_ticket_ends_when_its_loop_is_closed(member, state):
     task = loop.create_task(work())
     loop.run_until_complete(asyncio.to_thread(member.expect, "renewed" if state == "HELD" else "asked"))
     loop.close()
-    member.expect("RELEASE")
+    member.expect("CANCEL" if state == "WAITING" else "RELEASE")
     task.get_coro().close()  # would raise if the exit awaited anything
 
 
@@ -301,7 +301,7 @@ def test_a_task_that_cannot_take_its_grant_gives_it_up_and_asks_again(member):
     async def main():
         task = asyncio.create_task(lockd.lock("a", ttl=2, on_lost=losses.append).acquire_async())
         await asyncio.sleep(0)
-        member.expect("RELEASE")  # blocks the loop
+        member.expect("CANCEL")  # blocks the loop
         await (await task).release_async()
         member.expect("RELEASE")
 

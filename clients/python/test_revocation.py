@@ -95,5 +95,5 @@ def test_a_waiter_ends_a_revoked_ticket_and_asks_again(bench):
     revoked = ticket.id
     bench.answer(call, "LOST", revocation=REVOCATION)
     sent = [item for call in bench.settle() for item in items(call)]
-    assert [item for item in sent if item.get("ticket") == revoked] == [{"ticket": revoked, "action": "RELEASE"}]
+    assert [item for item in sent if item.get("ticket") == revoked] == [{"ticket": revoked, "action": "CANCEL"}]
     assert ticket.accepted and not ticket.caller.losses

@@ -9,7 +9,7 @@ import pytest
 import lockd
 from lockd._queries import Query
 from lockd._timers import Timers
-from test_support import Bench, host, items, names, waits
+from test_support import Bench, host, items, names, taken, waits
 
 # Calls.
 
@@ -288,6 +288,66 @@ def test_waiters_leave_a_member_that_has_failed(bench):
     assert (host(call), names(call), bench.now) == ("m1", ["waiter"], 1)
 
 
+def test_all_repeatable_calls_leave_a_member_that_has_failed(bench):
+    bench.hold("held")
+    released = bench.hold("released", ttl=45)
+    bench.next_call()
+    bench.release(released)
+    bench.scheduler.query(Query("a", lambda: None), bench.now)
+    *_, query = bench.calls()
+    bench.respond(query, 0)
+    moved = [(host(call), items(call)[0].get("name") or items(call)[0]["action"]) for call in bench.calls()]
+    assert moved == [("m1", "held"), ("m1", "RELEASE")]
+
+
+def test_a_renewal_that_was_repeated_elsewhere_still_counts(bench):
+    ticket = bench.hold()
+    renewal = bench.next_call()
+    bench.acquire("other")
+    bench.respond(bench.call(), 429)
+    bench.call()
+    bench.answer(renewal)
+    assert ticket.deadline == renewal.sent + 10
+
+
+@pytest.mark.parametrize("status", [0, 404])
+def test_one_probe_finds_a_silent_member_for_all_waiters(bench, status):
+    for number in range(300):
+        bench.acquire(str(number), ttl=600)
+    bench.serve(taken)
+    probe = bench.next_call()
+    assert (bench.now, probe.deadline, len(items(probe)), waits(probe)) == (3.5, 4.5, 1, False)
+    assert bench.calls() == [] and bench.scheduler.wake_at() > probe.deadline
+    bench.respond(probe, status)
+    assert [host(call) for call in bench.calls() for _ in items(call)] == ["m1"] * 300
+
+
+def test_a_probe_leaves_the_waiting_call_alone_and_its_news_counts(bench):
+    ticket, _ = bench.enqueue(ttl=600)
+    bench.answer(bench.next_call(), "WAITING")
+    bench.answer(bench.next_call(), "HELD")
+    assert bench.now == 7 and ticket.accepted
+
+
+def test_the_default_ttl_needs_no_probe(bench):
+    _, call = bench.enqueue()
+    for _ in range(3):
+        bench.now += 3.4
+        assert bench.calls() == []
+        bench.answer(call, "WAITING")
+        call = bench.call()
+
+
+def test_a_probe_gives_a_far_member_time(bench):
+    bench.acquire(ttl=600)
+    call = bench.call()
+    bench.now = 0.9
+    bench.answer(call)
+    bench.call()
+    probe = bench.next_call()
+    assert probe.deadline - probe.sent == pytest.approx(3.6)
+
+
 # Old servers.
 
 
@@ -421,7 +481,7 @@ def respond_at_random(bench, call, rng):
     elif call.path == "/v2/hold":
         rare = ["WAITING", "LOST", "BUSY", "DEFERRED", "INVALID"]
         states = (rng.choice(rare) if rng.random() < 0.2 else None for _ in items(call))
-        bench.answer(call, *states, code=rng.choice(["", "QUOTA", "DENIED"]), place=rng.randint(1, 99))
+        bench.answer(call, *states, code=rng.choice(["", "QUOTA", "DENIED", "UNSUPPORTED"]))
     else:
         state = "RELEASED" if call.path == "/v1/unhold" else rng.choice(["WAITING", "HELD", "HELD", "LOST"])
         ticket = str(int(json.loads(call.body)["ticket"]) or 7)
@@ -436,11 +496,15 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
         if event < 0.2:
             settings = rng.choice([1, 10]), rng.choice([None, None, 0, 1]), rng.choice([0, 0, 5])
             shape = rng.choice([{}, {}, {}, {"shared": True}, {"seats": 2}, {"names": ["b", "a"]}])
-            tickets.append(bench.acquire(rng.choice("abcdef"), *settings, **shape))
+            tickets.append(bench.acquire(rng.choice("abcdef"), *settings, loop=rng.choice([None, 1, 2]), **shape))
+            tickets[-1].caller.stuck = rng.random() < 0.2
+            bench.version = {"clusterVersion": rng.choice([9, 10, 10])}
         elif event < 0.3 and tickets:
             bench.release(rng.choice(tickets[-10:]))
         elif event < 0.31 and tickets:
             rng.choice(tickets).caller.gone = True
+        elif event < 0.32 and tickets:
+            bench.scheduler.resume(rng.choice(tickets), bench.now)
         elif event < 0.4:
             bench.now += rng.choice([0.01, 0.1, 0.1, 2])
         elif bench.flying:
@@ -455,3 +519,4 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
     assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
     assert bench.scheduler.is_idle() and not bench.scheduler._spares._count
     assert not bench.scheduler._turns._queues and not bench.scheduler._turns._crowded
+    assert not bench.scheduler._holders and not bench.scheduler._outbox._parked

@@ -56,7 +56,7 @@ def test_a_set_joins_the_waiting_call_only_when_it_is_in_a_queue(bench):
 
 def test_a_set_that_is_lost_in_a_queue_gives_its_names_back_and_begins_again(bench):
     ticket, call = bench.enqueue(**SET)
-    release = [{"ticket": ticket.id, "action": "RELEASE"}]
+    release = [{"ticket": ticket.id, "action": "CANCEL"}]
     bench.answer(call, "LOST")
     assert release in map(items, bench.settle()) and ticket.accepted
 

@@ -26,12 +26,14 @@ HANG = 60  # seconds after which a wait counts as a failure
 
 
 class Recorder(Caller):
-    def __init__(self):
-        self.ticket, self.woken, self.gone, self.losses = None, False, False, []
+    def __init__(self, loop=None):
+        self.ticket, self.woken, self.stuck, self.gone, self.losses = None, False, False, False, []
+        self.loop = loop or id(self)
 
     def wake(self):
         self.woken = True
-        self.ticket.accepted = not self.ticket.error
+        if not self.stuck and self.ticket.take():
+            self.ticket.accepted = True
 
     def report_loss(self, error):
         self.losses.append(str(error))
@@ -45,15 +47,18 @@ class Bench:
 
     def __init__(self, members="m0,m1,m2"):
         self.now, self.log, self.flying, self.issued = 0.0, [], [], 100
+        self.version = {}  # the field of a response that has the cluster version
         addresses = parse_addresses(Settings(members, None))
         self.scheduler = Scheduler(addresses, lambda _, message: self.log.append(message))
 
-    def acquire(self, name="a", ttl=10, wait=None, at_least=0, owner="me", value="", at_most=None, names=(), **shape):
+    def acquire(
+        self, name="a", ttl=10, wait=None, at_least=0, owner="me", value="", at_most=None, names=(), loop=None, **shape
+    ):
         if names:
             request = make_set_request(tuple(names), ttl, wait, owner, value)
         else:
             request = make_request(name, ttl, wait, at_least, owner, value, at_most, **shape)
-        ticket = Ticket(request, Recorder())
+        ticket = Ticket(request, Recorder(loop))
         ticket.caller.ticket = ticket
         self.scheduler.acquire(ticket, self.now)
         return ticket
@@ -113,12 +118,23 @@ class Bench:
         """Answers each item with its state. One state serves for all items, and none means a free lock."""
         states = states if len(states) > 1 else (states or [None]) * len(items(call))
         answers = [{**self.answer_for(item, state), **fields} for item, state in zip(items(call), states)]
-        self.respond(call, 200, {"tickets": answers, "leader": leader})
+        self.respond(call, 200, {"tickets": answers, "leader": leader, **self.version})
 
     def fail_until(self, condition, status=503, body=""):
         while not condition():
             for call in self.next_calls():
                 self.respond(call, status, body)
+
+    def serve(self, decide):
+        """Answers the calls that are due, each item with the fields that `decide` returns for it. Returns the items."""
+        served = []
+        while calls := self.calls():
+            for call in calls:
+                answers = [self.answer_for(item, **decide(item)) for item in items(call)]
+                if not (waits(call) and all(answer["state"] == "WAITING" for answer in answers)):
+                    self.respond(call, 200, {"tickets": answers, **self.version})
+                served += items(call)
+        return served
 
     def settle(self):
         """Answers calls until there are none, and returns them."""
@@ -144,6 +160,11 @@ def answer_item(item, state, new_ticket):
         shape = {"seat": int("seats" in item), "place": ticket, "tokens": [ticket for _ in item.get("names", [])]}
         return {"state": "HELD", "ticket": ticket, "token": ticket, "leaseMs": ttl, "nextMs": ttl // 3, **shape}
     return {"state": state, "ticket": item["ticket"]}
+
+
+def taken(item):
+    """Is for `Bench.serve`, and stands for servers at which every lock is taken."""
+    return {"state": "WAITING", "nextMs": item["ttlMs"] // 3} if "ticket" in item and "action" not in item else {}
 
 
 def items(call):
@@ -206,11 +227,11 @@ class MockMember(http.server.ThreadingHTTPServer):
     def handle_error(self, *_):
         assert isinstance(sys.exc_info()[1], OSError)  # a client may hang up in the middle of a call
 
-    def expect(self, event):
+    def expect(self, *events):
         for _ in range(HANG * 50):
-            if self.events.get(timeout=HANG) == event:
+            if self.events.get(timeout=HANG) in events:
                 return
-        pytest.fail(f"the member has not seen {event!r}")
+        pytest.fail(f"the member has not seen {' or '.join(events)}")
 
 
 def revoke(cluster, lock, **fields):

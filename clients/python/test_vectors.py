@@ -117,7 +117,8 @@ class V2Script(Script):
 
     def released(self, call):
         (item,) = items(call)
-        assert item["action"] == "RELEASE"
+        may_be_granted = self.vector["outcome"] in ("denied", "refused", "unavailable")
+        assert item["action"] == ("CANCEL" if may_be_granted else "RELEASE")
         return item["ticket"]
 
     def respond(self, call, status, body):

@@ -140,33 +140,13 @@ def test_only_those_who_may_be_next_are_in_the_waiting_call_and_the_others_renew
     tickets = [bench.acquire(**shape) for _ in range(5)]
     bench.answer(bench.call())
     call = bench.call()
-    answers = [bench.answer_for(item, "WAITING", place=item["ticket"], nextMs=3000) for item in items(call)]
-    bench.respond(call, 200, {"tickets": answers})
+    bench.answer(call, "WAITING", nextMs=3000)
     call, in_order = bench.call(), [ticket.id for ticket in tickets]
     assert ids(call) == in_order[:next_up]
     bench.answer(call, "HELD", *["WAITING"] * (next_up - 1))
     assert ids(bench.call()) == in_order[1 : next_up + 1]
     if behind := in_order[next_up + 1 :]:
         assert (ids(bench.next_call(), waiting=False), bench.now) == (behind, 3)
-
-
-def test_the_places_decide_who_may_be_next_and_not_the_order_of_the_callers(bench):
-    tickets = [bench.acquire() for _ in range(3)]
-    bench.answer(bench.call())
-    call = bench.call()
-    answers = [bench.answer_for(item, "WAITING", place=at, nextMs=3000) for item, at in zip(items(call), (5, 7, 3))]
-    bench.respond(call, 200, {"tickets": answers})
-    assert ids(bench.call()) == [tickets[0].id, tickets[2].id]
-
-
-def test_the_place_of_a_set_that_may_wait_for_a_later_name_is_not_compared_with_others(bench):
-    tickets = [bench.acquire(**SET) for _ in range(2)]
-    bench.answer(bench.call())
-    bench.time_out(bench.call())  # it has given the second set its first name, so the places are in two queues
-    call = bench.next_call()
-    answers = [bench.answer_for(item, "WAITING", place=at, nextMs=3000) for item, at in zip(items(call), (5, 7))]
-    bench.respond(call, 200, {"tickets": answers})
-    assert ids(bench.call()) == [ticket.id for ticket in tickets]
 
 
 def test_a_wait_that_ends_in_the_process_says_why(bench):
@@ -193,7 +173,7 @@ def defer_second_name(item):
 
 def test_a_set_gives_its_names_back_at_a_quota_and_begins_again(bench):
     ticket = bench.acquire(**SET)
-    assert serve(bench, defer_second_name)[-1]["action"] == "RELEASE"
+    assert serve(bench, defer_second_name)[-1]["action"] == "CANCEL"
     bench.now += 0.5
     assert "ticket" not in items(bench.settle()[0])[0] and ticket.accepted
 

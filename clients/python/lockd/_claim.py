@@ -25,6 +25,7 @@ class Claim(Caller):
         self._waiter = waiter
         self._on_lost = on_lost
         self._block: Callable[[], object] | None = None
+        self.loop = waiter.loop_key or id(self)
         self.ticket = Ticket(request, self)
 
     @property
@@ -49,17 +50,22 @@ class Claim(Caller):
     def accept(self) -> int:
         """Returns the token after the wait, or raises the reason why there is none.
 
-        Returns 0 if the caller has been delayed for so long that the grant is lost. It must ask again then.
+        Returns 0 if the caller has been delayed for so long that the grant is gone. It must call `resume` then.
         """
         if error := self.ticket.error:
+            if self.ticket.withdrawn:
+                self.leave()  # tells the scheduler that the loop runs again
             self.ticket.left, self._block = True, None
             raise error
-        if not self.ticket.is_valid(now()) and self.ticket.lost:
-            self.leave()
+        if now() >= self.ticket.deadline or not self.ticket.take():
             return 0
         self.ticket.accepted = True
         logger.debug("acquired %s", self.ticket)
         return self.ticket.token
+
+    def resume(self, waiter: Waiter) -> None:
+        self._waiter = waiter
+        self._reactor.post(self._cluster, lambda scheduler, time: scheduler.resume(self.ticket, time))
 
     def leave(self, waiter: Waiter | None = None) -> None:
         """Starts the end of the ticket. It does not block, and is safe to repeat and to interrupt."""

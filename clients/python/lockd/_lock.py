@@ -221,6 +221,9 @@ class Lock:
             raise RuntimeError(f"a Lock is for one grant: call lockd.lock() anew for each `with` or `acquire`{state}")
 
     def _start(self, waiter: Waiter) -> Claim:
+        if self._claim:
+            self._claim.resume(waiter)
+            return self._claim
         if self._cluster.closed:
             raise RuntimeError("the client is closed")
         self._claim = Claim(self._cluster, self._request, waiter, self._on_lost)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
+from collections import deque
 from collections.abc import Callable, Sequence
 
 from ._settings import Address
@@ -23,6 +24,7 @@ class Member:
         self.failures = 0
         self.last_failure = 0  # its number among the failures of all members
         self.failed_at = -math.inf
+        self.heard_at = -math.inf
         self.problem = ""
         self.resolving = False  # its last dial has got no further than the lookup; the network sets this
 
@@ -33,10 +35,17 @@ class Members:
         self.current = self.all[0]
         self.failures = 0  # a reading of this counter is the `since` of the methods below
         self.timeout = MIN_TIMEOUT  # for calls that wait for no lock
+        self._durations: deque[float] = deque(maxlen=5)  # of the latest such calls
         self._by_authority = {member.address.authority: member for member in self.all if not member.address.prefix}
         self._log = log
 
+    @property
+    def round_trip(self) -> float:
+        """The lower median, so that neither a new connection nor an election counts."""
+        return sorted(self._durations)[(len(self._durations) - 1) // 2] if self._durations else 0
+
     def note_duration(self, seconds: float) -> None:
+        self._durations.append(seconds)
         self.timeout = min(max(MIN_TIMEOUT, 4 * seconds), MAX_TIMEOUT)
 
     def note_timeout(self, seconds: float) -> None:

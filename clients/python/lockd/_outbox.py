@@ -5,13 +5,27 @@ from __future__ import annotations
 import enum
 import math
 from collections import OrderedDict
+from collections.abc import Iterator
 
 from ._members import Member, Members
-from ._protocol import MAX_ITEM_BYTES, MAX_ITEMS, Call, Sent, encode_batch, encode_item, encode_single
+from ._protocol import (
+    HINT_VERSION,
+    MAX_HINT_BYTES,
+    MAX_ITEM_BYTES,
+    MAX_ITEMS,
+    Call,
+    Sent,
+    encode_batch,
+    encode_hints,
+    encode_item,
+    encode_single,
+)
 from ._ticket import NO_ID, Phase, Ticket
+from ._turns import Turns
 
 FALLBACK = 60.0  # for how long `/v1/hold` is used after a refusal of `/v2/hold`, or shapes are kept apart
 MAX_REPLACED = 4  # waiting calls that have been replaced, and have not returned yet
+MAX_SILENCE = 3.5  # of a member at which calls wait, before a probe; at the default TTL they return sooner
 
 
 class Lane(enum.IntEnum):
@@ -22,6 +36,7 @@ class Lane(enum.IntEnum):
     ASK = enum.auto()
     OPEN = enum.auto()
     WAIT = enum.auto()
+    PROBE = enum.auto()  # repeats an item of a waiting call, to find out whether its member is alive
 
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
@@ -33,12 +48,20 @@ SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: 384, Lane.OPEN: 16, Lane
 
 class HoldCall(Call):
     def __init__(
-        self, member: Member, lane: Lane, tickets: list[Ticket], batch: bool, now: float, timeout: float
+        self,
+        member: Member,
+        lane: Lane,
+        tickets: list[Ticket],
+        hints: dict[Ticket, str],
+        batch: bool,
+        now: float,
+        timeout: float,
     ) -> None:
-        path, body = encode_batch(tickets, wait=lane is Lane.WAIT) if batch else encode_single(tickets[0])
+        path, body = encode_batch(tickets, hints, wait=lane is Lane.WAIT) if batch else encode_single(tickets[0])
         super().__init__(member, path, body, now, timeout)
         self.lane = lane
         self.batch = batch
+        self.has_hints = bool(hints)
         self.replaced = False
         self.items = [Sent(ticket, ticket.id, ticket.phase) for ticket in tickets]
 
@@ -47,15 +70,18 @@ class HoldCall(Call):
         """Whether the server never makes this call wait for a lock."""
         return self.batch and self.lane is not Lane.WAIT
 
-    def tickets(self) -> list[Ticket]:
-        """Returns the tickets that still depend on this call."""
-        return [sent.ticket for sent in self.items if sent.ticket.call is self]
+    def tickets(self) -> Iterator[Ticket]:
+        """Yields the tickets that still depend on this call. It is lazy, because the end of one may end others."""
+        return (sent.ticket for sent in self.items if sent.ticket.call is self)
 
 
 class Outbox:
-    def __init__(self, members: Members) -> None:
+    def __init__(self, members: Members, turns: Turns) -> None:
+        self.version = 0  # of the cluster, by the latest response
         self._members = members
-        self._ready: dict[Lane, OrderedDict[Ticket, None]] = {lane: OrderedDict() for lane in Lane}
+        self._turns = turns
+        self._ready: dict[Lane, OrderedDict[Ticket, None]] = {lane: OrderedDict() for lane in BATCH_SLOTS}
+        self._parked: dict[Ticket, None] = {}  # are ready to ask, but an earlier waiter of their name has no place yet
         self._in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in Lane}
         self._fallback_until = -math.inf
         self._apart_until = -math.inf
@@ -69,6 +95,8 @@ class Outbox:
 
     def fall_back(self, now: float) -> None:
         self._fallback_until = now + FALLBACK
+        self._ready[Lane.ASK].update(self._parked)
+        self._parked.clear()
 
     def keep_shapes_apart(self, now: float) -> None:
         """Gives seats, shared locks and sets calls of their own, or a stream of them could spoil every call."""
@@ -83,24 +111,45 @@ class Outbox:
             return
         for ready in self._ready.values():
             ready.pop(ticket, None)
+        self._parked.pop(ticket, None)
+
+    def unpark_after(self, ticket: Ticket) -> None:
+        """Lets the next waiter of a name ask, after this one has got its place or has left."""
+        if self._parked and (first := next(iter(self._turns.unplaced(ticket)), None)) and first in self._parked:
+            self._ready[Lane.ASK][first] = self._parked.pop(first)
 
     def finish(self, call: HoldCall) -> None:
         self._in_flight[call.lane].remove(call)
 
-    def evacuate(self, member: Member, now: float) -> None:
-        """Sends again the tickets that wait at a member which has failed, and might never tell of their grants."""
-        for call in self._waiting_calls():
-            if call.member is member:
-                for ticket in self._replace(call, now):
-                    ticket.call, ticket.queued = None, False
-                    self.add(ticket)
+    def evacuate(self, member: Member, now: float) -> Iterator[Ticket]:
+        """Takes the tickets from the calls at a member that has failed. A request for a ticket is not repeatable."""
+        for call in [call for calls in self._in_flight.values() for call in calls]:
+            if call.member is member and call.batch:
+                if call.lane is Lane.WAIT:
+                    self._replace(call, now)
+                for ticket in call.tickets():
+                    if ticket.id != NO_ID:
+                        ticket.call = None
+                        yield ticket
+
+    def wake_at(self) -> float:
+        return min(map(_probe_time, self._calls_to_probe()), default=math.inf)
 
     def calls(self, now: float) -> list[Call]:
         calls: list[Call] = []
         for lane, ready in self._ready.items():
             while ready and self._has_slot(lane, now):
-                calls.append(self._batch(lane, now) if self.batches(now) else self._single(lane, now))
+                if call := self._batch(lane, now) if self.batches(now) else self._single(lane, now):
+                    calls.append(call)
+        for call in self._calls_to_probe():
+            if now >= _probe_time(call):
+                return [*calls, self._new_call(call.member, Lane.PROBE, [next(call.tickets())], now, batch=True)]
         return calls
+
+    def _calls_to_probe(self) -> list[HoldCall]:
+        if self._in_flight[Lane.PROBE]:
+            return []
+        return [call for call in self._waiting_calls() if any(call.tickets())]
 
     def _has_slot(self, lane: Lane, now: float) -> bool:
         # Calls that hang at a member which we have left take no slot.
@@ -116,20 +165,47 @@ class Outbox:
         ticket, _ = self._ready[lane].popitem(last=False)
         return self._start(lane, [ticket], now, batch=bool(ticket.request.batch_option))
 
-    def _batch(self, lane: Lane, now: float) -> HoldCall:
+    def _batch(self, lane: Lane, now: float) -> HoldCall | None:
         ready, space = self._ready[lane], MAX_ITEM_BYTES
         tickets: list[Ticket] = []
-        while ready and len(tickets) < MAX_ITEMS and (size := _size(next(iter(ready)))) <= space:
-            if now < self._apart_until and tickets and has_shape(tickets[0]) != has_shape(next(iter(ready))):
+        for ticket in self._next_up(lane):
+            apart = now < self._apart_until and tickets and has_shape(tickets[0]) != has_shape(ticket)
+            if apart or len(tickets) == MAX_ITEMS or (size := _size(ticket)) > space:
                 break
-            tickets.append(ready.popitem(last=False)[0])
+            del (ready if ticket in ready else self._parked)[ticket]
+            tickets.append(ticket)
             space -= size
         if lane is Lane.WAIT:
             tickets += self._take_over(MAX_ITEMS - len(tickets), space, now)
-        elif lane is Lane.ASK and self._nobody_waits() and len(tickets) == 1 and _can_wait_at_once(tickets[0]):
+        elif lane is Lane.ASK and len(tickets) == 1 and self._nobody_waits() and self._can_wait_at_once(tickets[0]):
             lane = Lane.WAIT  # saves a call if the lock is taken
-            tickets[0].heard = True  # from here on, silence means that it is
-        return self._start(lane, tickets, now, batch=True)
+        return self._start(lane, tickets, now, batch=True) if tickets else None
+
+    def _next_up(self, lane: Lane) -> Iterator[Ticket]:
+        """Yields the tickets that one call may carry, in their order, and parks the others. The caller removes each."""
+        ready = self._ready[lane]
+        while ready:
+            ticket = next(iter(ready))
+            if lane is not Lane.ASK or ticket not in (unplaced := self._turns.unplaced(ticket)):
+                yield ticket
+                continue
+            for each in unplaced:
+                if isinstance(each.call, HoldCall) and each.call.lane is Lane.WAIT:
+                    each.call, ready[each] = None, None  # it has waited at once, so no answer says that it has a place
+                if each not in ready and each not in self._parked:
+                    break
+                yield each
+            if ticket in ready:
+                self._parked[ticket] = ready.pop(ticket)
+
+    def _can_wait_at_once(self, ticket: Ticket) -> bool:
+        """A limited wait needs an answer, to tell Busy from Unavailable, and so does a later waiter, to keep the order.
+
+        A failure calls for the shorter timeout.
+        """
+        if ticket.request.wait is not None or ticket.stalled_at != math.inf or ticket.is_behind or ticket.denial:
+            return False
+        return len(self._turns.unplaced(ticket)) <= 1
 
     def _nobody_waits(self) -> bool:
         return not (self._in_flight[Lane.WAIT] or self._ready[Lane.WAIT])
@@ -137,28 +213,48 @@ class Outbox:
     def _take_over(self, count: int, space: int, now: float) -> list[Ticket]:
         """Returns the tickets of a waiting call that fit into a new one. The server then ends the old call."""
         for call in self._waiting_calls():
-            tickets = call.tickets()
+            tickets = list(call.tickets())
             if 0 < len(tickets) <= count and sum(map(_size, tickets)) <= space:
-                return self._replace(call, now)
+                self._replace(call, now)
+                return tickets
         return []
 
     def _waiting_calls(self) -> list[HoldCall]:
         return [call for call in self._in_flight[Lane.WAIT] if call.batch and not call.replaced]
 
-    def _replace(self, call: HoldCall, now: float) -> list[Ticket]:
+    def _replace(self, call: HoldCall, now: float) -> None:
         call.replaced = True
         call.deadline = min(call.deadline, now + self._members.timeout)
-        return call.tickets()
 
     def _start(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
-        timeout = min(ticket.request.patience for ticket in tickets) / (4 if lane in (Lane.RENEW, Lane.END) else 2)
+        call = self._new_call(self._members.current, lane, tickets, now, batch=batch)
+        asks = lane in (Lane.ASK, Lane.WAIT)
+        for ticket in tickets:
+            ticket.call, ticket.asked = call, ticket.asked or asks
+        return call
+
+    def _new_call(self, member: Member, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
+        keeps = lane in (Lane.RENEW, Lane.END)
+        timeout = min(ticket.request.patience for ticket in tickets) / (4 if keeps else 2)
         if batch and lane is not Lane.WAIT:
             timeout = min(timeout, self._members.timeout)
-        call = HoldCall(self._members.current, lane, tickets, batch, now, timeout)
-        for ticket in tickets:
-            ticket.call, ticket.calls = call, ticket.calls + 1
+        hints = {}
+        if batch and not keeps and self.version >= HINT_VERSION:
+            hints = {ticket: hint for ticket in tickets if (hint := self._hint(ticket, now))}
+        call = HoldCall(member, lane, tickets, hints, batch, now, timeout)
         self._in_flight[lane].append(call)
         return call
+
+    def _hint(self, ticket: Ticket, now: float) -> str:
+        if ticket.token:
+            return ""
+        wait = math.inf
+        if ticket.request.wait and ticket.id != NO_ID and (ticket.request.names or not ticket.queued):
+            # The servers end the wait early, so that a grant at the last moment still reaches the caller in time.
+            left, round_trip = ticket.wait_ends - now, self._members.round_trip
+            wait = left - min(3 * round_trip + 0.01, left / 4)
+            ticket.place_ends = min(ticket.place_ends, now + wait - round_trip)
+        return encode_hints(wait, yields=self._turns.first(ticket) is not ticket)
 
 
 def has_shape(ticket: Ticket) -> bool:
@@ -177,9 +273,8 @@ def _lane(ticket: Ticket) -> Lane:
 
 
 def _size(ticket: Ticket) -> int:
-    return len(encode_item(ticket)) + 1
+    return len(encode_item(ticket)) + MAX_HINT_BYTES + 1
 
 
-def _can_wait_at_once(ticket: Ticket) -> bool:
-    """A limited wait needs an answer, to tell Busy from Unavailable. A failure calls for the shorter timeout."""
-    return ticket.request.wait is None and ticket.stalled_at == math.inf and not (ticket.is_behind or ticket.denial)
+def _probe_time(call: HoldCall) -> float:
+    return max(call.sent, call.member.heard_at) + MAX_SILENCE

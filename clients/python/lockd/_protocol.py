@@ -15,6 +15,9 @@ from ._ticket import NO_ID, Phase, Ticket
 
 MAX_ITEMS = 256
 MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
+MAX_HINT_BYTES = 32  # that `encode_hints` adds to an item
+MAX_WAIT_MS = 86_400_000
+HINT_VERSION = 10  # the cluster version that has `waitMs` and `yields`
 
 # The codes of DEFERRED at which it helps to give tickets back.
 ROOM_CODES = ("QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS", "TOO_MANY_LOCKS", "TOO_MANY_WAITERS")
@@ -103,7 +106,6 @@ class Answer(NamedTuple):
     seat: int
     tokens: tuple[int, ...]  # of a set
     revoked_name: str  # which lock of a set
-    place: int  # of a waiter; 0 if the servers don't say
 
     @property
     def denied(self) -> bool:
@@ -119,14 +121,14 @@ class Sent(NamedTuple):
 
 
 def encode_item(ticket: Ticket) -> str:
-    """Returns the ticket's item for `/v2/hold`. It is ASCII, so its length is its size."""
+    """Returns the ticket's item for `/v2/hold`, without hints. It is ASCII, so its length is its size."""
     if not ticket.item:
         ticket.item = _end_item(ticket) if ticket.phase is Phase.ENDING else _hold_item(ticket)
     return ticket.item
 
 
 def _end_item(ticket: Ticket) -> str:
-    action = "CANCEL" if ticket.request.at_least and not ticket.accepted else "RELEASE"
+    action = "CANCEL" if ticket.asked and not ticket.accepted else "RELEASE"
     return f'{{"ticket":"{ticket.id}","action":"{action}"}}'
 
 
@@ -153,9 +155,15 @@ def _hold_item(ticket: Ticket) -> str:
     return item + "}"
 
 
-def encode_batch(tickets: list[Ticket], *, wait: bool) -> tuple[str, str]:
+def encode_hints(wait: float, *, yields: bool) -> str:
+    """Returns the fields of an item that may differ from call to call. `wait` is infinite if there is no limit."""
+    limit = f',"waitMs":{max(1, round(wait * 1000))}' if wait * 1000 <= MAX_WAIT_MS else ""
+    return limit + ',"yields":true' if yields else limit
+
+
+def encode_batch(tickets: list[Ticket], hints: dict[Ticket, str], *, wait: bool) -> tuple[str, str]:
     """Returns the path and the body of a call with many tickets."""
-    items = ",".join(map(encode_item, tickets))
+    items = ",".join([encode_item(t)[:-1] + hints[t] + "}" if t in hints else encode_item(t) for t in tickets])
     return "/v2/hold", f'{{"tickets":[{items}],"wait":{"true" if wait else "false"}}}'
 
 
@@ -196,13 +204,14 @@ def _refusal(body: dict[str, Any]) -> dict[str, Any]:
     return details[0] if isinstance(details, list) and details and isinstance(details[0], dict) else {}
 
 
-def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:
-    """Returns the answers and the leader's address, or raises Failure."""
+def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str, int]:
+    """Returns the answers, the leader's address and the cluster version, or raises Failure."""
     body = decode_object(response)
-    items, leader = body.get("tickets"), body.get("leader")
+    items, leader, version = body.get("tickets"), body.get("leader"), body.get("clusterVersion")
     if not isinstance(items, list) or len(items) != len(sent):
         raise Failure(f"the response does not have the {len(sent)} answers that were asked for")
-    return list(map(_decode_answer, items, sent)), leader if isinstance(leader, str) else ""
+    answers = list(map(_decode_answer, items, sent))
+    return answers, leader if isinstance(leader, str) else "", version if isinstance(version, int) else 0
 
 
 def decode_single(response: Response, sent: Sent) -> Answer:
@@ -215,7 +224,6 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
         state, id, token = item["state"], item.get("ticket", NO_ID), int(item.get("token", 0))
         lease, next = item.get("leaseMs", 0) / 1000, item.get("nextMs", 0) / 1000
         seat, tokens = _decode_grant(item, request, token) if state == "HELD" else (0, ())
-        place = int(item.get("place", 0)) if state == "WAITING" else 0
         fits = state in _STATES[sent.phase] and lease >= 0 and next >= 0
         if state == "HELD":
             fits = fits and id == sent.id != NO_ID and token > 0
@@ -230,7 +238,7 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
     revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
     revoked = item["revocation"]["name"] if revocation and item["revocation"].get("name") in request.names else ""
     code = str(item.get("code", ""))
-    return Answer(state, id, token, lease, next, message, revocation, code, seat, tokens, revoked, place)
+    return Answer(state, id, token, lease, next, message, revocation, code, seat, tokens, revoked)
 
 
 def _decode_grant(item: Any, request: Request, token: int) -> tuple[int, tuple[int, ...]]:

@@ -5,32 +5,26 @@ Those only renew their tickets. If they were in the waiting call, every grant wo
 
 from __future__ import annotations
 
-import bisect
-
 from ._ticket import Ticket
 
 
 class Ranks:
-    """The waiters of one name whose places in the servers' queue are known, except readers, who enter together."""
+    """The waiters of one name that are in the servers' queue, in their order, except readers, who enter together."""
 
     def __init__(self) -> None:
-        self._places: list[int] = []
-        self._tickets: list[Ticket] = []
+        self._tickets: dict[Ticket, None] = {}
 
-    def add(self, ticket: Ticket, place: int) -> None:
+    def add(self, ticket: Ticket) -> None:
         if not ticket.request.shared:
-            index = bisect.bisect(self._places, place)
-            self._places.insert(index, place)
-            self._tickets.insert(index, ticket)
-            ticket.place, ticket.is_behind = place, index >= _holders(ticket)
+            ticket.is_behind = len(self._tickets) >= _holders(ticket)
+            self._tickets[ticket] = None
 
     def remove(self, ticket: Ticket) -> list[Ticket]:
         """Returns the tickets that may be granted next, and could not before."""
-        if not ticket.place:
+        if ticket not in self._tickets:
             return []
-        index = self._tickets.index(ticket, bisect.bisect_left(self._places, ticket.place))
-        del self._places[index], self._tickets[index]
-        ticket.place, ticket.is_behind = 0, False
+        del self._tickets[ticket]
+        ticket.is_behind = False
         advanced = []
         for rank, each in enumerate(self._tickets):
             if rank >= _holders(each):

@@ -49,6 +49,10 @@ class Request(NamedTuple):
         return "seats" if self.seats else "shared" if self.shared else "lock_all" if self.names else ""
 
     @property
+    def is_exclusive(self) -> bool:
+        return not (self.seats or self.shared)
+
+    @property
     def batch_option(self) -> str:
         """The name of an option that `/v1/hold` would ignore, or "" if the request has none."""
         return self.shape_option or ("at_most" if self.at_most else "at_least" if self.at_least else "")

@@ -2,7 +2,7 @@
 
 The scheduler does no I/O and reads no clock. It is given commands, responses and the time, and says which calls to
 make and when it wants to run again. A ticket that needs a call is in exactly one place: behind another in `Turns`, in
-a timer, ready in the `Outbox`, or in flight.
+a timer, ready or parked in the `Outbox`, or in flight.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ import random
 from collections.abc import Callable, Sequence
 
 from ._errors import Busy, Denied, Error, Unavailable
-from ._members import DENIAL_PATIENCE, DENIAL_PAUSE, RETRY_PAUSE, Members
-from ._outbox import HoldCall, Outbox, has_shape
-from ._protocol import ROOM_CODES, Answer, Call, Failure, Response, Sent, decode_batch, decode_single
+from ._members import DENIAL_PATIENCE, DENIAL_PAUSE, RETRY_PAUSE, Member, Members
+from ._outbox import HoldCall, Lane, Outbox, has_shape
+from ._protocol import HINT_VERSION, ROOM_CODES, Answer, Call, Failure, Response, Sent, decode_batch, decode_single
 from ._queries import Queries, Query
 from ._request import MAX_PATIENCE, Request
 from ._settings import Address
@@ -41,14 +41,16 @@ class Scheduler:
         self.members = Members(addresses, log)
         self._log = log
         self._tickets: dict[Ticket, None] = {}  # all that have a call ahead, oldest first
-        self._outbox = Outbox(self.members)
-        self._queries = Queries(self.members)
+        self._holders: dict[str, Ticket] = {}  # the latest of each name
+        self._stuck_loops: set[int] = set()
         self._turns = Turns()
+        self._outbox = Outbox(self.members, self._turns)
+        self._queries = Queries(self.members)
         self._spares = Spares()
         self._renewals: Timers[Ticket] = Timers()
         self._sends: Timers[Ticket] = Timers()  # all other calls
         self._expiries: Timers[Ticket] = Timers()  # when each phase ends, if no answer ends it
-        self._delays: Timers[Ticket] = Timers()  # when the listeners stop waiting
+        self._patience: Timers[Ticket] = Timers()  # see `_stop_waiting_for`
         self._drains: list[tuple[float, Callable[[], None]]] = []
         self._random = random.Random()  # programs seed the module's generator alike on all machines
         self._closed = False
@@ -56,22 +58,26 @@ class Scheduler:
     # Commands.
 
     def acquire(self, ticket: Ticket, now: float) -> None:
+        self._resume_loop(ticket.caller.loop, now)
         self._tickets[ticket] = None
-        ticket.phase, ticket.started, ticket.since = Phase.WAITING, now, self.members.failures
+        ticket.phase, ticket.wait_ends = Phase.WAITING, now + (ticket.request.wait or math.inf)
         if self._closed or ticket.left:
             self._revoke(ticket, "its client was closed" if self._closed else "it was released", now)
             return
         ticket.wants_spare = self._spares.note_use(ticket.request, now)
-        if ticket.request.wait is not None:
-            self._expiries.set(ticket, now + (ticket.request.wait or MAX_TRY_SILENCE))
-        if ticket.request.wait == 0 or self._turns.join(ticket):
-            self._begin(ticket)
+        self._join(ticket, now)
+
+    def resume(self, ticket: Ticket, now: float) -> None:
+        """Is for a caller that was woken, has found no grant to take, and waits again."""
+        self._resume_loop(ticket.caller.loop, now)
+        if ticket.error or ticket.is_offered:
+            ticket.caller.wake()
 
     def release(self, ticket: Ticket, listener: Callable[[], None] | None, now: float) -> None:
         """Ends a ticket in any phase. It is idempotent."""
         if listener:
             ticket.listeners.append(listener)
-        if ticket.phase is Phase.HELD and ticket.lost:
+        if ticket.phase is Phase.HELD and not self._take_back(ticket) and ticket.lost:
             self._expire(ticket, now)
         if ticket.phase is Phase.WAITING:
             self._revoke(ticket, "it was released", now)
@@ -79,6 +85,8 @@ class Scheduler:
             self._end(ticket, now)
         elif ticket.phase is not Phase.ENDING or ticket.overdue:
             _notify(ticket)
+        if ticket.withdrawn and not ticket.caller.is_gone():
+            self._resume_loop(ticket.caller.loop, now)
 
     def query(self, query: Query, now: float) -> None:
         self._queries.add(query, now)
@@ -100,7 +108,7 @@ class Scheduler:
     def abort(self, why: str) -> None:
         """Fails all callers after a crash. It relies on as little state as it can, and is the last call."""
         for ticket in self._tickets:
-            if ticket.phase is Phase.HELD:
+            if ticket.phase is Phase.HELD and not self._take_back(ticket):
                 _report_loss(ticket, why)
             elif ticket.phase is Phase.WAITING:
                 ticket.error = Unavailable(why)
@@ -118,7 +126,8 @@ class Scheduler:
         return not self._tickets and not self._drains and self._outbox.is_idle() and self._queries.is_idle()
 
     def wake_at(self) -> float:
-        return min(self._earliest_timer(), self._queries.wake_at(), self._drains[0][0] if self._drains else math.inf)
+        drain_at = self._drains[0][0] if self._drains else math.inf
+        return min(self._earliest_timer(), self._outbox.wake_at(), self._queries.wake_at(), drain_at)
 
     def calls(self, now: float) -> list[Call]:
         """Does what is due, and returns the calls to start. Each must be passed to `complete`, by its deadline."""
@@ -129,13 +138,13 @@ class Scheduler:
         return self._outbox.calls(now) + self._queries.calls(now)
 
     def _earliest_timer(self) -> float:
-        return min(self._renewals.earliest, self._sends.earliest, self._expiries.earliest, self._delays.earliest)
+        return min(self._renewals.earliest, self._sends.earliest, self._expiries.earliest, self._patience.earliest)
 
     def _run_timers(self, now: float) -> None:
+        while ticket := self._patience.pop(now):
+            self._stop_waiting_for(ticket, now)
         while ticket := self._expiries.pop(now):
             self._expire(ticket, now)
-        while ticket := self._delays.pop(now):
-            _notify(ticket)
         while ticket := self._sends.pop(now):
             self._send(ticket, now)
         horizon = now
@@ -146,7 +155,7 @@ class Scheduler:
 
     def _expire(self, ticket: Ticket, now: float) -> None:
         if ticket.phase is Phase.WAITING:
-            self._fail(ticket, self._why_not(self._turns.first(ticket), now), now)
+            self._fail(ticket, self._why_not(ticket, now), now)
         elif ticket.phase is Phase.HELD:
             self._lose(ticket, f"its lease ran out ({self._obstacle(ticket)})", now)
         elif ticket.phase is Phase.SPARE:
@@ -155,13 +164,27 @@ class Scheduler:
             self._warn_of_release(ticket, "giving up, so it is freed when its TTL has passed")
             self._forget(ticket)
 
+    def _stop_waiting_for(self, ticket: Ticket, now: float) -> None:
+        """Others wait for a ticket to be granted, to be taken by its caller, and to end, each for a limited time."""
+        if ticket.phase is Phase.WAITING:  # the next waiter must be in the waiting call when the servers end this wait
+            self._give_up_rank(ticket)
+            self._hurry(ticket)
+        elif ticket.phase is Phase.ENDING:
+            _notify(ticket)
+        elif ticket.is_offered and not self._end_if_abandoned(ticket, now) and self._take_back(ticket):
+            self._withdraw_loop(ticket, "its caller has not taken the grant", now)
+
     def _finish_drains(self, now: float) -> None:
         pending = any(ticket.phase is Phase.ENDING for ticket in self._tickets)
         while self._drains and (not pending or now >= self._drains[0][0]):
             self._drains.pop(0)[1]()
 
     def _send(self, ticket: Ticket, now: float) -> None:
-        if ticket.phase is Phase.ENDING or not self._end_if_abandoned(ticket, now):
+        if ticket.phase is not Phase.ENDING and self._end_if_abandoned(ticket, now):
+            return
+        if ticket.withdrawn:
+            self._sends.set(ticket, now + ticket.request.patience)  # only to see whether its loop has been closed
+        else:
             self._outbox.add(ticket)
 
     def _send_at(self, ticket: Ticket, at: float, now: float) -> None:
@@ -176,12 +199,15 @@ class Scheduler:
 
     def complete(self, call: Call, response: Response, now: float) -> None:
         if not isinstance(call, HoldCall):
+            failures = call.member.failures
             self._queries.complete(call, response, now)
+            if call.member.failures > failures:
+                self._evacuate(call.member, now)
             return
         self._outbox.finish(call)
         try:
             if call.batch:
-                answers, leader = decode_batch(response, call.items)
+                answers, leader, self._outbox.version = decode_batch(response, call.items)
                 self.members.follow(leader, now)
             else:
                 answers = [decode_single(response, call.items[0])]
@@ -189,23 +215,29 @@ class Scheduler:
             if not call.replaced:
                 self._on_failure(call, failure, now)
             return
+        call.member.heard_at = now
         if call.is_prompt:
             self.members.note_duration(now - call.sent)
         for sent, answer in zip(call.items, answers):
             self._on_answer(call, sent, answer, now)
 
     def _on_failure(self, call: HoldCall, failure: Failure, now: float) -> None:
-        if call.batch and failure.is_final and not failure.unauthenticated:  # `/v1/hold` needs the same credential
-            if failure.is_unknown_shape and any(sent.ticket.request.shape_option for sent in call.items):
+        is_refusal = failure.is_final and not failure.unauthenticated  # `/v1/hold` needs the same credential
+        if is_refusal and call.batch and call.lane is not Lane.PROBE:
+            self._outbox.version = 0  # an older cluster may have got the address
+            if call.has_hints:
+                for ticket in call.tickets():
+                    ticket.call = None
+                    self._outbox.add(ticket)
+            elif failure.is_unknown_shape and any(sent.ticket.request.shape_option for sent in call.items):
                 self._refuse_shapes(call, failure, now)
             else:
                 self._fall_back(call, now)
-            if not call.tickets():
+            if not any(call.tickets()):
                 return
         if call.is_prompt and now >= call.deadline:
             self.members.note_timeout(call.deadline - call.sent)
         self.members.blame(call.member, str(failure), now)
-        self._outbox.evacuate(call.member, now)
         for ticket in call.tickets():
             ticket.call = None
             if failure.status and not failure.is_denial:
@@ -220,6 +252,12 @@ class Scheduler:
             else:
                 ticket.limit = str(failure) if failure.status == 429 else ticket.limit
                 self._retry(ticket, self.members.all_failed(ticket.since), now + RETRY_PAUSE, now)
+        self._evacuate(call.member, now)
+
+    def _evacuate(self, member: Member, now: float) -> None:
+        """Repeats elsewhere what is at a member that has failed, and might never tell of a grant."""
+        for ticket in self._outbox.evacuate(member, now):
+            self._retry(ticket, self.members.all_failed(ticket.since), now, now)
 
     def _refuse_shapes(self, call: HoldCall, failure: Failure, now: float) -> None:
         """Fails the requests for which an old server has refused a whole call, and sends the other tickets again."""
@@ -264,8 +302,7 @@ class Scheduler:
         ticket = sent.ticket
         if ticket.call is call:
             ticket.call = None
-        elif ticket.phase is Phase.WAITING and ticket.id == sent.id != NO_ID and answer.state != "WAITING":
-            # News from a replaced call counts, or a stream of new waiters could keep it from ever arriving.
+        elif self._is_news(call, sent, answer):
             self._unschedule(ticket)
         else:
             if sent.id == NO_ID and answer.state == "WAITING":  # a new ticket, whose caller has left meanwhile
@@ -279,7 +316,7 @@ class Scheduler:
             if ticket.phase is not Phase.WAITING or not self._yield_at_limit(ticket, answer.code, now):
                 self._retry(ticket, True, max(call.sent + answer.next, now + RETRY_PAUSE), now)
             return
-        ticket.heard, ticket.since, ticket.stalled_at, ticket.limit = True, self.members.failures, math.inf, ""
+        ticket.since, ticket.stalled_at, ticket.limit = self.members.failures, math.inf, ""
         if ticket.phase is Phase.WAITING:
             self._answer_waiter(ticket, call, answer, now)
         elif ticket.phase is Phase.HELD:
@@ -294,24 +331,32 @@ class Scheduler:
                 self._log(logging.INFO, f"{ticket.request.title} is released now")
             self._forget(ticket)
 
+    def _is_news(self, call: HoldCall, sent: Sent, answer: Answer) -> bool:
+        """News from a call that was repeated counts, or a stream of new waiters or failures could keep it away."""
+        ticket = sent.ticket
+        if ticket.phase is not sent.phase or not ticket.id == sent.id != NO_ID:
+            return False
+        return answer.state != "WAITING" or (call.lane is Lane.ASK and ticket in self._turns.unplaced(ticket))
+
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         tried_spare, ticket.tries_spare = ticket.tries_spare, False
         if answer.denied and tried_spare:  # the spare may belong to an earlier identity
-            self._discard(ticket, now)
-            self._send(ticket, now)
+            self._start_over(ticket, now, now)
         elif answer.denied:
             self._deny(ticket, Denied(f"lockd refuses {ticket.request.title}: {answer.message}"), now)
+        elif answer.code == "UNSUPPORTED" and call.has_hints and self._outbox.version < HINT_VERSION:
+            self._send(ticket, now)
         elif answer.state == "INVALID":
             self._fail(ticket, Error(f"lockd refuses {ticket.request.title}: {answer.message}"), now)
         elif answer.state == "BUSY":
-            self._fail(ticket, _busy(ticket), now)
-            _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
+            self._turn_away(ticket, now)
         elif answer.state == "LOST":
             # Others wait for a revoked grant, or for the rest of a set, that the caller has never had.
-            if answer.revocation or ticket.request.names:
-                self._discard(ticket, now)
-            self._drop_id(ticket)
-            self._send_at(ticket, call.sent + answer.next, now)
+            if not (answer.revocation or ticket.request.names):
+                ticket.identify(NO_ID)
+            self._start_over(ticket, call.sent + answer.next, now)
+        elif self._outbox.batches(now) and self._overtakes(ticket, answer, now):
+            self._start_over(ticket, now, now)
         elif answer.state == "WAITING":
             self._keep_waiting(ticket, call, answer, now)
         else:
@@ -320,10 +365,15 @@ class Scheduler:
             if now >= call.sent + answer.lease:
                 self._send(ticket, now)
             elif not self._end_if_abandoned(ticket, now):
-                self._pass_turn(ticket)
-                ticket.phase, ticket.granted_at = Phase.HELD, now
-                self._extend(ticket, call, answer)
-                ticket.caller.wake()
+                self._grant(ticket, call, answer, now)
+
+    def _turn_away(self, ticket: Ticket, now: float) -> None:
+        ticket.contended, ticket.asked = True, False
+        if ticket.request.wait:  # the servers have ended the wait early, and only the caller's limit may end it
+            self._leave_queue(ticket, now)
+        else:
+            self._fail(ticket, _busy(ticket), now)
+            _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
 
     def _answer_holder(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         if answer.state != "HELD" or answer.token != ticket.token:
@@ -337,10 +387,12 @@ class Scheduler:
     def _keep_waiting(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         has_next_name = ticket.request.names and call.is_prompt and not answer.next
         ticket.queued = ticket.id != NO_ID and not has_next_name
+        # `/v1/hold` is silent while a ticket is queued, so any answer has to do as evidence.
+        ticket.contended = ticket.contended or ticket.queued or not call.batch
         if ticket.request.wait == 0:
             self._expiries.set(ticket, now + MAX_TRY_SILENCE)
-        elif answer.place and not ticket.place and (ticket.calls == 1 or not ticket.request.names):
-            self._turns.ranks(ticket).add(ticket, answer.place)  # later, a set may be in the queue of another name
+        elif ticket.id != NO_ID and ticket in self._turns.unplaced(ticket):
+            self._place(ticket, now)
         ticket.identify(answer.id)
         due = call.sent + answer.next
         if ticket.is_behind:
@@ -389,10 +441,16 @@ class Scheduler:
             ticket.stalled_at = ticket.first_restart
             self._give_up(ticket, now)
         else:
-            self._discard(ticket, now)
-            self._send_at(ticket, now + self._random.uniform(0, MAX_SET_PAUSE), now)
+            self._start_over(ticket, now + self._random.uniform(0, MAX_SET_PAUSE), now)
 
-    # Changes of the phase.
+    # The order of a name's waiters.
+
+    def _join(self, ticket: Ticket, now: float) -> None:
+        ticket.started, ticket.since = now, self.members.failures
+        if ticket.request.wait is not None:
+            self._expiries.set(ticket, ticket.wait_ends if ticket.request.wait else now + MAX_TRY_SILENCE)
+        if ticket.request.wait == 0 or self._turns.join(ticket):
+            self._begin(ticket)
 
     def _begin(self, ticket: Ticket) -> None:
         if spare := self._spares.find(ticket.request):
@@ -401,18 +459,68 @@ class Scheduler:
             self._forget(spare)
         self._outbox.add(ticket)
 
+    def _place(self, ticket: Ticket, now: float) -> None:
+        self._turns.place(ticket, in_order=self._outbox.batches(now))
+        self._outbox.unpark_after(ticket)
+        if ticket.place_ends < math.inf:
+            self._patience.set(ticket, ticket.place_ends)
+
+    def _overtakes(self, ticket: Ticket, answer: Answer, now: float) -> bool:
+        """Returns whether the answer shows a place or a grant before an earlier waiter that is still in the running."""
+        unplaced = self._turns.unplaced(ticket)
+        if ticket.id != NO_ID and ticket in unplaced and ticket is not next(iter(unplaced)):
+            return True
+        return answer.state == "HELD" and any(now < rival.place_ends for rival in self._rivals_ahead(ticket))
+
+    def _rivals_ahead(self, ticket: Ticket) -> list[Ticket]:
+        return [each for each in self._turns.ahead(ticket) if _exclude_each_other(each, ticket)]
+
+    def _start_over(self, ticket: Ticket, at: float, now: float) -> None:
+        """Has a waiter begin again with a new ID, and the later waiters of its name queue after it."""
+        for follower in reversed(self._turns.unplace(ticket)):
+            if follower.asked:
+                self._discard(follower, now)
+                self._outbox.add(follower)
+        self._discard(ticket, now)
+        self._send_at(ticket, at, now)
+
+    def _leave_queue(self, ticket: Ticket, now: float) -> None:
+        """Gives up a ticket's turn and its ID. Its caller goes on waiting."""
+        self._discard(ticket, now)
+        self._pass_turn(ticket)
+
     def _give_up_rank(self, ticket: Ticket) -> None:
-        for successor in self._turns.ranks(ticket).remove(ticket) if ticket.place else ():
-            if successor in self._sends:  # otherwise its next answer moves it into the waiting call
-                self._sends.cancel(successor)
-                self._outbox.add(successor)
+        for successor in self._turns.drop_rank(ticket):
+            self._hurry(successor)
+
+    def _hurry(self, ticket: Ticket) -> None:
+        if ticket in self._sends:  # otherwise its next answer moves it into the waiting call
+            self._sends.cancel(ticket)
+            self._outbox.add(ticket)
 
     def _pass_turn(self, ticket: Ticket) -> None:
         self._give_up_rank(ticket)
         for successor in self._turns.leave(ticket):
-            successor.heard, successor.since, successor.limit = ticket.heard, ticket.since, ticket.limit
+            successor.since, successor.limit = ticket.since, ticket.limit
+            successor.contended = successor.contended or ticket.contended
             successor.stalled_at = max(ticket.stalled_at, successor.started)
             self._begin(successor)
+        self._outbox.unpark_after(ticket)
+
+    # Changes of the phase.
+
+    def _grant(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
+        for rival in self._rivals_ahead(ticket):
+            if now >= rival.place_ends:  # the servers have ended its wait, and it must not come back after this one
+                self._leave_queue(rival, now)
+        self._pass_turn(ticket)
+        ticket.phase = Phase.HELD
+        for name in ticket.request.names or (ticket.request.name,):
+            self._holders[name] = ticket
+        self._extend(ticket, call, answer)
+        self._patience.set(ticket, now + ticket.request.patience)
+        ticket.offer()
+        ticket.caller.wake()
 
     def _extend(self, ticket: Ticket, call: Call, answer: Answer) -> None:
         ticket.deadline = call.sent + answer.lease
@@ -421,7 +529,7 @@ class Scheduler:
 
     def _give_up(self, ticket: Ticket, now: float) -> None:
         """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
-        for follower in self._turns.behind(ticket):
+        for follower in reversed(self._turns.behind(ticket)):  # so that no turn passes
             if now >= max(ticket.stalled_at, follower.started) + follower.request.patience:
                 self._fail(follower, self._why_not(ticket, now), now)
         self._fail(ticket, self._why_not(ticket, now), now)
@@ -433,8 +541,11 @@ class Scheduler:
         self._end(ticket, now)
 
     def _lose(self, ticket: Ticket, why: str, now: float) -> None:
-        if ticket.left and not ticket.lost:  # it was released in time
-            self._end(ticket, now)
+        if ticket.left and (ticket.is_offered or not ticket.lost):  # it was released in time
+            self.release(ticket, None, now)
+            return
+        if self._take_back(ticket):
+            self._withdraw_loop(ticket, why, now)
             return
         # The ticket ends only when the caller leaves. If the servers still count it, its block is protected for longer.
         _report_loss(ticket, why)
@@ -447,14 +558,12 @@ class Scheduler:
             self.release(ticket, None, now)
         elif ticket.caller.is_gone():
             self._revoke(ticket, "its block can never end, for example because its event loop was closed", now)
-        elif not ticket.accepted and now >= ticket.granted_at + ticket.request.patience:
-            self._revoke(ticket, "its caller has not taken the grant; it will ask again if it ever runs", now)
         else:
             return False
         return True
 
     def _revoke(self, ticket: Ticket, why: str, now: float) -> None:
-        if ticket.phase is Phase.WAITING:
+        if ticket.phase is Phase.WAITING or self._take_back(ticket):
             self._fail(ticket, Error(f"the wait for {ticket.request.title} has ended: {why}"), now)
             return
         self._lose(ticket, why, now)
@@ -471,29 +580,33 @@ class Scheduler:
         ticket.ending_since = now
         self._outbox.add(ticket)
         self._expiries.set(ticket, now + min(ticket.request.ttl, MAX_RELEASE_TIME))
-        if not ticket.accepted:
-            self._delays.set(ticket, now + MAX_GIVE_UP_DELAY)
+        if ticket.accepted:
+            self._patience.cancel(ticket)
+        else:
+            self._patience.set(ticket, now + MAX_GIVE_UP_DELAY)
         if ticket.wants_spare and self._outbox.batches(now) and self._has_use_for_spares():
             self._outbox.add(self._new_spare(ticket.request))
 
     def _discard(self, ticket: Ticket, now: float) -> None:
         """Ends the ticket's ID at the servers. Its caller goes on waiting, and no call is planned for it."""
         discarded = Ticket(ticket.request, NOBODY)
-        discarded.identify(ticket.id)
+        discarded.id, discarded.asked = ticket.id, ticket.asked
         self._tickets[discarded] = None
         self._end(discarded, now)
         self._unschedule(ticket)
-        self._drop_id(ticket)
-
-    def _drop_id(self, ticket: Ticket) -> None:
+        self._patience.cancel(ticket)
         self._give_up_rank(ticket)
         ticket.identify(NO_ID)
-        ticket.queued = ticket.tries_spare = False
+        ticket.asked = ticket.queued = ticket.tries_spare = False
+        ticket.place_ends = math.inf
 
     def _forget(self, ticket: Ticket) -> None:
         self._unschedule(ticket)
         self._expiries.cancel(ticket)
-        self._delays.cancel(ticket)
+        self._patience.cancel(ticket)
+        for name in ticket.request.names or (ticket.request.name,):
+            if self._holders.get(name) is ticket:
+                del self._holders[name]
         ticket.phase = Phase.ENDED
         _notify(ticket)
         del self._tickets[ticket]
@@ -504,6 +617,44 @@ class Scheduler:
         self._outbox.remove(ticket)
         self._renewals.cancel(ticket)
         self._sends.cancel(ticket)
+
+    # Callers that stand still.
+
+    def _take_back(self, ticket: Ticket) -> bool:
+        """Makes a holder a waiter again, unless its caller has taken the grant."""
+        if not ticket.take():
+            ticket.accepted = True  # the caller may be just about to say so
+            return False
+        ticket.phase, ticket.deadline, ticket.lost, ticket.revocation = Phase.WAITING, math.inf, False, None
+        return True
+
+    def _withdraw_loop(self, ticket: Ticket, why: str, now: float) -> None:
+        """Withdraws a ticket that was taken back, and the waiters of its loop: each would cost others another TTL.
+
+        The ticket's caller has been woken. So it will call `resume` or `release` when the loop runs again.
+        """
+        self._log(logging.WARNING, f"{ticket} is given back: {why}; its caller will ask again if it ever runs")
+        loop = ticket.caller.loop
+        self._stuck_loops.add(loop)
+        for each in reversed([each for each in self._tickets if each.caller.loop == loop]):  # so that no turn passes
+            asks = each.phase is Phase.WAITING and (each.request.wait == 0 or each in self._turns)
+            if each is ticket or asks or (each.phase is Phase.HELD and self._take_back(each)):
+                self._withdraw(each, now)
+
+    def _withdraw(self, ticket: Ticket, now: float) -> None:
+        self._leave_queue(ticket, now)
+        ticket.withdrawn, ticket.stalled_at, ticket.limit = True, math.inf, ""
+        self._expiries.set(ticket, ticket.wait_ends)
+        self._sends.set(ticket, now + ticket.request.patience)
+
+    def _resume_loop(self, loop: int, now: float) -> None:
+        if loop in self._stuck_loops:
+            self._stuck_loops.remove(loop)
+            for ticket in [ticket for ticket in self._tickets if ticket.withdrawn and ticket.caller.loop == loop]:
+                if now < ticket.wait_ends:
+                    ticket.withdrawn = False
+                    self._sends.cancel(ticket)
+                    self._join(ticket, now)
 
     # Spares.
 
@@ -531,13 +682,25 @@ class Scheduler:
     # Explanations.
 
     def _why_not(self, ticket: Ticket, now: float) -> Error:
-        if ticket.denial and now <= ticket.denied_at + DENIAL_PATIENCE + DENIAL_PAUSE:
-            return Denied(*ticket.denial.args)
-        if limit := ticket.limit or ("" if ticket.queued else ticket.restarted_for):
-            return Unavailable(f"lockd refuses {ticket.request.title} for now: {limit}")
-        if ticket.heard and ticket.request.wait != 0 and not self.members.all_failed(ticket.since):
+        first, title = (
+            self._turns.first(ticket),
+            ticket.request.title,
+        )  # later waiters may have had no call of their own
+        for each in ticket, first:
+            if each.denial and now <= each.denied_at + DENIAL_PATIENCE + DENIAL_PAUSE:
+                return Denied(*each.denial.args)
+        if limit := _limit(first) or ("" if first.contended else _limit(ticket)):
+            return Unavailable(f"lockd refuses {title} for now: {limit}")
+        is_taken = ticket.contended or first.contended or self._is_held_here(ticket)
+        if is_taken and ticket.request.wait != 0 and not self.members.all_failed(first.since):
             return _busy(ticket)
-        return Unavailable(f"no lockd server answers: {self.members.problems(ticket.since)}")
+        if ticket.withdrawn:
+            return Unavailable(f"the wait for {title} has ended while its caller's thread or event loop stood still")
+        return Unavailable(f"no lockd server answers: {self.members.problems(first.since)}")
+
+    def _is_held_here(self, ticket: Ticket) -> bool:
+        holders = filter(None, map(self._holders.get, ticket.request.names or (ticket.request.name,)))
+        return any(holder.phase is Phase.HELD and _exclude_each_other(holder, ticket) for holder in holders)
 
     def _obstacle(self, ticket: Ticket) -> str:
         if ticket.limit:
@@ -554,6 +717,14 @@ class Scheduler:
 
 def _busy(ticket: Ticket) -> Busy:
     return Busy(f"{ticket.request.title} is busy")
+
+
+def _limit(ticket: Ticket) -> str:
+    return ticket.limit or ("" if ticket.queued else ticket.restarted_for)
+
+
+def _exclude_each_other(one: Ticket, other: Ticket) -> bool:
+    return one.request.is_exclusive or other.request.is_exclusive
 
 
 def _notify(ticket: Ticket) -> None:

@@ -26,8 +26,10 @@ class Phase(enum.IntEnum):
 class Caller:
     """What the scheduler knows of the code that wants a lock. The methods neither block nor raise."""
 
+    loop = 0  # is equal for callers that stand still together, like the tasks of one event loop
+
     def wake(self) -> None:
-        """The wait is over: the lock is granted, unless the ticket has an error."""
+        """The ticket has a grant to take, or an error."""
 
     def report_loss(self, error: Lost) -> None:
         """The lock is lost."""
@@ -38,7 +40,7 @@ class Caller:
 
 
 class Ticket:
-    """Only the background thread writes to a ticket, except for three flags, which never go back to false."""
+    """Only the background thread writes to a ticket, except for three flags, and for `take`."""
 
     def __init__(self, request: Request, caller: Caller) -> None:
         self.request = request
@@ -48,6 +50,7 @@ class Ticket:
         self.accepted = False  # the grant has reached the caller
         self.left = False  # the caller has released the lock, or has given up its wait
         self.lost = False
+        self._offer: list[bool] = []  # has an element while a grant is neither taken nor taken back
 
         # What the caller reads.
         self.token = 0
@@ -58,21 +61,22 @@ class Ticket:
         self.loss = "its lease ran out"
         self.revocation: Revocation | None = None
         self.revoked_name = ""  # which lock of a set
+        self.withdrawn = False  # it asks for nothing until its caller's loop runs again
 
         self.phase = Phase.NEW
         self.id = NO_ID
         self.item = ""  # the JSON of the next call, kept for as long as it does not change
         self.call: object = None  # the latest call in flight that carries the ticket
         self.started = 0.0
-        self.granted_at = math.inf
+        self.wait_ends = math.inf  # the caller's limit
+        self.place_ends = math.inf  # from then on, the servers may have ended the wait before a call reaches them
         self.ending_since = math.inf
         self.wants_spare = False
         self.tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
-        self.queued = False  # known to be in the servers' queue
-        self.calls = 0  # that have carried this ID
-        self.place = 0  # in that queue, if it is known
+        self.asked = False  # its ID may have a place or a grant
+        self.queued = False  # the last call has found it in the servers' queue
+        self.contended = False  # there is evidence that the lock was taken during the wait
         self.is_behind = False  # another waiter of the client will be granted the lock first
-        self.heard = False  # the servers have answered, so a wait that ends is put down to a busy lock
         self.since = 0  # Members.failures at the last answer
         self.stalled_at = math.inf  # the first failure since the last answer
         self.limit = ""  # the limit of the service that the last refusal has named
@@ -95,8 +99,21 @@ class Ticket:
             self.lost = True
         return not (self.lost or self.left)
 
+    @property
+    def is_offered(self) -> bool:
+        return bool(self._offer)
+
+    def offer(self) -> None:
+        self._offer.append(True)
+
+    def take(self) -> bool:
+        """Takes the grant that is offered. A pop is atomic, so either the caller gets it or the scheduler does."""
+        try:
+            return bool(self._offer) and self._offer.pop()
+        except IndexError:
+            return False
+
     def identify(self, id: str, token: int = 0) -> None:
-        self.calls = self.calls if id == self.id else 0
         if id != self.id or token != self.token:
             self.id, self.token, self.item = id, token, ""
 

@@ -1,8 +1,12 @@
-"""Bounds the places that the callers of one client take in the servers' queue for one name.
+"""Orders and bounds the places that the callers of one client take in the servers' queue for one name.
 
-The servers decide the order. Each caller needs a place of its own there: one that waited in the process first would
-reach the end of their queue with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the
-client has met a limit or a quota.
+Each caller needs a place of its own there: one that waited in the process first would reach the end of their queue
+with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the client has met a limit or a
+quota.
+
+The places must be in the order of the calls. The servers execute the items of a call in their order, so a ticket asks
+for its place only when each earlier one has a place, or is before it in the same call. If a ticket loses its place,
+the later ones give theirs back.
 
 A set shares its bound only with equal sets: if it kept a place of one name while it waited for another, it could
 deadlock with a caller that holds the other.
@@ -11,6 +15,8 @@ deadlock with a caller that holds the other.
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Collection
+from itertools import dropwhile, takewhile
 
 from ._ranks import Ranks
 from ._ticket import Ticket
@@ -24,6 +30,7 @@ class Queue:
 
     def __init__(self) -> None:
         self.asking: OrderedDict[Ticket, None] = OrderedDict()
+        self.unplaced: OrderedDict[Ticket, None] = OrderedDict()  # the last of `asking`: not known to have a place
         self.behind: OrderedDict[Ticket, None] = OrderedDict()
         self.ranks = Ranks()
         self.places = MAX_PLACES  # halved at a limit, and one more after each wait that has had a place
@@ -34,25 +41,62 @@ class Turns:
         self._queues: dict[str | frozenset[str], Queue] = {}
         self._crowded: OrderedDict[Queue, None] = OrderedDict()  # those in which several tickets ask
 
+    def __contains__(self, ticket: Ticket) -> bool:
+        queue = self._queues.get(_key(ticket))
+        return queue is not None and (ticket in queue.asking or ticket in queue.behind)
+
     def join(self, ticket: Ticket) -> bool:
         """Returns whether the ticket may ask the servers at once."""
-        queue = self._queues.setdefault(_key(ticket), Queue())
+        key = _key(ticket)
+        queue = self._queues.get(key) or self._queues.setdefault(key, Queue())
         queue.behind[ticket] = None
         return bool(self._admit(queue))
 
     def first(self, ticket: Ticket) -> Ticket:
-        """Returns a ticket that asks the servers on behalf of this one, which may be the same."""
+        """Returns the oldest waiter of the ticket's name, or the ticket itself if it has no turn."""
+        return next(iter(self._queues[_key(ticket)].asking)) if ticket in self else ticket
+
+    def ahead(self, ticket: Ticket) -> list[Ticket]:
+        """Returns the earlier waiters of a ticket that asks the servers."""
         queue = self._queues.get(_key(ticket))
-        return next(iter(queue.asking)) if queue and ticket in queue.behind else ticket
+        if not queue or ticket not in queue.asking:
+            return []
+        return list(takewhile(lambda each: each is not ticket, queue.asking))
 
     def behind(self, ticket: Ticket) -> list[Ticket]:
-        """Returns the tickets on whose behalf this one asks."""
+        """Returns the tickets that can't get a place before this one gets or leaves its own."""
         queue = self._queues.get(_key(ticket))
+        if queue and ticket is next(iter(queue.unplaced), None):
+            return [*queue.unplaced, *queue.behind][1:]
         return list(queue.behind) if queue and ticket is next(iter(queue.asking)) else []
 
-    def ranks(self, ticket: Ticket) -> Ranks:
-        """Is for a ticket that has joined, and has not left."""
-        return self._queues[_key(ticket)].ranks
+    def unplaced(self, ticket: Ticket) -> Collection[Ticket]:
+        """Returns the waiters of the ticket's name that ask the servers, and are not known to have a place."""
+        queue = self._queues.get(_key(ticket))
+        return queue.unplaced if queue else ()
+
+    def place(self, ticket: Ticket, *, in_order: bool) -> None:
+        """Notes that a ticket from `unplaced` has its place."""
+        queue = self._queues[_key(ticket)]
+        del queue.unplaced[ticket]
+        if in_order:
+            queue.ranks.add(ticket)
+
+    def unplace(self, ticket: Ticket) -> list[Ticket]:
+        """Notes that the ticket and the later ones need new places. Returns the later ones that ask the servers."""
+        queue = self._queues.get(_key(ticket))
+        if not queue or ticket not in queue.asking:
+            return []
+        tail = list(dropwhile(lambda each: each is not ticket, queue.asking))
+        for each in tail:
+            queue.unplaced[each] = None
+            queue.unplaced.move_to_end(each)
+        return tail[1:]
+
+    def drop_rank(self, ticket: Ticket) -> list[Ticket]:
+        """Returns the tickets that may be granted next, and could not before."""
+        queue = self._queues.get(_key(ticket))
+        return queue.ranks.remove(ticket) if queue else []
 
     def leave(self, ticket: Ticket) -> list[Ticket]:
         """Returns the tickets that may ask the servers now."""
@@ -61,6 +105,7 @@ class Turns:
             return []
         if ticket in queue.asking:
             del queue.asking[ticket]
+            queue.unplaced.pop(ticket, None)
             queue.places = min(queue.places + 1, MAX_PLACES)
         queue.behind.pop(ticket, None)
         successors = self._admit(queue)
@@ -82,6 +127,7 @@ class Turns:
         queue.places = places
         displaced = [queue.asking.popitem()[0] for _ in range(len(queue.asking) - places)]
         for ticket in displaced:
+            queue.unplaced.pop(ticket, None)
             queue.behind[ticket] = None
             queue.behind.move_to_end(ticket, last=False)
         self._note_crowding(queue)
@@ -91,7 +137,7 @@ class Turns:
         admitted = []
         while queue.behind and len(queue.asking) < queue.places:
             ticket, _ = queue.behind.popitem(last=False)
-            queue.asking[ticket] = None
+            queue.asking[ticket] = queue.unplaced[ticket] = None
             admitted.append(ticket)
         self._note_crowding(queue)
         return admitted

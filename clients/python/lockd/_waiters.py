@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 class Waiter(abc.ABC):
     """Is made by the caller, for one wait. Any thread may use the methods of this base class."""
 
+    loop_key = 0  # identifies the caller's event loop while the waiter lives; 0 for a thread
+
     @abc.abstractmethod
     def wake(self) -> None:
         """Ends the wait. It is idempotent, and never raises."""
@@ -54,6 +56,7 @@ class GeventWaiter(Waiter):
     def __init__(self, gevent: Any) -> None:
         self._spawn = gevent.spawn
         self._loop = gevent.get_hub().loop
+        self.loop_key = id(self._loop)
         self._woken = importlib.import_module("gevent.event").Event()
 
     def wait(self) -> None:
@@ -128,6 +131,7 @@ class TrioWaiter(Waiter):
     def __init__(self, trio: Any) -> None:
         self._trio = trio
         self._token = trio.lowlevel.current_trio_token()
+        self.loop_key = id(self._token)
         self._woken = trio.Event()
 
     async def wait(self) -> None:

@@ -1,0 +1,185 @@
+"""What the client tells servers that can end a wait, and when it reports a lock as busy."""
+
+import pytest
+
+import lockd
+from test_support import host, items, taken, waits
+
+QUOTA = {"state": "DEFERRED", "code": "QUOTA", "message": "the quota", "nextMs": 100}
+
+
+@pytest.fixture(autouse=True)
+def _new_servers(bench):
+    bench.version = {"clusterVersion": 10}
+
+
+def hints(call):
+    return [{key: item[key] for key in item.keys() & {"waitMs", "yields"}} for item in items(call)]
+
+
+def answer_after(bench, seconds, *states, **fields):
+    call = bench.call()
+    bench.now += seconds
+    bench.answer(call, *states, **fields)
+    return call
+
+
+def outcome(bench, ticket):
+    """Lets time pass, without answers, until the wait ends."""
+    while not ticket.error:
+        bench.now = max(bench.now, bench.scheduler.wake_at())
+        bench.calls()
+    return type(ticket.error)
+
+
+# Hints.
+
+
+@pytest.mark.parametrize(
+    ("wait", "round_trip", "expected"),
+    [(1, 0, {"waitMs": 990}), (1, 0.02, {"waitMs": 910}), (1, 0.2, {"waitMs": 600}), (0, 0, {}), (86401, 0, {})],
+    ids=str,
+)
+def test_the_servers_are_asked_to_end_a_wait_before_its_limit(bench, wait, round_trip, expected):
+    bench.acquire(wait=wait)
+    assert hints(answer_after(bench, round_trip)) == [{}]
+    assert hints(bench.call()) == [expected]
+
+
+def test_one_slow_call_does_not_widen_the_margin(bench):
+    bench.acquire(wait=2)
+    answer_after(bench, 0.9, "DEFERRED")
+    bench.answer(bench.next_call())
+    assert hints(bench.call()) == [{"waitMs": 990}]
+
+
+@pytest.mark.parametrize(("shape", "expected"), [({}, {}), ({"names": ["a", "b"]}, {"waitMs": 990})], ids=str)
+def test_only_a_set_repeats_its_limit_in_the_queue(bench, shape, expected):
+    bench.acquire(wait=1, **shape)
+    bench.serve(taken)
+    assert hints(bench.flying[0]) == [expected]
+
+
+@pytest.mark.parametrize("version", [{}, {"clusterVersion": 9}, {"clusterVersion": "10"}], ids=str)
+def test_old_servers_get_no_hints(bench, version):
+    bench.version = version
+    bench.acquire(wait=1)
+    bench.acquire(wait=1)
+    bench.answer(bench.call())
+    assert hints(bench.call()) == [{}, {}]
+
+
+@pytest.mark.parametrize("refusal", ["call", "item"])
+def test_an_older_cluster_at_the_address_is_asked_again_without_hints(bench, refusal):
+    bench.acquire(wait=1)
+    bench.answer(bench.call())
+    bench.version = {}
+    if refusal == "call":
+        bench.respond(bench.call(), 400, {"message": 'unknown field "waitMs"'})
+    else:
+        bench.answer(bench.call(), "INVALID", code="UNSUPPORTED")
+    again = bench.call()
+    assert (host(again), again.path, hints(again)) == ("m0", "/v2/hold", [{}])
+
+
+def test_hints_fit_into_a_full_call(bench):
+    for _ in range(256):
+        bench.acquire(wait=86400, value="v" * 180)
+    assert all(len(call.body) <= 65536 for call in bench.settle())
+
+
+# The end of a wait.
+
+
+def test_after_the_verdict_the_ticket_ends_at_once_and_the_wait_at_its_limit(bench):
+    ticket, call = bench.enqueue(wait=1)
+    bench.now, ended = 0.99, ticket.id
+    bench.answer(call, "BUSY")
+    assert bench.serve(taken) == [{"ticket": ended, "action": "RELEASE"}] and not ticket.caller.woken
+    assert (outcome(bench, ticket), bench.now, ticket.caller.woken) == (lockd.Busy, 1, True)
+
+
+def test_a_wait_that_the_client_ends_is_cancelled(bench):
+    ticket, _ = bench.enqueue(wait=1)
+    bench.now = 1
+    assert items(bench.call()) == [{"ticket": ticket.id, "action": "CANCEL"}]
+
+
+def test_the_next_waiter_is_in_the_waiting_call_before_the_servers_end_the_first_wait(bench):
+    first, second, _ = bench.acquire(wait=1), bench.acquire(wait=2), bench.acquire(wait=2)
+    answer_after(bench, 0.02)
+    answer_after(bench, 0.02, "WAITING", nextMs=3000)
+    bench.call()
+    call = bench.next_call()
+    assert waits(call) and {item["ticket"] for item in items(call)} == {first.id, second.id}
+    assert bench.now == pytest.approx(0.91)
+    ended = first.id
+    bench.answer(call, "HELD", "WAITING")  # the verdict for the first is still on its way
+    assert second.accepted and items(bench.calls()[0]) == [{"ticket": ended, "action": "CANCEL"}]
+
+
+# Quotas.
+
+
+def test_further_waiters_of_a_name_yield_until_they_are_the_oldest(bench):
+    first, _ = bench.enqueue("a", wait=1)
+    bench.acquire("a")
+    bench.acquire("b")
+    assert hints(answer_after(bench, 0)) == [{"yields": True}, {}]
+    bench.release(first)
+    assert not any("yields" in item for item in bench.serve(taken))
+
+
+def test_a_caller_that_has_yielded_to_a_queued_one_is_busy(bench):
+    bench.enqueue(wait=5)
+    ticket = bench.acquire(wait=1)
+    bench.serve(lambda item: QUOTA if "yields" in item else taken(item))
+    assert outcome(bench, ticket) is lockd.Busy
+
+
+def test_the_callers_of_a_name_whose_oldest_is_refused_report_the_quota(bench):
+    bench.hold()
+    bench.acquire()
+    ticket = bench.acquire(wait=0.05)
+    bench.serve(lambda _: QUOTA)
+    assert outcome(bench, ticket) is lockd.Unavailable
+    assert str(ticket.error) == "lockd refuses the lock 'a' for now: the quota"
+
+
+# Evidence.
+
+
+@pytest.mark.parametrize(("shape", "answers"), [({}, 1), ({"names": ["a", "b"]}, 2)], ids=str)
+def test_a_wait_that_ends_between_two_round_trips_is_not_busy(bench, shape, answers):
+    ticket = bench.acquire(wait=0.5, **shape)
+    for _ in range(answers):
+        bench.answer(bench.call(), "WAITING")
+    assert not waits(bench.call()) and outcome(bench, ticket) is lockd.Unavailable
+
+
+@pytest.mark.parametrize(
+    ("held", "wanted", "expected"),
+    [
+        ({}, {}, lockd.Busy),
+        ({"names": ["b", "a"]}, {"shared": True}, lockd.Busy),
+        ({"shared": True}, {"shared": True}, lockd.Unavailable),
+        ({"name": "b"}, {}, lockd.Unavailable),
+    ],
+    ids=str,
+)
+def test_a_holder_in_the_same_client_is_evidence(bench, held, wanted, expected):
+    bench.hold(**held)
+    ticket = bench.acquire(wait=0.5, **wanted)
+    assert outcome(bench, ticket) is expected
+
+
+def test_a_queued_caller_of_the_same_client_is_evidence(bench):
+    bench.enqueue(wait=5)
+    assert outcome(bench, bench.acquire(wait=0.5)) is lockd.Busy
+
+
+def test_a_server_that_is_silent_while_a_ticket_is_queued_still_leads_to_busy(bench):
+    ticket = bench.acquire(wait=1)
+    bench.respond(bench.call(), 404)
+    bench.respond(bench.call(), 200, {"state": "WAITING", "ticket": "7"})
+    assert outcome(bench, ticket) is lockd.Busy
