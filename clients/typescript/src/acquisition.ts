@@ -64,7 +64,7 @@ export class Acquisition<Proof> implements Operation {
 
   receive(news: News): void {
     if (news.type === "granted") {
-      this.#accept(this.prove(news));
+      if (this.#take(news.offer)) this.#accept(this.prove(news));
     } else if (news.type === "renewed") {
       void this.#grant?.promise.then(
         ({ release }) => this.#warnIfDropped(release),
@@ -89,8 +89,13 @@ export class Acquisition<Proof> implements Operation {
     this.#grant?.reject(error);
   }
 
+  /** The worker takes back a grant that is left here, and asks again if the caller still waits. */
+  #take(offer: number): boolean {
+    return this.#state === "waiting" && !this.#lease.isOver(new Now()) && this.#lease.take(offer);
+  }
+
   #accept(proof: Proof): void {
-    if (!this.#stopWaiting("held")) return;
+    this.#stopWaiting("held");
     this.channel.allowExit(this.#id);
     const acquisition = this;
     const release = () => this.#release();

@@ -1,5 +1,5 @@
 import type { Credential } from "./credential.js";
-import type { Command, News, Report, Settings } from "./messages.js";
+import type { News, OperationCommand, Report, Settings } from "./messages.js";
 import type { Directory } from "./names.js";
 import { type Tenant, Thread } from "./thread.js";
 
@@ -46,7 +46,7 @@ export class Channel implements Tenant {
   }
 
   /** Sends a command, unless its operation has ended. */
-  send(command: Command): void {
+  send(command: OperationCommand): void {
     if (!this.#scheduler || !this.#operations.has(command.id)) return;
     this.#scheduler.thread.post({ type: "command", client: this.#scheduler.client, command });
   }
@@ -61,7 +61,7 @@ export class Channel implements Tenant {
     if (this.#awaited.delete(id) && this.#awaited.size === 0) this.#scheduler?.thread.unref();
   }
 
-  /** Interrupts all operations, and resolves when their tickets are released or every member has failed. */
+  /** Interrupts all operations, and resolves when their tickets are released, every member has failed, or after 2 s. */
   async close(): Promise<void> {
     if (!this.#scheduler) return;
     for (const operation of [...this.#operations.values()]) operation.interrupt("the client was closed");
@@ -74,6 +74,7 @@ export class Channel implements Tenant {
     if (report.type === "warning") this.warn(report.message);
     else if (report.type === "credential") this.credential?.adopt(report.file);
     else if (report.type === "directory") this.directory.adopt(report.remembered);
+    else if (report.type === "blocked") this.#scheduler?.thread.post({ type: "resume" });
     else if (report.type === "idle") this.#retire(report.member);
     else this.#deliver(report);
   }

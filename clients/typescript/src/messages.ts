@@ -49,8 +49,11 @@ export interface Problem {
   denied?: boolean;
 }
 
-/** A command for one client's scheduler. `id` names an operation: a lock, a query, or the closing of the client. */
-export type Command =
+/** A command for one client's scheduler. The last two say that the callers' event loop is blocked, and runs again. */
+export type Command = OperationCommand | { type: "withdraw" } | { type: "resume" };
+
+/** `id` names an operation: a lock, a query, or the closing of the client. */
+export type OperationCommand =
   | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer }
   /** The caller's work has returned. */
   | { type: "release"; id: number }
@@ -65,7 +68,8 @@ export type Command =
 
 /** News of an operation. Each operation's last news is "ended". */
 export type News =
-  | { type: "granted"; id: number; token: string; seat: number; tokens: string[] }
+  /** The caller has the lock only if it takes the `offer` from its lease. If it is too late, another grant may come. */
+  | { type: "granted"; id: number; offer: number; token: string; seat: number; tokens: string[] }
   /** Comes once, after the first renewal. */
   | { type: "renewed"; id: number }
   | { type: "lost"; id: number; reason: string; revocation?: Revocation }
@@ -74,6 +78,8 @@ export type News =
 export type Report =
   | News
   | { type: "warning"; message: string }
+  /** A caller has not taken its grant, and all waiters are withdrawn until the order "resume" answers this. */
+  | { type: "blocked" }
   /** What is known of the credential has changed. Watches and the next scheduler go on from it. */
   | { type: "credential"; file: CredentialFile }
   /** Watches and the next worker go on from this, too. */
@@ -91,6 +97,7 @@ export type Order =
       credential?: CredentialFile;
     }
   | { type: "command"; client: number; command: Command }
+  | { type: "resume" }
   | { type: "drop"; client: number }
   /** The process is about to exit. The worker notifies `done` when it has no ticket left to release. */
   | { type: "exit"; done: SharedArrayBuffer };

@@ -7,7 +7,7 @@ import type { CredentialFile, FromWorker, Order, Remembered, Report, Settings, T
 import { workerSource } from "./worker-source.js";
 
 /** How long an exiting process waits for the release of its spare tickets and of the waits that it has given up. */
-const EXIT_WAIT_MS = 250;
+const EXIT_WAIT_MS = 2000;
 
 /** A client that has a scheduler in the worker. */
 export interface Tenant {

@@ -251,10 +251,11 @@ test("clients in a loop share a quota of one session", async (t) => {
 
 for (const [quota, name] of Object.entries({ sessions: "app/b", locks: "app/b", waiters: "app/a" })) {
   test(`a wait at the quota of ${quota} goes on when there is room`, async (t) => {
-    const { app, expect, limitApp } = await serve(t);
+    const { app, urls, file, expect, limitApp } = await serve(t);
+    const second = connect(t, { urls, credentialFile: file }); // a further waiter of one client would yield instead
     await limitApp(quota);
     const lock = await app.lock("app/a");
-    const waits = [{}, { waitMs: 60_000 }].map((options) => app.using(name, options, () => {}));
+    const waits = [app.using(name, () => {}), second.using(name, { waitMs: 60_000 }, () => {})];
     assert.ok((await expect("access denied")).cause.includes(`${quota}: 1`));
     await lock.release();
     await Promise.all(waits);

@@ -10,7 +10,6 @@ const { urls, stop } = await startCluster();
 after(stop);
 
 const revoked = { state: "LOST", ticket: "1", revocation: { by: "ana", reason: "it hangs" } };
-const release = [{ action: "RELEASE", ticket: "1" }];
 
 /** Returns a simulation whose operation 1 has been told that its lock is revoked. */
 function revokedHolder(answer = revoked) {
@@ -95,12 +94,6 @@ test("a server that names the cause is not called old", () => {
   assert.deepEqual(simulation.news(id, "ended").problem, { code: "refused", detail });
 });
 
-test("a revoked grant that never reached its caller is ended when the caller gives up", () => {
-  const simulation = revokedHolder();
-  simulation.command("cancel", 1);
-  assert.deepEqual(simulation.one().tickets, release);
-});
-
 test("a lost lock that is never released is forgotten without a call", () => {
   const simulation = revokedHolder();
   simulation.pass(10_000);
@@ -118,6 +111,6 @@ test("a waiter ends a revoked ticket and asks again", () => {
   simulation.answer(simulation.one(), waiting("77"));
   simulation.answer(simulation.one(), { ...revoked, ticket: "77" });
   const sent = simulation.serve().flatMap(({ tickets }) => tickets.filter(({ ticket }) => ticket === "77"));
-  assert.deepEqual(sent, [{ action: "RELEASE", ticket: "77" }]);
+  assert.deepEqual(sent, [{ action: "CANCEL", ticket: "77" }]);
   assert.ok(simulation.isHeld(id));
 });

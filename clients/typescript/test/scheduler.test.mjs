@@ -144,7 +144,7 @@ describe("waiting", () => {
     const simulation = new Simulation();
     const [id] = queue(simulation, "a", "7", { waitMs: 500 });
     simulation.pass(1499);
-    assert.deepEqual([simulation.one().tickets[0].action, simulation.news(id, "ended")], ["RELEASE", undefined]);
+    assert.deepEqual([simulation.one().tickets[0].action, simulation.news(id, "ended")], ["CANCEL", undefined]);
     simulation.pass(1);
     assert.equal(simulation.news(id, "ended").problem.code, "busy");
   });
@@ -171,7 +171,10 @@ describe("waiting", () => {
   test("a minimum time is kept only if the caller got the lock", () => {
     for (const [command, action] of Object.entries({ release: "RELEASE", cancel: "CANCEL" })) {
       const simulation = new Simulation();
-      simulation.command(command, simulation.hold("a", { atLeastMs: 5000 }));
+      simulation.isBlocked = command === "cancel";
+      const id = simulation.acquire("a", { atLeastMs: 5000 });
+      simulation.serve();
+      simulation.command(command, id);
       assert.equal(simulation.one().tickets[0].action, action);
     }
   });
@@ -259,6 +262,93 @@ describe("members", () => {
     const calls = ["a", "b"].map((name) => simulation.acquire(name) && simulation.one());
     for (const call of calls) simulation.timeOut(call);
     assert.equal(simulation.next().member.index, 1);
+  });
+
+  test("when a call fails, the calls that wait at its member move along", () => {
+    for (const fail of [(s) => s.acquire("b"), (s) => s.command("query", 99, { name: "b" })]) {
+      const simulation = new Simulation();
+      const [id, left] = queue(simulation, "a", "7", { ttlMs: 60_000 });
+      fail(simulation);
+      simulation.timeOut(simulation.one());
+      const moved = simulation.next();
+      assert.deepEqual([moved.member.index, ticketsOf(moved)[0], moved.at], [1, "7", 1100]);
+      simulation.answer(left, held("7"));
+      assert.ok(simulation.isHeld(id), "the news of the call that was left counts");
+    }
+  });
+
+  test("a call that was moved does not blame its member again", () => {
+    const simulation = new Simulation({ members: 1 });
+    const [, left] = queue(simulation, "a", "7", { ttlMs: 60_000 });
+    simulation.timeOut(simulation.next());
+    simulation.answer(simulation.next(), waiting("7", 15_000));
+    assert.ok(simulation.one().wait);
+    simulation.reply(left, down);
+    simulation.pass(1000);
+    assert.deepEqual(simulation.calls, []);
+  });
+
+  test("a renewal that was moved still counts", () => {
+    const simulation = new Simulation();
+    const id = simulation.hold("a");
+    const left = simulation.next();
+    simulation.acquire("b");
+    simulation.reply(simulation.one(), down);
+    simulation.pass(100);
+    assert.ok(simulation.calls.some((call) => call.member.index === 1 && ticketsOf(call).includes("1")));
+    simulation.answer(left, held("1"));
+    simulation.pass(8000);
+    assert.ok(simulation.isHeld(id));
+  });
+
+  test("a lone waiter leaves a silent member within five seconds, whatever its TTL", () => {
+    const simulation = new Simulation();
+    simulation.acquire("a", { ttlMs: 3_600_000 });
+    simulation.answer(simulation.one(), waiting("7"));
+    assert.ok(simulation.one().wait);
+    const probe = simulation.next();
+    assert.deepEqual([probe.wait, ticketsOf(probe), probe.member.index], [undefined, ["7"], 0]);
+    simulation.timeOut(probe);
+    const { member, at } = simulation.next();
+    assert.deepEqual([member.index, at], [1, 4600]);
+  });
+
+  /** Returns the probes of 14 s in which 100 callers wait for as many names. Waiting calls return as the servers do. */
+  function probesFor(ttlMs, roundTripMs = 0) {
+    const simulation = new Simulation();
+    const nextMs = Math.min(Math.floor(ttlMs / 3), 15_000);
+    const taken = ({ ticket }) => (ticket === "0" ? undefined : waiting(ticket, nextMs));
+    const calls = [];
+    for (const index of range(100)) simulation.acquire(`n${index}`, { ttlMs });
+    for (const open = new Set(); simulation.clock.at < 14_000; simulation.pass(1)) {
+      for (const call of simulation.take()) calls.push(call) && open.add(call);
+      for (const call of open) {
+        const durationMs = roundTripMs + (call.wait ? nextMs : 0);
+        if (simulation.clock.at < call.at + Math.min(durationMs, call.timeoutMs)) continue;
+        open.delete(call);
+        if (durationMs > call.timeoutMs) simulation.timeOut(call);
+        else simulation.decide(call, taken);
+      }
+    }
+    assert.equal(calls.filter(({ wait }) => wait).length, Math.ceil((14_000 - roundTripMs) / nextMs));
+    return calls.slice(calls.findIndex(({ wait }) => wait)).filter(({ wait }) => !wait);
+  }
+
+  test("probes cost one small call for all waiters, and none at the default TTL", () => {
+    assert.deepEqual(probesFor(60_000).map(ticketsOf), [["1"], ["1"], ["1"]]);
+    assert.deepEqual(probesFor(10_000), []);
+  });
+
+  test("a far member is not left for its slow answers to probes", () => {
+    const members = probesFor(60_000, 1500).map(({ member }) => member.index);
+    assert.deepEqual(members, [1, 1]);
+  });
+
+  test("the news of a probe counts", () => {
+    const simulation = new Simulation();
+    const [id] = queue(simulation, "a", "7", { ttlMs: 60_000 });
+    simulation.answer(simulation.next(), held("7"));
+    assert.ok(simulation.isHeld(id));
   });
 
   test("the timeout doubles up to the limit of rule 6, and follows the last duration", () => {
@@ -354,6 +444,19 @@ describe("releases", () => {
     simulation.pass(100_000);
     assert.deepEqual([simulation.warnings.length, simulation.calls], [1, []]);
     assert.match(simulation.warnings[0], /release of a failed.*no leader/);
+  });
+
+  test("closing waits for two seconds at most, and the release goes on", () => {
+    const simulation = new Simulation();
+    simulation.command("surrender", simulation.hold("a"));
+    simulation.command("close", 99);
+    simulation.timeOut(simulation.one());
+    simulation.pass(999);
+    assert.equal(simulation.news(99, "ended"), undefined);
+    simulation.pass(1);
+    assert.ok(simulation.news(99, "ended"));
+    simulation.timeOut(simulation.one());
+    assert.equal(simulation.one().member.index, 2);
   });
 
   test("retries end after a minute", () => {

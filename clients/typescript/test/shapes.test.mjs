@@ -51,9 +51,11 @@ describe("lines", () => {
   test("a reader that is always deferred gives up, although the first of its line is queued", () => {
     const [simulation] = queued(reader);
     const id = simulation.acquire("a", reader);
+    const deferred = { state: "DEFERRED", message: "quota", nextMs: 1000 };
     while (!simulation.news(id, "ended")) {
       assert.ok(simulation.clock.at < 20_000);
-      simulation.answer(simulation.next(), { state: "DEFERRED", message: "quota", nextMs: 1000 });
+      const call = simulation.next();
+      if (!call.wait) simulation.decide(call, ({ ticket }) => (ticket === "70" ? waiting(ticket, 3333) : deferred));
     }
     assert.deepEqual(simulation.reports, [{ type: "ended", id, problem: { code: "unavailable", detail: "quota" } }]);
   });
@@ -81,7 +83,7 @@ describe("sets", () => {
   test("a set that is lost in a queue gives its names back, and begins again", () => {
     const [simulation, call] = queued(set);
     simulation.answer(call, { state: "LOST", ticket: "70" });
-    assert.deepEqual(simulation.serve()[0].tickets[0], { action: "RELEASE", ticket: "70" });
+    assert.deepEqual(simulation.serve()[0].tickets[0], { action: "CANCEL", ticket: "70" });
     assert.ok(simulation.isHeld(1));
   });
 });

@@ -14,11 +14,16 @@ export class Simulation {
   /** The calls that were made and not yet taken by the test. */
   calls = [];
   reports = [];
+  /** While this is set, callers don't take their grants. */
+  isBlocked = false;
+  /** The operations that have taken a grant, in that order. */
+  taken = [];
   #leases = new Map();
   #lastTicket = 0;
 
   /** `sleepless` is "uptime", which ticks every 10 ms, or "wall". */
-  constructor({ members = 3, sleepless = "uptime" } = {}) {
+  constructor({ members = 3, sleepless = "uptime", clusterVersion } = {}) {
+    this.clusterVersion = clusterVersion;
     this.sleepless = sleepless;
     const urls = Array.from({ length: members }, (_, index) => `http://m${index}:1`);
     this.scheduler = new Scheduler(urls, 0, this.now);
@@ -51,7 +56,7 @@ export class Simulation {
   }
 
   isHeld(id) {
-    return Boolean(this.news(id, "granted")) && !this.#leases.get(id).isOver(this.now);
+    return this.taken.includes(id) && !this.#leases.get(id).isOver(this.now);
   }
 
   news(id, type) {
@@ -67,6 +72,14 @@ export class Simulation {
     this.calls.push(...calls.map((call) => ({ ...call, ...JSON.parse(call.body ?? "{}"), at: this.clock.at })));
     this.reports.push(...reports);
     this.wakeAt = wakeAt + this.clock.slept;
+    if (!this.isBlocked) for (const report of reports) if (report.type === "granted") this.accept(report);
+  }
+
+  /** Takes a grant as its caller would, and returns whether that has succeeded. */
+  accept({ id, offer }) {
+    const isTaken = this.#leases.get(id).take(offer);
+    if (isTaken) this.taken.push(id);
+    return isTaken;
   }
 
   /** Lets time pass, and calls `each` whenever the scheduler has woken up. */
@@ -104,7 +117,7 @@ export class Simulation {
   }
 
   answer(call, ...tickets) {
-    this.reply(call, { status: 200, json: { tickets } });
+    this.reply(call, { status: 200, json: { tickets, clusterVersion: this.clusterVersion } });
   }
 
   timeOut(call) {

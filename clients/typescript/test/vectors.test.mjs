@@ -59,6 +59,7 @@ function run(vector, protocol, sleepless) {
     }
     simulation.clock.at = answer.at;
     simulation.scheduler.reply(call, { status: answer.status, json: protocol.wrap(answer.body) }, simulation.now);
+    if (answer.body?.state === "HELD") simulation.step(); // the caller takes its grant
   }
   const moves = vector.outcome === "denied" ? repeatDenial(simulation, protocol, vector.holds.at(-1).answer) : 0;
   simulation.step();
@@ -68,10 +69,12 @@ function run(vector, protocol, sleepless) {
     assert.deepEqual(simulation.calls, [], "the work may still be running");
   }
   simulation.command("release", id);
+  const isGivenUp = !["held", "lost", "busy"].includes(vector.outcome);
+  const action = protocol === v2 && isGivenUp ? "CANCEL" : "RELEASE";
   for (const { member, ticket, status, body } of vector.unholds) {
     const [call, item] = protocol.next(simulation);
     const actual = [call.member.index, item.action, item.ticket, simulation.isHeld(id)];
-    assert.deepEqual(actual, [(member + moves) % 3, "RELEASE", ticket, false]);
+    assert.deepEqual(actual, [(member + moves) % 3, action, ticket, false]);
     simulation.reply(call, { status, json: body ?? protocol.wrap(released) });
   }
   simulation.pass(1e6);

@@ -176,7 +176,7 @@ describe("sets at a quota", () => {
   test("a set gives its names back, and begins again", () => {
     const simulation = new Simulation();
     const id = simulation.acquire("a", set);
-    assert.deepEqual(simulation.serve(deferSecondName).at(-1).tickets, [{ action: "RELEASE", ticket: "1" }]);
+    assert.deepEqual(simulation.serve(deferSecondName).at(-1).tickets, [{ action: "CANCEL", ticket: "1" }]);
     simulation.pass(500, () => simulation.serve());
     assert.equal(simulation.news(id, "granted").token, "2");
   });

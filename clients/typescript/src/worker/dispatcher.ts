@@ -4,20 +4,21 @@
 // prompt calls are in flight: what comes meanwhile goes into the next one, so concurrent callers batch by themselves.
 // Waiting calls carry the tickets that are in queues.
 
-import type { Instant } from "../clock.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
+import { fitInOneCall, type Job, type Lane, type Load, likeTheFirst, pack, type Trip } from "./job.js";
 import type { Member } from "./members.js";
 import {
-  type Answer,
+  type Batch,
   batchRequest,
   type Failure,
+  HINTS_VERSION,
   type HttpRequest,
+  hasHints,
   hasShape,
   type Item,
   isUnauthenticated,
   isUnknownShape,
-  MAX_ITEM_BYTES,
   MAX_ITEMS,
   NONE,
   parseAnswer,
@@ -27,8 +28,6 @@ import {
   singleRequest,
 } from "./protocol.js";
 
-export type Lane = "renewal" | "prompt" | "waiting";
-
 /** The calls that may be in flight at one member. Waiting calls have no limit, because a place is lost without one. */
 const MAX_CALLS = { renewal: 32, prompt: 2, waiting: Infinity };
 const MAX_SINGLE_CALLS = { ...MAX_CALLS, prompt: 32 };
@@ -36,6 +35,8 @@ const MAX_SINGLE_CALLS = { ...MAX_CALLS, prompt: 32 };
 const FALLBACK_MS = 60_000;
 /** How long new waiters are collected while a waiting call that was replaced has not returned. */
 const REPLACE_MS = 100;
+/** A member at which calls wait is probed after this much silence. With the default TTL they return a little earlier. */
+const PROBE_AFTER_MS = 3500;
 
 /** A request that the scheduler wants made. Whoever makes it passes the outcome to `finish`, exactly once. */
 export interface Call extends HttpRequest {
@@ -44,33 +45,9 @@ export interface Call extends HttpRequest {
   finish(reply: Reply): void;
 }
 
-/** What a job knows of the call that brought its answer. */
-export interface Trip {
-  sent: Instant;
-  waited: boolean;
-}
-
-/** A ticket with something to send. After `answered` or `failed`, it has to be submitted again. */
-export interface Job {
-  /** The longest that its call may take. */
-  readonly timeoutMs: number;
-  /** It has a shape, or a minimum or a maximum time, which `/v1/hold` would ignore. */
-  readonly needsBatch: boolean;
-  /** It asks for a lock, and joins the queue if the lock is taken. */
-  readonly mayQueue?: boolean;
-  /** It can do without an early answer, so even its first request may be in a waiting call. */
-  readonly isPatient?: boolean;
-  item(): Item;
-  answered(answer: Answer, trip: Trip): void;
-  /** Receives the answer of a call from which it was withdrawn, or which another call has replaced. */
-  answeredLate?(answer: Answer, trip: Trip): void;
-  failed(failure: Failure): void;
-}
-
 interface Flight extends Trip {
   lane: Lane;
   member: Member;
-  isBatch: boolean;
   jobs: Job[];
   items: Item[];
   /** The timeout for calls that wait for no lock, when this one began. */
@@ -84,12 +61,19 @@ export class Dispatcher {
    * tickets would otherwise expire before they are used.
    */
   readonly #ticketless = new Set<Job>();
+  /** The jobs that are due, but have to follow another. */
+  readonly #parked = new Set<Job>();
   readonly #flights: Record<Lane, Set<Flight>> = { renewal: new Set(), prompt: new Set(), waiting: new Set() };
   /** The call from which each job expects its answer. */
   readonly #carriers = new Map<Job, Flight>();
   /** The waiting call that was replaced last, until it returns or the timer fires. */
   #replaced: Flight | undefined;
   readonly #replacedTimer = new Timer(() => this.#forgetReplaced());
+  readonly #probeTimer = new Timer(() => this.#findSilentMembers());
+  /** A waiting call of each member that is to be probed now. */
+  readonly #suspects = new Map<Member, Flight>();
+  /** The cluster version of the last response. */
+  #version = 0;
   #fallbackUntil = -Infinity;
   /** Until then, seats, shared locks and sets have calls of their own, or a stream of them could spoil every call. */
   #apartUntil = -Infinity;
@@ -99,6 +83,11 @@ export class Dispatcher {
   /** Tells whether the servers are taken to support `/v2/hold`. */
   get batches(): boolean {
     return this.context.now.steady >= this.#fallbackUntil;
+  }
+
+  /** Tells whether items may have `waitMs` and `yields`. */
+  get takesHints(): boolean {
+    return this.#version >= HINTS_VERSION;
   }
 
   /** Tells whether a request for a new ticket is due or in flight. */
@@ -119,8 +108,37 @@ export class Dispatcher {
 
   withdraw(job: Job): void {
     this.#carriers.delete(job);
-    this.#ticketless.delete(job);
-    for (const queue of Object.values(this.#queues)) queue.delete(job);
+    this.#dequeue(job);
+  }
+
+  /** Asks again in a prompt call if the job is in a waiting one. */
+  hurry(job: Job): void {
+    if (!this.batches || !this.isInWaitingCall(job)) return;
+    this.withdraw(job);
+    this.submit(job, "prompt");
+  }
+
+  /** Is called when the `mustFollow` of a job has become false. */
+  reconsider(job: Job): void {
+    if (this.#parked.delete(job)) this.submit(job, "prompt");
+  }
+
+  /**
+   * Turns to the next member, and takes along the calls that are at this one. A request for a ticket stays, because
+   * each would get another. With a single address only waiting calls are repeated, as the others soon fail themselves.
+   */
+  leave(member: Member, { kind, message }: Failure): void {
+    const { members, now } = this.context;
+    members.fail(member, message, now.steady);
+    if (kind !== "fault") return; // the member works, and has only turned this call down
+    for (const flight of Object.values(this.#flights).flatMap((flights) => [...flights])) {
+      if (flight.member !== member || (member === members.current && !flight.waited)) continue;
+      flight.jobs.forEach((job, index) => {
+        if (flight.items[index].ticket !== NONE && this.#unload(job, flight))
+          job.failed({ kind, message, isSilent: true });
+      });
+      if (this.#jobsOf(flight).length === 0) this.#remove(flight);
+    }
   }
 
   /** Returns the calls that are to be made now. */
@@ -133,6 +151,7 @@ export class Dispatcher {
       if (this.batches) this.#replaceWaitingCall();
       this.#fill("waiting", calls);
     }
+    if (this.#suspects.size > 0) this.#probe(calls);
     return calls;
   }
 
@@ -149,7 +168,7 @@ export class Dispatcher {
   #replaceWaitingCall(): void {
     const { waiting } = this.#queues;
     for (const flight of this.#flights.waiting) {
-      const jobs = flight.jobs.filter((job) => this.#carriers.get(job) === flight);
+      const jobs = this.#jobsOf(flight);
       if (!flight.isBatch || jobs.length === 0 || !fitInOneCall([...jobs, ...waiting])) continue;
       for (const job of jobs) waiting.add(job);
       this.#replaced = flight;
@@ -171,8 +190,32 @@ export class Dispatcher {
   }
 
   *#due(lane: Lane): Generator<Job> {
-    yield* this.#queues[lane];
+    for (const job of this.#queues[lane]) {
+      if (!this.batches) {
+        yield job; // `/v1/hold` keeps no order
+      } else if (job.mustFollow) {
+        this.#queues[lane].delete(job);
+        this.#parked.add(job);
+      } else {
+        yield job;
+        if (lane === "prompt" && job.followers) yield* this.#dueFollowers(job, job.followers);
+      }
+    }
     if (lane === "prompt") yield* this.#ticketless;
+  }
+
+  *#dueFollowers(leader: Job, followers: Iterable<Job>): Generator<Job> {
+    const keepsApart = this.context.now.steady < this.#apartUntil;
+    for (const job of followers) {
+      if (!this.#parked.has(job) && !this.#queues.prompt.has(job)) return;
+      if (keepsApart && hasShape(job.item()) !== hasShape(leader.item())) return;
+      yield job;
+    }
+  }
+
+  #dequeue(job: Job): void {
+    const { renewal, prompt, waiting } = this.#queues;
+    for (const queue of [renewal, prompt, waiting, this.#ticketless, this.#parked]) queue.delete(job);
   }
 
   /** Calls that hang at a member which the client has left don't count. */
@@ -183,67 +226,101 @@ export class Dispatcher {
   }
 
   #launch(lane: Lane): Call {
-    const { now, members } = this.context;
+    const { agenda, now } = this.context;
     const due = now.steady < this.#apartUntil ? likeTheFirst(this.#due(lane)) : this.#due(lane);
-    const { jobs, items, encoded } = pack(due, this.batches ? MAX_ITEMS : 1);
+    const load = pack(due, this.batches ? MAX_ITEMS : 1);
+    const [flight, call] = this.#send(load, lane, this.context.members.current);
+    load.jobs.forEach((job, index) => {
+      this.#dequeue(job);
+      this.#carriers.set(job, flight);
+      job.launched?.(load.items[index]);
+    });
+    if (flight.waited && flight.isBatch && this.#probeTimer.index < 0) {
+      agenda.set(this.#probeTimer, now.steady + PROBE_AFTER_MS);
+    }
+    return call;
+  }
+
+  #send({ jobs, items, encoded }: Load, lane: Lane, member: Member): [Flight, Call] {
+    const { now, members } = this.context;
     const isBatch = this.batches || jobs[0].needsBatch;
     const waited = lane === "waiting";
     const sent = { steady: now.steady, sleepless: now.sleepless };
-    const flight = {
-      lane,
-      member: members.current,
-      isBatch,
-      jobs,
-      items,
-      sent,
-      waited,
-      promptTimeoutMs: members.timeoutMs,
-    };
+    const flight = { lane, member, isBatch, jobs, items, sent, waited, promptTimeoutMs: members.timeoutMs };
     this.#flights[lane].add(flight);
 
     let timeoutMs = isBatch && !waited ? members.timeoutMs : Infinity;
-    for (const job of jobs) {
-      if (!this.#queues[lane].delete(job)) this.#ticketless.delete(job);
-      this.#carriers.set(job, flight);
-      timeoutMs = Math.min(timeoutMs, job.timeoutMs);
-    }
+    for (const job of jobs) timeoutMs = Math.min(timeoutMs, job.timeoutMs);
     const { path, body } = isBatch ? batchRequest(encoded, waited) : singleRequest(items[0]);
-    return { path, body, member: flight.member, timeoutMs, finish: (reply) => this.#land(flight, reply) };
+    return [flight, { path, body, member, timeoutMs, finish: (reply) => this.#land(flight, reply) }];
+  }
+
+  /** Nothing but a probe tells a member that has fallen silent from one at which the locks stay taken. */
+  #findSilentMembers(): void {
+    const { agenda, now } = this.context;
+    let nextAt = Infinity;
+    for (const flight of this.#flights.waiting) {
+      if (!flight.isBatch || this.#jobsOf(flight).length === 0) continue;
+      const dueAt = Math.max(flight.sent.steady, flight.member.heardAt) + PROBE_AFTER_MS;
+      if (dueAt <= now.steady) this.#suspects.set(flight.member, flight);
+      nextAt = Math.min(nextAt, dueAt > now.steady ? dueAt : now.steady + PROBE_AFTER_MS);
+    }
+    if (nextAt < Infinity) agenda.set(this.#probeTimer, nextAt);
+  }
+
+  /** A probe repeats the item of one ticket, which stays in its waiting call. A renewal in flight does as well. */
+  #probe(calls: Call[]): void {
+    for (const [member, flight] of this.#suspects) {
+      const load = pack(this.#jobsOf(flight), 1);
+      const isAsked = [...this.#flights.renewal].some((each) => each.member === member);
+      if (load.jobs.length > 0 && !isAsked) calls.push(this.#send(load, "renewal", member)[1]);
+    }
+    this.#suspects.clear();
   }
 
   #land(flight: Flight, reply: Reply): void {
-    this.#flights[flight.lane].delete(flight);
-    if (flight === this.#replaced) this.#forgetReplaced();
+    const wasExpected = this.#remove(flight);
     const response = reply.status === 200 ? parse(flight, reply.json) : undefined;
-    if (response) this.#deliver(flight, response.answers, response.leader);
+    if (response) this.#deliver(flight, response);
+    else if (!wasExpected)
+      return; // its member was blamed when it was left, and may work again
     else if (isUnknownShape(reply) && flight.items.some(hasShape)) this.#refuseShapes(flight, parseFailure(reply));
     else this.#fail(flight, reply);
   }
 
-  #deliver(flight: Flight, answers: Answer[], leader: string | undefined): void {
+  #remove(flight: Flight): boolean {
+    if (flight === this.#replaced) this.#forgetReplaced();
+    return this.#flights[flight.lane].delete(flight);
+  }
+
+  #deliver(flight: Flight, { answers, leader, version }: Batch): void {
     const { now, members } = this.context;
     flight.member.error = undefined;
+    flight.member.heardAt = now.steady;
+    this.#version = version;
     if (!flight.waited) members.measure(now.steady - flight.sent.steady);
     members.follow(leader, now.steady);
     flight.jobs.forEach((job, index) => {
-      if (this.#unload(job, flight)) job.answered(answers[index], flight);
-      else job.answeredLate?.(answers[index], flight);
+      const [item, answer] = [flight.items[index], answers[index]];
+      if (!this.#unload(job, flight)) job.answeredLate?.(answer, flight, item);
+      else if (answer.code === "UNSUPPORTED" && hasHints(item) && !this.takesHints) this.submit(job, flight.lane);
+      else job.answered(answer, flight, item);
     });
   }
 
   #fail(flight: Flight, reply: Reply): void {
-    const { now, members } = this.context;
     const failure = parseFailure(reply);
     // `/v1/hold` needs the same credential.
-    const fallsBack = flight.isBatch && failure.kind === "refusal" && !isUnauthenticated(reply);
-    if (fallsBack) this.#fallBack();
-    if (!fallsBack || flight.jobs.some((job) => job.needsBatch)) {
-      members.fail(flight.member, failure.message, now.steady);
-    }
-    if (reply.timedOut) members.lengthenTimeout(flight.promptTimeoutMs);
+    const isRefused = flight.isBatch && failure.kind === "refusal" && !isUnauthenticated(reply);
+    const dropsHints = isRefused && flight.items.some(hasHints); // an older cluster may have taken the address
+    const isRepeated = (job: Job) => dropsHints || (isRefused && !job.needsBatch);
+    if (isRefused) this.#version = 0;
+    if (isRefused && !dropsHints) this.#fallBack();
+    if (reply.timedOut) this.context.members.lengthenTimeout(flight.promptTimeoutMs);
+    if (!flight.jobs.every(isRepeated)) this.leave(flight.member, failure);
     for (const job of flight.jobs) {
       if (!this.#unload(job, flight)) continue;
-      if (fallsBack && !job.needsBatch) this.submit(job, flight.lane);
+      if (isRepeated(job)) this.submit(job, flight.lane);
       else job.failed(failure);
     }
   }
@@ -252,6 +329,7 @@ export class Dispatcher {
   #refuseShapes(flight: Flight, failure: Failure): void {
     const { now, members } = this.context;
     this.#apartUntil = now.steady + FALLBACK_MS;
+    this.#version = 0;
     if (flight.lane === "renewal") members.fail(flight.member, failure.message, now.steady);
     for (const job of flight.jobs) {
       if (!this.#unload(job, flight)) continue;
@@ -263,9 +341,14 @@ export class Dispatcher {
   #fallBack(): void {
     this.#fallbackUntil = this.context.now.steady + FALLBACK_MS;
     const { prompt } = this.#queues;
-    const jobs = [...prompt];
+    const jobs = [...prompt, ...this.#parked];
     prompt.clear();
+    this.#parked.clear();
     for (const job of jobs) this.submit(job, "prompt"); // some have to change their lane
+  }
+
+  #jobsOf(flight: Flight): Job[] {
+    return flight.jobs.filter((job) => this.#carriers.get(job) === flight);
   }
 
   /** Takes the job off the call, and returns false if it expects nothing from that call any more. */
@@ -274,41 +357,8 @@ export class Dispatcher {
   }
 }
 
-/** Yields the jobs that have a shape if the first has one, and otherwise those without. */
-function* likeTheFirst(jobs: Iterable<Job>): Generator<Job> {
-  let wanted: boolean | undefined;
-  for (const job of jobs) {
-    const shaped = hasShape(job.item());
-    wanted ??= shaped;
-    if (shaped === wanted) yield job;
-  }
-}
-
-/** Returns as many of the first candidates as fit in one call. */
-function pack(candidates: Iterable<Job>, maxItems: number): { jobs: Job[]; items: Item[]; encoded: string[] } {
-  const jobs: Job[] = [];
-  const items: Item[] = [];
-  const encoded: string[] = [];
-  let bytes = 0;
-  for (const job of candidates) {
-    const item = job.item();
-    const text = JSON.stringify(item);
-    bytes += Buffer.byteLength(text) + 1;
-    if (bytes > MAX_ITEM_BYTES) break;
-    jobs.push(job);
-    items.push(item);
-    encoded.push(text);
-    if (jobs.length === maxItems) break;
-  }
-  return { jobs, items, encoded };
-}
-
-function fitInOneCall(jobs: Job[]): boolean {
-  return jobs.length <= MAX_ITEMS && pack(jobs, MAX_ITEMS).jobs.length === jobs.length;
-}
-
-function parse({ isBatch, items }: Flight, json: unknown): ReturnType<typeof parseBatch> {
+function parse({ isBatch, items }: Flight, json: unknown): Batch | undefined {
   if (isBatch) return parseBatch(json, items);
   const answer = parseAnswer(json, items[0]);
-  return answer && { answers: [answer] };
+  return answer && { answers: [answer], version: 0 };
 }

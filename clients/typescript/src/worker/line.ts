@@ -1,8 +1,11 @@
-// Bounds the places that the callers of one client take in the servers' queue for one name.
+// Keeps the callers of one client in their order for one name, and bounds the places that they take in its queue.
 //
-// The servers decide the order. Each caller needs a place of its own there: one that waited in the process first would
-// reach the end of their queue with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the
-// client has met a limit or a quota.
+// Each caller needs a place of its own at the servers: one that waited in the process first would reach the end of
+// their queue with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the client has met a
+// limit or a quota.
+//
+// The servers execute the items of a call in their order, but calls may overtake each other. So of the waiters that
+// have no place yet, only the first asks by itself, and the others follow it in the same call.
 
 import type { Request } from "../messages.js";
 import type { Members } from "./members.js";
@@ -14,7 +17,13 @@ export const MAX_PLACES = 1000;
 export const MAX_SINGLE_PLACES = 64;
 
 interface Caller extends Ranked {
+  /** Its ticket may have a place or a grant. */
+  readonly hasAsked: boolean;
   ask(): void;
+  /** Another caller needs to know soon that this one has its place. */
+  hurry(): void;
+  /** It had to follow another, and no longer has to. */
+  reconsider(): void;
   /** Gives up its place at the servers, until the next `ask`. */
   stepBack(): void;
 }
@@ -32,11 +41,6 @@ export class Lines<Waiter extends Caller> {
     if (request.waitMs === 0) return new Line(new Outage(this.members), () => {});
     const key = keyOf(request);
     return this.#byKey.get(key) ?? this.#open(key);
-  }
-
-  /** Those behind come first, so that no place passes on when they are ended in this order. */
-  get waiters(): Waiter[] {
-    return [...this.#byKey.values()].flatMap((line) => [...line.behind, ...line.asking]);
   }
 
   /** Takes the newer half of the places of a line. If it has only one, and `anywhere` is set, another yields one. */
@@ -62,8 +66,12 @@ export class Line<Waiter extends Caller> {
   readonly asking = new Set<Waiter>();
   readonly behind = new Set<Waiter>();
   readonly ranks = new Ranks();
-  /** What its callers have last met. It explains a wait that ends before it has an answer of its own. */
-  obstacle: { limit: string } | "queue" | undefined;
+  /** The limit at which its first caller was last deferred. It explains a wait that ends before it has an answer. */
+  limit: string | undefined;
+  /** When one of its callers has last left the servers' queue. */
+  queuedUntil = -Infinity;
+  /** The last of those that ask: the ones that are not known to have a place. */
+  #unplaced = new Set<Waiter>();
   /** Those behind that have had a place, the oldest last. They come before the others. */
   readonly #displaced: Waiter[] = [];
   /** Halved at a limit, and one more after each wait that has had a place. */
@@ -79,7 +87,52 @@ export class Line<Waiter extends Caller> {
     return this.asking.values().next().value;
   }
 
+  /** Those that can't ask by themselves before the first has an answer. The last comes first, so no place passes on. */
+  get heldUp(): Waiter[] {
+    return [...this.#unplaced, ...this.behind].filter((waiter) => waiter !== this.first).reverse();
+  }
+
+  get #firstUnplaced(): Waiter | undefined {
+    return this.#unplaced.values().next().value;
+  }
+
+  mustFollow(waiter: Waiter): boolean {
+    return this.#unplaced.has(waiter) && waiter !== this.#firstUnplaced;
+  }
+
+  *followersOf(waiter: Waiter): Generator<Waiter> {
+    if (waiter !== this.#firstUnplaced) return;
+    for (const other of this.#unplaced) if (other !== waiter) yield other;
+  }
+
+  /** Tells whether an earlier caller still waits that can't hold the lock together with this one. */
+  hasRivalBefore(waiter: Waiter): boolean {
+    for (const other of this.asking) {
+      if (other === waiter) break;
+      if (!other.isLapsing && (isExclusive(other.request) || isExclusive(waiter.request))) return true;
+    }
+    return false;
+  }
+
+  /** Notes that the waiter needs no place any more, and returns false if that was known. */
+  place(waiter: Waiter): boolean {
+    if (!this.#unplaced.delete(waiter)) return false;
+    this.#firstUnplaced?.reconsider();
+    return true;
+  }
+
+  /** The waiter has to ask for a new place, so the later ones give theirs back and queue again after it. */
+  requeueFrom(waiter: Waiter): void {
+    const all = [...this.asking];
+    const index = all.indexOf(waiter);
+    this.#unplaced = new Set(all.filter((each, at) => at >= index || this.#unplaced.has(each)));
+    const later = all.slice(index + 1).filter(({ hasAsked }) => hasAsked);
+    for (const each of [...later].reverse()) each.stepBack();
+    for (const each of later) each.ask();
+  }
+
   join(waiter: Waiter): void {
+    this.#firstUnplaced?.hurry();
     this.behind.add(waiter);
     this.#admit();
   }
@@ -87,7 +140,7 @@ export class Line<Waiter extends Caller> {
   leave(waiter: Waiter): void {
     this.behind.delete(waiter);
     if (!this.asking.delete(waiter)) return;
-    this.ranks.remove(waiter);
+    this.place(waiter);
     this.#places = Math.min(this.#places + 1, MAX_PLACES);
     this.#admit();
   }
@@ -100,6 +153,7 @@ export class Line<Waiter extends Caller> {
     this.#places = places;
     for (const waiter of [...this.asking].slice(this.#places).reverse()) {
       this.asking.delete(waiter);
+      this.#unplaced.delete(waiter);
       this.behind.add(waiter);
       this.#displaced.push(waiter);
       waiter.stepBack();
@@ -112,10 +166,15 @@ export class Line<Waiter extends Caller> {
       const next = this.#displaced.pop() ?? this.behind.values().next().value;
       if (!next || !this.behind.delete(next)) continue; // it has left
       this.asking.add(next);
+      this.#unplaced.add(next);
       next.ask();
     }
     this.onChange();
   }
+}
+
+function isExclusive({ seats, shared }: Request): boolean {
+  return !seats && !shared;
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import { parentPort } from "node:worker_threads";
 import { Now, steady } from "../clock.js";
-import type { FromWorker, Report, ToWorker } from "../messages.js";
+import type { Command, FromWorker, Report, ToWorker } from "../messages.js";
 import { Directory } from "../names.js";
 import { Runner } from "./runner.js";
 
@@ -27,6 +27,16 @@ function post(message: FromWorker): void {
   parentPort?.postMessage(message);
 }
 
+/** All clients of this worker have one event loop, so what one finds out about that holds for all. */
+function report(client: number, reports: Report[]): void {
+  if (reports.some(({ type }) => type === "blocked")) commandAll({ type: "withdraw" });
+  post({ type: "reports", client, reports });
+}
+
+function commandAll(command: Command): void {
+  for (const runner of runners.values()) runner.command(command);
+}
+
 function receive(order: ToWorker): void {
   offset = Math.max(offset, order.sentAt - steady());
   if (order.type === "command") {
@@ -35,9 +45,10 @@ function receive(order: ToWorker): void {
     const { client, settings, member, remembered, credential } = order;
     const directory = Directory.of(settings.urls);
     directory.adopt(remembered);
-    const report = (reports: Report[]) => post({ type: "reports", client, reports });
-    runners.set(client, new Runner(settings, directory, member, credential, now, report));
+    runners.set(client, new Runner(settings, directory, member, credential, now, (reports) => report(client, reports)));
     clearTimeout(lingering);
+  } else if (order.type === "resume") {
+    commandAll({ type: "resume" });
   } else if (order.type === "drop") {
     runners.get(order.client)?.stop();
     runners.delete(order.client);

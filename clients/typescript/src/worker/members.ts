@@ -2,11 +2,13 @@ const MIN_TIMEOUT_MS = 1000;
 const MAX_TIMEOUT_MS = 30_000;
 /** For this long after a failure, a member is not chosen for being the leader. */
 const DISTRUST_MS = 30_000;
+const ROUND_TRIP_SAMPLES = 5;
 
 export class Member {
   /** Why its last call failed, if it did. */
   error: string | undefined;
   failedAt = -Infinity;
+  heardAt = -Infinity;
   /** Its last dial has got no further than the lookup. Its connections set this. */
   isResolving = false;
   readonly authority: string;
@@ -25,15 +27,23 @@ export class Members {
   readonly all: Member[];
   current: Member;
   timeoutMs = MIN_TIMEOUT_MS;
+  readonly #durationsMs: number[] = [];
 
   constructor(urls: string[], first: number) {
     this.all = urls.map((url, index) => new Member(index, url));
     this.current = this.all[first];
   }
 
+  /** The lower median of the last durations, so that one slow call does not change it. */
+  get roundTripMs(): number {
+    const sorted = [...this.#durationsMs].sort((a, b) => a - b);
+    return sorted[(sorted.length - 1) >> 1] ?? 0;
+  }
+
   /** Adapts the timeout to the duration of a successful call. */
   measure(durationMs: number): void {
     this.timeoutMs = Math.min(Math.max(MIN_TIMEOUT_MS, 4 * durationMs), MAX_TIMEOUT_MS);
+    if (this.#durationsMs.push(durationMs) > ROUND_TRIP_SAMPLES) this.#durationsMs.shift();
   }
 
   /** Calls go to the leader if it is one of the configured members, which saves the relay. */

@@ -8,6 +8,9 @@ export const NONE = "0";
 export const MAX_ITEMS = 256;
 /** The limit of a body is 64 KiB, of which the envelope takes a little. */
 export const MAX_ITEM_BYTES = 64 * 1024 - 64;
+/** From this cluster version on, an item may have the hints `waitMs` and `yields`. */
+export const HINTS_VERSION = 10;
+export const MAX_SERVER_WAIT_MS = 86_400_000;
 /** The pause between a failed call and the next one. */
 export const RETRY_MS = 100;
 /** Members read new rules and keys at different moments, so a denial is final only when it has lasted this long. */
@@ -33,6 +36,34 @@ export function hasShape({ seats, shared, names }: Item): boolean {
   return Boolean(seats || shared || names);
 }
 
+export function hasHints({ waitMs, yields }: Item): boolean {
+  return Boolean(waitMs || yields);
+}
+
+export function holdItem(request: Request, ticket: string, token: string): Item {
+  const { name, names, seats, shared, ttlMs, atLeastMs, atMostMs, waitMs, owner, value } = request;
+  return {
+    name: names ? undefined : name,
+    names,
+    seats,
+    shared,
+    ticket,
+    token,
+    ttlMs,
+    owner,
+    atLeastMs: atLeastMs || undefined,
+    atMostMs,
+    noWait: waitMs === 0 || undefined,
+    value: value || undefined,
+  };
+}
+
+/** Returns when to renew. Renewals are moved forward, so that those which are due at about the same time share a call. */
+export function onGrid(sentAt: number, { nextMs }: Answer): number {
+  const dueAt = sentAt + nextMs;
+  return dueAt - (dueAt % 2 ** Math.floor(Math.log2(Math.max(nextMs / 4, 1))));
+}
+
 export interface Item {
   action?: "RELEASE" | "CANCEL";
   name?: string;
@@ -47,6 +78,10 @@ export interface Item {
   noWait?: boolean;
   owner?: string;
   value?: string;
+  /** If this call puts the ticket into a queue, the servers end its wait after this time. */
+  waitMs?: number;
+  /** The client has an earlier waiter for the name, so this one is deferred well before a quota is reached. */
+  yields?: true;
 }
 
 export interface Answer {
@@ -67,6 +102,13 @@ export interface Answer {
   denied?: boolean;
   /** Of a refusal. */
   code: string;
+}
+
+export interface Batch {
+  answers: Answer[];
+  leader?: string;
+  /** The cluster version in force, or 0 if the servers don't say. */
+  version: number;
 }
 
 /** A GET, or with a body a POST. */
@@ -108,11 +150,12 @@ export function holderRequest(name: string): HttpRequest {
 }
 
 /** Returns an answer for each item, or undefined if the response is not what `/v2/hold` would say to them. */
-export function parseBatch(json: unknown, items: Item[]): { answers: Answer[]; leader?: string } | undefined {
-  const { tickets, leader } = fieldsOf(json);
+export function parseBatch(json: unknown, items: Item[]): Batch | undefined {
+  const { tickets, leader, clusterVersion } = fieldsOf(json);
   if (!Array.isArray(tickets) || tickets.length !== items.length) return undefined;
   const answers = items.map((item, index) => parseAnswer(tickets[index], item));
-  return answers.every((answer) => answer !== undefined) ? { answers, leader: textOf(leader) } : undefined;
+  if (!answers.every((answer) => answer !== undefined)) return undefined;
+  return { answers, leader: textOf(leader), version: countOf(clusterVersion) };
 }
 
 /** Returns undefined if the response is not a possible answer to the item. */

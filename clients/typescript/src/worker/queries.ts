@@ -2,7 +2,7 @@ import type { Problem } from "../messages.js";
 import type { Holder } from "../types.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
-import type { Call } from "./dispatcher.js";
+import type { Call, Dispatcher } from "./dispatcher.js";
 import type { Member } from "./members.js";
 import { Outage } from "./outage.js";
 import { DENIAL_PATIENCE_MS, holderRequest, parseFailure, parseHolder, RETRY_MS, type Reply } from "./protocol.js";
@@ -26,7 +26,10 @@ export class Queries {
   readonly #due = new Set<Query>();
   #inFlight = 0;
 
-  constructor(private readonly context: Context) {}
+  constructor(
+    private readonly context: Context,
+    private readonly dispatcher: Dispatcher,
+  ) {}
 
   get isEmpty(): boolean {
     return this.#open.size === 0;
@@ -65,7 +68,7 @@ export class Queries {
   }
 
   #land(query: Query, member: Member, reply: Reply): void {
-    const { agenda, members, now } = this.context;
+    const { agenda, now } = this.context;
     this.#inFlight--;
     const answer = reply.status === 200 ? parseHolder(reply.json, query.name) : undefined;
     const failure = parseFailure(reply);
@@ -77,7 +80,7 @@ export class Queries {
     } else if (failure.kind === "refusal" && !isEarlyDenial) {
       this.#end(query, { problem: { code: "refused", detail: failure.message, denied: Boolean(failure.denial) } });
     } else {
-      members.fail(member, failure.message, now.steady);
+      this.dispatcher.leave(member, failure);
       query.outage.add(failure, now.steady);
       if (this.#open.has(query)) agenda.set(query.retry, now.steady + RETRY_MS);
     }

@@ -5,6 +5,8 @@ import type { Request } from "../messages.js";
 
 export interface Ranked {
   readonly request: Request;
+  /** The servers are about to end its wait, so the one after it may be granted next. */
+  readonly isLapsing: boolean;
   /** It may be granted next, and could not before. */
   advance(): void;
 }
@@ -23,7 +25,8 @@ export class Ranks {
     let rank = this.#queue.length;
     while (rank > 0 && this.#queue[rank - 1].place > place) rank--;
     this.#queue.splice(rank, 0, { waiter, place });
-    if (rank >= holdersOf(waiter)) this.#behind.add(waiter);
+    this.#behind.add(waiter);
+    this.refresh();
   }
 
   remove(waiter: Ranked): void {
@@ -31,13 +34,16 @@ export class Ranks {
     if (index < 0) return;
     this.#queue.splice(index, 1);
     this.#behind.delete(waiter);
-    for (const [rank, each] of this.#queue.entries()) {
-      if (rank >= holdersOf(each.waiter)) break;
-      if (this.#behind.delete(each.waiter)) each.waiter.advance();
+    this.refresh();
+  }
+
+  /** Advances those that may be granted next. */
+  refresh(): void {
+    let ahead = 0;
+    for (const { waiter } of this.#queue) {
+      if (ahead >= (waiter.request.seats ?? 1)) break;
+      if (this.#behind.delete(waiter)) waiter.advance();
+      if (!waiter.isLapsing) ahead++;
     }
   }
-}
-
-function holdersOf({ request }: Ranked): number {
-  return request.seats ?? 1;
 }

@@ -2,7 +2,8 @@ import { subjectOf } from "../errors.js";
 import type { Request } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
-import type { Dispatcher, Job } from "./dispatcher.js";
+import type { Dispatcher } from "./dispatcher.js";
+import type { Job } from "./job.js";
 import { Outage } from "./outage.js";
 import { type Answer, type Failure, type Item, patienceMs, RETRY_MS } from "./protocol.js";
 
@@ -12,7 +13,7 @@ const MAX_BACKOFF_MS = 1000;
 export interface Ending {
   ticket: string;
   request: Pick<Request, "name" | "names" | "ttlMs" | "atLeastMs">;
-  /** The caller was never told of a grant, so a minimum time need not be kept. */
+  /** The ticket may have asked, and its caller has got no grant. The servers count that, and keep no minimum time. */
   unreported?: boolean;
   /** The ticket may be blocking others, so a failure deserves a warning. */
   matters?: boolean;
@@ -77,7 +78,7 @@ class Release implements Job {
   }
 
   item(): Item {
-    return { action: this.ending.unreported && this.needsBatch ? "CANCEL" : "RELEASE", ticket: this.ending.ticket };
+    return { action: this.ending.unreported ? "CANCEL" : "RELEASE", ticket: this.ending.ticket };
   }
 
   answered({ state, message }: Answer): void {

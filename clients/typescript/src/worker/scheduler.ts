@@ -2,7 +2,7 @@ import type { Instant } from "../clock.js";
 import { Lease } from "../lease.js";
 import type { Command, Report, Request } from "../messages.js";
 import { Agenda, Timer } from "./agenda.js";
-import { Claim, type Services } from "./claim.js";
+import { Claim } from "./claim.js";
 import type { Context } from "./context.js";
 import { type Call, Dispatcher } from "./dispatcher.js";
 import { Lines } from "./line.js";
@@ -10,7 +10,9 @@ import { Members } from "./members.js";
 import type { Reply } from "./protocol.js";
 import { Queries } from "./queries.js";
 import { Releases } from "./releases.js";
+import type { Services } from "./services.js";
 import { Spares } from "./spares.js";
+import type { Waiter } from "./waiter.js";
 
 /** After this time without work, the scheduler offers to be dropped. */
 const IDLE_MS = 30_000;
@@ -19,6 +21,8 @@ const IDLE_MS = 30_000;
  * often, or the holder of a lock with a long TTL would hear of its loss only at the next renewal.
  */
 const SUSPEND_CHECK_MS = 5000;
+/** How long the closing of a client waits for its releases. They go on afterwards. */
+const MAX_CLOSE_MS = 2000;
 
 /** What the scheduler wants done. */
 export interface Step {
@@ -39,10 +43,13 @@ export class Scheduler {
   readonly #claims = new Map<number, Claim>();
   readonly #idleTimer = new Timer(() => this.#reportIdle());
   readonly #suspendTimer = new Timer(() => this.#checkLeases());
+  readonly #closeTimer = new Timer(() => this.#reportClosed());
   #reports: Report[] = [];
   /** The ID of the command "close", until it is answered. */
   #closeId: number | undefined;
   #isClosed = false;
+  /** The waiters are withdrawn, because the event loop of their callers is blocked. */
+  #isBlocked = false;
 
   constructor(urls: string[], member: number, now: Instant) {
     const report = (report: Report) => void this.#reports.push(report);
@@ -51,9 +58,20 @@ export class Scheduler {
     const releases = new Releases(context, dispatcher);
     const spares = new Spares(context, dispatcher, releases);
     this.#context = context;
-    const lines = new Lines<Claim>(context.members);
-    this.#services = { context, dispatcher, releases, spares, lines, forget: (id) => this.#claims.delete(id) };
-    this.#queries = new Queries(context);
+    this.#services = {
+      context,
+      dispatcher,
+      releases,
+      spares,
+      lines: new Lines<Waiter>(context.members),
+      held: new Set(),
+      forget: (id) => this.#claims.delete(id),
+      onBlocked: () => {
+        report({ type: "blocked" });
+        this.#withdraw();
+      },
+    };
+    this.#queries = new Queries(context, dispatcher);
   }
 
   /** Tells whether every release is confirmed, or has failed at all members. */
@@ -68,6 +86,8 @@ export class Scheduler {
     if (command.type === "acquire") this.#acquire(command.id, command.request, new Lease(command.lease));
     else if (command.type === "query") this.#queries.start(command.id, command.name);
     else if (command.type === "close") this.#close(command.id);
+    else if (command.type === "withdraw") this.#withdraw();
+    else if (command.type === "resume") this.#resume();
     else this.#claims.get(command.id)?.[command.type]();
   }
 
@@ -79,7 +99,7 @@ export class Scheduler {
   /** Ends all waits and releases the spares, because the process exits. Locks that are held run out by their TTL. */
   exit(now: Instant): void {
     this.#context.now = now;
-    for (const claim of this.#services.lines.waiters) claim.cancel();
+    for (const claim of this.#lastFirst()) claim.cancel();
     this.#services.spares.clear();
   }
 
@@ -95,32 +115,50 @@ export class Scheduler {
   }
 
   #acquire(id: number, request: Request, lease: Lease): void {
-    const line = this.#services.lines.of(request);
-    const claim = new Claim(this.#services, id, request, lease, line);
-    this.#claims.set(id, claim);
-    line.join(claim);
+    this.#resume();
+    this.#claims.set(id, new Claim(this.#services, id, request, lease));
+  }
+
+  #withdraw(): void {
+    this.#isBlocked = true;
+    for (const claim of this.#lastFirst()) claim.withdraw();
+  }
+
+  #resume(): void {
+    if (!this.#isBlocked) return;
+    this.#isBlocked = false;
+    for (const claim of this.#claims.values()) claim.resume();
+  }
+
+  /** If claims are ended in this order, no place and no grant passes on to one that is ended next. */
+  #lastFirst(): Claim[] {
+    return [...this.#claims.values()].reverse();
   }
 
   /** The caller's side has ended each claim before it sends this command, except for those that were lost. */
   #close(id: number): void {
     this.#closeId = id;
     this.#isClosed = true;
+    this.#context.agenda.set(this.#closeTimer, this.#context.now.steady + MAX_CLOSE_MS);
     this.#queries.clear();
     this.#services.spares.clear();
   }
 
   #keepHouse(): void {
     const { agenda, now } = this.#context;
-    if (this.#closeId !== undefined && this.isSettled) {
-      this.#context.report({ type: "ended", id: this.#closeId });
-      this.#closeId = undefined;
-    }
+    if (this.#closeId !== undefined && this.isSettled) this.#reportClosed();
     if (this.#claims.size > 0) {
       if (this.#suspendTimer.index < 0) agenda.set(this.#suspendTimer, now.steady + SUSPEND_CHECK_MS);
     } else if (this.#queries.isEmpty && this.#services.releases.isEmpty && this.#closeId === undefined) {
       if (this.#isClosed) this.#reportIdle();
       else if (this.#idleTimer.index < 0) agenda.set(this.#idleTimer, now.steady + IDLE_MS);
     }
+  }
+
+  #reportClosed(): void {
+    if (this.#closeId !== undefined) this.#context.report({ type: "ended", id: this.#closeId });
+    this.#closeId = undefined;
+    this.#context.agenda.clear(this.#closeTimer);
   }
 
   #checkLeases(): void {

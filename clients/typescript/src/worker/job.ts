@@ -1,0 +1,75 @@
+// What the dispatcher sends, and how much of it fits in a call.
+
+import type { Instant } from "../clock.js";
+import { type Answer, type Failure, hasShape, type Item, MAX_ITEM_BYTES, MAX_ITEMS } from "./protocol.js";
+
+export type Lane = "renewal" | "prompt" | "waiting";
+
+/** What a job knows of the call that brought its answer. */
+export interface Trip {
+  sent: Instant;
+  waited: boolean;
+  isBatch: boolean;
+}
+
+/** A ticket with something to send. After `answered` or `failed`, it has to be submitted again. */
+export interface Job {
+  /** The longest that its call may take. */
+  readonly timeoutMs: number;
+  /** It has a shape, or a minimum or a maximum time, which `/v1/hold` would ignore. */
+  readonly needsBatch: boolean;
+  /** It asks for a lock, and joins the queue if the lock is taken. */
+  readonly mayQueue?: boolean;
+  /** It can do without an early answer, so even its first request may be in a waiting call. */
+  readonly isPatient?: boolean;
+  /** Its ticket may be sent only as one of the `followers` of another job. */
+  readonly mustFollow?: boolean;
+  /** The jobs that may come after it in its call: in this order, and without a gap. */
+  readonly followers?: Iterable<Job>;
+  item(): Item;
+  launched?(item: Item): void;
+  answered(answer: Answer, trip: Trip, item: Item): void;
+  /** Receives the answer of a probe, or of a call from which it was withdrawn or which another call has replaced. */
+  answeredLate?(answer: Answer, trip: Trip, item: Item): void;
+  failed(failure: Failure): void;
+}
+
+/** The content of one call. */
+export interface Load {
+  jobs: Job[];
+  items: Item[];
+  encoded: string[];
+}
+
+/** Yields the jobs that have a shape if the first has one, and otherwise those without. */
+export function* likeTheFirst(jobs: Iterable<Job>): Generator<Job> {
+  let wanted: boolean | undefined;
+  for (const job of jobs) {
+    const shaped = hasShape(job.item());
+    wanted ??= shaped;
+    if (shaped === wanted) yield job;
+  }
+}
+
+/** Returns as many of the first candidates as fit in one call. */
+export function pack(candidates: Iterable<Job>, maxItems: number): Load {
+  const jobs: Job[] = [];
+  const items: Item[] = [];
+  const encoded: string[] = [];
+  let bytes = 0;
+  for (const job of candidates) {
+    const item = job.item();
+    const text = JSON.stringify(item);
+    bytes += Buffer.byteLength(text) + 1;
+    if (bytes > MAX_ITEM_BYTES) break;
+    jobs.push(job);
+    items.push(item);
+    encoded.push(text);
+    if (jobs.length === maxItems) break;
+  }
+  return { jobs, items, encoded };
+}
+
+export function fitInOneCall(jobs: Job[]): boolean {
+  return jobs.length <= MAX_ITEMS && pack(jobs, MAX_ITEMS).jobs.length === jobs.length;
+}

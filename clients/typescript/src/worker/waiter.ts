@@ -1,0 +1,417 @@
+import type { Instant } from "../clock.js";
+import type { Problem, Request } from "../messages.js";
+import { Timer } from "./agenda.js";
+import type { Context } from "./context.js";
+import type { Job, Lane, Trip } from "./job.js";
+import { type Line, MAX_SINGLE_PLACES } from "./line.js";
+import { Outage } from "./outage.js";
+import {
+  type Answer,
+  batchOption,
+  DENIAL_PATIENCE_MS,
+  DENIAL_PAUSE_MS,
+  type Failure,
+  holdItem,
+  type Item,
+  MAX_SERVER_WAIT_MS,
+  NONE,
+  onGrid,
+  patienceMs,
+  RETRY_MS,
+} from "./protocol.js";
+import type { Services } from "./services.js";
+
+/** For how long a caller that does not wait for its lock retries failures, which is enough for a failover. */
+const MAX_TRY_MS = 5000;
+/** How long it waits for each answer. */
+const MAX_TRY_SILENCE_MS = 10_000;
+/** The longest pause before a set that has met a limit begins again. */
+const MAX_SET_PAUSE_MS = 500;
+/** A set may have spent its patience in a queue, and not at the limit. */
+const MIN_SET_ATTEMPTS = 10;
+/** The codes of DEFERRED at which it helps to give back tickets: those of any name, or only those of the same. */
+const CLIENT_LIMITS = ["QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS"];
+const OTHER_LIMITS = ["TOO_MANY_LOCKS", "TOO_MANY_WAITERS"];
+
+/** The claim for which a waiter asks. It stops the waiter when it is told of an outcome. */
+export interface Claimant {
+  readonly request: Request;
+  /** When the caller's wait ends. */
+  readonly limitAt: number;
+  /** An earlier waiter of the claim has found the lock taken. */
+  readonly wasBusy: boolean;
+  /** Returns false if the answer has come too late to be reported. */
+  grant(answer: Answer, sent: Instant): boolean;
+  refuseAsBusy(): void;
+  giveUp(problem: Problem): void;
+}
+
+/** Asks the servers for a lock until it is granted, by the rules of docs/reference/clients.md. */
+export class Waiter implements Job {
+  readonly request: Request;
+  ticket = NONE;
+  #token = NONE;
+  /** The ticket is a spare, and the servers have not answered it yet. */
+  #triesSpare = false;
+  /** How many calls have carried the ticket. */
+  #calls = 0;
+  #isQueued = false;
+  /** From then on, the servers may have ended the ticket's wait by the time that a call reaches them. */
+  #lapsesAt = Infinity;
+  #lane: Lane = "prompt";
+  /** The denials since the last other answer. */
+  #denial: { since: number; problem: Problem } | undefined;
+  /** How often a set has given its names back at a limit. */
+  #restarts: { since: number; count: number } | undefined;
+  /** The failures of this waiter's own calls. Others of its line may be answered while it is deferred. */
+  readonly #outage: Outage;
+  readonly #began: number;
+  readonly #nextCall = new Timer(() => this.#call());
+  readonly #lapse = new Timer(() => this.#line.ranks.refresh());
+  readonly #deadline = new Timer(() => this.claim.giveUp(this.#explainTimeout()));
+  readonly #context: Context;
+  readonly #line: Line<Waiter>;
+
+  constructor(
+    private readonly services: Services,
+    private readonly claim: Claimant,
+  ) {
+    this.request = claim.request;
+    this.#context = services.context;
+    this.#outage = new Outage(this.#context.members);
+    this.#began = this.#context.now.steady;
+    const deadline = this.request.waitMs === 0 ? this.#began + MAX_TRY_SILENCE_MS : claim.limitAt;
+    if (deadline < Infinity) this.#context.agenda.set(this.#deadline, deadline);
+    this.#line = services.lines.of(this.request);
+    this.#line.join(this);
+  }
+
+  get timeoutMs(): number {
+    return patienceMs(this.request.ttlMs) / 2;
+  }
+
+  get needsBatch(): boolean {
+    return batchOption(this.request) !== undefined;
+  }
+
+  get mayQueue(): boolean {
+    return this.ticket !== NONE && this.request.waitMs > 0;
+  }
+
+  /** A limited wait needs an answer to tell a busy lock from a silent member, and several callers to keep their order. */
+  get isPatient(): boolean {
+    if (this.#denial) return false; // only an answer ends it
+    const { asking, behind, outage } = this.#line;
+    return this.mayQueue && this.request.waitMs === Infinity && !outage.hasBegun && asking.size + behind.size === 1;
+  }
+
+  get mustFollow(): boolean {
+    return this.#line.mustFollow(this);
+  }
+
+  get followers(): Iterable<Job> {
+    return this.#line.followersOf(this);
+  }
+
+  get isLapsing(): boolean {
+    return this.#context.now.steady >= this.#lapsesAt;
+  }
+
+  /** Tells whether the ticket may have a place or a grant. */
+  get hasAsked(): boolean {
+    return this.#calls > 0;
+  }
+
+  /** Tells whether this waiter or another of its line has been in the servers' queue since it began. */
+  get wasBusy(): boolean {
+    const first = this.#line.first ?? this;
+    return this.#isQueued || first.#isQueued || this.#line.queuedUntil >= this.#began || this.claim.wasBusy;
+  }
+
+  /** For how long it is retried while all members fail, or defer it. */
+  get #retryMs(): number {
+    return this.request.waitMs === 0 ? Math.min(this.request.ttlMs, MAX_TRY_MS) : patienceMs(this.request.ttlMs);
+  }
+
+  get #yields(): boolean {
+    return this.services.dispatcher.takesHints && this.#token === NONE && this.#line.first !== this;
+  }
+
+  item(): Item {
+    const item = holdItem(this.request, this.ticket, this.#token);
+    item.waitMs = this.#serverWaitMs();
+    item.yields = this.#yields || undefined;
+    return item;
+  }
+
+  /** The servers end a wait early enough for a grant at the last moment to arrive in time. */
+  #serverWaitMs(): number | undefined {
+    const mayJoin = this.mayQueue && this.#token === NONE && (!this.#isQueued || this.request.names);
+    if (!mayJoin || !this.services.dispatcher.takesHints) return undefined;
+    const { members, now } = this.#context;
+    const leftMs = this.claim.limitAt - now.steady;
+    const waitMs = Math.max(Math.floor(leftMs - Math.min(3 * members.roundTripMs + 10, leftMs / 4)), 1);
+    return waitMs <= MAX_SERVER_WAIT_MS ? waitMs : undefined;
+  }
+
+  launched({ ticket, waitMs }: Item): void {
+    if (ticket !== NONE) this.#calls++;
+    if (!waitMs) return;
+    const { agenda, members, now } = this.#context;
+    this.#lapsesAt = Math.min(this.#lapsesAt, now.steady + waitMs - members.roundTripMs);
+    agenda.set(this.#lapse, this.#lapsesAt);
+  }
+
+  ask(): void {
+    this.ticket = this.services.spares.take(this.request);
+    this.#triesSpare = this.ticket !== NONE;
+    this.#call();
+  }
+
+  hurry(): void {
+    this.services.dispatcher.hurry(this);
+  }
+
+  reconsider(): void {
+    this.services.dispatcher.reconsider(this);
+  }
+
+  advance(): void {
+    // Otherwise a call is under way, whose answer moves the ticket into the waiting call.
+    if (this.#nextCall.index >= 0) this.#callAt(this.#context.now.steady, "waiting");
+  }
+
+  stepBack(): void {
+    this.#stopCalling();
+    this.#discardTicket();
+    this.#outage.end();
+    this.#lane = "prompt";
+  }
+
+  /** Leaves the line. The ticket is the claim's to renew or to end. */
+  stop(): void {
+    this.#stopCalling();
+    this.#context.agenda.clear(this.#deadline);
+    this.#leaveQueue();
+    this.#line.leave(this);
+  }
+
+  answered(answer: Answer, trip: Trip, { yields }: Item): void {
+    const nextAt = trip.sent.steady + Math.min(answer.nextMs, this.request.ttlMs);
+    const triedSpare = this.#triesSpare;
+    if (!answer.denied) this.#denial = undefined;
+    if (answer.state === "DEFERRED") {
+      // If the earlier waiters have left meanwhile, it may use the whole quota.
+      if (answer.code === "QUOTA" && yields && !this.#yields) this.#callAt(this.#context.now.steady, "prompt");
+      else this.#defer(answer, nextAt);
+      return;
+    }
+    this.#triesSpare = false;
+    this.#outage.end();
+    this.#line.outage.end();
+    if (trip.isBatch && this.#hasOvertaken(answer)) this.#startOver(this.#context.now.steady);
+    else if (answer.state === "HELD") this.#takeGrant(answer, trip.sent);
+    // A spare that is denied may belong to an earlier identity. A call without it tells whether a right is missing.
+    else if (answer.denied && triedSpare) this.#startOver(this.#context.now.steady);
+    else if (answer.denied) this.#deny(answer.message);
+    else if (answer.state === "INVALID") this.claim.giveUp({ code: "refused", detail: answer.message });
+    else if (answer.state === "BUSY") this.#refuseAsBusy();
+    else if (answer.state === "LOST") this.#replaceLostTicket(answer, nextAt);
+    else this.#keepWaiting(answer, trip, nextAt);
+  }
+
+  answeredLate(answer: Answer, trip: Trip, item: Item): void {
+    if (item.ticket === NONE) {
+      if (answer.state === "WAITING") this.services.releases.start({ ticket: answer.ticket, request: this.request });
+    } else if (item.ticket === this.ticket && this.#line.asking.has(this) && isNews(answer)) {
+      // Without this, a steady stream of new waiters could replace every call that brings the grant.
+      this.#stopCalling();
+      this.answered(answer, trip, item);
+    }
+  }
+
+  failed(failure: Failure): void {
+    if (!failure.denial && !failure.isSilent) this.#denial = undefined;
+    if (failure.denial) this.#deny(failure.message);
+    else if (failure.kind === "refusal") this.claim.giveUp({ code: "refused", detail: this.#explainRefusal(failure) });
+    else this.#retry(failure, this.#context.now.steady + RETRY_MS);
+  }
+
+  #explainRefusal({ message }: Failure): string {
+    const option = batchOption(this.request);
+    return option ? `a lock with ${option} needs /v2/hold: ${message}` : message;
+  }
+
+  /** Tells whether the ticket has a place or a grant that an earlier waiter should have had first. */
+  #hasOvertaken({ state }: Answer): boolean {
+    if (state === "WAITING") return this.ticket !== NONE && this.mustFollow;
+    return state === "HELD" && (this.mustFollow || this.#line.hasRivalBefore(this));
+  }
+
+  #takeGrant(answer: Answer, sent: Instant): void {
+    this.#token = answer.token;
+    this.#line.limit = undefined;
+    if (this.claim.grant(answer, sent)) return;
+    this.#line.place(this);
+    this.#callAt(sent.steady, "prompt");
+  }
+
+  #refuseAsBusy(): void {
+    this.#line.queuedUntil = this.#context.now.steady;
+    this.claim.refuseAsBusy();
+  }
+
+  #keepWaiting(answer: Answer, { sent, waited }: Trip, nextAt: number): void {
+    const { agenda, now } = this.#context;
+    const line = this.#line;
+    const hasNextName = this.request.names && !waited && answer.nextMs === 0;
+    this.#isQueued = this.mayQueue && !hasNextName;
+    if (this.#isQueued) line.limit = undefined;
+    const isNewPlace = this.ticket !== NONE && line.place(this);
+    // After its first call, a set may be in the queue of another name.
+    if (isNewPlace && answer.place !== NONE && (this.#calls === 1 || !this.request.names)) {
+      line.ranks.add(this, BigInt(answer.place));
+    }
+    if (line.ranks.isBehind(this)) this.#callAt(onGrid(sent.steady, answer), "prompt");
+    else this.#callAt(this.mayQueue && !waited ? sent.steady : nextAt, this.#isQueued ? "waiting" : "prompt");
+    this.ticket = answer.ticket;
+    if (this.request.waitMs === 0) agenda.set(this.#deadline, now.steady + MAX_TRY_SILENCE_MS);
+    if (!this.services.dispatcher.batches && line.asking.size > MAX_SINGLE_PLACES) line.halve();
+  }
+
+  #replaceLostTicket({ revocation }: Answer, nextAt: number): void {
+    // Only a revoked grant, or the rest of a set, is still there for others to wait for.
+    if (!revocation && !this.request.names) this.ticket = NONE;
+    this.#startOver(nextAt);
+  }
+
+  /** Asks for a new ticket at `at`. The later waiters give their places back first, so that no grant passes to them. */
+  #startOver(at: number): void {
+    this.#line.requeueFrom(this);
+    this.#discardTicket();
+    this.#callAt(at, "prompt");
+  }
+
+  /** Ends the ticket at the servers, while the caller goes on waiting. */
+  #discardTicket(): void {
+    const { ticket, request, hasAsked } = this;
+    if (ticket !== NONE) this.services.releases.start({ ticket, request, unreported: hasAsked });
+    this.#leaveQueue();
+    this.ticket = NONE;
+    this.#token = NONE;
+    this.#calls = 0;
+    this.#lapsesAt = Infinity;
+    this.#triesSpare = false;
+  }
+
+  #leaveQueue(): void {
+    if (this.#isQueued) this.#line.queuedUntil = this.#context.now.steady;
+    this.#isQueued = false;
+    this.#context.agenda.clear(this.#lapse);
+    this.#line.ranks.remove(this);
+  }
+
+  #deny(detail: string): void {
+    const now = this.#context.now.steady;
+    this.#denial = { since: this.#denial?.since ?? now, problem: { code: "refused", detail, denied: true } };
+    if (now >= this.#denial.since + DENIAL_PATIENCE_MS) this.claim.giveUp(this.#denial.problem);
+    else this.#callAt(now + DENIAL_PAUSE_MS, "prompt");
+  }
+
+  /** Gives back what may be in the way, and tries again. */
+  #defer({ code, message }: Answer, nextAt: number): void {
+    const { spares, lines } = this.services;
+    const line = this.#line;
+    const first = line.first ?? this;
+    if (this.ticket === NONE) spares.clear(); // they count towards the quota of sessions
+    if (first === this || !first.#isQueued) line.limit = message;
+    const needsRoom = CLIENT_LIMITS.includes(code) || OTHER_LIMITS.includes(code);
+    if (needsRoom) lines.makeRoom(line, CLIENT_LIMITS.includes(code));
+    while (code === "QUOTA" && this.#yields && line.asking.has(this)) line.halve();
+    if (!line.asking.has(this)) return;
+    if (needsRoom && this.ticket !== NONE && (this.request.names?.length ?? 1) > 1) this.#restartSet(message);
+    else this.#retry({ kind: "limit", message }, Math.max(nextAt, this.#context.now.steady + RETRY_MS));
+  }
+
+  /** Sets that kept their first names at a limit would wait for each other for ever. */
+  #restartSet(limit: string): void {
+    const now = this.#context.now.steady;
+    const { since = now, count = 0 } = this.#restarts ?? {};
+    this.#restarts = { since, count: count + 1 };
+    if (count + 1 >= MIN_SET_ATTEMPTS && now >= since + this.#retryMs) {
+      const stalled = this.#line.heldUp.filter((each) => now >= Math.max(since, each.#began) + each.#retryMs);
+      for (const each of new Set([...stalled, this])) each.claim.giveUp({ code: "unavailable", detail: limit });
+    } else {
+      this.#startOver(now + Math.random() * MAX_SET_PAUSE_MS);
+    }
+  }
+
+  /** Tries again at `at`. It gives up when the failures have lasted for too long. */
+  #retry(failure: Failure, at: number): void {
+    const now = this.#context.now.steady;
+    this.#callAt(at, "prompt");
+    this.#outage.add(failure, now);
+    // A call that fails counts once for the line, however many of its callers it has carried.
+    if (this === this.#line.first) this.#failLine(failure, now);
+    if (this.#outage.hasLasted(this.#retryMs, this.#began, now)) {
+      this.claim.giveUp({ code: "unavailable", detail: this.#outage.describe() });
+    }
+  }
+
+  /** Those that it holds up give up if they have waited through as many failures. Each would take as long again. */
+  #failLine(failure: Failure, now: number): void {
+    const { outage, heldUp } = this.#line;
+    outage.add(failure, now);
+    for (const waiter of heldUp) {
+      if (outage.hasLasted(waiter.#retryMs, waiter.#began, now))
+        waiter.claim.giveUp({ code: "unavailable", detail: outage.describe() });
+    }
+  }
+
+  #callAt(at: number, lane: Lane): void {
+    this.#lane = lane;
+    this.#context.agenda.set(this.#nextCall, at);
+  }
+
+  #call(): void {
+    this.services.dispatcher.submit(this, this.#lane);
+  }
+
+  #stopCalling(): void {
+    this.#context.agenda.clear(this.#nextCall);
+    this.services.dispatcher.withdraw(this);
+  }
+
+  /** What the first of the line has met also holds for the others, who can't have the lock before it. */
+  #explainTimeout(): Problem {
+    const { limit, first = this } = this.#line;
+    const denial = this.#denial ?? first.#denial;
+    if (denial && this.#context.now.steady <= denial.since + DENIAL_PATIENCE_MS + DENIAL_PAUSE_MS)
+      return denial.problem;
+    if (limit !== undefined) return { code: "unavailable", detail: limit };
+    const { isTotal, isAtLimit, hasBegun } = first.#outage;
+    if (!isTotal && !isAtLimit && this.#hasEvidence(first)) return timedOut(this.request);
+    return { code: "unavailable", detail: (hasBegun ? first : this).#outage.describe() };
+  }
+
+  /** Tells whether the lock is known to be taken. Only with `/v1/hold`, which says nothing of a queue, silence counts. */
+  #hasEvidence(first: Waiter): boolean {
+    const { dispatcher, held } = this.services;
+    if (this.wasBusy || (!dispatcher.batches && dispatcher.isInWaitingCall(first))) return true;
+    const { name, names = [name], shared, seats = 1 } = this.request;
+    const rivals = [...held].filter((each) => !(shared && each.shared) && names.some((one) => asksFor(each, one)));
+    return rivals.length >= seats || rivals.some((each) => !each.seats);
+  }
+}
+
+export function timedOut({ waitMs }: Request): Problem {
+  return { code: "busy", detail: `it was not granted within ${waitMs} ms` };
+}
+
+function isNews({ state }: Answer): boolean {
+  return state === "HELD" || state === "BUSY" || state === "LOST";
+}
+
+function asksFor({ name, names }: Request, wanted: string): boolean {
+  return names ? names.includes(wanted) : name === wanted;
+}

@@ -1,0 +1,201 @@
+// What the servers are told about a wait, and what its caller is told at its limit.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { Network } from "./network.mjs";
+import { held, Simulation, waiting } from "./simulation.mjs";
+
+const range = (length) => Array.from({ length }, (_, index) => index);
+const taken = ({ action, ticket }) =>
+  action || ticket === "0" ? undefined : { ...waiting(ticket, 3333), place: ticket };
+const atQuota = { state: "DEFERRED", code: "QUOTA", message: "the quota", nextMs: 1000 };
+const current = { clusterVersion: 10 };
+
+/** Returns the call in which a ticket first asks, after a round trip of 20 ms. */
+function firstAsk(simulation, options) {
+  simulation.acquire("a", options);
+  const call = simulation.one();
+  simulation.pass(20);
+  simulation.decide(call);
+  return simulation.one();
+}
+
+/** Lets time pass in which no call is answered, and returns the code of the operation's error. */
+function codeAfter(simulation, id, ms) {
+  simulation.pass(ms);
+  return simulation.news(id, "ended")?.problem.code;
+}
+
+describe("limited waits", () => {
+  test("the servers get the time that is left, less a margin, if they know the field", () => {
+    const waitMsOf = (waitMs, settings = current) => firstAsk(new Simulation(settings), { waitMs }).tickets[0].waitMs;
+    assert.deepEqual([waitMsOf(1000), waitMsOf(120)], [910, 75]);
+    const without = [waitMsOf(0), waitMsOf(Infinity), waitMsOf(1e9), waitMsOf(1000, { clusterVersion: 9 })];
+    assert.deepEqual(without, Array(4).fill(undefined));
+  });
+
+  test("only a set sends its limit again when it is queued", () => {
+    for (const [names, waitMs] of new Map().set(undefined, undefined).set(["a", "b"], 970)) {
+      const simulation = new Simulation(current);
+      simulation.decide(firstAsk(simulation, { waitMs: 1000, names }), taken);
+      assert.equal(simulation.one().tickets[0].waitMs, waitMs);
+    }
+  });
+
+  test("the servers' verdict ends the ticket at once, and the wait at its limit", () => {
+    const simulation = new Simulation(current);
+    simulation.decide(firstAsk(simulation, { waitMs: 1000 }), taken);
+    const call = simulation.one();
+    simulation.pass(930);
+    simulation.answer(call, { state: "BUSY", ticket: "1" });
+    assert.deepEqual(simulation.serve()[0].tickets, [{ action: "RELEASE", ticket: "1" }]);
+    assert.deepEqual([codeAfter(simulation, 1, 49), codeAfter(simulation, 1, 1)], [undefined, "busy"]);
+  });
+
+  test("the next waiter is in the waiting call before the servers end the wait of the first", () => {
+    const simulation = new Simulation(current);
+    for (const waitMs of [1000, 2000]) simulation.acquire("a", { waitMs });
+    for (const _ of range(2)) simulation.decide(simulation.one(), taken);
+    assert.equal(simulation.one().tickets.length, 1);
+    const call = simulation.next();
+    assert.deepEqual([call.at, call.wait, call.tickets.map(({ ticket }) => ticket)], [990, true, ["2", "1"]]);
+    simulation.answer(call, held("2"), { state: "BUSY", ticket: "1" });
+    assert.ok(simulation.isHeld(2));
+  });
+
+  test("an older cluster at the address is asked again without the new fields", () => {
+    const unknownField = { status: 400, json: { message: 'unknown field "waitMs"' } };
+    const unsupported = {
+      status: 200,
+      json: { tickets: [{ state: "INVALID", code: "UNSUPPORTED" }], clusterVersion: 9 },
+    };
+    for (const reply of [unknownField, unsupported]) {
+      const simulation = new Simulation(current);
+      simulation.reply(firstAsk(simulation, { waitMs: 1000 }), reply);
+      const { path, member, tickets } = simulation.one();
+      assert.deepEqual([path, member.index, tickets[0].ticket, tickets[0].waitMs], ["/v2/hold", 0, "1", undefined]);
+    }
+  });
+
+  /** Callers with a wait of 1 s hold the lock for 50 ms. Returns how many it has served in 4 s. */
+  function overload(perSecond, roundTripMs) {
+    const simulation = new Simulation();
+    const network = new Network(simulation, { delay: () => 1 + roundTripMs / 2 });
+    for (const index of range(4 * perSecond)) {
+      network.after((1000 * index) / perSecond, () => simulation.acquire("a", { waitMs: 1000 }));
+    }
+    let served = 0;
+    network.run(4000, () => {
+      for (const id of simulation.taken.slice(served)) network.after(50, () => simulation.command("release", id));
+      served = simulation.taken.length;
+    });
+    return { served, wasted: network.wasted };
+  }
+
+  test("an overloaded lock serves nearly as many as a busy one, and wastes no grant", () => {
+    for (const roundTripMs of [0, 20]) {
+      const [busy, overloaded] = [overload(20, roundTripMs), overload(200, roundTripMs)];
+      assert.ok(busy.served > 50 && overloaded.served >= 0.8 * busy.served, JSON.stringify([busy, overloaded]));
+      assert.equal(overloaded.wasted, 0);
+    }
+  });
+});
+
+describe("evidence for busy", () => {
+  test("silence is none, however long the wait is", () => {
+    for (const waitMs of [500, 15_000]) {
+      const simulation = new Simulation();
+      assert.equal(firstAsk(simulation, { waitMs }).wait, undefined);
+      assert.equal(codeAfter(simulation, 1, waitMs + 1000), "unavailable");
+    }
+  });
+
+  test("another caller's lock is, if it excludes this one", () => {
+    const examples = [
+      ["busy", {}, {}],
+      ["busy", { shared: true }, {}],
+      ["busy", { names: ["b", "a"] }, { seats: 2 }],
+      ["unavailable", { shared: true }, { shared: true }],
+      ["unavailable", { seats: 2 }, { seats: 2 }],
+      ["unavailable", { names: ["b", "c"] }, {}],
+    ];
+    for (const [code, holder, waiter] of examples) {
+      const simulation = new Simulation();
+      simulation.hold("a", holder);
+      const id = simulation.acquire("a", { ...waiter, waitMs: 500 });
+      assert.equal(codeAfter(simulation, id, 500), code, JSON.stringify([holder, waiter]));
+    }
+  });
+
+  test("a queue is, only if it has lasted into the caller's wait", () => {
+    const simulation = new Simulation();
+    simulation.decide(firstAsk(simulation, { waitMs: 500 }), taken);
+    const early = simulation.acquire("a", { waitMs: 900 });
+    simulation.pass(600);
+    const late = simulation.acquire("a", { waitMs: 500 });
+    assert.deepEqual([codeAfter(simulation, early, 300), codeAfter(simulation, late, 200)], ["busy", "unavailable"]);
+  });
+});
+
+describe("further waiters of a name", () => {
+  const deferring = (item) => (item.yields ? atQuota : taken(item));
+
+  /** Returns a simulation that knows the cluster version, and has a ticket "1" for another name. */
+  function started() {
+    const simulation = new Simulation(current);
+    simulation.hold("other");
+    return simulation;
+  }
+
+  test("they yield, and the first of each name does not", () => {
+    const simulation = started();
+    for (const name of ["a", "a", "b"]) simulation.acquire(name);
+    for (const _ of ["tickets", "places"]) {
+      const call = simulation.one();
+      assert.deepEqual(
+        call.tickets.map(({ yields }) => yields),
+        [undefined, true, undefined],
+      );
+      simulation.decide(call, taken);
+    }
+  });
+
+  test("they give their places back when their renewals are deferred, and go on waiting", () => {
+    const simulation = started();
+    for (const _ of range(8)) simulation.acquire("a");
+    for (const _ of range(2)) simulation.decide(simulation.one(), taken);
+    simulation.one();
+    const cancelled = [];
+    simulation.pass(3333, () => {
+      const items = simulation
+        .serve((item) => (item.name === "a" ? deferring(item) : undefined))
+        .flatMap(({ tickets }) => tickets);
+      cancelled.push(...items.filter(({ action }) => action === "CANCEL"));
+    });
+    assert.deepEqual(cancelled.map(({ ticket }) => Number(ticket)).sort(), [3, 4, 5, 6, 7, 8, 9]);
+    assert.ok(range(8).every((index) => !simulation.news(index + 2, "ended")));
+  });
+
+  test("behind a queued one they report busy, and behind a deferred one the quota", () => {
+    const problems = [deferring, () => atQuota].map((decide) => {
+      const simulation = started();
+      simulation.acquire("a");
+      const id = simulation.acquire("a", { waitMs: 500 });
+      for (const _ of range(2)) {
+        const call = simulation.next();
+        if (!call.wait) simulation.decide(call, decide);
+      }
+      simulation.pass(500);
+      return simulation.news(id, "ended").problem;
+    });
+    assert.deepEqual([problems[0].code, problems[1]], ["busy", { code: "unavailable", detail: "the quota" }]);
+  });
+
+  test("one that has become the first asks again at once", () => {
+    const simulation = started();
+    for (const _ of range(2)) simulation.acquire("a");
+    simulation.decide(simulation.one());
+    simulation.decide(simulation.one(), ({ yields }) => (yields ? atQuota : undefined));
+    const { ticket, yields } = simulation.one().tickets[0];
+    assert.deepEqual([ticket, yields], ["3", undefined]);
+  });
+});
