@@ -16,13 +16,15 @@ import (
 type lockMeters struct {
 	wait, hold  lockHistogram
 	revocations uint64
-	ends        [causes]uint64
+	ends, left  [causes]uint64
 }
 
 func (m *lockMeters) add(e *lockfsm.Event) {
 	switch e.Kind {
 	case lockfsm.EventGranted:
 		m.wait.observe(e.Duration.Seconds())
+	case lockfsm.EventLeft:
+		m.left[e.Cause]++
 	case lockfsm.EventRevoked:
 		m.revocations++
 	case lockfsm.EventEnded:
@@ -63,7 +65,10 @@ var (
 	holdDesc = prometheus.NewDesc("lockd_hold_seconds",
 		"How long each holder had its lock, counted when the grant ends. Every member counts all grants.", nil, nil)
 	endsDesc = prometheus.NewDesc("lockd_grants_ended_total",
-		"Grants that have ended while this process ran, by cause.", []string{"cause"}, nil)
+		"Grants that have ended while this process ran, by cause. Those that are canceled were taken back before their callers got them.",
+		[]string{"cause"}, nil)
+	givenUpDesc = prometheus.NewDesc("lockd_waits_given_up_total",
+		"Waits that were canceled, or whose session or ticket has ended, while this process ran.", []string{"cause"}, nil)
 	revocationsDesc = prometheus.NewDesc("lockd_revocations_total",
 		"Grants that were revoked while this process ran, also by their maximum time.", nil, nil)
 )
@@ -77,6 +82,9 @@ func (m *lockMeters) collect(out chan<- prometheus.Metric) {
 		lockfsm.CauseSessionEnded, lockfsm.CauseLeaseOver,
 	} {
 		out <- prometheus.MustNewConstMetric(endsDesc, prometheus.CounterValue, float64(m.ends[cause]), cause.String())
+	}
+	for _, cause := range [...]lockfsm.Cause{lockfsm.CauseCanceled, lockfsm.CauseSessionEnded} {
+		out <- prometheus.MustNewConstMetric(givenUpDesc, prometheus.CounterValue, float64(m.left[cause]), cause.String())
 	}
 }
 

@@ -87,6 +87,10 @@ type Acquire struct {
 	// Place is zero, except in the repetition by which the holder of a seat or of a shared lock asks whether it still
 	// holds that. The machine has forgotten the place of an Acquire whose answer is acknowledged.
 	Place Place
+	// WaitLimit bounds a Wait of Forever, as that duration in Wait would. But it is no part of the request's identity:
+	// a repetition may have another limit or none, and only the first execution counts. Zero: there is none. It needs
+	// WaitLimitVersion.
+	WaitLimit time.Duration
 }
 
 // Release ends the grant that has this token. Session may be zero. A token that no lock is held under changes

@@ -161,6 +161,9 @@ func (d *drill) drawAcquire(c *client) lockfsm.Command {
 	if d.mayRevoke() {
 		acquire.AtMost = d.drawMaximum(acquire.AtLeast)
 	}
+	if d.Version >= lockfsm.WaitLimitVersion && (acquire.Wait == lockfsm.Forever || d.oneIn(50)) && d.oneIn(4) {
+		acquire.WaitLimit = orEdge(d, pick(d, 1, time.Second, 3*time.Second), -1, lockfsm.MaxWait, lockfsm.MaxWait+1)
+	}
 	return acquire
 }
 

@@ -48,7 +48,7 @@ const upgradeSize = 3
 // From version 4 on, an Acquire has its minimum time. From version 7 on it has its maximum time, a Renew its second
 // list, and a Close its flag; a flag is a byte, 0 or 1. The command in an Attributed has no version byte of its own.
 // From version 9 on, an Acquire has its shape, a zigzag varint, and it has a place, as have a Release and a Revoke.
-// Encode panics if the version does not support the command.
+// From version 10 on, an Acquire has its wait limit. Encode panics if the version does not support the command.
 func (v Version) Encode(dst []byte, command Command) []byte {
 	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))
@@ -118,7 +118,11 @@ func (v Version) appendAcquire(dst []byte, c Acquire) []byte {
 	if v >= version7 {
 		dst = binary.AppendVarint(dst, int64(c.AtMost))
 	}
-	return v.appendPlace(v.appendShape(dst, c.Shape), c.Place)
+	dst = v.appendPlace(v.appendShape(dst, c.Shape), c.Place)
+	if v >= version10 {
+		dst = binary.AppendVarint(dst, int64(c.WaitLimit))
+	}
+	return dst
 }
 
 func (v Version) appendRenew(dst []byte, c Renew) []byte {
@@ -260,6 +264,9 @@ func (r *reader) acquire() Acquire {
 		c.AtMost = time.Duration(r.signed())
 	}
 	c.Shape, c.Place = r.shape(), r.place()
+	if r.version >= version10 {
+		c.WaitLimit = time.Duration(r.signed())
+	}
 	return c
 }
 

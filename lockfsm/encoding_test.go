@@ -91,6 +91,12 @@ func TestTheBytesOfVersion7NeverChange(t *testing.T) {
 	require.Panics(t, func() { version7.Encode(nil, Renew{Sessions: []SessionID{1, 3}, NextRevocation: []uint64{1}}) })
 }
 
+func TestTheBytesOfVersion10NeverChange(t *testing.T) {
+	acquire := Acquire{Request: Request{Session: 1, Sequence: 2, Acknowledged: 1}, Name: "a", Wait: Forever, WaitLimit: 30 * time.Second}
+	require.Equal(t, "0a05010201016100010000000080b09dc2df01", hex.EncodeToString(version10.Encode(nil, acquire)))
+	require.Panics(t, func() { version9.Encode(nil, acquire) }, "an older binary would not end the wait")
+}
+
 func drawCommand(t *rapid.T, v Version) Command {
 	number := func(label string) uint64 { return rapid.Uint64().Draw(t, label) }
 	duration := func(label string) time.Duration { return time.Duration(rapid.Int64().Draw(t, label)) }
@@ -120,6 +126,9 @@ func drawCommand(t *rapid.T, v Version) Command {
 		}
 		if flag("limited") {
 			acquire.AtMost = duration("maximum")
+		}
+		if v >= version10 {
+			acquire.WaitLimit = duration("wait limit")
 		}
 		return acquire
 	case 5:

@@ -34,6 +34,8 @@ func filledCommands() (commands []Command) {
 		}
 	}
 	exclusive, release, revoke := fieldtest.Fill(f, Acquire{}), fieldtest.Fill(f, Release{}), fieldtest.Fill(f, Revoke{})
+	exclusive.WaitLimit = 0
+	commands = append(commands, exclusive)
 	exclusive.Shape, exclusive.Place, release.Place, revoke.Place = Exclusive, 0, 0, 0
 	commands = append(commands, exclusive, release, revoke)
 	unlimited := exclusive
@@ -73,6 +75,7 @@ func TestTheFingerprintCoversEveryField(t *testing.T) {
 		}
 		if _, acquires := example.(Acquire); acquires {
 			exemptions["lockfsm.Acquire.Place"] = "only a repetition has it"
+			exemptions["lockfsm.Acquire.WaitLimit"] = "a repetition has less time left"
 		}
 		audit := fieldtest.NewAudit(t, "the fingerprint", exemptions)
 		command := fieldtest.Fill(fieldtest.NewFiller(), example)

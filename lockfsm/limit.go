@@ -108,6 +108,8 @@ func validateAcquire(c Acquire) Status {
 		return InvalidValue
 	case c.Wait < 0 && c.Wait != Forever || c.Wait > MaxWait:
 		return InvalidWait
+	case c.WaitLimit < 0 || c.WaitLimit > MaxWait || c.WaitLimit != 0 && c.Wait != Forever:
+		return InvalidWait
 	case c.AtLeast < 0 || c.AtLeast > MaxTTL:
 		return InvalidAtLeast
 	case c.AtMost != 0 && (c.AtMost < c.AtLeast || c.AtMost > MaxAtMost):

@@ -23,6 +23,8 @@ func (m *Machine) grantOrEnqueue(c *Acquire, first *grant) Result {
 	}
 	if c.Wait != Forever {
 		newcomer.until = m.time + c.Wait
+	} else if c.WaitLimit != 0 {
+		newcomer.until = m.time + c.WaitLimit
 	}
 	switch available := m.admitsNewcomer(first, c.Shape); {
 	case available && m.grants.len() >= MaxLocks:

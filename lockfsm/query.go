@@ -39,6 +39,20 @@ func (m *Machine) tokenHeldAt(at queueKey, session SessionID) Token {
 	return 0
 }
 
+// WaitsFor reports whether one of the oldest MaxRequests waiters of a session is in the queue of a lock.
+func (m *Machine) WaitsFor(session SessionID, name string) bool {
+	left := MaxRequests
+	for at, awaited := range m.waitersBySession.from(waitKey{session: session}) {
+		if left--; at.session != session || left < 0 {
+			break
+		}
+		if awaited == name {
+			return true
+		}
+	}
+	return false
+}
+
 // Answer returns what a numbered Acquire would be answered if it were repeated now, without an entry. It reports false
 // if nothing is stored under that number.
 func (m *Machine) Answer(c Acquire) (Result, bool) {
@@ -193,8 +207,21 @@ func (m *Machine) sessionView(id SessionID, s session) SessionView {
 // Sessions lists at most limit live sessions with a higher ID than after, in the order in which they were opened. more
 // reports whether others follow.
 func (m *Machine) Sessions(after SessionID, limit int) (views []SessionView, more bool) {
+	return m.sessionsOn(nil, after, limit)
+}
+
+// SessionsOf is Sessions for those of one identity. It may visit every session.
+func (m *Machine) SessionsOf(identity string, after SessionID, limit int) (views []SessionView, more bool) {
+	if a := m.accounts.find(identity); a.used().sessions > 0 {
+		return m.sessionsOn(a, after, limit)
+	}
+	return nil, false
+}
+
+// sessionsOn lists the sessions of an account, or all if that is nil.
+func (m *Machine) sessionsOn(a *account, after SessionID, limit int) (views []SessionView, more bool) {
 	for id, s := range m.sessions.from(sessionKey(after)) {
-		if SessionID(id) == after {
+		if SessionID(id) == after || a != nil && s.account != a {
 			continue
 		}
 		if len(views) >= limit {

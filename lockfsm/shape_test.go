@@ -101,7 +101,7 @@ func TestAThousandReadersEnterTogetherAndTheRestWithTheNextClock(t *testing.T) {
 	for readers, together := range map[int]int{1000: 1000, 1500: 1024} {
 		s := tellOfShapes(t)
 		writer := s.enter(Exclusive)[0]
-		reader := Newest.Encode(nil, Acquire{Request: Request{Session: s.open()}, Name: "lock", Wait: Forever, Shape: Shared})
+		reader := ShapeVersion.Encode(nil, Acquire{Request: Request{Session: s.open()}, Name: "lock", Wait: Forever, Shape: Shared})
 		for range readers {
 			s.index++
 			require.NoError(t, s.machine.Apply(s.index, 0, reader, &s.applied))

@@ -15,7 +15,7 @@ type Version uint8
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
-	Newest = version9
+	Newest = version10
 )
 
 // HoldVersion is the first version in which all members know the call Hold of package server.
@@ -30,6 +30,9 @@ const AccessVersion = version8
 // ShapeVersion is the first version that has semaphores, shared locks, and tickets for several locks.
 const ShapeVersion = version9
 
+// WaitLimitVersion is the first version in which an Acquire can have a WaitLimit.
+const WaitLimitVersion = version10
+
 const (
 	version1 Version = 1
 	version2 Version = 2 // encodes some numbers as differences
@@ -39,10 +42,11 @@ const (
 	version5 Version = 5 // has the encoding of version 4: see HoldVersion
 	// version6 has the commands of version 4. It ends sessions, waits and minimum times in steps, remembers requests
 	// that found no room, and has Settings. Members tell each other their memory budgets, and that one was rolled back.
-	version6 Version = 6
-	version7 Version = 7 // see RevocationVersion
-	version8 Version = 8 // see AccessVersion
-	version9 Version = 9 // see ShapeVersion
+	version6  Version = 6
+	version7  Version = 7  // see RevocationVersion
+	version8  Version = 8  // see AccessVersion
+	version9  Version = 9  // see ShapeVersion
+	version10 Version = 10 // see WaitLimitVersion; its snapshots have the encoding of version 9
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older
@@ -50,7 +54,7 @@ const (
 func (v Version) Supports(command Command) bool {
 	switch c := command.(type) {
 	case Acquire:
-		return (c.Shape == Exclusive && c.Place == 0 || v >= version9) &&
+		return (c.WaitLimit == 0 || v >= version10) && (c.Shape == Exclusive && c.Place == 0 || v >= version9) &&
 			(c.AtMost == 0 || v >= version7) && (c.AtLeast == 0 || v >= version4)
 	case Release:
 		return c.Place == 0 || v >= version9

@@ -241,3 +241,44 @@ func TestTheRightsOfOnlySoManyIdentitiesAreKept(t *testing.T) {
 	}
 	require.LessOrEqual(t, len(c.leader().server.gate.known), maxKnownIdentities)
 }
+
+func TestWhoMayNotSeeAllNamesListsItsOwnSessions(t *testing.T) {
+	c := newCluster(t, 1)
+	c.open(time.Hour)
+	c.setRules(sharing(access.Quota{}))
+	first, foreign, second := c.openAs(team), c.openAs("cert:other"), c.openAs(team)
+	c.openAs("cert:other")
+	list := func(identity string, q Sessions) (ids []lockfsm.SessionID, more bool) {
+		page := c.askAs(identity, q).(SessionsListed)
+		for _, s := range page.Sessions {
+			ids = append(ids, s.Session)
+		}
+		return ids, page.More
+	}
+	ids, more := list(team, Sessions{Limit: 1})
+	require.Equal(t, []any{[]lockfsm.SessionID{first}, true}, []any{ids, more})
+	ids, more = list(team, Sessions{After: first, Limit: 1})
+	require.Equal(t, []any{[]lockfsm.SessionID{second}, false}, []any{ids, more})
+	ids, _ = list("cert:idle", Sessions{})
+	require.Empty(t, ids)
+
+	c.setRules(giving(access.See, ""))
+	ids, _ = list(team, Sessions{})
+	require.Len(t, ids, 5)
+	require.Contains(t, ids, foreign)
+}
+
+func TestTheSearchForOwnSessionsIsPaced(t *testing.T) {
+	c := newCluster(t, 1)
+	for range 2 * smallPage * skipsPerItem {
+		c.open(time.Hour)
+	}
+	c.setRules(sharing(access.Quota{}))
+	c.openAs(team)
+	last := c.sendAs(team, c.leader(), Sessions{Limit: 1})
+	for i := 0; i < 20_000 && c.answers[last] != nil; i++ {
+		last = c.sendAs(team, c.leader(), Sessions{Limit: 1})
+	}
+	require.Nil(t, c.answers[last])
+	c.until(func() bool { return c.answers[last] != nil })
+}

@@ -31,6 +31,10 @@ type BatchItem struct {
 	Shape   lockfsm.Shape
 	// Names takes the place of Name, and asks for up to 16 exclusive locks. The ticket is held only while it has all.
 	Names []string
+
+	// These two may differ from call to call.
+	WaitLimit time.Duration // see lockfsm.Acquire; when the wait has run out, the ticket is answered with HoldBusy
+	Yields    bool          // the client has an earlier waiter for the name: see further_waiters.go
 }
 
 // TicketAction says what to do with a ticket. The numbers are on the wire and never change.
@@ -49,6 +53,8 @@ type BatchAnswered struct {
 	Items []ItemAnswer
 	// LeaderHTTP is where the leader serves HTTP, as host:port. The shell fills it in.
 	LeaderHTTP string
+	// Version is the version in force, which tells a client what its items may have. Zero: the leader is too old to say.
+	Version lockfsm.Version
 }
 
 // ItemAnswer says how a ticket stands, or why its item was refused.
@@ -97,6 +103,7 @@ var statusRefusals = map[lockfsm.Status]struct {
 	lockfsm.InvalidValue:    {HoldInvalid, "INVALID_VALUE"},
 	lockfsm.InvalidOwner:    {HoldInvalid, "INVALID_OWNER"},
 	lockfsm.InvalidTTL:      {HoldInvalid, "INVALID_TTL"},
+	lockfsm.InvalidWait:     {HoldInvalid, "INVALID_WAIT"},
 	lockfsm.InvalidAtLeast:  {HoldInvalid, "INVALID_AT_LEAST"},
 	lockfsm.InvalidAtMost:   {HoldInvalid, "INVALID_AT_MOST"},
 	lockfsm.InvalidSeats:    {HoldInvalid, "INVALID_SEATS"},
@@ -111,12 +118,17 @@ func (item *BatchItem) refusedBy(status lockfsm.Status) ItemAnswer {
 	if !known {
 		panic("server: a Hold was refused with a status that has no code")
 	}
+	if status == lockfsm.InvalidWait && item.NoWait {
+		return item.refused(refusal.state, refusal.code, "an item has either noWait or waitMs")
+	}
 	return item.refused(refusal.state, refusal.code, status.Limit())
 }
 
 // newestAbility names the part of an item that needs the highest version.
 func (item *BatchItem) newestAbility() string {
 	switch {
+	case item.WaitLimit != 0:
+		return "a limit for the wait"
 	case len(item.Names) > 0:
 		return "a set of locks"
 	case item.Shape != lockfsm.Exclusive:

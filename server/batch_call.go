@@ -157,7 +157,7 @@ func (s *Server) finishBatch(b *batch) {
 	for _, reason := range b.refusals {
 		s.statistics.Refused[reason]++
 	}
-	s.reply(b.call, BatchAnswered{Items: b.answers})
+	s.reply(b.call, BatchAnswered{Items: b.answers, Version: s.machine.Version()})
 }
 
 // hangUpItems ends the items that have no final answer. Their tickets keep their places. A release may stay in the

@@ -41,7 +41,8 @@ type List struct {
 	Lease  bool
 }
 
-// Sessions asks for up to Limit sessions in order of their IDs, after the ID After.
+// Sessions asks for up to Limit sessions in order of their IDs, after the ID After. A caller that may not see all
+// names gets only those of its own identity.
 type Sessions struct {
 	After lockfsm.SessionID
 	Limit int

@@ -201,7 +201,7 @@ func (r *rightsDrill) callOnCluster() {
 	case 0:
 		r.call(lockfsm.Open{TTL: lockfsm.MaxTTL}, r.hasUnder(access.Lock, ""))
 	case 1:
-		r.call(server.Sessions{}, r.has(access.See, ""))
+		r.call(server.Sessions{}, r.hasUnder(access.Lock, "") || r.hasUnder(access.See, ""))
 	case 2:
 		r.call(draw.Pick[server.Request](r.Draws, server.Init{}, server.Backup{}, server.Transfer{To: 20}, server.ChangeMembers{}), r.has(access.Manage, ""))
 	default:

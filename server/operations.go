@@ -86,8 +86,8 @@ func defineQueries() {
 	queryFrom((*Server).list, func(q List) traits {
 		return traits{Needs: access.Under(q.Prefix, access.See), ByLease: q.Lease, Page: true}
 	})
-	query((*Server).sessions, func(q Sessions) traits {
-		return traits{Needs: access.Throughout(access.See), ByLease: q.Lease, Page: true}
+	queryFrom((*Server).sessions, func(q Sessions) traits {
+		return traits{Needs: access.Under("", access.Lock|access.See), ByLease: q.Lease, Page: true}
 	})
 	query((*Server).history, func(q History) traits {
 		return traits{Path: localIf(q.Local), Needs: access.On(q.Name, access.See), HasLock: true, Lock: q.Name}
@@ -135,7 +135,10 @@ func mayWait(a lockfsm.Acquire) bool { return a.Wait != lockfsm.NoWait }
 
 // versionOf returns the first version in which an Acquire can be written.
 func versionOf(a lockfsm.Acquire) lockfsm.Version {
-	if a.Shape != lockfsm.Exclusive || a.Place != 0 {
+	switch {
+	case a.WaitLimit != 0:
+		return lockfsm.WaitLimitVersion
+	case a.Shape != lockfsm.Exclusive || a.Place != 0:
 		return lockfsm.ShapeVersion
 	}
 	version := lockfsm.Oldest

@@ -23,6 +23,8 @@ const (
 	byteCharge = 50 * time.Nanosecond
 	// smallPage is how many items a page may have that does not wait for the pace.
 	smallPage = 16
+	// skipsPerItem is how many sessions of other identities a page passes over for the charge of one item.
+	skipsPerItem = 16
 )
 
 // pages has the listings that are confirmed and applied.
@@ -59,7 +61,7 @@ func (s *Server) tooManyPages() bool { return 8*s.calls.pages >= s.config.MaxCal
 func (s *Server) answerPages() {
 	p, left := &s.pages, drainItems
 	for ; len(p.due) > 0 && left > 0; p.due = p.due[1:] {
-		if c := p.due[0]; (len(p.paced) > 0 || s.now < p.pace.next()) && !c.hungUp && s.isLarge(c.Request) {
+		if c := p.due[0]; (len(p.paced) > 0 || s.now < p.pace.next()) && !c.hungUp && (s.isLarge(c.Request) || s.searchWork(c) > smallPage) {
 			p.paced, left = append(p.paced, c), left-smallPage
 		} else {
 			left -= s.answerPage(c)
@@ -78,7 +80,7 @@ func (s *Server) answerPage(c *call) int {
 	}
 	answer := s.readMachine(c)
 	items, bytes := sizeOf(answer)
-	if items > smallPage {
+	if items += s.searchWork(c); items > smallPage {
 		s.pages.pace.charge(s.now, time.Duration(items)*itemCharge+time.Duration(bytes)*byteCharge)
 	}
 	s.reply(c, answer)
@@ -98,6 +100,14 @@ func (s *Server) isLarge(request Request) bool {
 		return page(q.Limit) > smallPage && s.machine.Counts().Sessions > smallPage
 	}
 	return false
+}
+
+// searchWork returns the work, in items, of finding the sessions of a caller that sees only its own.
+func (s *Server) searchWork(c *call) int {
+	if _, lists := c.Request.(Sessions); lists && !s.seesAllSessions(c.From) {
+		return s.machine.Counts().Sessions / skipsPerItem
+	}
+	return 0
 }
 
 // sizeOf returns the number of items in a page, and the bytes of the locks' values, which dwarf all other texts.

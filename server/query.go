@@ -119,9 +119,19 @@ func (s *Server) locksIn(names access.Range, after string, limit int) (locks []l
 	return locks[:min(len(locks), limit)], len(locks) > limit
 }
 
-func (s *Server) sessions(q Sessions) SessionsListed {
-	sessions, more := s.machine.Sessions(q.After, page(q.Limit))
-	return SessionsListed{Sessions: sessions, More: more, Revision: s.machine.Revision()}
+func (s *Server) sessions(from Origin, q Sessions) SessionsListed {
+	answer := SessionsListed{Revision: s.machine.Revision()}
+	if s.seesAllSessions(from) {
+		answer.Sessions, answer.More = s.machine.Sessions(q.After, page(q.Limit))
+	} else {
+		answer.Sessions, answer.More = s.machine.SessionsOf(from.Identity, q.After, page(q.Limit))
+	}
+	return answer
+}
+
+// seesAllSessions is false for a caller that is shown only the sessions of its own identity.
+func (s *Server) seesAllSessions(from Origin) bool {
+	return !s.gate.enforces() || s.gate.rightsOf(from.Identity).Meet(access.Throughout(access.See))
 }
 
 func (s *Server) backUp(Backup) BackedUp {

@@ -76,7 +76,8 @@ func (t *ticket) acquire() lockfsm.Acquire { return t.acquireAt(t.step) }
 func (t *ticket) acquireAt(step int) lockfsm.Acquire {
 	a := lockfsm.Acquire{
 		Request: lockfsm.Request{Session: t.Ticket, Sequence: holdSequence},
-		Name:    t.Name, Value: t.Value, Wait: lockfsm.Forever, AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Shape,
+		Name:    t.Name, Value: t.Value, Wait: lockfsm.Forever, WaitLimit: t.WaitLimit,
+		AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Shape,
 	}
 	if t.isSet() {
 		a.Name, a.Sequence = t.Names[t.order[step]], lockfsm.Sequence(len(t.order)-step)
@@ -99,7 +100,7 @@ func (t *ticket) validate() lockfsm.Status {
 // version returns the cluster version that must be in force for the call.
 func (t *ticket) version() lockfsm.Version {
 	if t.isSet() { // an older member could become the leader, and not renew the ticket
-		return lockfsm.ShapeVersion
+		return max(lockfsm.ShapeVersion, versionOf(t.acquire()))
 	}
 	return max(lockfsm.HoldVersion, versionOf(t.acquire()))
 }
@@ -165,6 +166,10 @@ func (s *Server) handleHold(c *call, t *ticket) {
 	}
 	if limit := s.limitReached(t); limit != lockfsm.OK {
 		s.deferHold(c, t, lockfsm.Result{Status: limit})
+		return
+	}
+	if why := s.ticketYields(t, c.From); why != "" {
+		s.deferHold(c, t, limitRefusal{codeQuota, why})
 		return
 	}
 	s.proposeHold(c, t)

@@ -11,7 +11,8 @@ import (
 // come, so the leader keeps nothing between two calls.
 //
 // Their sequence numbers count down to one. So a lock is reported as held only if all lower numbers were granted, and
-// it is withdrawn only if one of them was busy. Both can't happen, even if a client changes the names of its ticket.
+// it is withdrawn only if one of them was busy or has timed out. Both can't happen, even if a client changes the names
+// of its ticket.
 
 // checkSet returns why an item with Names can never succeed, or nil.
 func (item *BatchItem) checkSet() error {
@@ -34,7 +35,7 @@ func (s *Server) findStep(t *ticket) int {
 	found := max(0, len(t.order)-1)
 	for step := len(t.order) - 1; step >= 0; step-- {
 		switch answer, _ := s.machine.Answer(t.acquireAt(step)); {
-		case answer.Status == lockfsm.Busy, answer.Status == lockfsm.SequenceReused:
+		case answer.Status == lockfsm.Busy, answer.Status == lockfsm.TimedOut, answer.Status == lockfsm.SequenceReused:
 			return step
 		case !isHeld(answer):
 			found = step

@@ -49,7 +49,7 @@ func (s *Server) notGranted(c *call, t *ticket, acquired lockfsm.Result, ttl tim
 	switch acquired.Status {
 	case lockfsm.Waiting:
 		return s.awaitGrant(c, t, acquired.Place, ttl)
-	case lockfsm.Busy:
+	case lockfsm.Busy, lockfsm.TimedOut:
 		s.withdrawEarlier(t)
 		return Holding{State: HoldBusy, Ticket: t.Ticket}
 	}

@@ -49,6 +49,14 @@ func (t *ticketClient) drawClaims() {
 	}
 }
 
+// drawWaitLimit decides whether the servers end the ticket's waits. It draws from a stream of its own.
+func (t *ticketClient) drawWaitLimit() {
+	w := t.client.world
+	if t.WaitLimit = 0; t.batched && !t.Request.NoWait && !w.Healed() && w.judge.Model().Version >= lockfsm.WaitLimitVersion {
+		t.WaitLimit = draw.Pick(t.limitDraws, 0, 0, 0, millisecond, 30*millisecond, second)
+	}
+}
+
 func (t *ticketClient) askExclusively() {
 	t.Set, t.Claims = nil, []oracle.Claim{{Name: t.Request.Name}}
 }
@@ -82,6 +90,9 @@ func (t *ticketClient) item() server.BatchItem {
 		item := server.BatchItem{Hold: t.Request, AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Claims[0].Shape, Names: t.Set}
 		if t.Set != nil {
 			item.Name = ""
+		}
+		if t.Stage == oracle.Waiting && t.Request.Ticket != 0 {
+			item.WaitLimit = t.WaitLimit
 		}
 		return item
 	case t.AtLeast != 0 && t.Request.Token == 0:

@@ -107,6 +107,7 @@ func (e *erratic) drawBatch(hold server.Hold) server.HoldBatch {
 		batch.Items = append(batch.Items, server.BatchItem{
 			Hold: hold, AtLeast: draw.Pick[time.Duration](d, 0, 0, 0, second),
 			Action: draw.Pick(d, server.HoldTicket, server.HoldTicket, server.HoldTicket, server.TicketAction(d.Below(3))),
+			Yields: hold.Owner == "",
 		})
 	}
 	return batch

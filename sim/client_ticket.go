@@ -25,6 +25,7 @@ type ticketClient struct {
 	client     *client
 	index      int // among those of its client
 	draws      draw.Draws
+	limitDraws draw.Draws
 	turn       uint64 // counts its calls and planned steps: only the latest counts
 	probed     bool
 	lateRounds lateRounds
@@ -51,8 +52,10 @@ func (c *client) startTickets() {
 		count = batchedTickets
 	}
 	for index := range count {
-		draws := draw.New(w.config.Seed, "tickets", index*w.config.Clients+c.place)
-		t := &ticketClient{client: c, index: index, draws: draws}
+		place := index*w.config.Clients + c.place
+		t := &ticketClient{
+			client: c, index: index, draws: draw.New(w.config.Seed, "tickets", place), limitDraws: draw.New(w.config.Seed, "wait limits", place),
+		}
 		t.Member = c.place % w.config.Members
 		c.tickets, c.Tickets = append(c.tickets, t), append(c.Tickets, &t.Ticket)
 		t.reset()
@@ -254,6 +257,7 @@ func (t *ticketClient) follow(answer server.ItemAnswer) {
 
 func (t *ticketClient) recordAcquire() {
 	w := t.client.world
+	t.drawWaitLimit()
 	t.acquires = t.acquires[:0]
 	for _, asked := range t.Claims {
 		t.acquires = append(t.acquires, w.recordCall(asked.AddTo(t.asOperation(linearizability.Acquire))))

@@ -53,6 +53,10 @@ func (r *plainReader) ticket() *lockdv1.TicketRequest {
 			t.Seats, field = uint32(r.number(math.MaxUint32)), 11
 		case "shared":
 			t.Shared, field = r.boolean(), 12
+		case "waitMs":
+			t.WaitMs, field = uint32(r.number(math.MaxUint32)), 14
+		case "yields":
+			t.Yields, field = r.boolean(), 15
 		case "action":
 			action, known := lockdv1.TicketRequest_Action_value[string(r.text())]
 			r.require(known)

@@ -74,7 +74,8 @@ func batchJSON(m *lockdv1.HoldBatchResponse) []byte {
 		}
 		text = append(appendShapes(appendRevocation(text, t.GetRevocation()), t), '}')
 	}
-	return append(appendString(append(text, `],"leader":`...), m.GetLeader()), '}')
+	text = appendString(append(text, `],"leader":`...), m.GetLeader())
+	return append(strconv.AppendUint(append(text, `,"clusterVersion":`...), uint64(m.GetClusterVersion()), 10), '}')
 }
 
 // appendShapes appends the fields for semaphores, shared locks and sets.

@@ -16,15 +16,17 @@ import (
 func batchToProto(b server.HoldBatch) (*lockdv1.HoldBatchRequest, error) {
 	m := &lockdv1.HoldBatchRequest{Wait: b.Wait}
 	for _, item := range b.Items {
-		if !isMilliseconds(item.TTL) || !isMilliseconds(item.AtLeast) || !isMilliseconds(item.AtMost) {
-			return nil, invalid("A TTL of %v, a minimum time of %v or a maximum time of %v is not a number of milliseconds.",
-				item.TTL, item.AtLeast, item.AtMost)
+		for _, d := range [...]time.Duration{item.TTL, item.AtLeast, item.AtMost, item.WaitLimit} {
+			if !isMilliseconds(d) {
+				return nil, invalid("A TTL, a minimum time, a maximum time or a wait of %v is not a number of milliseconds.", d)
+			}
 		}
 		m.Tickets = append(m.Tickets, &lockdv1.TicketRequest{
 			Name: item.Name, Ticket: uint64(item.Ticket), Token: uint64(item.Token), TtlMs: uint32(item.TTL.Milliseconds()),
 			NoWait: item.NoWait, Owner: item.Owner, Value: string(item.Value), AtLeastMs: uint32(item.AtLeast.Milliseconds()),
 			AtMostMs: uint32(item.AtMost.Milliseconds()), Action: lockdv1.TicketRequest_Action(item.Action),
 			Seats: seatsToProto(item.Shape), Shared: item.Shape == lockfsm.Shared, Names: item.Names,
+			WaitMs: uint32(item.WaitLimit.Milliseconds()), Yields: item.Yields,
 		})
 	}
 	return m, nil
@@ -72,12 +74,14 @@ func itemFromProto(m *lockdv1.TicketRequest) server.BatchItem {
 			Owner: m.GetOwner(), Ticket: lockfsm.SessionID(m.GetTicket()), Token: lockfsm.Token(m.GetToken()),
 		},
 		AtLeast: milliseconds(m.GetAtLeastMs()), AtMost: milliseconds(m.GetAtMostMs()), Action: server.TicketAction(m.GetAction()),
-		Shape: shapeFromProto(m), Names: append([]string(nil), names...),
+		Shape: shapeFromProto(m), Names: append([]string(nil), names...), WaitLimit: milliseconds(m.GetWaitMs()), Yields: m.GetYields(),
 	}
 }
 
 func batchAnsweredToProto(a server.BatchAnswered) *lockdv1.HoldBatchResponse {
-	return &lockdv1.HoldBatchResponse{Tickets: each(a.Items, itemAnswerToProto), Leader: readable(a.LeaderHTTP)}
+	return &lockdv1.HoldBatchResponse{
+		Tickets: each(a.Items, itemAnswerToProto), Leader: readable(a.LeaderHTTP), ClusterVersion: uint32(a.Version),
+	}
 }
 
 // itemAnswerToProto rounds the lease down.
@@ -106,7 +110,9 @@ func batchAnsweredFromProto(m *lockdv1.HoldBatchResponse) (server.BatchAnswered,
 			return server.BatchAnswered{}, false
 		}
 	}
-	return server.BatchAnswered{Items: each(m.GetTickets(), itemAnswerFromProto), LeaderHTTP: m.GetLeader()}, true
+	return server.BatchAnswered{
+		Items: each(m.GetTickets(), itemAnswerFromProto), LeaderHTTP: m.GetLeader(), Version: lockfsm.Version(m.GetClusterVersion()),
+	}, true
 }
 
 func itemAnswerFromProto(m *lockdv1.TicketResponse) server.ItemAnswer {

@@ -34,7 +34,7 @@ const (
 func appendPlain(dst []byte, call Call) ([]byte, bool) {
 	switch r := call.Request.(type) {
 	case lockfsm.Acquire:
-		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 || r.AtMost != 0 || r.Place != 0 {
+		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 || r.AtMost != 0 || r.Place != 0 || r.WaitLimit != 0 {
 			return dst, false
 		}
 		field := protowire.Number(acquireField)

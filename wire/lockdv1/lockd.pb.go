@@ -2464,7 +2464,13 @@ type TicketRequest struct {
 	Shared bool   `protobuf:"varint,12,opt,name=shared,proto3" json:"shared,omitempty"`
 	// Instead of `name`: a set of up to 16 exclusive locks. Each call takes one of them, and the ticket is WAITING until
 	// it has all.
-	Names         []string `protobuf:"bytes,13,rep,name=names,proto3" json:"names,omitempty"`
+	Names []string `protobuf:"bytes,13,rep,name=names,proto3" json:"names,omitempty"`
+	// If this call puts the ticket into a queue, its wait ends after so many milliseconds, and it is BUSY from then on.
+	// Zero: never. It may differ from call to call, and needs cluster version 10.
+	WaitMs uint32 `protobuf:"varint,14,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	// The client has an earlier waiter for the same lock. While the caller's identity uses more than half of its quota of
+	// sessions or waiters, the item is DEFERRED unless it was granted its lock. It may differ from call to call.
+	Yields        bool `protobuf:"varint,15,opt,name=yields,proto3" json:"yields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2590,14 +2596,30 @@ func (x *TicketRequest) GetNames() []string {
 	return nil
 }
 
+func (x *TicketRequest) GetWaitMs() uint32 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetYields() bool {
+	if x != nil {
+		return x.Yields
+	}
+	return false
+}
+
 type HoldBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each item of the request, in the same order.
 	Tickets []*TicketResponse `protobuf:"bytes,1,rep,name=tickets,proto3" json:"tickets,omitempty"`
 	// Where the leader serves HTTP, as host:port. Empty: not known.
-	Leader        string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	// The cluster version in force. From 10 on, items may have `wait_ms` and `yields`. Zero: the server is too old to say.
+	ClusterVersion uint32 `protobuf:"varint,3,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *HoldBatchResponse) Reset() {
@@ -2642,6 +2664,13 @@ func (x *HoldBatchResponse) GetLeader() string {
 		return x.Leader
 	}
 	return ""
+}
+
+func (x *HoldBatchResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
 }
 
 // TicketResponse says how a ticket stands, or why its item was refused. The fields 1 to 5 are as in HoldResponse.
@@ -6729,7 +6758,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\v_revocation\"Y\n" +
 	"\x10HoldBatchRequest\x121\n" +
 	"\atickets\x18\x01 \x03(\v2\x17.lockd.v1.TicketRequestR\atickets\x12\x12\n" +
-	"\x04wait\x18\x02 \x01(\bR\x04wait\"\x94\x03\n" +
+	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xc5\x03\n" +
 	"\rTicketRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
@@ -6745,15 +6774,18 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	" \x01(\rR\batMostMs\x12\x14\n" +
 	"\x05seats\x18\v \x01(\rR\x05seats\x12\x16\n" +
 	"\x06shared\x18\f \x01(\bR\x06shared\x12\x14\n" +
-	"\x05names\x18\r \x03(\tR\x05names\"+\n" +
+	"\x05names\x18\r \x03(\tR\x05names\x12\x17\n" +
+	"\await_ms\x18\x0e \x01(\rR\x06waitMs\x12\x16\n" +
+	"\x06yields\x18\x0f \x01(\bR\x06yields\"+\n" +
 	"\x06Action\x12\b\n" +
 	"\x04HOLD\x10\x00\x12\v\n" +
 	"\aRELEASE\x10\x01\x12\n" +
 	"\n" +
-	"\x06CANCEL\x10\x02\"_\n" +
+	"\x06CANCEL\x10\x02\"\x88\x01\n" +
 	"\x11HoldBatchResponse\x122\n" +
 	"\atickets\x18\x01 \x03(\v2\x18.lockd.v1.TicketResponseR\atickets\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"\x98\x04\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\x12'\n" +
+	"\x0fcluster_version\x18\x03 \x01(\rR\x0eclusterVersion\"\x98\x04\n" +
 	"\x0eTicketResponse\x127\n" +
 	"\x05state\x18\x01 \x01(\x0e2!.lockd.v1.TicketResponse.StandingR\x05state\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +

@@ -54,6 +54,10 @@ func Exchanges() []Exchange {
 	}
 	for i, e := range exchanges {
 		exchanges[i] = Exchange{fieldtest.Fill(f, e.Request), fieldtest.Fill(f, e.Answer)}
+		if acquire, is := exchanges[i].Request.(lockfsm.Acquire); is {
+			acquire.WaitLimit = 0 // only tickets have one
+			exchanges[i].Request = acquire
+		}
 	}
 	return append(exchanges, renewal(f), acquireAtLeast(f), plainAcquire(f), refusedRelease(f), confirmedHistory(f),
 		Exchange{server.Init{Above: 1 << 60}, fieldtest.Fill(f, server.Initialized{})}) // not every number is a token
@@ -70,7 +74,7 @@ func Backup() Exchange {
 func Resume() server.Resume {
 	resume := fieldtest.Fill(newFiller(), server.Resume{})
 	resume.Acquire.Sequence, resume.Acquire.AtLeast, resume.Acquire.AtMost = 0, 0, 0
-	resume.Acquire.Shape, resume.Acquire.Place = lockfsm.Exclusive, 0
+	resume.Acquire.Shape, resume.Acquire.Place, resume.Acquire.WaitLimit = lockfsm.Exclusive, 0, 0
 	return resume
 }
 
@@ -90,7 +94,7 @@ func renewal(f *fieldtest.Filler) Exchange {
 // acquireAtLeast has no maximum time or shape, so it takes the older message.
 func acquireAtLeast(f *fieldtest.Filler) Exchange {
 	acquire := fieldtest.Fill(f, lockfsm.Acquire{})
-	acquire.AtMost, acquire.Shape, acquire.Place = 0, lockfsm.Exclusive, 0
+	acquire.AtMost, acquire.Shape, acquire.Place, acquire.WaitLimit = 0, lockfsm.Exclusive, 0, 0
 	return Exchange{acquire, fieldtest.Fill(f, lockfsm.Result{})}
 }
 

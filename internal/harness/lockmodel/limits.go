@@ -25,6 +25,7 @@ func validate(command lockfsm.Command) (refusal answer, invalid bool) {
 		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)
 		check(len(c.Value) <= lockfsm.MaxValue, lockfsm.InvalidValue)
 		check(c.Wait == lockfsm.Forever || within(c.Wait, 0, lockfsm.MaxWait), lockfsm.InvalidWait)
+		check(c.WaitLimit == 0 || c.Wait == lockfsm.Forever && within(c.WaitLimit, 0, lockfsm.MaxWait), lockfsm.InvalidWait)
 		check(within(c.AtLeast, 0, lockfsm.MaxTTL), lockfsm.InvalidAtLeast)
 		check(c.AtMost == 0 || within(c.AtMost, c.AtLeast, lockfsm.MaxAtMost), lockfsm.InvalidAtMost)
 		check(c.Shape == lockfsm.Shared || within(int(c.Shape), 0, lockfsm.MaxSeats), lockfsm.InvalidSeats)

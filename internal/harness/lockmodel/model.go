@@ -103,14 +103,14 @@ type Waiter struct {
 
 // until returns the cluster time at which the wait times out, or lockfsm.Forever.
 func (w *Waiter) until() time.Duration {
-	if w.Wait == lockfsm.Forever {
-		return lockfsm.Forever
+	if wait := cmp.Or(w.WaitLimit, w.Wait); wait != lockfsm.Forever {
+		return w.since + wait
 	}
-	return w.since + w.Wait
+	return lockfsm.Forever
 }
 
 func (w *Waiter) overdue(now time.Duration) bool {
-	return w.Wait != lockfsm.Forever && w.until() <= now
+	return w.until() != lockfsm.Forever && w.until() <= now
 }
 
 // New returns the model of a cluster without sessions, whose indexes and tokens begin after epoch. The observer may be

@@ -209,7 +209,7 @@ func (m *Model) NextEnd() (at time.Duration, found bool) {
 	}
 	var ends []time.Duration
 	for _, w := range m.Queue {
-		if w.Wait != lockfsm.Forever {
+		if w.until() != lockfsm.Forever {
 			ends = append(ends, w.until())
 		}
 	}

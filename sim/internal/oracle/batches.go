@@ -130,7 +130,7 @@ func (j *Judge) wrongDeferral(m *process, c *call, item server.BatchItem, answer
 		renews := slices.ContainsFunc(c.Request.(server.HoldBatch).Items, func(i server.BatchItem) bool { return i.Token != 0 })
 		reached = faulty || m.wasBusy(c) || grows && renews && (j.settings.TinyLimits || c.id <= m.loadedThrough) || j.isRefusedByRules(c, "")
 	case "QUOTA":
-		reached = grows && j.isRefusedByRules(c, answer.Message)
+		reached = grows && j.isRefusedByRules(c, answer.Message) && (item.Yields || !isBelowQuota(answer.Message) || j.hasWaited(item.Ticket, item.Name))
 	case "MEMORY_LIMIT":
 		reached = grows && j.settings.Server.Raft.Budget > 0
 	case "RECOVERING":

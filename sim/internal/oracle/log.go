@@ -70,6 +70,7 @@ type sessionLog struct {
 	endedBy       uint64        // the entry; zero: it lives
 	dismissed     bool          // an operator has closed it
 	revoked       bool          // one of its grants was revoked
+	awaited       []string      // the names for which it has been in a queue, in a run with access rules
 }
 
 // grant is a lock that was granted, to which session, for how long at least and at most, and when.

@@ -77,6 +77,7 @@ func (j *Judge) checkQuota() {
 	if !j.settings.Rules {
 		return
 	}
+	j.noteWaits()
 	before, has, quota := j.erraticHas, j.model.Usage(ErraticIdentity), j.settings.Quota
 	j.erraticHas = has
 	beyond := func(before, now, limit int) bool { return limit != 0 && now > max(before, limit) }
@@ -112,7 +113,37 @@ func (j *Judge) CheckIntrusion(request server.Request, answer server.Answer) {
 func (j *Judge) isRefusedByRules(c *call, text string) bool {
 	if c.Identity == ErraticIdentity && strings.Contains(text, "quota") {
 		j.hit(probe.QuotaReached)
-		return j.env.Now() >= j.settings.EnforcedFrom
+		return j.env.Now() >= j.settings.EnforcedFrom && (!isBelowQuota(text) || j.mayBeFurtherWaiter(c.Request))
 	}
 	return j.model.RulesRequired && c.version < lockfsm.AccessVersion
+}
+
+// isBelowQuota reports whether a refusal says that only further waiters are refused.
+func isBelowQuota(text string) bool { return strings.Contains(text, "half of its quota") }
+
+// mayBeFurtherWaiter is false for a request that is certainly its client's first waiter for the name. The items of a
+// batch are checked one by one.
+func (j *Judge) mayBeFurtherWaiter(request server.Request) bool {
+	switch r := request.(type) {
+	case lockfsm.Acquire:
+		return j.hasWaited(r.Session, r.Name)
+	case server.Hold:
+		return j.hasWaited(r.Ticket, r.Name)
+	}
+	return is[server.HoldBatch](request)
+}
+
+func (j *Judge) hasWaited(session lockfsm.SessionID, name string) bool {
+	return slices.Contains(j.sessions[session].awaited, name)
+}
+
+// noteWaits records the names for which sessions have joined a queue in the last entry.
+func (j *Judge) noteWaits() {
+	for i := range j.applied.Events {
+		if e := &j.applied.Events[i]; e.Kind == lockfsm.EventQueued && !j.hasWaited(e.Session, e.Name) {
+			s := j.sessions[e.Session]
+			s.awaited = append(s.awaited, e.Name)
+			j.sessions[e.Session] = s
+		}
+	}
 }

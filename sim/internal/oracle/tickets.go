@@ -13,16 +13,17 @@ import (
 
 // tickets is what the judge knows of tickets.
 type tickets struct {
-	told     map[lockfsm.SessionID]bool     // to a client
-	grants   map[lockfsm.SessionID][]Claim  // in the log
-	canceled map[lockfsm.SessionID]int      // cancelAsked or cancelApplied
-	sets     map[lockfsm.SessionID][]string // the names, in byte order
+	told     map[lockfsm.SessionID]bool          // to a client
+	grants   map[lockfsm.SessionID][]Claim       // in the log
+	canceled map[lockfsm.SessionID]int           // cancelAsked or cancelApplied
+	sets     map[lockfsm.SessionID][]string      // the names, in byte order
+	limits   map[lockfsm.SessionID]time.Duration // of its waits
 }
 
 func newTickets() tickets {
 	return tickets{
 		told: map[lockfsm.SessionID]bool{}, grants: map[lockfsm.SessionID][]Claim{},
-		canceled: map[lockfsm.SessionID]int{}, sets: map[lockfsm.SessionID][]string{},
+		canceled: map[lockfsm.SessionID]int{}, sets: map[lockfsm.SessionID][]string{}, limits: map[lockfsm.SessionID]time.Duration{},
 	}
 }
 
@@ -42,6 +43,9 @@ func (j *Judge) TicketCalls(t *Ticket) {
 func (j *Judge) TicketAsks(t *Ticket) {
 	if t.Set != nil {
 		j.tickets.sets[t.Request.Ticket] = slices.Sorted(slices.Values(t.Set))
+	}
+	if t.WaitLimit != 0 {
+		j.tickets.limits[t.Request.Ticket] = t.WaitLimit
 	}
 }
 
@@ -63,6 +67,9 @@ func (j *Judge) TicketAnswered(t *Ticket, answer server.ItemAnswer) {
 	}
 	if answer.State == server.HoldBusy && len(j.tickets.grants[answer.Ticket]) > 0 {
 		j.hit(probe.SetGivenBack)
+	}
+	if answer.State == server.HoldBusy && t.WaitLimit != 0 {
+		j.hit(probe.TicketTimedOut)
 	}
 	j.tickets.told[answer.Ticket] = true
 }
@@ -101,7 +108,7 @@ func (j *Judge) contradiction(t *Ticket, answer server.ItemAnswer) string {
 		return j.contradictedGrant(t, answer)
 	case state == server.HoldLost && lives && !released && answer.Revocation == nil:
 		return "that it has lost, although its ticket lives"
-	case state == server.HoldBusy && (len(grants) >= len(t.Claims) || !t.Request.NoWait):
+	case state == server.HoldBusy && (len(grants) >= len(t.Claims) || !t.Request.NoWait && (t.WaitLimit == 0 || j.isQueued(answer.Ticket))):
 		return "that the lock is busy, although it waits or was granted it"
 	case state == server.HoldReleased && lives:
 		return "that its ticket has ended, although it lives"
@@ -176,10 +183,15 @@ func (j *Judge) CancelsTicket(ticket lockfsm.SessionID) {
 	j.tickets.canceled[ticket] = max(j.tickets.canceled[ticket], cancelAsked)
 }
 
-// checkTicketEnd checks a command of the log before it is applied. A ticket's minimum time ends early if its client has
-// asked for that, and only then.
+// checkTicketEnd checks a command of the log before it is applied. A ticket's wait or its minimum time ends early if
+// its client has asked for that, and only then.
 func (j *Judge) checkTicketEnd(command lockfsm.Command) {
 	switch c := command.(type) {
+	case lockfsm.Acquire:
+		s, asked := j.model.Sessions[c.Session], j.tickets.limits[c.Session]
+		if s != nil && strings.HasPrefix(s.Owner, TicketOwner) && c.WaitLimit != asked {
+			j.fail(Reply, "ticket %d waits with a limit of %v, and its client has asked for %v", c.Session, c.WaitLimit, asked)
+		}
 	case lockfsm.Cancel:
 		if s := j.model.Sessions[c.Session]; s != nil && strings.HasPrefix(s.Owner, TicketOwner) {
 			if j.tickets.canceled[c.Session] == 0 {

@@ -79,6 +79,8 @@ func versionFor(c *call) lockfsm.Version {
 
 func versionForItem(item server.BatchItem) lockfsm.Version {
 	switch {
+	case item.WaitLimit != 0:
+		return lockfsm.WaitLimitVersion
 	case item.Shape != lockfsm.Exclusive || len(item.Names) > 0:
 		return lockfsm.ShapeVersion
 	case item.AtMost != 0:

@@ -141,6 +141,7 @@ type Ticket struct {
 	Claims          []Claim     // one, or those of a set in the order of the caller
 	Set             []string    // nil: it asks for one lock
 	AtLeast, AtMost time.Duration
+	WaitLimit       time.Duration // for each of its locks; zero: none
 	Member          int           // the place of the member that it asks
 	ServedSince     time.Duration // when it last turned to another member, or got a refusal
 	Deadline        time.Duration // the end of its lease, on the client's clock

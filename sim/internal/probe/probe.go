@@ -117,6 +117,7 @@ var (
 	AllRevoked             = define("an operator revokes several holders of a lock")
 	TicketHoldsSet         = define("a ticket holds a set")
 	SessionHoldsSet        = define("a session holds a set")
+	TicketTimedOut         = define("the servers end a ticket's limited wait")
 	SetGivenBack           = define("a part of a set is given back, because the rest is busy")
 	SetLost                = define("a set is lost with one of its locks")
 )

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/access"
+	"lockd/lockfsm"
+)
+
+// admitted asks with new tickets until one is deferred, and returns those before it.
+func (c *cluster) admitted(like BatchItem) (items []BatchItem) {
+	for len(items) < 100 {
+		item := like
+		if answer := c.pursue(&item); answer.State == HoldDeferred {
+			require.Equal(c.t, codeQuota, answer.Code)
+			if item.Ticket != 0 {
+				c.askAs(team, Unhold{item.Ticket})
+			}
+			break
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+func TestFurtherWaitersGetHalfOfAQuotaAndFirstOnesAllOfIt(t *testing.T) {
+	for name, quota := range map[string]access.Quota{"sessions": {Sessions: 8}, "waiters": {Waiters: 8}} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 1)
+			holder := c.holder("team/a")
+			c.setRules(sharing(quota))
+			further := c.admitted(BatchItem{Hold: Hold{Name: "team/a"}, Yields: true})
+			require.Len(t, further, 4)
+			require.Equal(t, HoldWaiting, c.once(&further[3]).State, "it is within the half")
+
+			require.Len(t, c.admitted(BatchItem{Hold: Hold{Name: "team/a"}}), 4)
+			require.Contains(t, c.once(&further[3]).Message, "cert:team has reached half of its quota ("+name+": 8)")
+
+			c.askAs(team, Unhold{holder.Ticket})
+			require.Equal(t, HoldHeld, c.once(&further[0]).State, "a grant is never deferred")
+			require.Equal(t, HoldHeld, c.once(&further[0]).State, "nor is its renewal")
+		})
+	}
+}
+
+func TestReadersThatNeedNotWaitDoNotYield(t *testing.T) {
+	c := newCluster(t, 1)
+	c.setRules(sharing(access.Quota{Sessions: 8}))
+	require.Len(t, c.admitted(BatchItem{Hold: Hold{Name: "team/a"}, Shape: lockfsm.Shared, Yields: true}), 8)
+}
+
+func TestTheFurtherWaitersOfASessionGetHalfOfTheQuota(t *testing.T) {
+	c := newCluster(t, 1)
+	c.grantEach("team/a", "team/b")
+	c.setRules(sharing(access.Quota{Waiters: 6}))
+	worker, other := c.openAs(team), c.openAs(team)
+	waits := func(a lockfsm.Acquire) bool { return c.answers[c.sendAs(team, c.leader(), a)] == nil }
+	for sequence := range lockfsm.Sequence(3) {
+		require.True(t, waits(acquire(worker, 1+sequence, "team/a")))
+	}
+	require.Contains(t, c.askAs(team, acquire(worker, 4, "team/a")).(Refusal).Detail, "half of its quota (waiters: 6)")
+	require.True(t, waits(acquire(worker, 3, "team/a")), "a repetition keeps its place")
+	require.True(t, waits(acquire(worker, 5, "team/b")), "the first for another name")
+	require.True(t, waits(acquire(other, 1, "team/a")), "the first of another session")
+	require.True(t, waits(acquire(worker, 0, "team/a")), "one without a number")
+}
