@@ -105,6 +105,9 @@ func (c *connections) closeIfSilent(silence time.Duration) {
 
 // replace closes the connections, because their server is of no use.
 func (c *connections) replace() {
+	if c == nil {
+		return
+	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.troubled.Store(true)

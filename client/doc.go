@@ -53,6 +53,9 @@
 // is shutting down often cancels its contexts before its deferred calls run. [Client.Close] waits for releases that are
 // still running in the background.
 //
+// If ctx has a deadline, the servers end the wait a few round trips before it (wait_limit.go). Otherwise an overloaded
+// lock would mostly be granted to callers that give up while the grant travels.
+//
 // Like a sync.Mutex, a Mutex is not reentrant. With an exclusive lock, goroutines exclude each other whether they share
 // one Mutex or use different ones with the same name.
 //
@@ -75,6 +78,10 @@
 // support framed connections (channel.go). Queries use gRPC. After each step, the session publishes its state and the
 // expiry of its lease as one value, which any goroutine can compare with the clock.
 //
+// Every call that takes a lock runs the loop in acquire.go. Calls of [Locks] also pass a local queue for each name
+// (queue.go), which keeps their order and limits how many of them ask the servers. Watches have connections of their
+// own (link_watches.go), so they never hold up other calls.
+//
 // # Finding the leader
 //
 // Commands go to the leader. Any other server refuses them and returns the address that the leader advertises. The
@@ -84,6 +91,10 @@
 // asks the server that refused the command to relay it, and periodically retries the direct connection. One endpoint is
 // therefore enough, even if it is a load balancer. In that case the client replaces a connection whose server knows no
 // leader or does not answer (connections.go).
+//
+// A stream on which requests wait probes its server after 3.5 seconds of silence (probe.go). If the probe fails, all
+// calls at that server move to the next one. So on a local network a waiter leaves a silent leader within five seconds,
+// whatever its TTL.
 //
 // Go's timers do not advance while the machine is suspended. So no timer in this package runs for longer than a second,
 // and the context of an expired lease is canceled within a second after the machine resumes. Held does not depend on

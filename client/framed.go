@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"lockd/internal/product/socket"
@@ -23,14 +22,10 @@ var errNoFrames = errors.New("the server does not speak in frames")
 // framed is a framed connection: see wire.FramedPreface.
 type framed struct {
 	net.Conn
-	frames    wire.Splitter
-	first     []byte     // the answer to the greeting, until it is read
-	sending   sync.Mutex // guards out
-	out       []byte
-	lastHeard atomic.Int64 // time of the latest data from the server, in nanoseconds since began
-	began     time.Time
-	keepalive *time.Timer
-	pinged    atomic.Bool // a ping was sent, and nothing was received since
+	frames  wire.Splitter
+	first   []byte     // the answer to the greeting, until it is read
+	sending sync.Mutex // guards out
+	out     []byte
 }
 
 // dialBackoff delays attempts to connect, as gRPC does with its own. The delays are random, so that a thousand sessions
@@ -76,11 +71,9 @@ func (l *link) openFramed(ctx context.Context) (channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &framed{Conn: connection, frames: wire.Splitter{Most: maxResponse}, began: time.Now()}
-	f.keepalive = time.AfterFunc(time.Hour, f.ping)
+	f := &framed{Conn: connection, frames: wire.Splitter{Most: maxResponse}}
 	l.connections.add(f)
 	context.AfterFunc(ctx, func() {
-		f.keepalive.Stop()
 		_ = connection.Close() // the reader notices
 		l.connections.remove(f)
 	})
@@ -89,7 +82,6 @@ func (l *link) openFramed(ctx context.Context) (channel, error) {
 		l.connections.remove(f)
 		return nil, greetingError(ctx, err)
 	}
-	f.keepalive.Reset(pingAfter)
 	return f, nil
 }
 
@@ -176,20 +168,6 @@ func (f *framed) greet(preface []byte) error {
 	return f.SetDeadline(time.Time{})
 }
 
-// ping checks a server that has sent nothing for a while. If it does not answer in time, the connection is closed.
-func (f *framed) ping() {
-	silence := time.Since(f.began) - time.Duration(f.lastHeard.Load())
-	switch {
-	case silence < pingAfter:
-		f.keepalive.Reset(pingAfter - silence)
-	case f.pinged.Swap(true):
-		_ = f.Close() // the reader notices
-	default:
-		f.keepalive.Reset(pingTimeout)
-		_, _ = f.Write(wire.AppendFrame(nil, nil)) // if it fails, the reader notices
-	}
-}
-
 func (f *framed) send(frame []byte) error {
 	f.sending.Lock()
 	defer f.sending.Unlock()
@@ -214,24 +192,14 @@ func (f *framed) listen(take func(frame []byte) error) error {
 	room := make([]byte, roomForRead)
 	for {
 		n, err := f.Read(room)
-		if err != nil {
-			return f.readError(err)
+		if err == io.EOF {
+			return errors.New("the server ended the connection")
 		}
-		f.lastHeard.Store(int64(time.Since(f.began)))
-		f.pinged.Store(false)
+		if err != nil {
+			return err
+		}
 		if err := f.frames.Split(room[:n], take); err != nil {
 			return err
 		}
 	}
-}
-
-// readError describes why a connection has ended.
-func (f *framed) readError(err error) error {
-	switch {
-	case err == io.EOF:
-		return errors.New("the server ended the connection")
-	case errors.Is(err, net.ErrClosed) && f.pinged.Load():
-		return errNoAnswer
-	}
-	return err
 }

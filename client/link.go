@@ -45,8 +45,9 @@ type link struct {
 	backoff     dialBackoff // of framed connections
 	hinted      uint64      // leaders.hints at the last hint to this leader, guarded by its mutex
 
-	setup       backoff.Timeout // for gRPC's connecting and handshake
-	singleCalls atomic.Int32    // running calls that are not repeated, and for which gRPC therefore waits for a lookup
+	setup        backoff.Timeout // for gRPC's connecting and handshake
+	probeTimeout backoff.Timeout
+	singleCalls  atomic.Int32 // running calls that are not repeated, and for which gRPC therefore waits for a lookup
 
 	denied atomic.Pointer[deniedStream] // the latest stream that was not authenticated, or nil
 
@@ -68,6 +69,7 @@ func (c *Client) newLink(kind linkKind, endpoint session.Endpoint, address strin
 		l.connections = new(connections)
 	}
 	l.setup.Min, l.setup.Max = minSetup, maxSetup
+	l.probeTimeout.Min, l.probeTimeout.Max = minProbeTimeout, maxProbeTimeout
 	options = append(c.dialOptions(address, l.connections, grpc.WithContextDialer(l.dialRPC)), options...)
 	var err error
 	// The dialer resolves the name, anew for each attempt to connect.
@@ -78,6 +80,7 @@ func (c *Client) newLink(kind linkKind, endpoint session.Endpoint, address strin
 // relaying returns a link over the same connection that asks the server to relay.
 func (l *link) relaying(endpoint session.Endpoint) *link {
 	l.relay = &link{client: l.client, kind: throughRelay, endpoint: endpoint, address: l.address, connection: l.connection, connections: l.connections}
+	l.relay.probeTimeout.Min, l.relay.probeTimeout.Max = minProbeTimeout, maxProbeTimeout
 	l.relay.relay = l.relay // it can relay to another leader as well
 	return l.relay
 }
@@ -114,7 +117,7 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	s.calls++
 	queue := &s.queue
 	if _, renews := sending.Command.(lockfsm.Renew); renews && len(s.queue) >= maxFrameCalls {
-		queue = &s.renewals
+		queue = &s.urgent
 	}
 	*queue = append(*queue, wire.Call{ID: s.calls, Request: sending.Command})
 	s.pending[s.calls] = pending

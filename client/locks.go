@@ -96,7 +96,7 @@ func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (
 	return l.lock(ctx, name, lockfsm.Forever, options)
 }
 
-// TryLock is like Lock, but does not wait. If the lock has another holder, or another goroutine is waiting for it, the
+// TryLock is like Lock, but does not wait. If the lock has another holder, or a waiter in the servers' queue, the
 // error matches ErrBusy. If the servers do not answer within the timeout of WithServerTimeout, the error is an
 // *OutOfTimeError.
 func (l *Locks) TryLock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {

@@ -40,13 +40,14 @@ type stream struct {
 	calls            uint64
 	callsAtLastCheck uint64 // value of calls at the latest check for use
 	queue            []wire.Call
-	renewals         []wire.Call            // which overtake the queue
+	urgent           []wire.Call            // renewals and probes, which overtake the queue
 	pending          map[uint64]pendingCall // by the number of the call
 	waits            int                    // pending calls that may wait for a lock
 	delivering       bool                   // answers are being delivered; calls queued meanwhile are sent afterwards
 	framed           *framed                // the channel, if callers may write to it; else nil
 	sharedAt         uint64                 // value of calls when there last were several in flight
 	askedSince       time.Duration          // since when an answer is due, by the client's clock; zero: none is, or the server sent something
+	prober           prober
 }
 
 // pendingCall is an unanswered call.
@@ -102,6 +103,7 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	}
 	s.allowDirectWrites(to)
 	s.opened = s.link.client.settings.clock()
+	defer s.startProbing()()
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -176,7 +178,7 @@ func (s *stream) gather() {
 func (s *stream) queued() int {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
-	return len(s.queue) + len(s.renewals)
+	return len(s.queue) + len(s.urgent)
 }
 
 // open opens the channel and greets the server. Unless it is an endpoint, the server must identify itself before
@@ -246,8 +248,8 @@ func (s *stream) take() []wire.Call {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
 	from := &s.queue
-	if len(s.renewals) > 0 {
-		from = &s.renewals
+	if len(s.urgent) > 0 {
+		from = &s.urgent
 	}
 	n := min(len(*from), maxFrameCalls)
 	calls := (*from)[:n:n]
@@ -273,7 +275,9 @@ func (s *stream) setDelivering(delivering bool) {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
 	s.delivering, s.askedSince = delivering, 0
-	if !delivering && len(s.queue)+len(s.renewals) > 0 {
+	if delivering {
+		s.heard()
+	} else if len(s.queue)+len(s.urgent) > 0 {
 		wakeUp(s.wake)
 	}
 }
@@ -284,6 +288,9 @@ func (s *stream) deliver(replies []wire.Reply) error {
 	for _, reply := range replies {
 		if err := authenticationError(reply); err != nil {
 			return err
+		}
+		if reply.ID == probe.ID {
+			continue
 		}
 		if reply.ID == greeting.ID {
 			s.measureLatency()
@@ -338,7 +345,11 @@ const maxLatency = 2 * time.Second
 
 // measureLatency measures the time to the first answer on a stream, and keeps the longest.
 func (s *stream) measureLatency() {
-	if took := int64(min(time.Since(s.begun), maxLatency)); !s.begun.IsZero() && took > s.link.client.latency.Load() {
+	if s.begun.IsZero() {
+		return
+	}
+	s.link.noteAnswerTime(time.Since(s.begun))
+	if took := int64(min(time.Since(s.begun), maxLatency)); took > s.link.client.latency.Load() {
 		s.link.client.latency.Store(took) // another stream may store less at the same time, which does no harm
 	}
 	s.begun = time.Time{}

@@ -196,7 +196,12 @@ func (u *unaryCall) follow(at *link, named wire.Address) {
 // tryNextEndpoint moves on to the next endpoint.
 func (u *unaryCall) tryNextEndpoint(at *link) {
 	u.misses++
-	u.client.guess.CompareAndSwap(int64(at.endpoint), (int64(at.endpoint)+1)%int64(len(u.client.endpoints)))
+	u.client.passOver(at)
+}
+
+// passOver makes unary calls begin at the next endpoint, if they begin at this one.
+func (c *Client) passOver(at *link) {
+	c.guess.CompareAndSwap(int64(at.endpoint), (int64(at.endpoint)+1)%int64(len(c.endpoints)))
 }
 
 // pause waits before the next attempt, longer after more failed ones. It returns an error if there is no time for
