@@ -107,6 +107,14 @@ func (r *ruleRun) allOutcomes(limit time.Duration) []driver.Outcome {
 	return r.outcomes
 }
 
+// stillWaiting states that no wait has ended, while the rival holds the locks.
+func (r *ruleRun) stillWaiting() {
+	for _, o := range r.collect() {
+		r.must(!o.Granted(), "%v, although another client holds it", o)
+		r.should(false, "%v", o)
+	}
+}
+
 // served states that a caller gets the lock within the limit.
 func (r *ruleRun) served(caller int, limit time.Duration) driver.Outcome {
 	o := r.outcome(caller, limit)
@@ -191,7 +199,6 @@ func (r *ruleRun) holdOther(number int) {
 
 // warmUp lets the client take and release a lock, so that it has started its threads and has a connection.
 func (r *ruleRun) warmUp() {
-	a := r.ask(driver.Lock(r.otherName(0), longTTL, true))
-	r.need(a.Token != 0, "the client did not get a free lock (error %q)", a.Error)
+	r.lockFor(r.otherName(0), longTTL)
 	r.ask(driver.Unlock)
 }

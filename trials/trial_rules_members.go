@@ -39,7 +39,7 @@ func (r *ruleRun) keepPlaces(pause, limit time.Duration) {
 // grantAtSilentMember has the lock granted to a waiter whose member has just fallen silent.
 func (r *ruleRun) grantAtSilentMember() {
 	r.queue(1, driver.Call{})
-	sleep(r.ctx, r.ttl/10) // the client hears that it is queued
+	sleep(r.ctx, 100*time.Millisecond) // the client hears that it is queued
 	r.network.inUse().silence()
 	r.release()
 }
@@ -57,5 +57,5 @@ func (r *ruleRun) silentMemberFoundOut() {
 	r.grantAtSilentMember()
 	r.start(1, driver.Call{Name: r.otherName(1)})
 	r.served(2, silenceBound+r.ttl)
-	r.served(1, r.soon())
+	r.served(1, silenceBound*2/5) // sooner than it would find out by itself
 }

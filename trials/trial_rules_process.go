@@ -27,24 +27,33 @@ func (r *ruleRun) exitWithWaiters() {
 	r.passOn(r.ttl * 7 / 4)
 }
 
+func (r *ruleRun) stoppedWithWaiters() {
+	r.queue(6, driver.Call{TTL: r.ttl})
+	r.need(r.driver.Suspend(), "the driver was not seen to stop")
+	r.need(r.hasWaiters(0, 2*r.ttl), "the waiters kept their places")
+	r.driver.Resume()
+	r.queueAgain()
+}
+
 func (r *ruleRun) stuckLoop() {
-	const count = 6
 	stuck := r.ttl * 9 / 4
-	held := r.ask(driver.Lock(r.otherName(1), r.ttl, true))
-	r.need(held.Token != 0, "the client did not get a free lock (error %q)", held.Error)
-	r.queue(count, driver.Call{TTL: r.ttl})
+	token := r.lockFor(r.otherName(1), r.ttl)
+	r.queue(6, driver.Call{TTL: r.ttl})
 	r.driver.Send(driver.Use(stuck))
 	sleep(r.ctx, r.ttl/10) // the driver reads the request
 	r.passOn(r.ttl * 7 / 4)
-	kept := r.receive(driver.Use(stuck)).IsHeld() && r.holder(r.otherName(1)).Token == held.Token
+	kept := r.receive(driver.Use(stuck)).IsHeld() && r.holder(r.otherName(1)).Token == token
 	r.should(kept, "it lost a lock that a caller had received")
-
-	queued := r.hasWaiters(count, r.ttl)
 	for _, o := range r.collect() {
 		r.need(o.Took() > stuck, "%v, before the loop was blocked", o)
-		r.must(!o.Granted(), "%v, although another client holds it", o)
-		r.should(false, "%v", o)
 	}
+	r.queueAgain()
+}
+
+// queueAgain states that callers which have lost their places behind the rival get new ones, in their order.
+func (r *ruleRun) queueAgain() {
+	queued := r.hasWaiters(len(r.started), r.ttl)
+	r.stillWaiting()
 	r.should(queued, "the callers did not queue again")
 	r.release()
 	r.allServed(r.ttl)

@@ -19,7 +19,7 @@ func (r *ruleRun) backlog() {
 		sleep(r.ctx, r.ttl/200)
 	}
 	sleep(r.ctx, r.ttl) // it may have to give places back
-	r.should(len(r.collect()) == 0, "a wait of the backlog has ended: %v", r.outcomes)
+	r.stillWaiting()
 
 	other := &ruleRun{
 		table: r.table, trial: r.trial, ttl: r.ttl, member: r.member, network: r.network, rival: r.rival, log: r.log,
@@ -40,6 +40,16 @@ func (r *ruleRun) backlog() {
 		queued := r.within(r.soon(), func() bool { return r.holder(name).Waiters == 1 })
 		r.should(queued, "the other process got %d of %d places in queues", i, taken)
 	}
+}
+
+func (r *ruleRun) moreCallersThanRoom() {
+	r.takeOver()
+	r.startInOrder(12, driver.Call{TTL: r.ttl})
+	sleep(r.ctx, r.ttl) // it meets the quota, and renews the places that it has
+	r.stillWaiting()
+	r.release()
+	r.allServed(5 * r.ttl)
+	r.inOrder()
 }
 
 // otherCause matches what an error may not say before it names the quota.

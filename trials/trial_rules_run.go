@@ -1,7 +1,6 @@
 package trials
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,9 +96,12 @@ func (t *ruleTable) whyNot(needs trialNeeds) string {
 	return ""
 }
 
-// decideAll runs the trials in their order, as many at once as their shares of the machine allow.
+// decideAll runs the trials in their order, as many at once as their shares of the machine allow. The first error
+// ends all of them.
 func (t *ruleTable) decideAll(ctx context.Context, trials []ruleTrial) ([]RuleResult, error) {
-	results, failures := make([]RuleResult, len(trials)), make([]error, len(trials))
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	results := make([]RuleResult, len(trials))
 	var running sync.WaitGroup
 	machine := make(chan struct{}, machineShares)
 	done := t.setup.countProgress(len(trials), "rules tried")
@@ -108,7 +110,10 @@ func (t *ruleTable) decideAll(ctx context.Context, trials []ruleTrial) ([]RuleRe
 			machine <- struct{}{}
 		}
 		running.Go(func() {
-			results[i], failures[i] = t.decide(ctx, trial, fmt.Sprint("trial-", i+1))
+			var err error
+			if results[i], err = t.decide(ctx, trial, fmt.Sprint("trial-", i+1)); err != nil {
+				fail(err)
+			}
 			done()
 			for range trial.shares() {
 				<-machine
@@ -116,7 +121,7 @@ func (t *ruleTable) decideAll(ctx context.Context, trials []ruleTrial) ([]RuleRe
 		})
 	}
 	running.Wait()
-	return results, cmp.Or(failures...)
+	return results, context.Cause(ctx)
 }
 
 // machineShares lets all rules run at once, since they mostly wait for leases, and four scenarios.
@@ -291,11 +296,16 @@ func (r *ruleRun) held() bool { return r.ask(driver.Held).IsHeld() }
 
 // lock makes the client take the lock.
 func (r *ruleRun) lock() {
-	a := r.ask(driver.Lock(r.rival.Name(), r.ttl, true))
-	r.need(a.Token != 0, "the client did not get a free lock (error %q)", a.Error)
-	if !r.trial.isScenario() && !r.knows(driver.KnowsGRPC) {
-		r.checkToken(a.Token)
+	if token := r.lockFor(r.rival.Name(), r.ttl); !r.knows(driver.KnowsGRPC) {
+		r.checkToken(token)
 	}
+}
+
+// lockFor makes the client take a free lock, and returns its token.
+func (r *ruleRun) lockFor(name string, ttl time.Duration) uint64 {
+	a := r.ask(driver.Lock(name, ttl, true))
+	r.need(a.Token != 0, "the client did not get a free lock (error %q)", a.Error)
+	return a.Token
 }
 
 // awaitRenewal waits for the time that an interceptor sends when it has seen a renewal.

@@ -16,21 +16,31 @@ func withDeadline(wait time.Duration) driver.Call { return driver.Call{Deadline:
 const timerSlack = 2 * time.Millisecond
 
 func (r *ruleRun) limitEnds() {
+	r.warmUp()
+	r.takeOver()
+	o := r.waitInVain(withLimit)
+	r.should(o.Busy, "%v", o)
+}
+
+func (r *ruleRun) limitEndsBehindOwnCaller() {
+	r.lockFor(r.rival.Name(), longTTL)
 	o := r.waitInVain(withLimit)
 	r.should(o.Busy, "%v", o)
 }
 
 func (r *ruleRun) deadlineEnds() {
+	r.warmUp()
+	r.takeOver()
 	o := r.waitInVain(withDeadline)
 	r.should(o.Cancelled, "%v", o)
 }
 
+// waitInVain returns the outcome of a bounded wait for the lock, which is taken.
 func (r *ruleRun) waitInVain(within bound) driver.Outcome {
 	wait := r.ttl / 2
-	r.warmUp()
-	r.queue(1, within(wait))
+	r.start(1, within(wait))
 	o := r.outcome(1, 2*wait)
-	r.must(!o.Granted(), "%v, although another client holds it", o)
+	r.must(!o.Granted(), "%v, although it is taken", o)
 	r.must(!o.Busy && !o.Cancelled || o.Took() > wait-timerSlack, "%v, before the end of its %v", o, wait)
 	r.should(o.Took() < wait*5/4, "%v, long after the end of its %v", o, wait)
 	r.leftTheQueue()

@@ -84,7 +84,11 @@ func tryRules(ctx context.Context, out io.Writer, s trials.Setup, client string,
 			codes = append(codes, campaign.ExitPass)
 		}
 	}
-	verdict.explain("%d of %s passed, %d not run", countOf(codes, campaign.ExitPass), counted(len(codes), "rule"), notRun)
+	passed := fmt.Sprintf("%d of %s passed", countOf(codes, campaign.ExitPass), counted(len(codes), "rule"))
+	if notRun > 0 {
+		passed += fmt.Sprintf(", and %d not run", notRun)
+	}
+	verdict.explain("%s", passed)
 	return campaign.WorstExit(codes), nil
 }
 
