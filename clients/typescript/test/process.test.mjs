@@ -20,6 +20,27 @@ test("a holder renews while its loop is blocked, and can exit", async (t) => {
   assert.deepEqual([await program.line(), await program.status, member.released], ["true", 0, []]);
 });
 
+test("a blocked loop gives back a grant and the waits of all its clients, and asks again", async (t) => {
+  const [granting, queueing] = [await mockMember(t, "WAITING"), await mockMember(t, "WAITING")];
+  const source = `import fs from "node:fs";
+    import { once } from "node:events";
+    import { lock } from "lockd";
+    const waits = [lock("a", { ttlMs: 2000 }), lock("b", { urls: "${queueing.urls}" })];
+    await once(process, "SIGUSR2");
+    fs.writeSync(1, "blocked\\n");
+    fs.readFileSync(0);
+    console.log((await Promise.all(waits)).map(({ held }) => held).join());`;
+  const program = runProgram(t, source, { LOCKD_URLS: granting.urls });
+  await Promise.all([once(granting, "asked"), once(queueing, "asked")]);
+  program.kill("SIGUSR2");
+  assert.equal(await program.line(), "blocked");
+  granting.state = "HELD";
+  await Promise.all([once(granting, "released"), once(queueing, "released")]);
+  queueing.state = "HELD";
+  program.stdin.end();
+  assert.deepEqual([await program.line(), granting.opened, queueing.opened], ["true,true", ["1", "2"], ["1", "2"]]);
+});
+
 test("locks and releases keep the process alive, and its spare is released at the exit", async (t) => {
   const member = await mockMember(t);
   const source = `import { using } from "lockd";

@@ -79,6 +79,14 @@ describe("calls", () => {
     assert.deepEqual(ticketsOf(simulation.next()), ["1"]);
   });
 
+  test("one release does not wait for the calls of other callers", () => {
+    const simulation = new Simulation();
+    const ids = ["a", "b"].map((name) => simulation.hold(name));
+    for (const name of ["c", "d"]) simulation.acquire(name) && simulation.one();
+    const calls = ids.map((id) => simulation.command("release", id) ?? simulation.take().length);
+    assert.deepEqual(calls, [1, 0]);
+  });
+
   test("a refused item fails alone", () => {
     const simulation = new Simulation();
     const [bad, good] = [simulation.acquire("a"), simulation.acquire("b")];

@@ -23,6 +23,7 @@ export async function mockMember(t, state = "HELD", server = createServer()) {
   const decide = ({ action, ticket }) => {
     if (action) {
       member.released.push(ticket);
+      member.emit("released");
       return { state: "RELEASED" };
     }
     if (ticket === "0") {
@@ -53,7 +54,12 @@ export function runProgram(t, source, variables) {
   t.after(() => child.kill());
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const status = once(child, "close").then(([code]) => code);
-  return { stdin: child.stdin, status, line: async () => (await lines.next()).value };
+  return {
+    stdin: child.stdin,
+    kill: (signal) => child.kill(signal),
+    status,
+    line: async () => (await lines.next()).value,
+  };
 }
 
 /** Revokes a grant in the name of ana, because it hangs. */

@@ -67,14 +67,14 @@ export class Claim implements Claimant, Job {
   }
 
   release(): void {
-    if (this.#state === "lost") this.#end({});
+    if (this.#state === "lost") this.#end({ wasHeld: true });
     else this.surrender();
   }
 
   /** Frees a lock that is held. A lost one is left to `release`. */
   surrender(): void {
     if (this.#state !== "holding") return;
-    this.#end({ matters: true });
+    this.#end({ wasHeld: true, matters: true });
     this.services.spares.replenish(this.request);
   }
 
@@ -251,8 +251,8 @@ export class Claim implements Claimant, Job {
     this.#stopWaiting();
   }
 
-  #end({ unreported, matters }: Pick<Ending, "unreported" | "matters">): void {
-    this.#stop("ending", { unreported, matters, onSettled: () => this.#reportEnd() });
+  #end(ending: Pick<Ending, "unreported" | "matters" | "wasHeld">): void {
+    this.#stop("ending", { ...ending, onSettled: () => this.#reportEnd() });
   }
 
   #reportEnd(): void {

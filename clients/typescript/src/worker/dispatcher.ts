@@ -147,6 +147,7 @@ export class Dispatcher {
     if (this.batches) this.#letPatientJobsWait();
     this.#fill("renewal", calls);
     this.#fill("prompt", calls);
+    if (this.#needsExtraCall()) calls.push(this.#launch("prompt"));
     if (this.#queues.waiting.size > 0 && !this.#replaced) {
       if (this.batches) this.#replaceWaitingCall();
       this.#fill("waiting", calls);
@@ -187,6 +188,14 @@ export class Dispatcher {
     while (!this.#due(lane).next().done && (limit === Infinity || this.#countCalls(lane) < limit)) {
       calls.push(this.#launch(lane));
     }
+  }
+
+  /** A release gets one call beyond the limit, so that a crowd of waiters does not delay the lock that they wait for. */
+  #needsExtraCall(): boolean {
+    if (this.#queues.prompt.size === 0 || this.#countCalls("prompt") > MAX_CALLS.prompt) return false;
+    for (const { jobs } of this.#flights.prompt) if (jobs.some(({ isUrgent }) => isUrgent)) return false;
+    for (const { isUrgent } of this.#queues.prompt) if (isUrgent) return true;
+    return false;
   }
 
   *#due(lane: Lane): Generator<Job> {

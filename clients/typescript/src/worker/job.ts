@@ -22,6 +22,8 @@ export interface Job {
   readonly mayQueue?: boolean;
   /** It can do without an early answer, so even its first request may be in a waiting call. */
   readonly isPatient?: boolean;
+  /** It frees a lock that was held, for which others may be waiting. */
+  readonly isUrgent?: boolean;
   /** Its ticket may be sent only as one of the `followers` of another job. */
   readonly mustFollow?: boolean;
   /** The jobs that may come after it in its call: in this order, and without a gap. */

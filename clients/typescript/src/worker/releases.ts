@@ -17,6 +17,8 @@ export interface Ending {
   unreported?: boolean;
   /** The ticket may be blocking others, so a failure deserves a warning. */
   matters?: boolean;
+  /** Its caller has had the lock. */
+  wasHeld?: boolean;
   /** Is called once: when the release is confirmed, or when every member has failed. */
   onSettled?: () => void;
 }
@@ -75,6 +77,10 @@ class Release implements Job {
 
   get needsBatch(): boolean {
     return this.ending.request.atLeastMs > 0;
+  }
+
+  get isUrgent(): boolean {
+    return this.ending.wasHeld ?? false;
   }
 
   item(): Item {
