@@ -77,8 +77,13 @@ func (s *silence) check(hasInbound bool) bool {
 		s.oneWay = 0
 	}
 	switch {
-	case checks >= silentChecks<<s.doublings || s.oneWay >= oneWayChecks:
-		s.doublings, s.calm, s.oneWay = min(s.doublings+1, maxDoublings), 0, 0
+	case checks >= silentChecks<<s.doublings:
+		if hasInbound || silentChecks<<s.doublings < oneWayChecks { // a link that no answer can come back on is not slow
+			s.doublings = min(s.doublings+1, maxDoublings)
+		}
+		fallthrough
+	case s.oneWay >= oneWayChecks:
+		s.calm, s.oneWay = 0, 0
 		return true
 	case checks > silentChecks/2:
 		s.calm = 0

@@ -199,8 +199,15 @@ func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, call())
 
-		defer b.Delay(a.Host, 4*time.Second)()
+		undo := b.Delay(a.Host, 4*time.Second)
 		require.NoError(t, call(), "the second connection has more time")
+		undo()
+
+		pingFor(int(longLived/time.Second)+5, a, b)
+		a.silentOnly.Store(a.dials.Load())
+		began = time.Now()
+		require.Error(t, call())
+		require.Less(t, time.Since(began), 4*time.Second, "a connection that has worked for long has the first limit again")
 	})
 }
 
@@ -211,6 +218,31 @@ func TestEarlierSilencesDoNotProlongAOneWayLink(t *testing.T) {
 		require.False(t, s.check(false))
 	}
 	require.True(t, s.check(false))
+}
+
+// checksUntilClosed returns after how many checks a connection that gets no answer is closed.
+func checksUntilClosed(s *silence, hasInbound bool) (checks int) {
+	s.unanswered.Store(1)
+	for checks = 1; !s.check(hasInbound); checks++ {
+	}
+	return checks
+}
+
+func TestAOneWayLinkIsNotTakenForAVerySlowOne(t *testing.T) {
+	var s silence
+	for range 2 * maxDoublings {
+		checksUntilClosed(&s, false)
+	}
+	require.Equal(t, oneWayChecks, checksUntilClosed(&s, true))
+}
+
+func TestAMembersRedialDoesNotCloseASlowLink(t *testing.T) {
+	s := silence{doublings: maxDoublings}
+	s.noteSent(&raft.Ping{})
+	for range 2 * oneWayChecks {
+		require.False(t, s.check(true))
+	}
+	require.False(t, s.check(false))
 }
 
 func TestAnOutageOfAnOldConnectionRaisesNoTimeout(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,8 +29,7 @@ const (
 	refusalTimeout = 5 * time.Second
 
 	// relayPing is how long the leader may be silent, while calls wait for it, before it is pinged.
-	relayPing        = 10 * time.Second
-	relayPingTimeout = 3 * time.Second
+	relayPing = 10 * time.Second
 )
 
 // relay passes calls on to the leader. It connects to the address at which the leader listens for members. So relaying
@@ -188,8 +188,8 @@ func newRelayConnection(peers *Peers, leader raft.ID) *relayConnection {
 	c.ClientConn, err = grpc.NewClient("passthrough:///leader",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return c.dial(ctx) }),
 		grpc.WithNoProxy(),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), // link.dial has added TLS already
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: relayPing, Timeout: relayPingTimeout}),
+		grpc.WithTransportCredentials(insecure.NewCredentials()),                                  // link.dial has added TLS already
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: relayPing, Timeout: time.Hour}), // watch has the limit
 		grpc.WithConnectParams(grpc.ConnectParams{
 			MinConnectTimeout: time.Hour, // each step of dial has a limit of its own, which can grow
 			Backoff:           backoff.Config{BaseDelay: minRedialPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxRedialPause},
@@ -257,7 +257,10 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 	own := p.config.Hello(member)
 	own.Relay = true
 	if _, err := l.handshake(connection, own); err != nil {
-		_ = connection.Close() // it was refused
+		_ = connection.Close()                      // it is of no use
+		if errors.Is(err, os.ErrDeadlineExceeded) { // silence is no refusal, and the next dial may get through
+			return nil, err
+		}
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)
 	}
 	return connection, nil

@@ -47,11 +47,13 @@ func (c *relayConnection) watch(connection net.Conn, dialTime time.Duration) net
 	w := &watchedConnection{Conn: connection}
 	w.closed, w.markClosed = context.WithCancel(context.Background())
 	interval := c.peers.config.Patience / checksInPatience
-	go c.checkUntilClosed(w, interval, probeAfter+silentChecks<<c.doublings.Load()+int32(dialTime/interval))
+	go c.checkUntilClosed(w, interval, probeAfter+int32(dialTime/interval))
 	return w
 }
 
-func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration, limit int32) {
+// checkUntilClosed gives the next connection more time if it closes this one: the probe may have waited behind a large
+// call on a thin link. A connection that has worked for long undoes that.
+func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration, extraChecks int32) {
 	ticker, began := time.NewTicker(interval), time.Now()
 	defer ticker.Stop()
 	for {
@@ -61,26 +63,19 @@ func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.D
 		case <-ticker.C:
 		}
 		switch checks := w.unanswered.Load(); {
+		case checks == 0 && time.Since(began) > longLived:
+			c.doublings.Store(0)
 		case checks == 0 || !w.unanswered.CompareAndSwap(checks, checks+1):
 		case checks == probeAfter:
 			go c.probe(w.closed)
-		case checks >= limit:
-			c.noteSilence(time.Since(began))
+		case checks >= silentChecks<<c.doublings.Load()+extraChecks:
+			c.doublings.Store(min(c.doublings.Load()+1, maxDoublings))
 			_ = w.Close() // its reader returns
+			return
 		}
 	}
 }
 
 func (c *relayConnection) probe(ctx context.Context) {
 	_, _ = grpc_health_v1.NewHealthClient(c).Check(ctx, new(grpc_health_v1.HealthCheckRequest)) // any answer will do
-}
-
-// noteSilence gives the next connection more time if this one was young: the probe may have waited behind a large call
-// on a thin link.
-func (c *relayConnection) noteSilence(lifetime time.Duration) {
-	if lifetime > longLived {
-		c.doublings.Store(0)
-	} else {
-		c.doublings.Store(min(c.doublings.Load()+1, maxDoublings))
-	}
 }
