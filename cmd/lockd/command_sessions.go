@@ -26,6 +26,7 @@ type sessionRow struct {
 
 func newSessions() *cobra.Command {
 	command := &cobra.Command{Use: "sessions", Short: "List sessions, or close them", Args: refuseUnknownCommand}
+	command.Long = "List sessions, or close them. A caller that may not see all names gets only the sessions of its own identity."
 	command.AddCommand(newSessionsClose())
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
