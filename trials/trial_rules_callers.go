@@ -25,6 +25,20 @@ func (r *ruleRun) soon() time.Duration { return r.ttl / 2 }
 // otherName returns the name of a further lock of this run.
 func (r *ruleRun) otherName(number int) string { return fmt.Sprint(r.rival.Name(), "/", number) }
 
+// inOtherProcess takes steps with a second driver, which has callers of its own.
+func (r *ruleRun) inOtherProcess(steps func(other *ruleRun)) {
+	other := &ruleRun{
+		table: r.table, trial: r.trial, ttl: r.ttl, member: r.member, network: r.network, rival: r.rival, log: r.log,
+		ctx: r.ctx, end: r.end,
+	}
+	if err := other.startDriver(); err != nil {
+		r.end(err)
+		return
+	}
+	defer other.driver.Kill()
+	steps(other)
+}
+
 // tell sends a request that must not fail.
 func (r *ruleRun) tell(request driver.Request) driver.Answer {
 	a := r.ask(request)

@@ -6,6 +6,29 @@ import (
 	"lockd/internal/harness/driver"
 )
 
+func (r *ruleRun) twoProcesses() {
+	const count, work = 8, 50 * time.Millisecond
+	r.inOtherProcess(func(other *ruleRun) {
+		r.warmUp()
+		other.warmUp()
+		began, tokens := monotonic(), map[uint64]bool{}
+		for range count {
+			r.start(1, driver.Call{Work: work})
+			other.start(1, driver.Call{Work: work})
+		}
+		for _, process := range []*ruleRun{r, other} {
+			process.allServed(2 * r.ttl)
+			var latest uint64
+			for _, o := range process.outcomes {
+				r.must(o.Token > latest && !tokens[o.Token], "token %d came twice, or after a higher one", o.Token)
+				latest, tokens[o.Token] = o.Token, true
+			}
+		}
+		took := monotonic() - began
+		r.must(took > (2*count-1)*(work-timerSlack), "%d callers with %v of work were served in %v", 2*count, work, took)
+	})
+}
+
 // bursts has calls arrive at all stages of those before them, with what earlier bursts have left in the client.
 func (r *ruleRun) bursts() {
 	for burst := range 12 {

@@ -1,6 +1,7 @@
 package trials
 
 import (
+	"context"
 	"regexp"
 	"strings"
 
@@ -21,25 +22,18 @@ func (r *ruleRun) backlog() {
 	sleep(r.ctx, r.ttl) // it may have to give places back
 	r.stillWaiting()
 
-	other := &ruleRun{
-		table: r.table, trial: r.trial, ttl: r.ttl, member: r.member, network: r.network, rival: r.rival, log: r.log,
-		ctx: r.ctx, end: r.end,
-	}
-	if err := other.startDriver(); err != nil {
-		r.end(err)
-		return
-	}
-	defer other.driver.Kill()
-	for i := range free {
-		other.start(1, driver.Call{Name: r.otherName(names + taken + i), Work: longTTL})
-	}
-	other.allServed(r.ttl)
-	for i := range taken {
-		name := r.otherName(names + i)
-		other.start(1, driver.Call{Name: name})
-		queued := r.within(r.soon(), func() bool { return r.holder(name).Waiters == 1 })
-		r.should(queued, "the other process got %d of %d places in queues", i, taken)
-	}
+	r.inOtherProcess(func(other *ruleRun) {
+		for i := range free {
+			other.start(1, driver.Call{Name: r.otherName(names + taken + i), Work: longTTL})
+		}
+		other.allServed(r.ttl)
+		for i := range taken {
+			name := r.otherName(names + i)
+			other.start(1, driver.Call{Name: name})
+			queued := r.within(r.soon(), func() bool { return r.holder(name).Waiters == 1 })
+			r.should(queued, "the other process got %d of %d places in queues", i, taken)
+		}
+	})
 }
 
 func (r *ruleRun) moreCallersThanRoom() {
@@ -55,15 +49,40 @@ func (r *ruleRun) moreCallersThanRoom() {
 // otherCause matches what an error may not say before it names the quota.
 var otherCause = regexp.MustCompile(`(?i)deadline|time|within|no (member|server)|answer|cancel|busy|[0-9] ?m?s\b`)
 
-// errorAtQuota finds the team's only session taken by the rival.
-func (r *ruleRun) errorAtQuota() {
-	within := withLimit
+func (r *ruleRun) noSessionLeft() {
+	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
+	defer cancel()
+	second, err := r.member.rivals.NewSession(ctx, longTTL)
+	r.need(err == nil, "another client got no session: %v", err)
+	r.atQuota(r.rival.Name(), func() { r.need(second != nil && second.Close(r.ctx) == nil, "a session was not closed") })
+}
+
+func (r *ruleRun) noLockLeft() {
+	r.takeOver()
+	r.atQuota(r.otherName(1), r.release)
+}
+
+func (r *ruleRun) noWaiterLeft() {
+	r.takeOver()
+	r.queueRival()
+	r.atQuota(r.rival.Name(), r.release)
+}
+
+// atQuota asks for a lock while the rival uses up a quota.
+func (r *ruleRun) atQuota(name string, makeRoom func()) {
+	call := withLimit(r.ttl / 2)
 	if r.knows(driver.KnowsContext) {
-		within = withDeadline
+		call = withDeadline(r.ttl / 2)
 	}
-	r.start(1, within(r.ttl/2))
+	call.Name = name
+	r.start(1, call)
 	o := r.outcome(1, 2*r.ttl)
-	before, _, named := strings.Cut(strings.ReplaceAll(o.Error, r.rival.Name(), ""), "has reached its quota")
+	before, _, named := strings.Cut(strings.ReplaceAll(o.Error, name, ""), "has reached its quota")
 	r.should(named, "%v, which does not name the quota", o)
 	r.must(!otherCause.MatchString(before), "%v, which does not begin with the quota", o)
+
+	r.start(1, driver.Call{Name: name})
+	sleep(r.ctx, r.ttl/4) // it is refused
+	makeRoom()
+	r.served(2, 2*r.ttl)
 }

@@ -17,6 +17,10 @@ type scenario struct {
 
 // scenarios is what a caller may expect. The table in docs/reference/clients.md is generated from it.
 var scenarios = []scenario{
+	{"exclusion: callers of two processes work under one lock",
+		"they work one after the other, with rising tokens",
+		(*ruleRun).twoProcesses, callers},
+
 	{"order: bursts of calls for one lock",
 		"the callers get the lock in the order of their calls",
 		(*ruleRun).bursts, callers},
@@ -82,9 +86,9 @@ var scenarios = []scenario{
 	{"quota: it has room for 3 of 12 waiters",
 		"all are served, in order",
 		(*ruleRun).moreCallersThanRoom, callers.under("waiters: 3").since(10)},
-	{"quota: the team has no session left",
-		"the caller's error begins with the quota",
-		(*ruleRun).errorAtQuota, callers.under("sessions: 1")},
+	{"quota: the team has no session left", atQuotaOutcome, (*ruleRun).noSessionLeft, callers.under("sessions: 2")},
+	{"quota: the team has no lock left", atQuotaOutcome, (*ruleRun).noLockLeft, callers.under("locks: 1")},
+	{"quota: the team has no waiter left", atQuotaOutcome, (*ruleRun).noWaiterLeft, callers.under("waiters: 1")},
 
 	{"member: it dies while callers wait",
 		"they keep their places, and are served in order",
@@ -113,6 +117,7 @@ var scenarios = []scenario{
 }
 
 const (
+	atQuotaOutcome  = "a wait that ends has an error which begins with the quota, and another is served when there is room"
 	overloadOutcome = "with 50 ms of work and a wait of 1 s, 200 requests a second serve at least 0.8 of what 20 do"
 	ifItCanKnow     = ", if the client can read the deadline"
 )
