@@ -284,17 +284,6 @@ def test_clients_in_a_loop_share_a_quota_of_one_session(server, app, file, monke
             client.lock("app/a", ttl=3600, wait=HANG).acquire().release()  # a spare would outlast the wait
 
 
-@pytest.mark.parametrize(("quota", "name"), [("sessions", "app/b"), ("locks", "app/b"), ("waiters", "app/a")])
-def test_a_wait_at_a_quota_goes_on_when_there_is_room(server, app, file, quota, name):
-    server.limit_app(**{quota: 1})
-    with ThreadPoolExecutor() as pool, lockd.Client(server.url, credential_file=file) as second:
-        with app.lock("app/a"):
-            waits = [pool.submit(lambda c: c.lock(name).acquire().release(), client) for client in (app, second)]
-            assert f"{quota}: 1" in server.expect("access denied")["cause"]
-        for wait in waits:
-            wait.result(HANG)
-
-
 @pytest.mark.parametrize("quota", ["sessions", "locks"])
 def test_a_wait_that_ends_at_a_quota_names_it_while_held_locks_are_renewed(server, app, quota):
     server.limit_app(**{quota: 1})

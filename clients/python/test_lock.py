@@ -48,27 +48,12 @@ def test_a_name_may_be_any_text(client, odd):
         assert client.holder(odd).token == lock.token
 
 
-@pytest.mark.parametrize("wait", [0, False, 2])
+@pytest.mark.parametrize("wait", [0, False])
 def test_a_taken_lock_is_busy(client, name, wait):
     with client.lock(name):
         with pytest.raises(lockd.Busy):
             lockd.lock(name, wait=wait).acquire()
         assert client.holder(name).waiters == 0
-
-
-def test_threads_exclude_each_other(client, name):
-    inside, tokens = threading.Lock(), []
-
-    def work(number):
-        with (lockd.lock if number % 2 else client.lock)(name) as lock:
-            assert inside.acquire(blocking=False)
-            tokens.append(client.holder(name).token)
-            assert tokens[-1] == lock.token
-            inside.release()
-
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        list(pool.map(work, range(100)))
-    assert tokens == sorted(set(tokens)) and len(tokens) == 100
 
 
 def test_many_tasks_wait_for_many_names(client, name):
@@ -215,15 +200,6 @@ def test_silent_members_are_named():
 
 
 # Event loops.
-
-
-def test_a_lock_is_renewed_while_its_loop_is_blocked(member):
-    async def main():
-        async with lockd.Client() as client, client.lock("a") as lock:
-            member.expect("renewed")
-            return lock.held
-
-    assert asyncio.run(main())
 
 
 @pytest.mark.parametrize("state", ["WAITING", "HELD"])

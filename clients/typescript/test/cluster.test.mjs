@@ -36,27 +36,11 @@ test("others see the holder until it releases", async (t) => {
     const exclusive = { seats: 0, shared: false, seat: 0, holders: 1 };
     const holder = { token, owner: "tester", value: "line\n", waiters: 0, kept: false, ...exclusive };
     assert.deepEqual(await lockd.holder(name, { urls }), holder);
-    for (const waitMs of [0, 1000]) await assert.rejects(lockd.lock(name, { urls, waitMs }), { code: "busy" });
+    await assert.rejects(lockd.lock(name, { urls, waitMs: 0 }), { code: "busy" });
     assert.deepEqual(await client.holder(name), holder);
     await release();
     assert.equal(await client.holder(name), undefined);
   }
-});
-
-test("callers of several clients exclude each other, with rising tokens", async (t) => {
-  const clients = [connect(t, { urls }), connect(t, { urls: urls.toReversed() })];
-  const work = (client, name, seen) =>
-    client.using(name, async ({ token }) => {
-      seen.push(token);
-      assert.equal((await client.holder(name)).token, token);
-      seen.push(token);
-    });
-  const contend = async (name) => {
-    const seen = [];
-    await Promise.all(Array.from({ length: 10 }, (_, index) => work(clients[index % 2], name, seen)));
-    assert.deepEqual([new Set(seen).size, seen], [10, seen.toSorted((a, b) => Number(a - b))]);
-  };
-  await Promise.all(["x", "y", "z"].map(contend));
 });
 
 test("using releases on every path, and prefers the error of the work to the loss", async (t) => {

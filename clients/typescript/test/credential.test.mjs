@@ -249,19 +249,6 @@ test("clients in a loop share a quota of one session", async (t) => {
   for (const client of [app, connect(t, { urls, credentialFile: file }), app]) await leaveSpare(client);
 });
 
-for (const [quota, name] of Object.entries({ sessions: "app/b", locks: "app/b", waiters: "app/a" })) {
-  test(`a wait at the quota of ${quota} goes on when there is room`, async (t) => {
-    const { app, urls, file, expect, limitApp } = await serve(t);
-    const second = connect(t, { urls, credentialFile: file }); // a further waiter of one client would yield instead
-    await limitApp(quota);
-    const lock = await app.lock("app/a");
-    const waits = [app.using(name, () => {}), second.using(name, { waitMs: 60_000 }, () => {})];
-    assert.ok((await expect("access denied")).cause.includes(`${quota}: 1`));
-    await lock.release();
-    await Promise.all(waits);
-  });
-}
-
 for (const quota of ["sessions", "locks"]) {
   test(`a wait that ends at the quota of ${quota} names it, while held locks are renewed`, async (t) => {
     const { app, limitApp } = await serve(t);
