@@ -3,6 +3,7 @@ package client
 import (
 	"time"
 
+	"lockd/internal/product/localqueue"
 	"lockd/lockfsm"
 )
 
@@ -13,5 +14,13 @@ func WithDenialPatience(patience time.Duration) Option {
 
 // TakeAllPlaces makes further callers of a name wait in the process, until leave is called.
 func (c *Client) TakeAllPlaces(name string) (leave func()) {
-	return c.queues.join(&Mutex{name: name}, lockfsm.Forever, true).leave // it never sends its request
+	var callers []*localCaller
+	for range localqueue.MaxWindow {
+		callers = append(callers, c.queues.join(&Mutex{name: name}, lockfsm.Forever, true))
+	}
+	return func() {
+		for _, caller := range callers {
+			caller.leave()
+		}
+	}
 }
