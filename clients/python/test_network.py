@@ -10,7 +10,7 @@ import pytest
 
 import lockd
 from lockd import _network, _reactor
-from test_support import HANG
+from test_support import HANG, run_program
 
 OK = b"HTTP/1.1 200 OK\r\n"
 
@@ -155,3 +155,12 @@ def test_certificates_from_the_environment_are_reloaded(tls_member, certificates
         client.lock("a").acquire().release()
         ours.write_text("is half written")
         client.lock("a").acquire().release()
+
+
+def test_a_sleep_is_short_enough_to_notice_that_the_machine_was_suspended():
+    program = """
+        from lockd import _network
+        _network._poll = lambda _, timeout: print(timeout) or ()
+        _network.Network(print).sleep(_network.Bell(), float("inf"))
+    """
+    assert float(run_program(program)) <= 5

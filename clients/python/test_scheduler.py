@@ -149,6 +149,13 @@ def test_giving_up_delays_the_caller_by_a_second_at_most(bench):
     assert ticket.caller.woken and isinstance(ticket.error, lockd.Busy)
 
 
+def test_a_tiny_wait_lasts_long_enough_to_ask(bench):
+    ticket = bench.acquire(wait=0.001)
+    bench.now = 0.04
+    bench.settle()
+    assert ticket.accepted
+
+
 def test_a_limited_wait_names_silent_members(bench):
     ticket = bench.acquire(wait=0.5)
     bench.call()
@@ -430,25 +437,44 @@ def test_a_failed_release_is_logged_and_retried_for_a_limited_time(bench, ttl, l
     assert bench.now == limit and "giving up" in bench.log[-1]
 
 
-def test_a_drain_releases_spares_but_no_locks(bench):
+def test_an_exit_releases_spares_but_no_locks(bench):
     held, done = bench.hold("held", ttl=20), []
     warm_up(bench)
-    bench.scheduler.drain(lambda: done.append(bench.now), bench.now)
+    bench.scheduler.exit(lambda: done.append(bench.now), bench.now)
     call = bench.call()
     assert len(items(call)) == 1 and not done
     bench.answer(call)
     assert bench.calls() == [] and done and held.is_valid(bench.now)
 
 
-def test_a_drain_is_limited(bench):
+def test_an_exit_is_delayed_for_a_limited_time(bench):
     done = []
     bench.release(bench.hold())
-    bench.scheduler.drain(lambda: done.append(bench.now), bench.now)
+    bench.scheduler.exit(lambda: done.append(bench.now), bench.now)
     bench.fail_until(lambda: done)
     assert done == [2]
 
 
+def test_an_exit_withdraws_the_waiters_which_ask_again_if_the_process_lives_on(bench):
+    ticket, _ = bench.enqueue()
+    queued = ticket.id
+    bench.scheduler.exit(lambda: None, bench.now)
+    assert bench.serve(taken) == [{"ticket": queued, "action": "CANCEL"}] and not ticket.caller.woken
+    bench.answer(bench.next_call())
+    bench.settle()
+    assert ticket.accepted
+
+
 # Queries.
+
+
+def test_closing_the_client_ends_its_queries(bench):
+    query = Query("a", lambda: None)
+    bench.scheduler.query(query, bench.now)
+    call = bench.call()
+    bench.scheduler.close(lambda: None, bench.now)
+    bench.time_out(call)
+    assert "its client was closed" in str(query.outcome) and bench.next_calls() == []
 
 
 def test_a_query_tries_all_members_and_then_fails(bench):
@@ -505,6 +531,8 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
             rng.choice(tickets).caller.gone = True
         elif event < 0.32 and tickets:
             bench.scheduler.resume(rng.choice(tickets), bench.now)
+        elif event < 0.322:
+            bench.scheduler.exit(lambda: None, bench.now)
         elif event < 0.4:
             bench.now += rng.choice([0.01, 0.1, 0.1, 2])
         elif bench.flying:

@@ -109,7 +109,7 @@ class Client:
         return Watch(self._cluster, *check_watch(prefix, cursor))
 
     def close(self) -> None:
-        """Ends the client's waits and watches, releases its locks, and closes its connections, within 2 seconds.
+        """Ends the client's waits, queries and watches, releases its locks, and closes its connections, within 2 s.
 
         Whoever still uses one of these locks has lost it.
         """

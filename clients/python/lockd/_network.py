@@ -20,7 +20,7 @@ from ._system import Task, now, original
 
 MAX_KEPT = 32
 MAX_IDLE = 30.0  # the servers close a connection after 2 minutes, and many proxies after 1
-MAX_SLEEP = 86400.0  # poll overflows at 24 days
+MAX_SLEEP = 5.0  # poll does not count a suspension of the machine, after which a holder must hear of its loss
 NEXT_TARGET = 0.25  # how long one address of a name is dialled alone (RFC 8305)
 STATUS_TIMEOUT = 30.0
 WAKE = 0  # the event for which an exchange waits while it has no connection

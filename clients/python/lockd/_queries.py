@@ -83,7 +83,8 @@ class Queries:
         return calls
 
     def complete(self, call: Call, response: Response, now: float) -> None:
-        query = self._in_flight.pop(call)
+        if not (query := self._in_flight.pop(call, None)):  # its client was closed
+            return
         try:
             query.finish(_decode_holder(response, query.name))
         except Failure as failure:
@@ -98,9 +99,11 @@ class Queries:
             self._ready.append(query)
             self._give_up(now)
 
-    def abort(self, why: str) -> None:
+    def abort(self, kind: type[Error], why: str) -> None:
         for query in (*self._ready, *self._in_flight.values()):
-            query.finish(Unavailable(why))
+            query.finish(kind(why))
+        self._ready.clear()
+        self._in_flight.clear()
 
     def _give_up(self, now: float) -> None:
         queries, self._ready = self._ready, deque()

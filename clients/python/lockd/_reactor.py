@@ -82,7 +82,7 @@ class Reactor:
         self._log.write(logging.WARNING, message)
 
     def drain(self) -> None:
-        """Waits a short time for pending releases and log messages. Locks that are held stay held."""
+        """Leaves all queues, and waits a short time for releases and log messages. Locks that are held stay held."""
         if self._worker.serving.locked():
             drained = new_lock(locked=True)
             self._post(functools.partial(self._drain, drained.release))
@@ -161,7 +161,7 @@ class Reactor:
                 done()
 
         for scheduler in self._busy.values():
-            scheduler.drain(functools.partial(drained, scheduler), now())
+            scheduler.exit(functools.partial(drained, scheduler), now())
         if not self._busy:
             done()
 

@@ -24,6 +24,7 @@ from ._ticket import NO_ID, Caller, Phase, Ticket
 from ._timers import Timers
 from ._turns import MAX_SINGLE_PLACES, Turns
 
+MIN_WAIT = 0.05  # a shorter one would end before the servers could be asked
 MAX_GIVE_UP_DELAY = 1.0  # how long a caller that has no lock waits for its ticket to end
 MAX_RELEASE_TIME = 60.0
 OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
@@ -53,14 +54,14 @@ class Scheduler:
         self._patience: Timers[Ticket] = Timers()  # see `_stop_waiting_for`
         self._drains: list[tuple[float, Callable[[], None]]] = []
         self._random = random.Random()  # programs seed the module's generator alike on all machines
-        self._closed = False
+        self._closed = self._exiting = False
 
     # Commands.
 
     def acquire(self, ticket: Ticket, now: float) -> None:
         self._resume_loop(ticket.caller.loop, now)
         self._tickets[ticket] = None
-        ticket.phase, ticket.wait_ends = Phase.WAITING, now + (ticket.request.wait or math.inf)
+        ticket.phase, ticket.wait_ends = Phase.WAITING, now + max(ticket.request.wait or math.inf, MIN_WAIT)
         if self._closed or ticket.left:
             self._revoke(ticket, "its client was closed" if self._closed else "it was released", now)
             return
@@ -93,12 +94,19 @@ class Scheduler:
 
     def close(self, listener: Callable[[], None], now: float) -> None:
         self._closed = True
-        self.drain(listener, now)
+        self._drain(listener, now)
+        self._queries.abort(Error, "the query has ended: its client was closed")
         for ticket in reversed(list(self._tickets)):  # so that no turn passes
             if ticket.phase in (Phase.WAITING, Phase.HELD):
                 self._revoke(ticket, "its client was closed", now)
 
-    def drain(self, listener: Callable[[], None], now: float) -> None:
+    def exit(self, listener: Callable[[], None], now: float) -> None:
+        """Withdraws the waiters, whose grants would block others for a TTL. Locks that are held stay held."""
+        self._exiting = True
+        self._drain(listener, now)
+        self._withdraw_all(list(self._tickets), now)
+
+    def _drain(self, listener: Callable[[], None], now: float) -> None:
         """Releases the spares, and calls the listener when no release is pending, or after MAX_DRAIN_TIME."""
         self._drains.append((now + MAX_DRAIN_TIME, listener))
         for ticket in list(self._tickets):
@@ -118,7 +126,7 @@ class Scheduler:
             _notify(ticket)
         for _, listener in self._drains:
             listener()
-        self._queries.abort(why)
+        self._queries.abort(Unavailable, why)
 
     # Time.
 
@@ -182,10 +190,12 @@ class Scheduler:
     def _send(self, ticket: Ticket, now: float) -> None:
         if ticket.phase is not Phase.ENDING and self._end_if_abandoned(ticket, now):
             return
-        if ticket.withdrawn:
-            self._sends.set(ticket, now + ticket.request.patience)  # only to see whether its loop has been closed
-        else:
+        if not ticket.withdrawn:
             self._outbox.add(ticket)
+        elif self._exiting:  # the process is still there, so an exit handler may be waiting for this caller
+            self._resume_loop(ticket.caller.loop, now)
+        else:
+            self._sends.set(ticket, now + ticket.request.patience)  # only to see whether its loop has been closed
 
     def _send_at(self, ticket: Ticket, at: float, now: float) -> None:
         if ticket.phase is Phase.HELD:
@@ -634,14 +644,17 @@ class Scheduler:
         The ticket's caller has been woken. So it will call `resume` or `release` when the loop runs again.
         """
         self._log(logging.WARNING, f"{ticket} is given back: {why}; its caller will ask again if it ever runs")
-        loop = ticket.caller.loop
-        self._stuck_loops.add(loop)
-        for each in reversed([each for each in self._tickets if each.caller.loop == loop]):  # so that no turn passes
-            asks = each.phase is Phase.WAITING and (each.request.wait == 0 or each in self._turns)
-            if each is ticket or asks or (each.phase is Phase.HELD and self._take_back(each)):
-                self._withdraw(each, now)
+        self._withdraw(ticket, now)
+        self._withdraw_all([each for each in self._tickets if each.caller.loop == ticket.caller.loop], now)
+
+    def _withdraw_all(self, tickets: list[Ticket], now: float) -> None:
+        for ticket in reversed(tickets):  # so that no turn passes
+            asks = ticket.phase is Phase.WAITING and (ticket.request.wait == 0 or ticket in self._turns)
+            if asks or (ticket.phase is Phase.HELD and self._take_back(ticket)):
+                self._withdraw(ticket, now)
 
     def _withdraw(self, ticket: Ticket, now: float) -> None:
+        self._stuck_loops.add(ticket.caller.loop)
         self._leave_queue(ticket, now)
         ticket.withdrawn, ticket.stalled_at, ticket.limit = True, math.inf, ""
         self._expiries.set(ticket, ticket.wait_ends)
