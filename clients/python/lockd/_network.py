@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import _socket
-import contextlib
 import functools
 import math
 import socket
@@ -35,18 +34,20 @@ class Bell:
         self._ends = getattr(_socket, "socketpair", socket.socketpair)()
         for end in self._ends:
             end.setblocking(False)
-
-    def fileno(self) -> int:
-        return self._ends[0].fileno()
+        self.descriptor = self._ends[0].fileno()
 
     def ring(self) -> None:
-        with contextlib.suppress(BlockingIOError):  # it rings already
+        try:
             self._ends[1].send(b"\0")
+        except BlockingIOError:
+            return  # it rings already
 
     def silence(self) -> None:
-        if self.rang:
-            with contextlib.suppress(BlockingIOError):
+        try:
+            if self.rang:
                 self._ends[0].recv(4096)
+        except BlockingIOError:
+            return
 
     def close(self) -> None:
         for end in self._ends:
@@ -157,7 +158,7 @@ class Network:
 
     def sleep(self, bell: Bell, until: float) -> Collection[int]:
         """Sleeps until there is work for `run`, the bell rings, or the time is reached. Returns the ready sockets."""
-        events = {bell.fileno(): READ}
+        events = {bell.descriptor: READ}
         for exchange in self._exchanges:
             until = min(until, exchange.wake_at, exchange.call.deadline)
             if exchange.connection:
@@ -167,7 +168,7 @@ class Network:
         if self._kept:
             until = min(until, self._kept[0].expiry)
         ready = _poll(events, 0 if self._finished else min(max(0, until - now()), MAX_SLEEP))
-        bell.rang = bell.fileno() in ready
+        bell.rang = bell.descriptor in ready
         return ready
 
     def run(self, ready: Collection[int]) -> None:

@@ -21,7 +21,7 @@ from ._protocol import (
     encode_single,
 )
 from ._ticket import NO_ID, Phase, Ticket
-from ._turns import Turns
+from ._turns import Queue
 
 FALLBACK = 60.0  # for how long `/v1/hold` is used after a refusal of `/v2/hold`, or shapes are kept apart
 MAX_REPLACED = 4  # waiting calls that have been replaced, and have not returned yet
@@ -44,6 +44,7 @@ BATCH_SLOTS = {Lane.RENEW: 4, Lane.END: 2, Lane.ASK: 2, Lane.OPEN: 2, Lane.WAIT:
 # A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking. Each call has
 # a socket, though, and renewals need some too: the sum is below the usual limit of 1,024 open files.
 SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: 384, Lane.OPEN: 16, Lane.WAIT: 384}
+MIN_SLOTS = min(MAX_REPLACED, *BATCH_SLOTS.values())
 
 
 class HoldCall(Call):
@@ -76,10 +77,10 @@ class HoldCall(Call):
 
 
 class Outbox:
-    def __init__(self, members: Members, turns: Turns) -> None:
+    def __init__(self, members: Members) -> None:
         self.version = 0  # of the cluster, by the latest response
+        self.wake_at = math.inf  # no probe is due before this
         self._members = members
-        self._turns = turns
         self._ready: dict[Lane, OrderedDict[Ticket, None]] = {lane: OrderedDict() for lane in BATCH_SLOTS}
         self._parked: dict[Ticket, None] = {}  # are ready to ask, but an earlier waiter of their name has no place yet
         self._in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in Lane}
@@ -103,23 +104,25 @@ class Outbox:
         self._apart_until = now + FALLBACK
 
     def add(self, ticket: Ticket) -> None:
-        self._ready[_lane(ticket)][ticket] = None
+        ticket.lane = _lane(ticket)
+        self._ready[ticket.lane][ticket] = None
 
     def remove(self, ticket: Ticket) -> None:
         if ticket.call:
             ticket.call = None
-            return
-        for ready in self._ready.values():
-            ready.pop(ticket, None)
-        self._parked.pop(ticket, None)
+        elif ticket.lane:
+            self._ready[ticket.lane].pop(ticket, None)
+            self._parked.pop(ticket, None)
 
-    def unpark_after(self, ticket: Ticket) -> None:
-        """Lets the next waiter of a name ask, after this one has got its place or has left."""
-        if self._parked and (first := next(iter(self._turns.unplaced(ticket)), None)) and first in self._parked:
+    def unpark(self, queue: Queue) -> None:
+        """Lets the next waiter of a name ask, after an earlier one has got its place or has left."""
+        if self._parked and (first := queue.next_to_ask()) and first in self._parked:
             self._ready[Lane.ASK][first] = self._parked.pop(first)
 
     def finish(self, call: HoldCall) -> None:
         self._in_flight[call.lane].remove(call)
+        if call.lane is Lane.PROBE:
+            self.wake_at = -math.inf
 
     def evacuate(self, member: Member, now: float) -> Iterator[Ticket]:
         """Takes the tickets from the calls at a member that has failed. A request for a ticket is not repeatable."""
@@ -132,26 +135,28 @@ class Outbox:
                         ticket.call = None
                         yield ticket
 
-    def wake_at(self) -> float:
-        return min(map(_probe_time, self._calls_to_probe()), default=math.inf)
-
     def calls(self, now: float) -> list[Call]:
         calls: list[Call] = []
         for lane, ready in self._ready.items():
             while ready and self._has_slot(lane, now):
                 if call := self._batch(lane, now) if self.batches(now) else self._single(lane, now):
                     calls.append(call)
-        for call in self._calls_to_probe():
-            if now >= _probe_time(call):
-                return [*calls, self._new_call(call.member, Lane.PROBE, [next(call.tickets())], now, batch=True)]
-        return calls
+        return calls + self._probes(now) if now >= self.wake_at else calls
 
-    def _calls_to_probe(self) -> list[HoldCall]:
-        if self._in_flight[Lane.PROBE]:
-            return []
-        return [call for call in self._waiting_calls() if any(call.tickets())]
+    def _probes(self, now: float) -> list[Call]:
+        """Returns a probe if one is due and none is in flight, and otherwise says when to look again."""
+        self.wake_at = math.inf
+        waiting = [call for call in self._waiting_calls() if any(call.tickets())]
+        if waiting and not self._in_flight[Lane.PROBE]:
+            call = min(waiting, key=_probe_time)
+            if now >= _probe_time(call):
+                return [self._new_call(call.member, Lane.PROBE, [next(call.tickets())], now, batch=True)]
+            self.wake_at = _probe_time(call)
+        return []
 
     def _has_slot(self, lane: Lane, now: float) -> bool:
+        if len(self._in_flight[lane]) < MIN_SLOTS:
+            return True
         # Calls that hang at a member which we have left take no slot.
         calls = [call for call in self._in_flight[lane] if call.member is self._members.current]
         if not self.batches(now):
@@ -186,12 +191,13 @@ class Outbox:
         ready = self._ready[lane]
         while ready:
             ticket = next(iter(ready))
-            if lane is not Lane.ASK or ticket not in (unplaced := self._turns.unplaced(ticket)):
+            if lane is not Lane.ASK or not ticket.queue or ticket not in ticket.queue.unplaced:
                 yield ticket
                 continue
-            for each in unplaced:
+            for each in ticket.queue.unplaced:
                 if isinstance(each.call, HoldCall) and each.call.lane is Lane.WAIT:
-                    each.call, ready[each] = None, None  # it has waited at once, so no answer says that it has a place
+                    each.call = None  # it has waited at once, so no answer says that it has a place
+                    self.add(each)
                 if each not in ready and each not in self._parked:
                     break
                 yield each
@@ -205,7 +211,7 @@ class Outbox:
         """
         if ticket.request.wait is not None or ticket.stalled_at != math.inf or ticket.is_behind or ticket.denial:
             return False
-        return len(self._turns.unplaced(ticket)) <= 1
+        return not ticket.queue or len(ticket.queue.unplaced) <= 1
 
     def _nobody_waits(self) -> bool:
         return not (self._in_flight[Lane.WAIT] or self._ready[Lane.WAIT])
@@ -235,7 +241,7 @@ class Outbox:
 
     def _new_call(self, member: Member, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
         keeps = lane in (Lane.RENEW, Lane.END)
-        timeout = min(ticket.request.patience for ticket in tickets) / (4 if keeps else 2)
+        timeout = min([ticket.request.patience for ticket in tickets]) / (4 if keeps else 2)
         if batch and lane is not Lane.WAIT:
             timeout = min(timeout, self._members.timeout)
         hints = {}
@@ -243,10 +249,12 @@ class Outbox:
             hints = {ticket: hint for ticket in tickets if (hint := self._hint(ticket, now))}
         call = HoldCall(member, lane, tickets, hints, batch, now, timeout)
         self._in_flight[lane].append(call)
+        if lane is Lane.WAIT:
+            self.wake_at = min(self.wake_at, now + MAX_SILENCE)
         return call
 
     def _hint(self, ticket: Ticket, now: float) -> str:
-        if ticket.token:
+        if ticket.token or not ticket.queue:
             return ""
         wait = math.inf
         if ticket.request.wait and ticket.id != NO_ID and (ticket.request.names or not ticket.queued):
@@ -254,7 +262,7 @@ class Outbox:
             left, round_trip = ticket.wait_ends - now, self._members.round_trip
             wait = left - min(3 * round_trip + 0.01, left / 4)
             ticket.place_ends = min(ticket.place_ends, now + wait - round_trip)
-        return encode_hints(wait, yields=self._turns.first(ticket) is not ticket)
+        return encode_hints(wait, yields=ticket.queue.first() is not ticket)
 
 
 def has_shape(ticket: Ticket) -> bool:
@@ -273,7 +281,7 @@ def _lane(ticket: Ticket) -> Lane:
 
 
 def _size(ticket: Ticket) -> int:
-    return len(encode_item(ticket)) + MAX_HINT_BYTES + 1
+    return len(ticket.item or encode_item(ticket)) + MAX_HINT_BYTES + 1
 
 
 def _probe_time(call: HoldCall) -> float:

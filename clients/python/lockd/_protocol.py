@@ -22,6 +22,9 @@ HINT_VERSION = 10  # the cluster version that has `waitMs` and `yields`
 # The codes of DEFERRED at which it helps to give tickets back.
 ROOM_CODES = ("QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS", "TOO_MANY_LOCKS", "TOO_MANY_WAITERS")
 
+_quote = json.JSONEncoder().encode
+_parse = json.JSONDecoder().decode
+
 _UNKNOWN_SHAPE = re.compile('unknown field "(seats|shared|names)"')
 _REFUSALS = ("INVALID", "DEFERRED")
 _STATES = {
@@ -100,16 +103,16 @@ class Answer(NamedTuple):
     token: int
     lease: float
     next: float
-    message: str
-    revocation: Revocation | None
-    code: str  # of a refusal
-    seat: int
-    tokens: tuple[int, ...]  # of a set
-    revoked_name: str  # which lock of a set
+    seat: int = 0
+    tokens: tuple[int, ...] = ()  # of a set
+    message: str = ""  # of a refusal
+    code: str = ""
+    denied: bool = False
+    revocation: Revocation | None = None
+    revoked_name: str = ""  # which lock of a set
 
-    @property
-    def denied(self) -> bool:
-        return self.state == "INVALID" and self.code == "DENIED"
+
+_RELEASED = Answer("RELEASED", NO_ID, 0, 0, 0)
 
 
 class Sent(NamedTuple):
@@ -134,8 +137,8 @@ def _end_item(ticket: Ticket) -> str:
 
 def _hold_item(ticket: Ticket) -> str:
     request = ticket.request
-    item = f'{{"names":{json.dumps(request.names)}' if request.names else f'{{"name":{json.dumps(request.name)}'
-    item += f',"ttlMs":{round(request.ttl * 1000)},"owner":{json.dumps(request.owner)}'
+    item = f'{{"names":{_quote(request.names)}' if request.names else f'{{"name":{_quote(request.name)}'
+    item += f',"ttlMs":{round(request.ttl * 1000)},"owner":{_quote(request.owner)}'
     if ticket.id != NO_ID:
         item += f',"ticket":"{ticket.id}"'
     if ticket.token:
@@ -143,7 +146,7 @@ def _hold_item(ticket: Ticket) -> str:
     if request.wait == 0:
         item += ',"noWait":true'
     if request.value:
-        item += f',"value":{json.dumps(request.value)}'
+        item += f',"value":{_quote(request.value)}'
     if request.at_least:
         item += f',"atLeastMs":{math.ceil(request.at_least * 1000)}'
     if request.at_most:
@@ -181,7 +184,7 @@ def decode_object(response: Response) -> dict[str, Any]:
     if not response.status:
         raise Failure(response.problem, 0)
     try:
-        body = json.loads(response.body.decode())
+        body = _parse(response.body.decode())
     except (ValueError, RecursionError):
         body = None
     if not isinstance(body, dict):
@@ -221,6 +224,8 @@ def decode_single(response: Response, sent: Sent) -> Answer:
 def _decode_answer(item: Any, sent: Sent) -> Answer:
     request = sent.ticket.request
     try:
+        if sent.phase is Phase.ENDING and item["state"] == "RELEASED":
+            return _RELEASED
         state, id, token = item["state"], item.get("ticket", NO_ID), int(item.get("token", 0))
         lease, next = item.get("leaseMs", 0) / 1000, item.get("nextMs", 0) / 1000
         seat, tokens = _decode_grant(item, request, token) if state == "HELD" else (0, ())
@@ -234,11 +239,14 @@ def _decode_answer(item: Any, sent: Sent) -> Answer:
     if not fits:
         raise Failure(f"unexpected answer {item!r:.200}")
     lease, next = min(lease, request.ttl), min(next, request.ttl / 2)
+    if state in ("WAITING", "HELD"):
+        return Answer(state, id, token, lease, next, seat, tokens)
     message = _message(item) if state in _REFUSALS else ""
     revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
     revoked = item["revocation"]["name"] if revocation and item["revocation"].get("name") in request.names else ""
     code = str(item.get("code", ""))
-    return Answer(state, id, token, lease, next, message, revocation, code, seat, tokens, revoked)
+    denied = state == "INVALID" and code == "DENIED"
+    return Answer(state, id, token, lease, next, seat, tokens, message, code, denied, revocation, revoked)
 
 
 def _decode_grant(item: Any, request: Request, token: int) -> tuple[int, tuple[int, ...]]:

@@ -22,7 +22,7 @@ from ._settings import Address
 from ._spares import Spares, spare_lifetime
 from ._ticket import NO_ID, Caller, Phase, Ticket
 from ._timers import Timers
-from ._turns import MAX_SINGLE_PLACES, Turns
+from ._turns import MAX_SINGLE_PLACES, Queue, Turns
 
 MIN_WAIT = 0.05  # a shorter one would end before the servers could be asked
 MAX_GIVE_UP_DELAY = 1.0  # how long a caller that has no lock waits for its ticket to end
@@ -45,13 +45,13 @@ class Scheduler:
         self._holders: dict[str, Ticket] = {}  # the latest of each name
         self._stuck_loops: set[int] = set()
         self._turns = Turns()
-        self._outbox = Outbox(self.members, self._turns)
+        self._outbox = Outbox(self.members)
         self._queries = Queries(self.members)
         self._spares = Spares()
         self._renewals: Timers[Ticket] = Timers()
         self._sends: Timers[Ticket] = Timers()  # all other calls
         self._expiries: Timers[Ticket] = Timers()  # when each phase ends, if no answer ends it
-        self._patience: Timers[Ticket] = Timers()  # see `_stop_waiting_for`
+        self._delays: Timers[Ticket] = Timers()  # when a waiter's followers, or a release's listeners, stop waiting
         self._drains: list[tuple[float, Callable[[], None]]] = []
         self._random = random.Random()  # programs seed the module's generator alike on all machines
         self._closed = self._exiting = False
@@ -135,7 +135,7 @@ class Scheduler:
 
     def wake_at(self) -> float:
         drain_at = self._drains[0][0] if self._drains else math.inf
-        return min(self._earliest_timer(), self._outbox.wake_at(), self._queries.wake_at(), drain_at)
+        return min(self._earliest_timer(), self._outbox.wake_at, self._queries.wake_at(), drain_at)
 
     def calls(self, now: float) -> list[Call]:
         """Does what is due, and returns the calls to start. Each must be passed to `complete`, by its deadline."""
@@ -146,11 +146,11 @@ class Scheduler:
         return self._outbox.calls(now) + self._queries.calls(now)
 
     def _earliest_timer(self) -> float:
-        return min(self._renewals.earliest, self._sends.earliest, self._expiries.earliest, self._patience.earliest)
+        return min(self._renewals.earliest, self._sends.earliest, self._expiries.earliest, self._delays.earliest)
 
     def _run_timers(self, now: float) -> None:
-        while ticket := self._patience.pop(now):
-            self._stop_waiting_for(ticket, now)
+        while ticket := self._delays.pop(now):
+            self._stop_waiting_for(ticket)
         while ticket := self._expiries.pop(now):
             self._expire(ticket, now)
         while ticket := self._sends.pop(now):
@@ -164,23 +164,22 @@ class Scheduler:
     def _expire(self, ticket: Ticket, now: float) -> None:
         if ticket.phase is Phase.WAITING:
             self._fail(ticket, self._why_not(ticket, now), now)
-        elif ticket.phase is Phase.HELD:
+        elif ticket.phase is Phase.HELD and (ticket.lost or now >= ticket.deadline):
             self._lose(ticket, f"its lease ran out ({self._obstacle(ticket)})", now)
+        elif ticket.phase is Phase.HELD:
+            self._end_offer(ticket, now)
         elif ticket.phase is Phase.SPARE:
             self._end(ticket, now)
         else:
             self._warn_of_release(ticket, "giving up, so it is freed when its TTL has passed")
             self._forget(ticket)
 
-    def _stop_waiting_for(self, ticket: Ticket, now: float) -> None:
-        """Others wait for a ticket to be granted, to be taken by its caller, and to end, each for a limited time."""
+    def _stop_waiting_for(self, ticket: Ticket) -> None:
         if ticket.phase is Phase.WAITING:  # the next waiter must be in the waiting call when the servers end this wait
             self._give_up_rank(ticket)
             self._hurry(ticket)
-        elif ticket.phase is Phase.ENDING:
+        else:
             _notify(ticket)
-        elif ticket.is_offered and not self._end_if_abandoned(ticket, now) and self._take_back(ticket):
-            self._withdraw_loop(ticket, "its caller has not taken the grant", now)
 
     def _finish_drains(self, now: float) -> None:
         pending = any(ticket.phase is Phase.ENDING for ticket in self._tickets)
@@ -346,7 +345,7 @@ class Scheduler:
         ticket = sent.ticket
         if ticket.phase is not sent.phase or not ticket.id == sent.id != NO_ID:
             return False
-        return answer.state != "WAITING" or (call.lane is Lane.ASK and ticket in self._turns.unplaced(ticket))
+        return answer.state != "WAITING" or (call.lane is Lane.ASK and ticket.is_unplaced)
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
         tried_spare, ticket.tries_spare = ticket.tries_spare, False
@@ -365,7 +364,7 @@ class Scheduler:
             if not (answer.revocation or ticket.request.names):
                 ticket.identify(NO_ID)
             self._start_over(ticket, call.sent + answer.next, now)
-        elif self._outbox.batches(now) and self._overtakes(ticket, answer, now):
+        elif _overtakes(ticket, answer, now) and self._outbox.batches(now):
             self._start_over(ticket, now, now)
         elif answer.state == "WAITING":
             self._keep_waiting(ticket, call, answer, now)
@@ -401,8 +400,8 @@ class Scheduler:
         ticket.contended = ticket.contended or ticket.queued or not call.batch
         if ticket.request.wait == 0:
             self._expiries.set(ticket, now + MAX_TRY_SILENCE)
-        elif ticket.id != NO_ID and ticket in self._turns.unplaced(ticket):
-            self._place(ticket, now)
+        elif ticket.id != NO_ID and ticket.queue and ticket.is_unplaced:
+            self._place(ticket, ticket.queue, now)
         ticket.identify(answer.id)
         due = call.sent + answer.next
         if ticket.is_behind:
@@ -411,7 +410,7 @@ class Scheduler:
             due = now
         self._send_at(ticket, due, now)
         if not call.batch:
-            self._displace(self._turns.halve(ticket, above=MAX_SINGLE_PLACES), now)
+            self._displace(self._turns.halve(ticket.queue, above=MAX_SINGLE_PLACES), now)
 
     def _deny(self, ticket: Ticket, denial: Error, now: float) -> None:
         ticket.denial, ticket.denied_at, ticket.queued = denial, min(ticket.denied_at, now), False
@@ -428,7 +427,7 @@ class Scheduler:
             self._release_spares(now)
         if code not in ROOM_CODES:
             return False
-        displaced = self._turns.halve(ticket)
+        displaced = self._turns.halve(ticket.queue)
         if not displaced and code not in ("TOO_MANY_LOCKS", "TOO_MANY_WAITERS"):
             displaced = self._turns.spare_one()
         self._displace(displaced, now)
@@ -469,25 +468,17 @@ class Scheduler:
             self._forget(spare)
         self._outbox.add(ticket)
 
-    def _place(self, ticket: Ticket, now: float) -> None:
-        self._turns.place(ticket, in_order=self._outbox.batches(now))
-        self._outbox.unpark_after(ticket)
+    def _place(self, ticket: Ticket, queue: Queue, now: float) -> None:
+        del queue.unplaced[ticket]
+        self._outbox.unpark(queue)
+        if self._outbox.batches(now):  # otherwise the places have no order
+            queue.ranks.add(ticket)
         if ticket.place_ends < math.inf:
-            self._patience.set(ticket, ticket.place_ends)
-
-    def _overtakes(self, ticket: Ticket, answer: Answer, now: float) -> bool:
-        """Returns whether the answer shows a place or a grant before an earlier waiter that is still in the running."""
-        unplaced = self._turns.unplaced(ticket)
-        if ticket.id != NO_ID and ticket in unplaced and ticket is not next(iter(unplaced)):
-            return True
-        return answer.state == "HELD" and any(now < rival.place_ends for rival in self._rivals_ahead(ticket))
-
-    def _rivals_ahead(self, ticket: Ticket) -> list[Ticket]:
-        return [each for each in self._turns.ahead(ticket) if _exclude_each_other(each, ticket)]
+            self._delays.set(ticket, ticket.place_ends)
 
     def _start_over(self, ticket: Ticket, at: float, now: float) -> None:
         """Has a waiter begin again with a new ID, and the later waiters of its name queue after it."""
-        for follower in reversed(self._turns.unplace(ticket)):
+        for follower in reversed(ticket.queue.unplace(ticket) if ticket.queue else []):
             if follower.asked:
                 self._discard(follower, now)
                 self._outbox.add(follower)
@@ -500,7 +491,7 @@ class Scheduler:
         self._pass_turn(ticket)
 
     def _give_up_rank(self, ticket: Ticket) -> None:
-        for successor in self._turns.drop_rank(ticket):
+        for successor in ticket.queue.ranks.remove(ticket) if ticket.queue else ():
             self._hurry(successor)
 
     def _hurry(self, ticket: Ticket) -> None:
@@ -509,37 +500,39 @@ class Scheduler:
             self._outbox.add(ticket)
 
     def _pass_turn(self, ticket: Ticket) -> None:
+        if not (queue := ticket.queue):
+            return
         self._give_up_rank(ticket)
-        for successor in self._turns.leave(ticket):
+        for successor in self._turns.leave(ticket, queue):
             successor.since, successor.limit = ticket.since, ticket.limit
             successor.contended = successor.contended or ticket.contended
             successor.stalled_at = max(ticket.stalled_at, successor.started)
             self._begin(successor)
-        self._outbox.unpark_after(ticket)
+        self._outbox.unpark(queue)
 
     # Changes of the phase.
 
     def _grant(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
-        for rival in self._rivals_ahead(ticket):
+        for rival in _rivals_ahead(ticket):
             if now >= rival.place_ends:  # the servers have ended its wait, and it must not come back after this one
                 self._leave_queue(rival, now)
         self._pass_turn(ticket)
-        ticket.phase = Phase.HELD
+        self._delays.cancel(ticket)
+        ticket.phase, ticket.offer_ends = Phase.HELD, now + ticket.request.patience
         for name in ticket.request.names or (ticket.request.name,):
             self._holders[name] = ticket
         self._extend(ticket, call, answer)
-        self._patience.set(ticket, now + ticket.request.patience)
         ticket.offer()
         ticket.caller.wake()
 
     def _extend(self, ticket: Ticket, call: Call, answer: Answer) -> None:
         ticket.deadline = call.sent + answer.lease
-        self._expiries.set(ticket, ticket.deadline)
+        self._expiries.set(ticket, ticket.deadline if ticket.accepted else min(ticket.deadline, ticket.offer_ends))
         self._renewals.set(ticket, call.sent + answer.next)
 
     def _give_up(self, ticket: Ticket, now: float) -> None:
         """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
-        for follower in reversed(self._turns.behind(ticket)):  # so that no turn passes
+        for follower in reversed(ticket.queue.held_up_by(ticket) if ticket.queue else []):  # so that no turn passes
             if now >= max(ticket.stalled_at, follower.started) + follower.request.patience:
                 self._fail(follower, self._why_not(ticket, now), now)
         self._fail(ticket, self._why_not(ticket, now), now)
@@ -590,10 +583,8 @@ class Scheduler:
         ticket.ending_since = now
         self._outbox.add(ticket)
         self._expiries.set(ticket, now + min(ticket.request.ttl, MAX_RELEASE_TIME))
-        if ticket.accepted:
-            self._patience.cancel(ticket)
-        else:
-            self._patience.set(ticket, now + MAX_GIVE_UP_DELAY)
+        if not ticket.accepted:
+            self._delays.set(ticket, now + MAX_GIVE_UP_DELAY)
         if ticket.wants_spare and self._outbox.batches(now) and self._has_use_for_spares():
             self._outbox.add(self._new_spare(ticket.request))
 
@@ -604,7 +595,7 @@ class Scheduler:
         self._tickets[discarded] = None
         self._end(discarded, now)
         self._unschedule(ticket)
-        self._patience.cancel(ticket)
+        self._delays.cancel(ticket)
         self._give_up_rank(ticket)
         ticket.identify(NO_ID)
         ticket.asked = ticket.queued = ticket.tries_spare = False
@@ -613,7 +604,7 @@ class Scheduler:
     def _forget(self, ticket: Ticket) -> None:
         self._unschedule(ticket)
         self._expiries.cancel(ticket)
-        self._patience.cancel(ticket)
+        self._delays.cancel(ticket)
         for name in ticket.request.names or (ticket.request.name,):
             if self._holders.get(name) is ticket:
                 del self._holders[name]
@@ -638,6 +629,14 @@ class Scheduler:
         ticket.phase, ticket.deadline, ticket.lost, ticket.revocation = Phase.WAITING, math.inf, False, None
         return True
 
+    def _end_offer(self, ticket: Ticket, now: float) -> None:
+        if self._end_if_abandoned(ticket, now):
+            return
+        if self._take_back(ticket):
+            self._withdraw_loop(ticket, "its caller has not taken the grant", now)
+        else:
+            self._expiries.set(ticket, ticket.deadline)
+
     def _withdraw_loop(self, ticket: Ticket, why: str, now: float) -> None:
         """Withdraws a ticket that was taken back, and the waiters of its loop: each would cost others another TTL.
 
@@ -649,7 +648,7 @@ class Scheduler:
 
     def _withdraw_all(self, tickets: list[Ticket], now: float) -> None:
         for ticket in reversed(tickets):  # so that no turn passes
-            asks = ticket.phase is Phase.WAITING and (ticket.request.wait == 0 or ticket in self._turns)
+            asks = ticket.phase is Phase.WAITING and (ticket.request.wait == 0 or ticket.queue)
             if asks or (ticket.phase is Phase.HELD and self._take_back(ticket)):
                 self._withdraw(ticket, now)
 
@@ -695,10 +694,8 @@ class Scheduler:
     # Explanations.
 
     def _why_not(self, ticket: Ticket, now: float) -> Error:
-        first, title = (
-            self._turns.first(ticket),
-            ticket.request.title,
-        )  # later waiters may have had no call of their own
+        first = ticket.queue.first() if ticket.queue else ticket  # later waiters may have had no call of their own
+        title = ticket.request.title
         for each in ticket, first:
             if each.denial and now <= each.denied_at + DENIAL_PATIENCE + DENIAL_PAUSE:
                 return Denied(*each.denial.args)
@@ -730,6 +727,21 @@ class Scheduler:
 
 def _busy(ticket: Ticket) -> Busy:
     return Busy(f"{ticket.request.title} is busy")
+
+
+def _overtakes(ticket: Ticket, answer: Answer, now: float) -> bool:
+    """Returns whether the answer shows a place or a grant before an earlier waiter whose wait is not over."""
+    if not ticket.queue or ticket.id == NO_ID or ticket is ticket.queue.first():
+        return False
+    if ticket.is_unplaced and ticket is not ticket.queue.next_to_ask():
+        return True
+    return answer.state == "HELD" and any(now < rival.place_ends for rival in _rivals_ahead(ticket))
+
+
+def _rivals_ahead(ticket: Ticket) -> list[Ticket]:
+    if not ticket.queue or ticket is ticket.queue.first():
+        return []
+    return [each for each in ticket.queue.ahead_of(ticket) if _exclude_each_other(each, ticket)]
 
 
 def _limit(ticket: Ticket) -> str:

@@ -54,7 +54,7 @@ def read_settings(
     if tls and not isinstance(tls, ssl.SSLContext) and not hasattr(tls, "wrap_bio"):  # gevent replaces the class
         raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
     return Settings(
-        join_urls(urls) or os.getenv("LOCKD_URLS", "").strip() or _dev_urls(),
+        join_urls(urls) or os.environ.get("LOCKD_URLS", "").strip() or _dev_urls(),
         tls or _tls_from_environment(),
         _find_credential_file(credential_file),
     )
@@ -93,7 +93,7 @@ def join_urls(urls: Iterable[str] | None) -> str:
 
 
 def _dev_urls() -> str:
-    if os.getenv("LOCKD_ENDPOINTS"):
+    if os.environ.get("LOCKD_ENDPOINTS"):
         _warn_of_endpoints()
     return DEV_URLS
 
@@ -110,7 +110,7 @@ def _warn_of_endpoints() -> None:
 def _find_credential_file(given: str | os.PathLike[str] | None) -> CredentialFile | None:
     if given is not None and not isinstance(given, (str, os.PathLike)):
         raise TypeError(f"credential_file must be a path, not {type(given).__name__}")
-    if not (path := given or os.getenv("LOCKD_CREDENTIAL_FILE")):
+    if not (path := given or os.environ.get("LOCKD_CREDENTIAL_FILE")):
         return None
     # The program may change its directory. Symbolic links are not resolved, because a rotation replaces them.
     absolute = os.fspath(path) if os.path.isabs(path) else os.path.join(os.getcwd(), path)
@@ -118,10 +118,11 @@ def _find_credential_file(given: str | os.PathLike[str] | None) -> CredentialFil
 
 
 def _tls_from_environment() -> TLSFiles | None:
-    files = TLSFiles(os.getenv("LOCKD_TLS_CA", ""), os.getenv("LOCKD_TLS_CERT", ""), os.getenv("LOCKD_TLS_KEY", ""))
+    read = os.environ.get
+    files = TLSFiles(read("LOCKD_TLS_CA", ""), read("LOCKD_TLS_CERT", ""), read("LOCKD_TLS_KEY", ""))
     if bool(files.cert) != bool(files.key):
         raise ValueError("LOCKD_TLS_CERT and LOCKD_TLS_KEY must be set together")
-    switch = os.getenv("LOCKD_TLS", "").lower()
+    switch = read("LOCKD_TLS", "").lower()
     if switch not in ("", "0", "f", "false", "1", "t", "true"):
         raise ValueError(f"LOCKD_TLS must be true or false, not {switch!r}")
     return files if any(files) or switch in ("1", "t", "true") else None

@@ -5,10 +5,15 @@ from __future__ import annotations
 import enum
 import math
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from ._errors import Error, Lost, Revoked
 from ._events import Revocation
 from ._request import Request
+
+if TYPE_CHECKING:
+    from ._outbox import Lane
+    from ._turns import Queue
 
 NO_ID = "0"
 
@@ -42,51 +47,56 @@ class Caller:
 class Ticket:
     """Only the background thread writes to a ticket, except for three flags, and for `take`."""
 
+    # The defaults are on the class, because most tickets change few of them.
+
+    # The flags.
+    accepted = False  # the grant has reached the caller
+    left = False  # the caller has released the lock, or has given up its wait
+    lost = False
+
+    # What the caller reads.
+    token = 0
+    seat = 0
+    tokens: tuple[int, ...] = ()  # of a set
+    deadline = math.inf
+    error: Error | None = None
+    loss = "its lease ran out"
+    revocation: Revocation | None = None
+    revoked_name = ""  # which lock of a set
+    withdrawn = False  # it asks for nothing until its caller's loop runs again
+
+    phase = Phase.NEW
+    id = NO_ID
+    item = ""  # the JSON of the next call, kept for as long as it does not change
+    queue: Queue | None = None  # while it has a turn there
+    lane: Lane | None = None  # in which it was last ready
+    call: object = None  # the latest call in flight that carries the ticket
+    started = 0.0
+    wait_ends = math.inf  # the caller's limit
+    place_ends = math.inf  # from then on, the servers may have ended the wait before a call reaches them
+    offer_ends = math.inf  # when a grant is taken back
+    ending_since = math.inf
+    wants_spare = False
+    tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
+    asked = False  # its ID may have a place or a grant
+    queued = False  # the last call has found it in the servers' queue
+    contended = False  # there is evidence that the lock was taken during the wait
+    is_behind = False  # another waiter of the client will be granted the lock first
+    since = 0  # Members.failures at the last answer
+    stalled_at = math.inf  # the first failure since the last answer
+    limit = ""  # the limit of the service that the last refusal has named
+    denial: Error | None = None  # if the last answer was one
+    denied_at = math.inf  # the first denial since another answer
+    restarts = 0  # how often a set has given its names back at a limit
+    restarted_for = ""  # that limit
+    first_restart = math.inf
+    overdue = False
+
     def __init__(self, request: Request, caller: Caller) -> None:
         self.request = request
         self.caller = caller
-
-        # The flags.
-        self.accepted = False  # the grant has reached the caller
-        self.left = False  # the caller has released the lock, or has given up its wait
-        self.lost = False
         self._offer: list[bool] = []  # has an element while a grant is neither taken nor taken back
-
-        # What the caller reads.
-        self.token = 0
-        self.seat = 0
-        self.tokens: tuple[int, ...] = ()  # of a set
-        self.deadline = math.inf
-        self.error: Error | None = None
-        self.loss = "its lease ran out"
-        self.revocation: Revocation | None = None
-        self.revoked_name = ""  # which lock of a set
-        self.withdrawn = False  # it asks for nothing until its caller's loop runs again
-
-        self.phase = Phase.NEW
-        self.id = NO_ID
-        self.item = ""  # the JSON of the next call, kept for as long as it does not change
-        self.call: object = None  # the latest call in flight that carries the ticket
-        self.started = 0.0
-        self.wait_ends = math.inf  # the caller's limit
-        self.place_ends = math.inf  # from then on, the servers may have ended the wait before a call reaches them
-        self.ending_since = math.inf
-        self.wants_spare = False
-        self.tries_spare = False  # its ID is that of a spare, and the servers have not answered it yet
-        self.asked = False  # its ID may have a place or a grant
-        self.queued = False  # the last call has found it in the servers' queue
-        self.contended = False  # there is evidence that the lock was taken during the wait
-        self.is_behind = False  # another waiter of the client will be granted the lock first
-        self.since = 0  # Members.failures at the last answer
-        self.stalled_at = math.inf  # the first failure since the last answer
-        self.limit = ""  # the limit of the service that the last refusal has named
-        self.denial: Error | None = None  # if the last answer was one
-        self.denied_at = math.inf  # the first denial since another answer
-        self.restarts = 0  # how often a set has given its names back at a limit
-        self.restarted_for = ""  # that limit
-        self.first_restart = math.inf
         self.listeners: list[Callable[[], None]] = []  # are called when the end is confirmed or overdue
-        self.overdue = False
 
     def __str__(self) -> str:
         seat = f"seat {self.seat} of " if self.seat else ""
@@ -98,6 +108,10 @@ class Ticket:
         if now >= self.deadline and not self.left:
             self.lost = True
         return not (self.lost or self.left)
+
+    @property
+    def is_unplaced(self) -> bool:
+        return self.queue is not None and self in self.queue.unplaced
 
     @property
     def is_offered(self) -> bool:

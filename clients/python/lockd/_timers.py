@@ -25,7 +25,8 @@ class Timers(Generic[K]):
         return key in self._serials
 
     def set(self, key: K, at: float) -> None:
-        self.cancel(key)
+        if key in self._serials:
+            del self._keys[self._serials[key]]
         serial = self._serials[key] = next(self._counter)
         self._keys[serial] = key
         heapq.heappush(self._heap, (at, serial))

@@ -15,7 +15,6 @@ deadlock with a caller that holds the other.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Collection
 from itertools import dropwhile, takewhile
 
 from ._ranks import Ranks
@@ -28,12 +27,37 @@ MAX_SINGLE_PLACES = 64  # with `/v1/hold`, for which each place takes a socket
 class Queue:
     """The waiters of one name, in their order: first those that ask the servers, then those behind them."""
 
-    def __init__(self) -> None:
+    def __init__(self, key: str | frozenset[str]) -> None:
+        self.key = key
         self.asking: OrderedDict[Ticket, None] = OrderedDict()
         self.unplaced: OrderedDict[Ticket, None] = OrderedDict()  # the last of `asking`: not known to have a place
         self.behind: OrderedDict[Ticket, None] = OrderedDict()
         self.ranks = Ranks()
         self.places = MAX_PLACES  # halved at a limit, and one more after each wait that has had a place
+
+    def first(self) -> Ticket:
+        return next(iter(self.asking))
+
+    def next_to_ask(self) -> Ticket | None:
+        return next(iter(self.unplaced), None)
+
+    def ahead_of(self, ticket: Ticket) -> list[Ticket]:
+        """Is for a ticket that asks the servers."""
+        return list(takewhile(lambda each: each is not ticket, self.asking))
+
+    def held_up_by(self, ticket: Ticket) -> list[Ticket]:
+        """Returns the tickets that can't get a place before this one gets or leaves its own."""
+        if ticket is self.next_to_ask():
+            return [*self.unplaced, *self.behind][1:]
+        return list(self.behind) if ticket is self.first() else []
+
+    def unplace(self, ticket: Ticket) -> list[Ticket]:
+        """Notes that a ticket and the later ones need new places. Returns the later ones that ask the servers."""
+        tail = list(dropwhile(lambda each: each is not ticket, self.asking))
+        for each in tail:
+            self.unplaced[each] = None
+            self.unplaced.move_to_end(each)
+        return tail[1:]
 
 
 class Turns:
@@ -41,68 +65,17 @@ class Turns:
         self._queues: dict[str | frozenset[str], Queue] = {}
         self._crowded: OrderedDict[Queue, None] = OrderedDict()  # those in which several tickets ask
 
-    def __contains__(self, ticket: Ticket) -> bool:
-        queue = self._queues.get(_key(ticket))
-        return queue is not None and (ticket in queue.asking or ticket in queue.behind)
-
     def join(self, ticket: Ticket) -> bool:
         """Returns whether the ticket may ask the servers at once."""
-        key = _key(ticket)
-        queue = self._queues.get(key) or self._queues.setdefault(key, Queue())
+        request = ticket.request
+        key: str | frozenset[str] = frozenset(request.names) if len(request.names) > 1 else request.name
+        queue = ticket.queue = self._queues.get(key) or self._queues.setdefault(key, Queue(key))
         queue.behind[ticket] = None
         return bool(self._admit(queue))
 
-    def first(self, ticket: Ticket) -> Ticket:
-        """Returns the oldest waiter of the ticket's name, or the ticket itself if it has no turn."""
-        return next(iter(self._queues[_key(ticket)].asking)) if ticket in self else ticket
-
-    def ahead(self, ticket: Ticket) -> list[Ticket]:
-        """Returns the earlier waiters of a ticket that asks the servers."""
-        queue = self._queues.get(_key(ticket))
-        if not queue or ticket not in queue.asking:
-            return []
-        return list(takewhile(lambda each: each is not ticket, queue.asking))
-
-    def behind(self, ticket: Ticket) -> list[Ticket]:
-        """Returns the tickets that can't get a place before this one gets or leaves its own."""
-        queue = self._queues.get(_key(ticket))
-        if queue and ticket is next(iter(queue.unplaced), None):
-            return [*queue.unplaced, *queue.behind][1:]
-        return list(queue.behind) if queue and ticket is next(iter(queue.asking)) else []
-
-    def unplaced(self, ticket: Ticket) -> Collection[Ticket]:
-        """Returns the waiters of the ticket's name that ask the servers, and are not known to have a place."""
-        queue = self._queues.get(_key(ticket))
-        return queue.unplaced if queue else ()
-
-    def place(self, ticket: Ticket, *, in_order: bool) -> None:
-        """Notes that a ticket from `unplaced` has its place."""
-        queue = self._queues[_key(ticket)]
-        del queue.unplaced[ticket]
-        if in_order:
-            queue.ranks.add(ticket)
-
-    def unplace(self, ticket: Ticket) -> list[Ticket]:
-        """Notes that the ticket and the later ones need new places. Returns the later ones that ask the servers."""
-        queue = self._queues.get(_key(ticket))
-        if not queue or ticket not in queue.asking:
-            return []
-        tail = list(dropwhile(lambda each: each is not ticket, queue.asking))
-        for each in tail:
-            queue.unplaced[each] = None
-            queue.unplaced.move_to_end(each)
-        return tail[1:]
-
-    def drop_rank(self, ticket: Ticket) -> list[Ticket]:
-        """Returns the tickets that may be granted next, and could not before."""
-        queue = self._queues.get(_key(ticket))
-        return queue.ranks.remove(ticket) if queue else []
-
-    def leave(self, ticket: Ticket) -> list[Ticket]:
+    def leave(self, ticket: Ticket, queue: Queue) -> list[Ticket]:
         """Returns the tickets that may ask the servers now."""
-        key = _key(ticket)
-        if not (queue := self._queues.get(key)):
-            return []
+        ticket.queue = None
         if ticket in queue.asking:
             del queue.asking[ticket]
             queue.unplaced.pop(ticket, None)
@@ -110,12 +83,11 @@ class Turns:
         queue.behind.pop(ticket, None)
         successors = self._admit(queue)
         if not queue.asking:
-            del self._queues[key]
+            del self._queues[queue.key]
         return successors
 
-    def halve(self, ticket: Ticket, *, above: int = 1) -> list[Ticket]:
-        """If the ticket's name has more places than `above`, takes the newer half, and returns their tickets."""
-        queue = self._queues.get(_key(ticket))
+    def halve(self, queue: Queue | None, *, above: int = 1) -> list[Ticket]:
+        """If the queue has more places than `above`, takes the newer half, and returns their tickets."""
         return self._shrink(queue, len(queue.asking) // 2) if queue and len(queue.asking) > above else []
 
     def spare_one(self) -> list[Ticket]:
@@ -147,8 +119,3 @@ class Turns:
             self._crowded[queue] = None
         else:
             self._crowded.pop(queue, None)
-
-
-def _key(ticket: Ticket) -> str | frozenset[str]:
-    request = ticket.request
-    return frozenset(request.names) if len(request.names) > 1 else request.name
