@@ -100,7 +100,6 @@ export class Acquisition<Proof> implements Operation {
     const acquisition = this;
     const release = () => this.#release();
     this.#grant?.resolve({
-      ...proof,
       get held() {
         return acquisition.#isHeld();
       },
@@ -109,6 +108,7 @@ export class Acquisition<Proof> implements Operation {
       },
       release,
       [Symbol.asyncDispose]: release,
+      ...proof, // last, because getters after a spread are slow to make
     });
   }
 
@@ -183,7 +183,11 @@ interface Deferred<Value> {
 
 /** Node 20 lacks Promise.withResolvers. */
 function deferred<Value>(): Deferred<Value> {
-  const result = {} as Deferred<Value>;
-  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
-  return result;
+  let resolve!: Deferred<Value>["resolve"];
+  let reject!: Deferred<Value>["reject"];
+  const promise = new Promise<Value>((onValue, onError) => {
+    resolve = onValue;
+    reject = onError;
+  });
+  return { promise, resolve, reject };
 }

@@ -61,7 +61,7 @@ export class Thread {
 
   post(order: Order): void {
     if (this.#backlog) this.#backlog.push(order);
-    else this.#worker.postMessage({ ...order, sentAt: steady() } satisfies ToWorker);
+    else this.#worker.postMessage(Object.assign(order, { sentAt: steady() }) satisfies ToWorker);
   }
 
   /** Keeps the process alive until `unref` has been called as often. */

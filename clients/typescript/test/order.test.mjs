@@ -88,7 +88,7 @@ describe("order", () => {
     assert.deepEqual([itemsOf(simulation.one()), simulation.taken], [["CANCEL 2", "0"], []]);
   });
 
-  /** Returns the callers of each name in the order of their calls and of their grants, and the tickets that are left. */
+  /** Returns the callers of each name in the order of their calls and of their grants, and the places left. */
   function runWithFaults(seed) {
     const random = seeded(seed);
     const pick = (choices) => choices[Math.floor(random() * choices.length)];

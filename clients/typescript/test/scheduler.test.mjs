@@ -79,12 +79,18 @@ describe("calls", () => {
     assert.deepEqual(ticketsOf(simulation.next()), ["1"]);
   });
 
-  test("one release does not wait for the calls of other callers", () => {
+  test("one release of a lock that the client waits for need not wait for other calls", () => {
     const simulation = new Simulation();
-    const ids = ["a", "b"].map((name) => simulation.hold(name));
-    for (const name of ["c", "d"]) simulation.acquire(name) && simulation.one();
-    const calls = ids.map((id) => simulation.command("release", id) ?? simulation.take().length);
-    assert.deepEqual(calls, [1, 0]);
+    const ids = ["a", "b", "c"].map((name) => simulation.hold(name));
+    for (const name of ["b", "c"]) {
+      simulation.acquire(name);
+      simulation.one();
+    }
+    const calls = ids.map((id) => {
+      simulation.command("release", id);
+      return simulation.take().length;
+    });
+    assert.deepEqual(calls, [0, 1, 0]);
   });
 
   test("a refused item fails alone", () => {

@@ -23,13 +23,16 @@ const MAX_LEAVE_MS = 1000;
  */
 type State = "waiting" | "withdrawn" | "busy" | "holding" | "lost" | "ending" | "ended";
 
+type Manner = Pick<Ending, "unreported" | "matters" | "isAwaited">;
+
 /** One caller's request for a lock. A waiter gets the lock for it, and the claim hands it over, renews and ends it. */
 export class Claim implements Claimant, Job {
   readonly limitAt: number;
   wasBusy = false;
+  /** That of the grant. Until then, the waiter has the ticket. */
+  ticket = NONE;
   #state: State = "waiting";
   #waiter: Waiter | undefined;
-  #ticket = NONE;
   #token = NONE;
   /** The number of grants that were offered to the caller, which identifies the last one. */
   #offers = 0;
@@ -63,18 +66,18 @@ export class Claim implements Claimant, Job {
   }
 
   item(): Item {
-    return holdItem(this.request, this.#ticket, this.#token);
+    return holdItem(this.request, this.ticket, this.#token);
   }
 
   release(): void {
-    if (this.#state === "lost") this.#end({ wasHeld: true });
+    if (this.#state === "lost") this.#stop("ending", {});
     else this.surrender();
   }
 
   /** Frees a lock that is held. A lost one is left to `release`. */
   surrender(): void {
     if (this.#state !== "holding") return;
-    this.#end({ wasHeld: true, matters: true });
+    this.#stop("ending", { matters: true, isAwaited: this.services.lines.has(this.request) });
     this.services.spares.replenish(this.request);
   }
 
@@ -115,7 +118,7 @@ export class Claim implements Claimant, Job {
     if (this.lease.isOver(now)) return false;
     this.#stopWaiting();
     this.#state = "holding";
-    this.#ticket = ticket;
+    this.ticket = ticket;
     this.#token = token;
     this.services.held.add(this.request);
     this.lease.offer(++this.#offers);
@@ -137,7 +140,7 @@ export class Claim implements Claimant, Job {
 
   giveUp(problem: Problem | undefined): void {
     this.#problem = problem;
-    this.#end({ unreported: this.#waiter?.hasAsked ?? true, matters: problem?.code !== "refused" });
+    this.#stop("ending", { unreported: this.#waiter?.hasAsked ?? true, matters: problem?.code !== "refused" });
     if (this.#state === "ending") this.#context.agenda.set(this.#deadline, this.#context.now.steady + MAX_LEAVE_MS);
   }
 
@@ -165,7 +168,7 @@ export class Claim implements Claimant, Job {
   /** Without this, other calls that keep failing could move a renewal from member to member until the lease is over. */
   answeredLate(answer: Answer, trip: Trip, { ticket }: Item): void {
     const addsTime = answer.state === "HELD" && trip.sent.steady + this.#leaseMs(answer) > this.lease.end;
-    if (ticket !== this.#ticket || !addsTime) return;
+    if (ticket !== this.ticket || !addsTime) return;
     this.services.dispatcher.withdraw(this);
     this.answered(answer, trip);
   }
@@ -242,17 +245,14 @@ export class Claim implements Claimant, Job {
   }
 
   /** Ends the ticket, if there is one, and then lets the next waiter ask. */
-  #stop(next: State, ending: Omit<Ending, "ticket" | "request">): void {
-    const ticket = this.#waiter?.ticket ?? this.#ticket;
+  #stop(next: State, { unreported, matters, isAwaited }: Manner): void {
+    const onSettled = next === "ending" ? () => this.#reportEnd() : undefined;
+    const ticket = this.#waiter?.ticket ?? this.ticket;
     this.#stopCalling(next);
-    this.#ticket = NONE;
-    if (ticket === NONE) ending.onSettled?.();
-    else this.services.releases.start({ ticket, request: this.request, ...ending });
+    this.ticket = NONE;
+    if (ticket === NONE) onSettled?.();
+    else this.services.releases.start({ ticket, request: this.request, unreported, matters, isAwaited, onSettled });
     this.#stopWaiting();
-  }
-
-  #end(ending: Pick<Ending, "unreported" | "matters" | "wasHeld">): void {
-    this.#stop("ending", { ...ending, onSettled: () => this.#reportEnd() });
   }
 
   #reportEnd(): void {

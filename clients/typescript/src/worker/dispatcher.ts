@@ -35,7 +35,7 @@ const MAX_SINGLE_CALLS = { ...MAX_CALLS, prompt: 32 };
 const FALLBACK_MS = 60_000;
 /** How long new waiters are collected while a waiting call that was replaced has not returned. */
 const REPLACE_MS = 100;
-/** A member at which calls wait is probed after this much silence. With the default TTL they return a little earlier. */
+/** A member at which calls wait is probed after this much silence. With the default TTL they return earlier. */
 const PROBE_AFTER_MS = 3500;
 
 /** A request that the scheduler wants made. Whoever makes it passes the outcome to `finish`, exactly once. */
@@ -63,6 +63,7 @@ export class Dispatcher {
   readonly #ticketless = new Set<Job>();
   /** The jobs that are due, but have to follow another. */
   readonly #parked = new Set<Job>();
+  readonly #allQueues = [...Object.values(this.#queues), this.#ticketless, this.#parked];
   readonly #flights: Record<Lane, Set<Flight>> = { renewal: new Set(), prompt: new Set(), waiting: new Set() };
   /** The call from which each job expects its answer. */
   readonly #carriers = new Map<Job, Flight>();
@@ -102,7 +103,7 @@ export class Dispatcher {
 
   submit(job: Job, lane: Lane): void {
     const mustWait = job.mayQueue && !this.batches; // `/v1/hold` can't join a queue without waiting there
-    if (job.item().ticket === NONE) this.#ticketless.add(job);
+    if (job.ticket === NONE) this.#ticketless.add(job);
     else this.#queues[mustWait ? "waiting" : lane].add(job);
   }
 
@@ -185,12 +186,17 @@ export class Dispatcher {
 
   #fill(lane: Lane, calls: Call[]): void {
     const limit = (this.batches ? MAX_CALLS : MAX_SINGLE_CALLS)[lane];
-    while (!this.#due(lane).next().done && (limit === Infinity || this.#countCalls(lane) < limit)) {
+    while (this.#hasDue(lane) && (limit === Infinity || this.#countCalls(lane) < limit)) {
       calls.push(this.#launch(lane));
     }
   }
 
-  /** A release gets one call beyond the limit, so that a crowd of waiters does not delay the lock that they wait for. */
+  #hasDue(lane: Lane): boolean {
+    if (lane === "prompt" && this.#ticketless.size > 0) return true;
+    return this.#queues[lane].size > 0 && !this.#due(lane).next().done;
+  }
+
+  /** A release gets one call beyond the limit, so that a crowd of waiters does not delay their own lock. */
   #needsExtraCall(): boolean {
     if (this.#queues.prompt.size === 0 || this.#countCalls("prompt") > MAX_CALLS.prompt) return false;
     for (const { jobs } of this.#flights.prompt) if (jobs.some(({ isUrgent }) => isUrgent)) return false;
@@ -207,7 +213,8 @@ export class Dispatcher {
         this.#parked.add(job);
       } else {
         yield job;
-        if (lane === "prompt" && job.followers) yield* this.#dueFollowers(job, job.followers);
+        const { followers } = job;
+        if (followers && lane === "prompt") yield* this.#dueFollowers(job, followers);
       }
     }
     if (lane === "prompt") yield* this.#ticketless;
@@ -223,8 +230,7 @@ export class Dispatcher {
   }
 
   #dequeue(job: Job): void {
-    const { renewal, prompt, waiting } = this.#queues;
-    for (const queue of [renewal, prompt, waiting, this.#ticketless, this.#parked]) queue.delete(job);
+    for (const queue of this.#allQueues) if (queue.size > 0) queue.delete(job);
   }
 
   /** Calls that hang at a member which the client has left don't count. */
@@ -277,7 +283,7 @@ export class Dispatcher {
     if (nextAt < Infinity) agenda.set(this.#probeTimer, nextAt);
   }
 
-  /** A probe repeats the item of one ticket, which stays in its waiting call. A renewal in flight does as well. */
+  /** A probe repeats the item of one ticket, which stays in its waiting call. A renewal in flight makes it needless. */
   #probe(calls: Call[]): void {
     for (const [member, flight] of this.#suspects) {
       const load = pack(this.#jobsOf(flight), 1);
@@ -290,9 +296,8 @@ export class Dispatcher {
   #land(flight: Flight, reply: Reply): void {
     const wasExpected = this.#remove(flight);
     const response = reply.status === 200 ? parse(flight, reply.json) : undefined;
+    if (!response && !wasExpected) return; // its member was blamed when it was left, and may work again
     if (response) this.#deliver(flight, response);
-    else if (!wasExpected)
-      return; // its member was blamed when it was left, and may work again
     else if (isUnknownShape(reply) && flight.items.some(hasShape)) this.#refuseShapes(flight, parseFailure(reply));
     else this.#fail(flight, reply);
   }

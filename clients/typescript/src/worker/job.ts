@@ -14,6 +14,7 @@ export interface Trip {
 
 /** A ticket with something to send. After `answered` or `failed`, it has to be submitted again. */
 export interface Job {
+  readonly ticket: string;
   /** The longest that its call may take. */
   readonly timeoutMs: number;
   /** It has a shape, or a minimum or a maximum time, which `/v1/hold` would ignore. */
@@ -22,11 +23,11 @@ export interface Job {
   readonly mayQueue?: boolean;
   /** It can do without an early answer, so even its first request may be in a waiting call. */
   readonly isPatient?: boolean;
-  /** It frees a lock that was held, for which others may be waiting. */
+  /** It frees a lock for which other callers of the client wait. */
   readonly isUrgent?: boolean;
   /** Its ticket may be sent only as one of the `followers` of another job. */
   readonly mustFollow?: boolean;
-  /** The jobs that may come after it in its call: in this order, and without a gap. */
+  /** The jobs that may come after it in its call, if there are any: in this order, and without a gap. */
   readonly followers?: Iterable<Job>;
   item(): Item;
   launched?(item: Item): void;

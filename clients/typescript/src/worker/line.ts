@@ -43,6 +43,10 @@ export class Lines<Waiter extends Caller> {
     return this.#byKey.get(key) ?? this.#open(key);
   }
 
+  has(request: Request): boolean {
+    return this.#byKey.has(keyOf(request));
+  }
+
   /** Takes the newer half of the places of a line. If it has only one, and `anywhere` is set, another yields one. */
   makeRoom(line: Line<Waiter>, anywhere: boolean): void {
     const [other] = this.#crowded;
@@ -100,9 +104,11 @@ export class Line<Waiter extends Caller> {
     return this.#unplaced.has(waiter) && waiter !== this.#firstUnplaced;
   }
 
-  *followersOf(waiter: Waiter): Generator<Waiter> {
-    if (waiter !== this.#firstUnplaced) return;
-    for (const other of this.#unplaced) if (other !== waiter) yield other;
+  followersOf(waiter: Waiter): Iterable<Waiter> | undefined {
+    if (this.#unplaced.size < 2 || waiter !== this.#firstUnplaced) return undefined;
+    const followers = this.#unplaced.values();
+    followers.next();
+    return followers;
   }
 
   /** Tells whether an earlier caller still waits that can't hold the lock together with this one. */

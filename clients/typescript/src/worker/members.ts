@@ -28,6 +28,7 @@ export class Members {
   current: Member;
   timeoutMs = MIN_TIMEOUT_MS;
   readonly #durationsMs: number[] = [];
+  #roundTripMs: number | undefined;
 
   constructor(urls: string[], first: number) {
     this.all = urls.map((url, index) => new Member(index, url));
@@ -36,14 +37,15 @@ export class Members {
 
   /** The lower median of the last durations, so that one slow call does not change it. */
   get roundTripMs(): number {
-    const sorted = [...this.#durationsMs].sort((a, b) => a - b);
-    return sorted[(sorted.length - 1) >> 1] ?? 0;
+    this.#roundTripMs ??= [...this.#durationsMs].sort((a, b) => a - b)[(this.#durationsMs.length - 1) >> 1] ?? 0;
+    return this.#roundTripMs;
   }
 
   /** Adapts the timeout to the duration of a successful call. */
   measure(durationMs: number): void {
     this.timeoutMs = Math.min(Math.max(MIN_TIMEOUT_MS, 4 * durationMs), MAX_TIMEOUT_MS);
     if (this.#durationsMs.push(durationMs) > ROUND_TRIP_SAMPLES) this.#durationsMs.shift();
+    this.#roundTripMs = undefined;
   }
 
   /** Calls go to the leader if it is one of the configured members, which saves the relay. */

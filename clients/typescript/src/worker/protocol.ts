@@ -40,8 +40,8 @@ export function hasHints({ waitMs, yields }: Item): boolean {
   return Boolean(waitMs || yields);
 }
 
-export function holdItem(request: Request, ticket: string, token: string): Item {
-  const { name, names, seats, shared, ttlMs, atLeastMs, atMostMs, waitMs, owner, value } = request;
+export function holdItem(request: Request, ticket: string, token: string, waitMs?: number, yields?: true): Item {
+  const { name, names, seats, shared, ttlMs, atLeastMs, atMostMs, owner, value } = request;
   return {
     name: names ? undefined : name,
     names,
@@ -53,12 +53,14 @@ export function holdItem(request: Request, ticket: string, token: string): Item 
     owner,
     atLeastMs: atLeastMs || undefined,
     atMostMs,
-    noWait: waitMs === 0 || undefined,
+    noWait: request.waitMs === 0 || undefined,
     value: value || undefined,
+    waitMs,
+    yields,
   };
 }
 
-/** Returns when to renew. Renewals are moved forward, so that those which are due at about the same time share a call. */
+/** Returns when to renew. Renewals are moved forward, so that those which are due close together share a call. */
 export function onGrid(sentAt: number, { nextMs }: Answer): number {
   const dueAt = sentAt + nextMs;
   return dueAt - (dueAt % 2 ** Math.floor(Math.log2(Math.max(nextMs / 4, 1))));

@@ -17,8 +17,8 @@ export interface Ending {
   unreported?: boolean;
   /** The ticket may be blocking others, so a failure deserves a warning. */
   matters?: boolean;
-  /** Its caller has had the lock. */
-  wasHeld?: boolean;
+  /** Its caller has had the lock, and others of the client wait for it. */
+  isAwaited?: boolean;
   /** Is called once: when the release is confirmed, or when every member has failed. */
   onSettled?: () => void;
 }
@@ -71,6 +71,10 @@ class Release implements Job {
     dispatcher.submit(this, "prompt");
   }
 
+  get ticket(): string {
+    return this.ending.ticket;
+  }
+
   get timeoutMs(): number {
     return patienceMs(this.ending.request.ttlMs) / 4;
   }
@@ -80,11 +84,11 @@ class Release implements Job {
   }
 
   get isUrgent(): boolean {
-    return this.ending.wasHeld ?? false;
+    return this.ending.isAwaited ?? false;
   }
 
   item(): Item {
-    return { action: this.ending.unreported ? "CANCEL" : "RELEASE", ticket: this.ending.ticket };
+    return { action: this.ending.unreported ? "CANCEL" : "RELEASE", ticket: this.ticket };
   }
 
   answered({ state, message }: Answer): void {

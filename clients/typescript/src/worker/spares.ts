@@ -50,6 +50,7 @@ export class Spares {
     const { name, ttlMs, owner } = request;
     this.dispatcher.submit(
       {
+        ticket: NONE,
         timeoutMs: patienceMs(ttlMs) / 2,
         needsBatch: false,
         item: () => ({ name, ticket: NONE, ttlMs, owner }),

@@ -98,7 +98,7 @@ export class Waiter implements Job {
     return this.ticket !== NONE && this.request.waitMs > 0;
   }
 
-  /** A limited wait needs an answer to tell a busy lock from a silent member, and several callers to keep their order. */
+  /** Only an answer tells a limited wait that the lock is busy, and a later caller that it may ask. */
   get isPatient(): boolean {
     if (this.#denial) return false; // only an answer ends it
     const { asking, behind, outage } = this.#line;
@@ -109,7 +109,7 @@ export class Waiter implements Job {
     return this.#line.mustFollow(this);
   }
 
-  get followers(): Iterable<Job> {
+  get followers(): Iterable<Job> | undefined {
     return this.#line.followersOf(this);
   }
 
@@ -138,16 +138,13 @@ export class Waiter implements Job {
   }
 
   item(): Item {
-    const item = holdItem(this.request, this.ticket, this.#token);
-    item.waitMs = this.#serverWaitMs();
-    item.yields = this.#yields || undefined;
-    return item;
+    return holdItem(this.request, this.ticket, this.#token, this.#serverWaitMs(), this.#yields || undefined);
   }
 
   /** The servers end a wait early enough for a grant at the last moment to arrive in time. */
   #serverWaitMs(): number | undefined {
-    const mayJoin = this.mayQueue && this.#token === NONE && (!this.#isQueued || this.request.names);
-    if (!mayJoin || !this.services.dispatcher.takesHints) return undefined;
+    const mayJoin = this.ticket !== NONE && this.#token === NONE && (!this.#isQueued || this.request.names);
+    if (this.claim.limitAt === Infinity || !mayJoin || !this.services.dispatcher.takesHints) return undefined;
     const { members, now } = this.#context;
     const leftMs = this.claim.limitAt - now.steady;
     const waitMs = Math.max(Math.floor(leftMs - Math.min(3 * members.roundTripMs + 10, leftMs / 4)), 1);
@@ -394,7 +391,7 @@ export class Waiter implements Job {
     return { code: "unavailable", detail: (hasBegun ? first : this).#outage.describe() };
   }
 
-  /** Tells whether the lock is known to be taken. Only with `/v1/hold`, which says nothing of a queue, silence counts. */
+  /** Tells whether the lock is known to be taken. Silence counts only with `/v1/hold`, which has no prompt answer. */
   #hasEvidence(first: Waiter): boolean {
     const { dispatcher, held } = this.services;
     if (this.wasBusy || (!dispatcher.batches && dispatcher.isInWaitingCall(first))) return true;
