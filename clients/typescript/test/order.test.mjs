@@ -81,6 +81,21 @@ describe("order", () => {
     }
   });
 
+  test("a place is given back if an earlier caller has got none", () => {
+    const simulation = new Simulation();
+    for (const _ of range(2)) simulation.acquire("a");
+    simulation.decide(simulation.one());
+    simulation.answer(simulation.one(), { state: "DEFERRED" }, waiting("2", 3333));
+    assert.deepEqual(itemsOf(simulation.one()), ["CANCEL 2", "0"]);
+  });
+
+  test("a caller that loses its place makes the later ones give back theirs, and no earlier one", () => {
+    const simulation = new Simulation();
+    const call = queue(simulation, ["a", "a", "a"], seats);
+    simulation.answer(call, waiting("1"), { state: "LOST", ticket: "2" }, waiting("3"));
+    assert.deepEqual(simulation.take().map(itemsOf), [["CANCEL 3", "0", "0"], ["1"]]);
+  });
+
   test("a grant is given back if an earlier caller must have lost its place", () => {
     const simulation = new Simulation();
     queue(simulation, ["a", "a"]);
