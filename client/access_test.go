@@ -180,10 +180,12 @@ func TestEveryDeniedOperationMatchesErrDenied(t *testing.T) {
 				"holder":   errorOf(c.Holder(ctx, "other")),
 				"check":    errorOf(c.Check(ctx, "other", 1)),
 				"history":  errorOf(c.History(ctx, "other")),
-				"sessions": errorOf(c.Sessions(ctx, server.Sessions{})),
 				"revoke":   errorOf(c.Revoke(ctx, "other", client.RevokeOptions{Token: 1})),
 				"backup":   errorOf(c.Backup(ctx, io.Discard)),
 				"watch":    firstWatchError(ctx, c, "other"),
+			}
+			if strings.HasPrefix(says, "unauthenticated") { // every identity may list its own sessions
+				denied["sessions"] = errorOf(c.Sessions(ctx, server.Sessions{}))
 			}
 			if secret == badSecret {
 				denied["status"] = errorOf(c.Status(ctx, c.Endpoints()[0]))

@@ -47,7 +47,8 @@ func (c *Client) List(ctx context.Context, page server.List) (server.Listed, err
 	return query[server.Listed](ctx, c, "list", page.Prefix, page)
 }
 
-// Sessions returns a page of sessions in the order of their IDs.
+// Sessions returns a page of sessions in the order of their IDs. With access rules, an identity that may not see all
+// names gets only its own.
 func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.SessionsListed, error) {
 	return query[server.SessionsListed](ctx, c, "sessions", "", page)
 }
