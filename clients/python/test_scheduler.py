@@ -61,6 +61,17 @@ def test_a_renewal_does_not_wait_behind_other_work(bench):
     assert (names(bench.next_call()), bench.now) == (["held"], 0.333)
 
 
+def test_a_release_does_not_wait_behind_the_ends_of_waits(bench):
+    held = bench.hold("held")
+    waiters = [bench.acquire() for _ in range(3)]
+    bench.serve(taken)
+    for waiter in waiters:
+        bench.release(waiter)
+        bench.calls()
+    bench.release(held)
+    assert items(bench.call()) == [{"ticket": held.id, "action": "RELEASE"}]
+
+
 def test_an_invalid_item_fails_alone(bench):
     bad, good = bench.acquire("bad"), bench.acquire("good")
     bench.answer(bench.call(), "INVALID", "WAITING", message="no good")

@@ -32,7 +32,8 @@ class Lane(enum.IntEnum):
     """Each kind of work has its own calls, so that none can starve another."""
 
     RENEW = enum.auto()
-    END = enum.auto()  # releases, and the spares that come back with them
+    RELEASE = enum.auto()  # of locks that callers have held, for which the next holder waits
+    END = enum.auto()  # of all other tickets
     ASK = enum.auto()
     OPEN = enum.auto()
     WAIT = enum.auto()
@@ -40,11 +41,13 @@ class Lane(enum.IntEnum):
 
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
-BATCH_SLOTS = {Lane.RENEW: 4, Lane.END: 2, Lane.ASK: 2, Lane.OPEN: 2, Lane.WAIT: 256}
+BATCH_SLOTS = {Lane.RENEW: 4, Lane.RELEASE: 2, Lane.END: 2, Lane.ASK: 2, Lane.OPEN: 2, Lane.WAIT: 256}
 # A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking. Each call has
 # a socket, though, and renewals need some too: the sum is below the usual limit of 1,024 open files.
-SINGLE_SLOTS = {Lane.RENEW: 16, Lane.END: 16, Lane.ASK: 384, Lane.OPEN: 16, Lane.WAIT: 384}
+SINGLE_SLOTS = {Lane.RENEW: 16, Lane.RELEASE: 16, Lane.END: 16, Lane.ASK: 384, Lane.OPEN: 16, Lane.WAIT: 384}
 MIN_SLOTS = min(MAX_REPLACED, *BATCH_SLOTS.values())
+ASKING_LANES = Lane.ASK, Lane.WAIT
+URGENT_LANES = Lane.RENEW, Lane.RELEASE, Lane.END
 
 
 class HoldCall(Call):
@@ -58,18 +61,14 @@ class HoldCall(Call):
         now: float,
         timeout: float,
     ) -> None:
-        path, body = encode_batch(tickets, hints, wait=lane is Lane.WAIT) if batch else encode_single(tickets[0])
+        self.is_prompt = batch and lane is not Lane.WAIT  # the server never makes it wait for a lock
+        path, body = encode_batch(tickets, hints, wait=not self.is_prompt) if batch else encode_single(tickets[0])
         super().__init__(member, path, body, now, timeout)
         self.lane = lane
         self.batch = batch
         self.has_hints = bool(hints)
         self.replaced = False
         self.items = [Sent(ticket, ticket.id, ticket.phase) for ticket in tickets]
-
-    @property
-    def is_prompt(self) -> bool:
-        """Whether the server never makes this call wait for a lock."""
-        return self.batch and self.lane is not Lane.WAIT
 
     def tickets(self) -> Iterator[Ticket]:
         """Yields the tickets that still depend on this call. It is lazy, because the end of one may end others."""
@@ -103,8 +102,8 @@ class Outbox:
         """Gives seats, shared locks and sets calls of their own, or a stream of them could spoil every call."""
         self._apart_until = now + FALLBACK
 
-    def add(self, ticket: Ticket) -> None:
-        ticket.lane = _lane(ticket)
+    def add(self, ticket: Ticket, lane: Lane | None = None) -> None:
+        ticket.lane = lane or _lane(ticket)
         self._ready[ticket.lane][ticket] = None
 
     def remove(self, ticket: Ticket) -> None:
@@ -234,18 +233,18 @@ class Outbox:
 
     def _start(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
         call = self._new_call(self._members.current, lane, tickets, now, batch=batch)
-        asks = lane in (Lane.ASK, Lane.WAIT)
+        asks = lane in ASKING_LANES
         for ticket in tickets:
             ticket.call, ticket.asked = call, ticket.asked or asks
         return call
 
     def _new_call(self, member: Member, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
-        keeps = lane in (Lane.RENEW, Lane.END)
-        timeout = min([ticket.request.patience for ticket in tickets]) / (4 if keeps else 2)
+        urgent = lane in URGENT_LANES
+        timeout = min([ticket.request.patience for ticket in tickets]) / (4 if urgent else 2)
         if batch and lane is not Lane.WAIT:
             timeout = min(timeout, self._members.timeout)
         hints = {}
-        if batch and not keeps and self.version >= HINT_VERSION:
+        if batch and not urgent and self.version >= HINT_VERSION:
             hints = {ticket: hint for ticket in tickets if (hint := self._hint(ticket, now))}
         call = HoldCall(member, lane, tickets, hints, batch, now, timeout)
         self._in_flight[lane].append(call)
@@ -274,7 +273,7 @@ def _lane(ticket: Ticket) -> Lane:
     if ticket.phase is Phase.HELD:
         return Lane.RENEW
     if ticket.phase is not Phase.WAITING:
-        return Lane.END
+        return Lane.RELEASE if ticket.accepted else Lane.END
     if ticket.id == NO_ID:
         return Lane.OPEN
     return Lane.WAIT if ticket.queued and not ticket.is_behind else Lane.ASK

@@ -586,7 +586,7 @@ class Scheduler:
         if not ticket.accepted:
             self._delays.set(ticket, now + MAX_GIVE_UP_DELAY)
         if ticket.wants_spare and self._outbox.batches(now) and self._has_use_for_spares():
-            self._outbox.add(self._new_spare(ticket.request))
+            self._outbox.add(self._new_spare(ticket.request), ticket.lane)  # in the same call
 
     def _discard(self, ticket: Ticket, now: float) -> None:
         """Ends the ticket's ID at the servers. Its caller goes on waiting, and no call is planned for it."""

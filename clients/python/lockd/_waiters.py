@@ -110,8 +110,10 @@ class AsyncioWaiter(Waiter):
                 self.wake_together(waiters)
                 raise
 
-        with contextlib.suppress(RuntimeError):
+        try:
             self.dispatch(set_all)
+        except RuntimeError:
+            return  # the loop is closed
 
     def dispatch(self, function: Callable[[], None]) -> None:
         if not (loop := self._loop()):
@@ -172,10 +174,11 @@ def blocking_waiter() -> ThreadWaiter | GeventWaiter:
 
 def task_waiter() -> AsyncioWaiter | TrioWaiter:
     """Looks only at the libraries that the program has imported."""
-    if library := sys.modules.get("asyncio"):
-        with contextlib.suppress(RuntimeError):
-            if library.current_task():
-                return AsyncioWaiter(library.get_running_loop())
+    try:
+        if (library := sys.modules.get("asyncio")) and library.current_task():
+            return AsyncioWaiter(library.get_running_loop())
+    except RuntimeError:
+        pass  # no loop of asyncio is running
     if library := sys.modules.get("trio"):
         with contextlib.suppress(RuntimeError):
             return TrioWaiter(library)
