@@ -178,6 +178,13 @@ def test_a_queued_caller_of_the_same_client_is_evidence(bench):
     assert outcome(bench, bench.acquire(wait=0.5)) is lockd.Busy
 
 
+def test_a_caller_that_has_waited_in_the_process_inherits_the_evidence(bench):
+    bench.enqueue(wait=1)
+    ticket = bench.acquire(wait=1.01)
+    bench.serve(lambda item: QUOTA if "yields" in item else taken(item))
+    assert outcome(bench, ticket) is lockd.Busy
+
+
 def test_a_server_that_is_silent_while_a_ticket_is_queued_still_leads_to_busy(bench):
     ticket = bench.acquire(wait=1)
     bench.respond(bench.call(), 404)

@@ -71,6 +71,54 @@ def test_the_callers_after_one_that_loses_its_place_queue_again(bench):
     assert [item["ticket"] for item in served[-3:]] == [ticket.id for ticket in tickets[1:]]
 
 
+def test_a_later_caller_gives_its_place_back_without_waiting_for_an_answer(bench):
+    bench.acquire()
+    later = bench.acquire()
+    bench.serve(taken)
+    early = later.id
+    bench.answer(bench.flying[0], "LOST")
+    assert cancelled(bench.serve(taken)) == {early}
+
+
+def test_a_grant_that_shows_an_earlier_caller_to_have_lost_its_place_is_given_back(bench):
+    bench.acquire()
+    later = bench.acquire()
+    bench.serve(taken)
+    early = later.id
+    bench.answer(bench.next_call(), "HELD")
+    assert cancelled(bench.serve(taken)) == {early} and not later.accepted
+
+
+def test_a_first_caller_does_not_wait_at_once_while_a_later_one_needs_its_answer(bench):
+    bench.acquire()
+    call = bench.call()
+    bench.acquire()
+    bench.call()
+    bench.answer(call)
+    assert not waits(bench.call())
+
+
+def test_a_place_counts_although_its_call_was_repeated_elsewhere(bench):
+    ticket = bench.acquire(wait=5)
+    bench.answer(bench.call())
+    slow = bench.call()
+    bench.acquire("other")
+    bench.respond(bench.call(), 429)
+    bench.call()
+    bench.answer(slow, "WAITING")
+    assert ticket.queued
+
+
+def test_old_servers_are_asked_without_an_order(bench):
+    bench.acquire()
+    slow = bench.call()
+    bench.acquire()
+    bench.answer(bench.call())
+    assert bench.calls() == []
+    bench.respond(slow, 404)
+    assert [call.path for call in bench.calls()] == ["/v1/hold"] * 2
+
+
 def test_an_outage_fails_the_callers_that_wait_for_an_earlier_one_with_it(bench):
     first, slow = bench.acquire(), bench.call()
     second = bench.acquire()
