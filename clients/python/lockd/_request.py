@@ -49,10 +49,6 @@ class Request(NamedTuple):
         return "seats" if self.seats else "shared" if self.shared else "lock_all" if self.names else ""
 
     @property
-    def is_exclusive(self) -> bool:
-        return not (self.seats or self.shared)
-
-    @property
     def batch_option(self) -> str:
         """The name of an option that `/v1/hold` would ignore, or "" if the request has none."""
         return self.shape_option or ("at_most" if self.at_most else "at_least" if self.at_least else "")
@@ -66,6 +62,10 @@ class Request(NamedTuple):
     def retry_time(self) -> float:
         """For how long the request is retried while all members fail, or defer it."""
         return min(self.ttl, MAX_TRY_TIME) if self.wait == 0 else self.patience
+
+    def excludes(self, other: Request) -> bool:
+        """Returns whether the two can certainly not hold one name together."""
+        return not ((self.seats or self.shared) and (other.seats or other.shared))
 
 
 def make_request(

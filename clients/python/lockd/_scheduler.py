@@ -364,7 +364,7 @@ class Scheduler:
             if not (answer.revocation or ticket.request.names):
                 ticket.identify(NO_ID)
             self._start_over(ticket, call.sent + answer.next, now)
-        elif _overtakes(ticket, answer, now) and self._outbox.batches(now):
+        elif ticket.queue and ticket.queue.overtakes(ticket, answer.state == "HELD", now) and self._outbox.batches(now):
             self._start_over(ticket, now, now)
         elif answer.state == "WAITING":
             self._keep_waiting(ticket, call, answer, now)
@@ -513,7 +513,7 @@ class Scheduler:
     # Changes of the phase.
 
     def _grant(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
-        for rival in _rivals_ahead(ticket):
+        for rival in ticket.queue.rivals_ahead(ticket) if ticket.queue else ():
             if now >= rival.place_ends:  # the servers have ended its wait, and it must not come back after this one
                 self._leave_queue(rival, now)
         self._pass_turn(ticket)
@@ -710,7 +710,7 @@ class Scheduler:
 
     def _is_held_here(self, ticket: Ticket) -> bool:
         holders = filter(None, map(self._holders.get, ticket.request.names or (ticket.request.name,)))
-        return any(holder.phase is Phase.HELD and _exclude_each_other(holder, ticket) for holder in holders)
+        return any(holder.phase is Phase.HELD and holder.request.excludes(ticket.request) for holder in holders)
 
     def _obstacle(self, ticket: Ticket) -> str:
         if ticket.limit:
@@ -729,27 +729,8 @@ def _busy(ticket: Ticket) -> Busy:
     return Busy(f"{ticket.request.title} is busy")
 
 
-def _overtakes(ticket: Ticket, answer: Answer, now: float) -> bool:
-    """Returns whether the answer shows a place or a grant before an earlier waiter whose wait is not over."""
-    if not ticket.queue or ticket.id == NO_ID or ticket is ticket.queue.first():
-        return False
-    if ticket.is_unplaced and ticket is not ticket.queue.next_to_ask():
-        return True
-    return answer.state == "HELD" and any(now < rival.place_ends for rival in _rivals_ahead(ticket))
-
-
-def _rivals_ahead(ticket: Ticket) -> list[Ticket]:
-    if not ticket.queue or ticket is ticket.queue.first():
-        return []
-    return [each for each in ticket.queue.ahead_of(ticket) if _exclude_each_other(each, ticket)]
-
-
 def _limit(ticket: Ticket) -> str:
     return ticket.limit or ("" if ticket.queued else ticket.restarted_for)
-
-
-def _exclude_each_other(one: Ticket, other: Ticket) -> bool:
-    return one.request.is_exclusive or other.request.is_exclusive
 
 
 def _notify(ticket: Ticket) -> None:

@@ -18,7 +18,7 @@ from collections import OrderedDict
 from itertools import dropwhile, takewhile
 
 from ._ranks import Ranks
-from ._ticket import Ticket
+from ._ticket import NO_ID, Ticket
 
 MAX_PLACES = 1000
 MAX_SINGLE_PLACES = 64  # with `/v1/hold`, for which each place takes a socket
@@ -41,9 +41,18 @@ class Queue:
     def next_to_ask(self) -> Ticket | None:
         return next(iter(self.unplaced), None)
 
-    def ahead_of(self, ticket: Ticket) -> list[Ticket]:
-        """Is for a ticket that asks the servers."""
-        return list(takewhile(lambda each: each is not ticket, self.asking))
+    def rivals_ahead(self, ticket: Ticket) -> list[Ticket]:
+        """Returns the earlier waiters that can't hold the lock together with a ticket that asks the servers."""
+        if ticket is self.first():
+            return []
+        ahead = takewhile(lambda each: each is not ticket, self.asking)
+        return [each for each in ahead if each.request.excludes(ticket.request)]
+
+    def overtakes(self, ticket: Ticket, granted: bool, now: float) -> bool:
+        """Returns whether the ticket has got its place, or its grant, before an earlier one whose wait is not over."""
+        if ticket.id != NO_ID and ticket in self.unplaced and ticket is not self.next_to_ask():
+            return True
+        return granted and any(now < rival.place_ends for rival in self.rivals_ahead(ticket))
 
     def held_up_by(self, ticket: Ticket) -> list[Ticket]:
         """Returns the tickets that can't get a place before this one gets or leaves its own."""
