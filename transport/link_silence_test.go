@@ -199,12 +199,15 @@ func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, call())
 
+		dials = a.dials.Load()
 		undo := b.Delay(a.Host, 4*time.Second)
-		require.NoError(t, call(), "the second connection has more time")
+		for began = time.Now(); time.Since(began) < 2*longLived; pingFor(5, a, b) {
+			require.NoError(t, call(), "the second connection has more time, for as long as it needs that")
+		}
 		undo()
 
 		pingFor(int(longLived/time.Second)+5, a, b)
-		a.silentOnly.Store(a.dials.Load())
+		a.silentOnly.Store(dials)
 		began = time.Now()
 		require.Error(t, call())
 		require.Less(t, time.Since(began), 4*time.Second, "a connection that has worked for long has the first limit again")

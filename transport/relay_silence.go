@@ -52,9 +52,9 @@ func (c *relayConnection) watch(connection net.Conn, dialTime time.Duration) net
 }
 
 // checkUntilClosed gives the next connection more time if it closes this one: the probe may have waited behind a large
-// call on a thin link. A connection that has worked for long undoes that.
+// call on a thin link. A long time of prompt answers undoes that.
 func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.Duration, extraChecks int32) {
-	ticker, began := time.NewTicker(interval), time.Now()
+	ticker, promptSince := time.NewTicker(interval), time.Now()
 	defer ticker.Stop()
 	for {
 		select {
@@ -63,7 +63,7 @@ func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.D
 		case <-ticker.C:
 		}
 		switch checks := w.unanswered.Load(); {
-		case checks == 0 && time.Since(began) > longLived:
+		case checks == 0 && time.Since(promptSince) > longLived:
 			c.doublings.Store(0)
 		case checks == 0 || !w.unanswered.CompareAndSwap(checks, checks+1):
 		case checks == probeAfter:
@@ -72,6 +72,8 @@ func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.D
 			c.doublings.Store(min(c.doublings.Load()+1, maxDoublings))
 			_ = w.Close() // its reader returns
 			return
+		case checks >= silentChecks:
+			promptSince = time.Now()
 		}
 	}
 }
