@@ -53,7 +53,7 @@ type BatchAnswered struct {
 	Items []ItemAnswer
 	// LeaderHTTP is where the leader serves HTTP, as host:port. The shell fills it in.
 	LeaderHTTP string
-	// Version is the version in force, which tells a client what its items may have. Zero: the leader is too old to say.
+	// Version is the version in force, which tells a client what its items may have. It is zero before 0.5.0.
 	Version lockfsm.Version
 }
 

@@ -35,10 +35,11 @@ func (s *Server) ticketYields(t *ticket, from Origin) string {
 }
 
 // acquireYields is ticketYields for a new Acquire whose session waits for the name already. It leaves out those without
-// a sequence number, whose callers have no queue of their own.
+// a sequence number, whose callers don't retry. It also leaves out bounded waits, which released clients would retry
+// beyond their bound.
 func (s *Server) acquireYields(command lockfsm.Command, from Origin) string {
 	a, acquires := command.(lockfsm.Acquire)
-	if !acquires || a.Sequence == 0 || a.Wait == lockfsm.NoWait || !s.gate.enforces() || s.machine.Lock(a.Name).Waiters == 0 {
+	if !acquires || a.Sequence == 0 || a.Wait != lockfsm.Forever || !s.gate.enforces() || s.machine.Lock(a.Name).Waiters == 0 {
 		return ""
 	}
 	used, quota := s.usageOf(from.Identity)

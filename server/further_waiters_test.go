@@ -2,6 +2,7 @@ package server
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -54,15 +55,18 @@ func TestReadersThatNeedNotWaitDoNotYield(t *testing.T) {
 func TestTheFurtherWaitersOfASessionGetHalfOfTheQuota(t *testing.T) {
 	c := newCluster(t, 1)
 	c.grantEach("team/a", "team/b")
-	c.setRules(sharing(access.Quota{Waiters: 6}))
+	c.setRules(sharing(access.Quota{Waiters: 7}))
 	worker, other := c.openAs(team), c.openAs(team)
 	waits := func(a lockfsm.Acquire) bool { return c.answers[c.sendAs(team, c.leader(), a)] == nil }
 	for sequence := range lockfsm.Sequence(3) {
 		require.True(t, waits(acquire(worker, 1+sequence, "team/a")))
 	}
-	require.Contains(t, c.askAs(team, acquire(worker, 4, "team/a")).(Refusal).Detail, "half of its quota (waiters: 6)")
+	require.Contains(t, c.askAs(team, acquire(worker, 4, "team/a")).(Refusal).Detail, "half of its quota (waiters: 7)")
 	require.True(t, waits(acquire(worker, 3, "team/a")), "a repetition keeps its place")
 	require.True(t, waits(acquire(worker, 5, "team/b")), "the first for another name")
 	require.True(t, waits(acquire(other, 1, "team/a")), "the first of another session")
 	require.True(t, waits(acquire(worker, 0, "team/a")), "one without a number")
+	bounded := acquire(worker, 6, "team/a")
+	bounded.Wait = time.Minute
+	require.True(t, waits(bounded))
 }

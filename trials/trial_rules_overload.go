@@ -33,6 +33,7 @@ func (r *ruleRun) overload(within bound, roundTrip time.Duration) {
 	figures := fmt.Sprintf("%.1f callers a second are served of %d, and %.1f of %d (%.2f)", light, lightRate, heavy, heavyRate, heavy/light)
 	if call.Deadline != 0 && !r.knows(driver.KnowsContext) {
 		r.measured("%s; no bound applies, because the client can't read the deadline", figures)
+		r.end(errNoVerdict)
 		return
 	}
 	r.measured("%s", figures)

@@ -47,7 +47,7 @@ func (r *ruleRun) moreCallersThanRoom() {
 }
 
 // otherCause matches what an error may not say before it names the quota.
-var otherCause = regexp.MustCompile(`(?i)deadline|time|within|no (member|server)|answer|cancel|busy|[0-9] ?m?s\b`)
+var otherCause = regexp.MustCompile(`(?i)deadline|\btime|within|no (member|server)|answer|cancel|busy|[0-9] ?m?s\b`)
 
 func (r *ruleRun) noSessionLeft() {
 	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)

@@ -121,7 +121,7 @@ func (t *ruleTable) decideAll(ctx context.Context, trials []ruleTrial) ([]RuleRe
 		})
 	}
 	running.Wait()
-	return results, context.Cause(ctx)
+	return slices.DeleteFunc(results, func(r RuleResult) bool { return r.Name == "" }), context.Cause(ctx)
 }
 
 // machineShares lets all rules run at once, since they mostly wait for leases, and four scenarios.
@@ -144,7 +144,10 @@ func (t *ruleTable) decide(ctx context.Context, trial ruleTrial, id string) (Rul
 	var f *ruleError
 	for _, ttl := range ruleTTLs {
 		r := &ruleRun{table: t, trial: trial, ttl: ttl, member: t.member, log: filepath.Join(t.member.folder, id+".log")}
-		if err := r.run(ctx, fmt.Sprint(id, "/", ttl)); !errors.As(err, &f) {
+		switch err := r.run(ctx, fmt.Sprint(id, "/", ttl)); {
+		case err == errNoVerdict:
+			return RuleResult{}, nil
+		case !errors.As(err, &f):
 			return RuleResult{Name: trial.name}, err
 		}
 		if f.certain {
@@ -153,6 +156,9 @@ func (t *ruleTable) decide(ctx context.Context, trial ruleTrial, id string) (Rul
 	}
 	return RuleResult{trial.name, f.problem, f.rule}, nil
 }
+
+// errNoVerdict ends a ruleRun that only measures. It has no result.
+var errNoVerdict = errors.New("no bound applies")
 
 // ruleError ends a ruleRun that has not passed.
 type ruleError struct {

@@ -76,7 +76,9 @@ func (r *ruleRun) freeLockAtSilentMembers() {
 	r.warmUp() // a client that locks again and again may keep a ticket in store
 	r.network.silenceAll()
 	r.start(1, withLimit(r.ttl/4))
-	r.noneIsBusy(r.allOutcomes(2 * r.ttl))
+	for _, o := range r.allOutcomes(2 * r.ttl) {
+		r.must(!o.Granted() && !o.Busy && o.Error != "", "%v, although no server has answered", o)
+	}
 }
 
 func (r *ruleRun) noneIsBusy(outcomes []driver.Outcome) {
