@@ -142,6 +142,41 @@ def test_an_exit_releases_spares_and_what_is_pending_but_nothing_that_is_held(me
     assert output == "" and list(member.events.queue).count("RELEASE") == 3
 
 
+def test_a_child_of_multiprocessing_cleans_up_although_it_skips_atexit(client, name):
+    output = run_program(
+        f"""
+        import multiprocessing
+        def child():
+            threading.Thread(target=client.lock({name!r}, ttl=600).acquire, daemon=True).start()
+            while not client.holder({name!r}).waiters: pass
+        with lockd.Client() as client, client.lock({name!r}):
+            process = multiprocessing.get_context("fork").Process(target=child)
+            process.start()
+            process.join()
+            print(process.exitcode, client.holder({name!r}).waiters)
+    """,
+        PYTHONWARNINGS="ignore",
+    )
+    assert output == "0 0\n"
+
+
+def test_a_thread_that_outlives_the_function_of_such_a_child_keeps_its_place(client, name):
+    output = run_program(f"""
+        import multiprocessing
+        def release_at_the_end(lock):
+            threading.main_thread().join()
+            print(client.holder({name!r}).waiters)
+            lock.release()
+        def child():
+            threading.Thread(target=release_at_the_end, args=[client.lock({name!r}).acquire()]).start()
+            threading.Thread(target=lambda: client.lock({name!r}).acquire().release()).start()
+            while not client.holder({name!r}).waiters: pass
+        client = lockd.Client()
+        multiprocessing.get_context("fork").Process(target=child).start()
+    """)
+    assert output == "1\n"
+
+
 def test_a_failed_release_is_logged_before_the_exit(member):
     member.frame = lambda body: (b"HTTP/1.0 %d X\r\n\r\n%s" % (503 if b"RELEASED" in body else 200, body), True)
     assert "the lock 'a' could not be released" in run_program("lockd.lock('a').acquire().release()")

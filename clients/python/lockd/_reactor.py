@@ -12,6 +12,7 @@ import logging
 import math
 import os
 import sys
+import threading
 import traceback
 from collections.abc import Callable
 
@@ -195,7 +196,23 @@ _reactors: dict[int, Reactor] = {}  # by process ID, because a fork in C code ru
 
 def current_reactor() -> Reactor:
     pid = os.getpid()
-    return _reactors.get(pid) or _reactors.setdefault(pid, Reactor())
+    return _reactors.get(pid) or _new_reactor(pid)
+
+
+def _new_reactor(pid: int) -> Reactor:
+    reactor = _reactors.setdefault(pid, Reactor())
+    # A child that multiprocessing has forked runs no handler of atexit, but it runs these finalizers.
+    if util := sys.modules.get("multiprocessing.util"):
+        library = sys.modules["multiprocessing"]
+        if library.parent_process() and library.get_start_method(allow_none=True) != "spawn":
+            util.Finalize(None, _drain_if_last, exitpriority=-1)
+    return reactor
+
+
+def _drain_if_last() -> None:
+    """Finalizers run before the process waits for its other threads, which must keep their places."""
+    if all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate()):
+        current_reactor().drain()
 
 
 def _after_fork() -> None:
