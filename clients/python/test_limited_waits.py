@@ -137,6 +137,22 @@ def test_a_caller_that_has_yielded_to_a_queued_one_is_busy(bench):
     assert outcome(bench, ticket) is lockd.Busy
 
 
+@pytest.mark.parametrize("sent_already", [True, False])
+def test_callers_that_have_yielded_to_one_without_a_limit_are_busy(bench, sent_already):
+    bench.acquire()
+    opening = bench.call()
+    if sent_already:  # into a waiting call, which does not say that it is queued
+        bench.answer(opening)
+        assert waits(bench.call())
+    ticket = bench.acquire(wait=1)
+    bench.answer(bench.call(), "DEFERRED", code="QUOTA")
+    if not sent_already:
+        bench.answer(opening)
+    later = bench.acquire(wait=1)
+    bench.serve(taken)
+    assert (outcome(bench, ticket), outcome(bench, later)) == (lockd.Busy, lockd.Busy)
+
+
 def test_the_callers_of_a_name_whose_oldest_is_refused_report_the_quota(bench):
     bench.hold()
     bench.acquire()

@@ -89,6 +89,14 @@ def test_a_grant_that_shows_an_earlier_caller_to_have_lost_its_place_is_given_ba
     assert cancelled(bench.serve(taken)) == {early} and not later.accepted
 
 
+def test_a_later_caller_does_not_take_and_return_the_lock_in_a_loop_while_an_earlier_one_pauses(bench):
+    bench.acquire()
+    bench.acquire(shared=True)
+    bench.serve(taken)
+    bench.answer(bench.flying[0], "DEFERRED", "HELD", nextMs=1000)
+    assert [item.get("action") for item in items(bench.call())] == ["CANCEL"]
+
+
 def test_a_first_caller_does_not_wait_at_once_while_a_later_one_needs_its_answer(bench):
     bench.acquire()
     call = bench.call()
@@ -117,6 +125,19 @@ def test_old_servers_are_asked_without_an_order(bench):
     assert bench.calls() == []
     bench.respond(slow, 404)
     assert [call.path for call in bench.calls()] == ["/v1/hold"] * 2
+
+
+def test_a_grant_of_an_old_server_counts_when_the_fallback_has_just_ended(bench):
+    bench.acquire(ttl=600)
+    later = bench.acquire(ttl=600)
+    bench.respond(bench.call(), 404)
+    for ticket, call in enumerate(bench.calls(), 1):
+        bench.respond(call, 200, {"state": "WAITING", "ticket": str(ticket)})
+    bench.now = _outbox.FALLBACK - 1
+    _, call = bench.calls()
+    bench.now = _outbox.FALLBACK
+    bench.respond(call, 200, {"state": "HELD", "ticket": "2", "token": "9", "leaseMs": 600_000})
+    assert later.accepted
 
 
 def test_an_outage_fails_the_callers_that_wait_for_an_earlier_one_with_it(bench):

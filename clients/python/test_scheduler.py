@@ -318,6 +318,26 @@ def test_all_repeatable_calls_leave_a_member_that_has_failed(bench):
     assert moved == [("m1", "held"), ("m1", "RELEASE")]
 
 
+def test_failures_of_the_only_address_do_not_repeat_each_others_calls():
+    bench = Bench("m0")
+    held = bench.hold("held")
+    bench.acquire(wait=5)
+    bench.answer(bench.call())
+    bench.call()
+    released = bench.release(held)
+    bench.call()
+    bench.acquire("b")
+    bench.respond(bench.call(), 503)
+    assert bench.calls() == [] and not released
+
+
+def test_a_waiting_call_at_the_only_address_is_repeated_after_a_failure():
+    bench = Bench("m0")
+    ticket, _ = bench.enqueue(ttl=60)
+    bench.time_out(bench.next_call())
+    assert [item["ticket"] for item in items(bench.call())] == [ticket.id]
+
+
 def test_a_renewal_that_was_repeated_elsewhere_still_counts(bench):
     ticket = bench.hold()
     renewal = bench.next_call()

@@ -113,6 +113,12 @@ class Outbox:
             self._ready[ticket.lane].pop(ticket, None)
             self._parked.pop(ticket, None)
 
+    def ask_again(self, unplaced: Ticket) -> None:
+        """Repeats a ticket that has waited at once, because no answer to that call says that it has a place."""
+        if isinstance(unplaced.call, HoldCall) and unplaced.call.lane is Lane.WAIT:
+            unplaced.call = None
+            self.add(unplaced)
+
     def unpark(self, queue: Queue) -> None:
         """Lets the next waiter of a name ask, after an earlier one has got its place or has left."""
         if self._parked and (first := queue.next_to_ask()) and first in self._parked:
@@ -124,9 +130,13 @@ class Outbox:
             self.wake_at = -math.inf
 
     def evacuate(self, member: Member, now: float) -> Iterator[Ticket]:
-        """Takes the tickets from the calls at a member that has failed. A request for a ticket is not repeatable."""
+        """Takes the tickets from the calls at a member that has failed. A request for a ticket is not repeatable.
+
+        With no other member to go to, prompt calls stay: each failure would repeat the others, without any pause.
+        """
+        can_move = member is not self._members.current
         for call in [call for calls in self._in_flight.values() for call in calls]:
-            if call.member is member and call.batch:
+            if call.member is member and call.batch and (can_move or call.lane is Lane.WAIT):
                 if call.lane is Lane.WAIT:
                     self._replace(call, now)
                 for ticket in call.tickets():
@@ -194,9 +204,7 @@ class Outbox:
                 yield ticket
                 continue
             for each in ticket.queue.unplaced:
-                if isinstance(each.call, HoldCall) and each.call.lane is Lane.WAIT:
-                    each.call = None  # it has waited at once, so no answer says that it has a place
-                    self.add(each)
+                self.ask_again(each)
                 if each not in ready and each not in self._parked:
                     break
                 yield each
@@ -206,11 +214,11 @@ class Outbox:
     def _can_wait_at_once(self, ticket: Ticket) -> bool:
         """A limited wait needs an answer, to tell Busy from Unavailable, and so does a later waiter, to keep the order.
 
-        A failure calls for the shorter timeout.
+        So do waiters that get no place of their own. A failure calls for the shorter timeout.
         """
         if ticket.request.wait is not None or ticket.stalled_at != math.inf or ticket.is_behind or ticket.denial:
             return False
-        return not ticket.queue or len(ticket.queue.unplaced) <= 1
+        return not ticket.queue or len(ticket.queue.unplaced) <= 1 < ticket.queue.places
 
     def _nobody_waits(self) -> bool:
         return not (self._in_flight[Lane.WAIT] or self._ready[Lane.WAIT])

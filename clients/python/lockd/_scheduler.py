@@ -12,7 +12,8 @@ import math
 import random
 from collections.abc import Callable, Sequence
 
-from ._errors import Busy, Denied, Error, Unavailable
+from ._errors import Denied, Error, Unavailable
+from ._explanations import busy, obstacle, why_not
 from ._members import DENIAL_PATIENCE, DENIAL_PAUSE, RETRY_PAUSE, Member, Members
 from ._outbox import HoldCall, Lane, Outbox, has_shape
 from ._protocol import HINT_VERSION, ROOM_CODES, Answer, Call, Failure, Response, Sent, decode_batch, decode_single
@@ -165,7 +166,7 @@ class Scheduler:
         if ticket.phase is Phase.WAITING:
             self._fail(ticket, self._why_not(ticket, now), now)
         elif ticket.phase is Phase.HELD and (ticket.lost or now >= ticket.deadline):
-            self._lose(ticket, f"its lease ran out ({self._obstacle(ticket)})", now)
+            self._lose(ticket, f"its lease ran out ({obstacle(ticket, self.members)})", now)
         elif ticket.phase is Phase.HELD:
             self._end_offer(ticket, now)
         elif ticket.phase is Phase.SPARE:
@@ -348,7 +349,7 @@ class Scheduler:
         return answer.state != "WAITING" or (call.lane is Lane.ASK and ticket.is_unplaced)
 
     def _answer_waiter(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
-        tried_spare, ticket.tries_spare = ticket.tries_spare, False
+        queue, tried_spare, ticket.tries_spare = ticket.queue, ticket.tries_spare, False
         if answer.denied and tried_spare:  # the spare may belong to an earlier identity
             self._start_over(ticket, now, now)
         elif answer.denied:
@@ -364,8 +365,8 @@ class Scheduler:
             if not (answer.revocation or ticket.request.names):
                 ticket.identify(NO_ID)
             self._start_over(ticket, call.sent + answer.next, now)
-        elif ticket.queue and ticket.queue.overtakes(ticket, answer.state == "HELD", now) and self._outbox.batches(now):
-            self._start_over(ticket, now, now)
+        elif queue and queue.overtakes(ticket, answer.state == "HELD", now) and self._is_ordered(call, now):
+            self._start_over(ticket, call.sent + RETRY_PAUSE, now)  # the earlier waiter may be in a pause itself
         elif answer.state == "WAITING":
             self._keep_waiting(ticket, call, answer, now)
         else:
@@ -381,7 +382,7 @@ class Scheduler:
         if ticket.request.wait:  # the servers have ended the wait early, and only the caller's limit may end it
             self._leave_queue(ticket, now)
         else:
-            self._fail(ticket, _busy(ticket), now)
+            self._fail(ticket, busy(ticket), now)
             _notify(ticket)  # the ticket is in nobody's way, so its caller need not wait for its end
 
     def _answer_holder(self, ticket: Ticket, call: HoldCall, answer: Answer, now: float) -> None:
@@ -401,7 +402,7 @@ class Scheduler:
         if ticket.request.wait == 0:
             self._expiries.set(ticket, now + MAX_TRY_SILENCE)
         elif ticket.id != NO_ID and ticket.queue and ticket.is_unplaced:
-            self._place(ticket, ticket.queue, now)
+            self._place(ticket, ticket.queue, call, now)
         ticket.identify(answer.id)
         due = call.sent + answer.next
         if ticket.is_behind:
@@ -441,6 +442,8 @@ class Scheduler:
     def _displace(self, tickets: list[Ticket], now: float) -> None:
         for ticket in tickets:
             self._discard(ticket, now)
+            if ticket.queue and (earlier := ticket.queue.next_to_ask()):
+                self._outbox.ask_again(earlier)  # only its answer can show the displaced that the lock is busy
 
     def _restart_set(self, ticket: Ticket, now: float) -> None:
         """Sets that kept their first names at a limit would wait for each other for ever."""
@@ -468,10 +471,14 @@ class Scheduler:
             self._forget(spare)
         self._outbox.add(ticket)
 
-    def _place(self, ticket: Ticket, queue: Queue, now: float) -> None:
+    def _is_ordered(self, call: HoldCall, now: float) -> bool:
+        """Places have no order during a fallback, and calls of `/v1/hold` outlast its end."""
+        return call.batch and self._outbox.batches(now)
+
+    def _place(self, ticket: Ticket, queue: Queue, call: HoldCall, now: float) -> None:
         del queue.unplaced[ticket]
         self._outbox.unpark(queue)
-        if self._outbox.batches(now):  # otherwise the places have no order
+        if self._is_ordered(call, now):
             queue.ranks.add(ticket)
         if ticket.place_ends < math.inf:
             self._delays.set(ticket, ticket.place_ends)
@@ -694,43 +701,16 @@ class Scheduler:
     # Explanations.
 
     def _why_not(self, ticket: Ticket, now: float) -> Error:
-        first = ticket.queue.first() if ticket.queue else ticket  # later waiters may have had no call of their own
-        title = ticket.request.title
-        for each in ticket, first:
-            if each.denial and now <= each.denied_at + DENIAL_PATIENCE + DENIAL_PAUSE:
-                return Denied(*each.denial.args)
-        if limit := _limit(first) or ("" if first.contended else _limit(ticket)):
-            return Unavailable(f"lockd refuses {title} for now: {limit}")
-        is_taken = ticket.contended or first.contended or self._is_held_here(ticket)
-        if is_taken and ticket.request.wait != 0 and not self.members.all_failed(first.since):
-            return _busy(ticket)
-        if ticket.withdrawn:
-            return Unavailable(f"the wait for {title} has ended while its caller's thread or event loop stood still")
-        return Unavailable(f"no lockd server answers: {self.members.problems(first.since)}")
+        return why_not(ticket, self.members, now, is_held_here=self._is_held_here(ticket))
 
     def _is_held_here(self, ticket: Ticket) -> bool:
         holders = filter(None, map(self._holders.get, ticket.request.names or (ticket.request.name,)))
         return any(holder.phase is Phase.HELD and holder.request.excludes(ticket.request) for holder in holders)
 
-    def _obstacle(self, ticket: Ticket) -> str:
-        if ticket.limit:
-            return ticket.limit
-        if ticket.call or self.members.failures > ticket.since:
-            return self.members.problems(ticket.since)
-        return "this process was paused, or its GIL was held, for too long"
-
     def _warn_of_release(self, ticket: Ticket, outlook: str) -> None:
         if ticket.accepted:
-            message = f"{ticket.request.title} could not be released ({self._obstacle(ticket)}); {outlook}"
+            message = f"{ticket.request.title} could not be released ({obstacle(ticket, self.members)}); {outlook}"
             self._log(logging.WARNING, message)
-
-
-def _busy(ticket: Ticket) -> Busy:
-    return Busy(f"{ticket.request.title} is busy")
-
-
-def _limit(ticket: Ticket) -> str:
-    return ticket.limit or ("" if ticket.queued else ticket.restarted_for)
 
 
 def _notify(ticket: Ticket) -> None:
