@@ -62,6 +62,9 @@ func (q *acquisition) awaitTurn(ctx context.Context) error {
 			q.leaveSession()
 		}
 		if err := caller.sleep(ctx, q.client.closing, sessionEnded); err != nil {
+			if limit := q.client.whyNoSession(); limit != nil && sessionEnded != nil && ctx.Err() != nil {
+				return outOfTimeAt(ctx, limit.about("lock", q.mutex.name)) // an earlier caller has another TTL
+			}
 			return err
 		}
 	}
@@ -135,7 +138,7 @@ func busy(name string) *RefusedError {
 func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
 	const operation = "lock"
 	if ctx.Err() != nil {
-		return about(operation, m.name, context.Cause(ctx))
+		return about(operation, m.name, contextError(ctx))
 	}
 	if denial := m.session.disownedBy.Load(); denial != nil && m.session.Err() == nil {
 		return denial.about(operation, m.name)

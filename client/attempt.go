@@ -146,7 +146,7 @@ func (a *attempt) unclaimed() bool {
 func (a *attempt) granted(ctx context.Context) (session.Event, error) {
 	event, err := a.next(ctx, a.session.client.closing, a.session.disowned)
 	if _, granted := event.(session.Granted); granted && ctx.Err() != nil { // a select takes either if both are ready
-		return nil, context.Cause(ctx)
+		return nil, contextError(ctx)
 	}
 	return event, err
 }
@@ -176,7 +176,7 @@ func (a *attempt) next(ctx context.Context, closing, disowned <-chan struct{}) (
 	case event := <-a.events:
 		return event, nil
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return nil, contextError(ctx)
 	case <-closing:
 		return nil, ErrClosed
 	case <-disowned:

@@ -64,9 +64,10 @@
 // A *[RefusedError] means that the request was not executed, and gives the reason. It matches [ErrBusy] after a TryLock
 // and [ErrTimedOut] after a bounded wait. [ErrLost] means that the session or the lock was lost. [ErrUnknownOutcome]
 // means that a request was sent but its result will never be known; anything that it was granted ends with the session.
-// If the context is done, the call returns the context's error. Until then, unreachable servers and leader changes
-// cause no error: the client follows the leader and retries each request with its original sequence number, so that no
-// request is executed twice.
+//
+// If the context is done, the error matches the context's error and its cause, except that a cause never makes it match
+// [ErrLostAfterWork]. Until then, unreachable servers and leader changes cause no error: the client follows the leader
+// and retries each request with its original sequence number, so that no request is executed twice.
 //
 // # How it works
 //

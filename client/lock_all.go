@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -119,6 +120,9 @@ func (l *Locks) fill(ctx context.Context, set *LockSet, names []string, wait tim
 		mutex.laterRoundTrips = roundTrips
 		roundTrips--
 		part, err := l.takePart(ctx, set, mutex, wait)
+		if lost := context.Cause(set.ctx); errors.Is(err, context.Canceled) && errors.Is(err, lost) {
+			return about("lock", names[i], lost) // the caller has canceled nothing
+		}
 		if err != nil {
 			return err
 		}

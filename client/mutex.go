@@ -83,8 +83,8 @@ func (m *Mutex) LockWithin(ctx context.Context, wait time.Duration) error {
 
 func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
 	const operation = "lock"
-	if err := ctx.Err(); err != nil {
-		return about(operation, m.name, context.Cause(ctx))
+	if ctx.Err() != nil {
+		return about(operation, m.name, contextError(ctx))
 	}
 	if err := m.refuse(wait); err != nil {
 		return err

@@ -181,3 +181,36 @@ func TestACallerThatHasNoAnswerMakesNoLockBusy(t *testing.T) {
 		}).calls.Wait()
 	})
 }
+
+func TestACallerBehindOneWithoutASessionNamesTheQuota(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("sessions: 1")
+		c, _ := g.connect(oldSecret)
+		require.NoError(t, c.Do(t.Context(), "app/a", noWork))
+		go c.Locks(client.TTL(time.Hour)).Do(t.Context(), "app/a", noWork)
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorContains(t, c.Do(ctx, "app/a", noWork), `lock "app/a": secret:app has reached its quota (sessions: 1`)
+		require.NoError(t, c.Do(t.Context(), "app/a", noWork), "the earlier caller gives up after the server timeout")
+	})
+}
+
+// The servers' answers to readers that are granted together must not look as if they had overtaken each other.
+func TestCallersThatAreGrantedTogetherKeepTheirGrants(t *testing.T) {
+	t.Parallel()
+	for _, shape := range []client.MutexOption{client.Shared(), client.Seats(20)} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := startAt(t, farRoundTrip)
+			c, unblock := cluster.Client(), block(t, cluster.Client())
+			b := startBurst(t, 20, func(i int, work func(context.Context) error) error {
+				return c.Locks(client.TTL(time.Duration(1+i%2)*time.Hour)).Do(t.Context(), "app/a", work, shape)
+			})
+			<-time.After(time.Second)
+			unblock()
+			began := time.Now()
+			b.calls.Wait()
+			require.Less(t, time.Since(began), 2*farRoundTrip)
+		})
+	}
+}

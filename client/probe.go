@@ -16,6 +16,9 @@ const (
 	probeAfter = 3500 * time.Millisecond
 	// A probe's timeout follows the time that the server takes to answer, within these bounds.
 	minProbeTimeout, maxProbeTimeout = time.Second, 16 * time.Second
+	// probeTicks is in how many parts that timeout is counted. A pause of this process then uses up only one, and the
+	// answer that has arrived meanwhile is read before the next.
+	probeTicks = 4
 )
 
 // probe is answered by every release, on both kinds of channel, and without the log. Unlike a ping of the connection,
@@ -24,9 +27,11 @@ var probe = wire.Call{ID: math.MaxUint64, Request: server.Inspect{}}
 
 // prober is the state of a stream's probes. The link's mutex guards it.
 type prober struct {
-	timer   *time.Timer // nil: the stream is not open
-	heardAt time.Time   // when the server last sent something
-	sentAt  time.Time   // of the probe, if the server has sent nothing since
+	timer   *time.Timer   // nil: the stream is not open
+	heardAt time.Time     // when the server last sent something
+	sentAt  time.Time     // of the probe, if the server has sent nothing since
+	tick    time.Duration // a part of its timeout
+	ticks   int           // that have passed
 }
 
 func (s *stream) startProbing() (stop func()) {
@@ -71,8 +76,14 @@ func (s *stream) probeIfQuiet() (failed bool) {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
 	p := &s.prober
-	if p.timer == nil || !p.sentAt.IsZero() {
-		return p.timer != nil
+	if p.timer == nil {
+		return false
+	}
+	if !p.sentAt.IsZero() {
+		if p.ticks++; p.ticks < probeTicks {
+			p.timer.Reset(p.tick)
+		}
+		return p.ticks == probeTicks
 	}
 	patience, timeout := probeAfter, s.link.probeTimeout.Limit()
 	if s.waits == 0 {
@@ -83,7 +94,8 @@ func (s *stream) probeIfQuiet() (failed bool) {
 		return false
 	}
 	p.sentAt, s.urgent = time.Now(), append(s.urgent, probe)
-	p.timer.Reset(timeout)
+	p.tick, p.ticks = timeout/probeTicks, 0
+	p.timer.Reset(p.tick)
 	wakeUp(s.wake)
 	return false
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,7 +142,11 @@ func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected,
 		}
 	}
 	if answer == nil {
-		return server.Inspected{}, fmt.Errorf("status of %w", &EndpointError{Endpoint: endpoint, Err: c.explainSilence(l.address, err)})
+		err = fmt.Errorf("status of %w", &EndpointError{Endpoint: endpoint, Err: c.explainSilence(l.address, err)})
+		if hasEnded(ctx) {
+			err = alsoMatching{err, cmp.Or(contextError(ctx), context.DeadlineExceeded)}
+		}
+		return server.Inspected{}, err
 	}
 	return as[server.Inspected]("status", answer, nil)
 }

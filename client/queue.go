@@ -84,7 +84,7 @@ func (c *localCaller) sleep(ctx context.Context, closing, interrupt <-chan struc
 	case <-c.wake:
 	case <-interrupt:
 	case <-ctx.Done():
-		return about("lock", c.name, context.Cause(ctx))
+		return about("lock", c.name, contextError(ctx))
 	case <-closing:
 		return about("lock", c.name, ErrClosed)
 	}
@@ -115,7 +115,7 @@ func (c *localCaller) stepBack(limit *RefusedError, again time.Duration) (waits 
 
 // explain adds to the error of a caller whose time is up that a limit keeps the first caller out, if so.
 func (c *localCaller) explain(ctx context.Context, err error) error {
-	if _, explained := errors.AsType[*OutOfTimeError](err); explained || !errors.Is(err, context.Cause(ctx)) {
+	if _, explained := errors.AsType[*OutOfTimeError](err); explained || !errors.Is(err, ctx.Err()) {
 		return err
 	}
 	var limit *RefusedError

@@ -19,14 +19,22 @@ func (c *Client) noteRefusedOpen(refusal *RefusedError) {
 	c.refusedOpen.Store(&refusedOpen{refusal, time.Now()})
 }
 
+// whyNoSession returns the refusal that keeps sessions from being opened at present, or nil.
+func (c *Client) whyNoSession() *RefusedError {
+	if last := c.refusedOpen.Load(); last != nil && time.Since(last.at) < refusedOpenAge {
+		return last.refusal
+	}
+	return nil
+}
+
 // notOpenedError is the error of a caller whose time for opening a session is up.
 func (c *Client) notOpenedError(ctx context.Context) error {
-	switch last := c.refusedOpen.Load(); {
-	case last == nil || time.Since(last.at) >= refusedOpenAge:
-	case last.refusal.denial != 0:
-		return last.refusal.about(opening, "")
+	switch refusal := c.whyNoSession(); {
+	case refusal == nil:
+		return c.outOfTimeError(ctx, opening)
+	case refusal.denial != 0:
+		return refusal.about(opening, "")
 	default:
-		return &OutOfTimeError{Operation: opening, Cause: context.Cause(ctx), Trouble: last.refusal}
+		return &OutOfTimeError{Operation: opening, Cause: contextError(ctx), Trouble: refusal}
 	}
-	return c.outOfTimeError(ctx, opening)
 }

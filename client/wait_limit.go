@@ -38,15 +38,19 @@ func (m *Mutex) margin() time.Duration {
 	return time.Duration(marginRoundTrips+m.laterRoundTrips)*m.session.client.roundTrips.typical() + marginSlack
 }
 
-// awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. If far more than the margin
-// is left, their clock has run ahead during a long wait, and it returns errAskAgain.
+// awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. It returns errAskAgain if the
+// clocks disagree: far more than the margin is left, or ctx outlives its deadline, as one of a fake clock does.
 func (m *Mutex) awaitDeadline(ctx context.Context) error {
-	if deadline, _ := ctx.Deadline(); time.Until(deadline) > 2*m.margin() {
+	deadline, _ := ctx.Deadline()
+	left := time.Until(deadline)
+	if left > 2*m.margin() {
 		return errAskAgain
 	}
 	select {
+	case <-time.After(left + marginSlack):
+		return errAskAgain
 	case <-ctx.Done():
-		return about("lock", m.name, context.Cause(ctx))
+		return about("lock", m.name, contextError(ctx))
 	case <-m.session.client.closing:
 		return about("lock", m.name, ErrClosed)
 	}

@@ -55,3 +55,23 @@ func TestACanceledCallerNeverGetsTheLock(t *testing.T) {
 		}
 	})
 }
+
+// stoppedClockContext has a deadline on a clock that stands still, as the contexts of fake clocks have.
+type stoppedClockContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c stoppedClockContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func TestAWaitGoesOnIfItsContextOutlivesItsDeadline(t *testing.T) {
+	flowing(t, func(t *testing.T, n *heldBack) {
+		holder := mustLock(t, n.client(), "a")
+		granted := asking(stoppedClockContext{t.Context(), time.Now().Add(time.Second)}, n.client(), "a")
+		n.advance(time.Second)
+		n.advance(time.Second)
+		require.NoError(t, holder.Unlock(t.Context()))
+		synctest.Wait()
+		require.Len(t, granted, 1)
+	})
+}

@@ -31,25 +31,25 @@ func during(ctx context.Context, l holding, work func(context.Context) error) (e
 	}()
 	err = work(&leaseContext{working, l, cancel})
 	if errors.Is(err, ErrLostAfterWork) {
-		return innerLoss{err}
+		return foreignLoss{err}
 	}
 	return err
 }
 
-// innerLoss is the error of work that has passed on the ErrLostAfterWork of a nested Do. It matches all that the error
-// does except that, because the outer work has failed, and may have left out later steps.
-type innerLoss struct{ error }
+// foreignLoss passes on the ErrLostAfterWork of another Do, such as a nested one. It matches all that the error does
+// except that, because this call's work has failed or has never run.
+type foreignLoss struct{ error }
 
-func (e innerLoss) Is(target error) bool {
+func (e foreignLoss) Is(target error) bool {
 	return target != ErrLostAfterWork && errors.Is(e.error, target)
 }
-func (e innerLoss) As(target any) bool { return errors.As(e.error, target) }
+func (e foreignLoss) As(target any) bool { return errors.As(e.error, target) }
 
 // unlockAfterWork unlocks, and returns an error if the lock was lost before. What happens to it afterwards does not
 // matter to the work: the lock is given back in the background, or ends with its session.
 func unlockAfterWork(ctx context.Context, l holding) error {
 	held := l.Held()
-	err := l.Unlock(ctx)
+	err := l.Unlock(withoutCause{ctx}) // the cause may be the loss of another lock
 	switch {
 	case !held:
 		return err
