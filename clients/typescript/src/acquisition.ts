@@ -2,7 +2,7 @@ import assert from "node:assert";
 import { AsyncResource } from "node:async_hooks";
 import { runIsolated } from "./callbacks.js";
 import type { Channel, Operation } from "./channel.js";
-import { Now } from "./clock.js";
+import { Now, steady } from "./clock.js";
 import { errorOf, LockError, messageOf, Revoked, subjectOf } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { News, Request } from "./messages.js";
@@ -35,6 +35,7 @@ export class Acquisition<Proof> implements Operation {
   readonly #lease = new Lease();
   readonly #id: number;
   readonly #name: string;
+  readonly #callerSignal: AbortSignal | undefined;
   readonly #stopWatchingSignal: (() => void) | undefined;
   readonly #onLost: LockOptions["onLost"];
   #state: State = "waiting";
@@ -52,7 +53,8 @@ export class Acquisition<Proof> implements Operation {
     this.#name = subjectOf(request);
     this.#onLost = onLost && AsyncResource.bind(onLost); // it runs in the context of its caller, not of the worker
     this.#id = channel.begin(this);
-    channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory });
+    channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory, calledAt: steady() });
+    this.#callerSignal = signal;
     if (signal) this.#stopWatchingSignal = onAbort(signal, () => this.#abandon(signal.reason));
   }
 
@@ -64,7 +66,9 @@ export class Acquisition<Proof> implements Operation {
 
   receive(news: News): void {
     if (news.type === "granted") {
-      if (this.#take(news.offer)) this.#accept(this.prove(news));
+      // In some runtimes, another listener of the signal can hide its event.
+      if (this.#callerSignal?.aborted) this.#abandon(this.#callerSignal.reason);
+      else if (this.#take(news.offer)) this.#accept(this.prove(news));
     } else if (news.type === "renewed") {
       void this.#grant?.promise.then(
         ({ release }) => this.#warnIfDropped(release),

@@ -54,7 +54,8 @@ export type Command = OperationCommand | { type: "withdraw" } | { type: "resume"
 
 /** `id` names an operation: a lock, a query, or the closing of the client. */
 export type OperationCommand =
-  | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer }
+  /** The limit of the wait counts from `calledAt`, which is on the steady clock. */
+  | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer; calledAt: number }
   /** The caller's work has returned. */
   | { type: "release"; id: number }
   /** The client is closed, and the caller's work may still be running. */

@@ -37,12 +37,18 @@ export function checkKeys(options: object, { known, corrections }: Keys, warn: (
   checkObject("the options", options);
   const values = options as Record<string, unknown>;
   for (const key of Object.keys(values)) {
-    if (known.includes(key) || values[key] == null) continue;
-    if (Object.hasOwn(corrections, key) && values[corrections[key]] == null) {
+    if (known.includes(key) || !hasValue(options, key)) continue;
+    if (Object.hasOwn(corrections, key) && values[corrections[key]] == null && values[key] != null) {
       throw new TypeError(`lockd: there is no option ${key}: use ${corrections[key]}`);
     }
     warnOnce(key.slice(0, MAX_KEY_LENGTH), warn);
   }
+}
+
+/** A getter is not called, because one that is not meant for lockd may throw or have effects. */
+function hasValue(options: object, key: string): boolean {
+  const { get, value } = Object.getOwnPropertyDescriptor(options, key) ?? {};
+  return get !== undefined || value != null;
 }
 
 function warnOnce(key: string, warn: (message: string) => void): void {

@@ -1,5 +1,7 @@
 // All waits that share a signal share one listener, because Node warns of a leak if a signal has more than ten.
 
+import { EventEmitter } from "node:events";
+
 interface Watcher {
   callbacks: Set<() => void>;
   listener: () => void;
@@ -24,7 +26,9 @@ function watch(signal: AbortSignal): Watcher {
   const listener = () => {
     for (const callback of callbacks) callback();
   };
-  signal.addEventListener("abort", listener);
+  // An ordinary listener is skipped if an earlier one calls stopImmediatePropagation.
+  if (EventEmitter.addAbortListener) EventEmitter.addAbortListener(signal, listener);
+  else signal.addEventListener("abort", listener);
   watchers.set(signal, { callbacks, listener });
   return { callbacks, listener };
 }

@@ -1,7 +1,7 @@
 // The caller's side of the worker thread. It uses no timers, so fake timers in users' tests can't stall it.
 
 import { Worker } from "node:worker_threads";
-import { steady, usesUptime } from "./clock.js";
+import { isNode, steady, usesUptime } from "./clock.js";
 import { messageOf } from "./errors.js";
 import type { CredentialFile, FromWorker, Order, Remembered, Report, Settings, ToWorker } from "./messages.js";
 import { workerSource } from "./worker-source.js";
@@ -27,8 +27,8 @@ export class Thread {
 
   readonly #worker = startWorker();
   readonly #tenants = new Map<number, Tenant>();
-  /** Orders wait here until the worker runs, so that its start does not distort their `sentAt`. */
-  #backlog: Order[] | undefined = [];
+  /** Unless threads share a clock, orders wait here until the worker runs, or its start would distort `sentAt`. */
+  #backlog: Order[] | undefined = isNode ? undefined : [];
   #lastClient = 0;
   #references = 0;
 

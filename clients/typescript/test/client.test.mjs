@@ -64,6 +64,23 @@ test("an abort takes effect at once, and leaves the queue and no listener", asyn
   assert.deepEqual(member.released, ["1"]);
 });
 
+test("another listener can't hide an abort", async (t) => {
+  const member = await mockMember(t, "WAITING");
+  const controller = new AbortController();
+  controller.signal.addEventListener("abort", (event) => event.stopImmediatePropagation());
+  const wait = connect(t, { urls: member.urls }).lock("a", { signal: controller.signal, waitMs: 5000 });
+  controller.abort("enough");
+  await assert.rejects(wait, (reason) => reason === "enough");
+});
+
+test("a caller whose signal has aborted without an event gets no lock", async (t) => {
+  const member = await mockMember(t);
+  const signal = Object.assign(new EventTarget(), { aborted: false });
+  const wait = connect(t, { urls: member.urls }).lock("a", { signal });
+  Object.assign(signal, { aborted: true, reason: "enough" });
+  await Promise.all([assert.rejects(wait, (reason) => reason === "enough"), once(member, "released")]);
+});
+
 test("many waits share one listener of their signal", async (t) => {
   const client = connect(t, { urls: (await mockMember(t, "WAITING")).urls });
   const controller = new AbortController();

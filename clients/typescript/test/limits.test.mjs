@@ -76,6 +76,24 @@ describe("limited waits", () => {
     }
   });
 
+  test("`/v1/hold` never gets the new fields", () => {
+    const simulation = new Simulation(current);
+    simulation.acquire("a", { waitMs: 5000 });
+    simulation.reply(simulation.one(), { status: 404 });
+    simulation.reply(simulation.one(), { status: 200, json: waiting("9", 100) });
+    simulation.hold("b", { seats: 2 });
+    const { path, ticket, waitMs } = simulation.next();
+    assert.deepEqual([path, ticket, waitMs], ["/v1/hold", "9", undefined]);
+  });
+
+  test("the limit counts from the call, and leaves time to ask the servers", () => {
+    const simulation = new Simulation();
+    simulation.pass(400);
+    const [early, late] = [300, 1000].map((waitMs) => simulation.acquire("a", { waitMs }, 0));
+    assert.deepEqual([codeAfter(simulation, early, 49), codeAfter(simulation, early, 1)], [undefined, "unavailable"]);
+    assert.deepEqual([codeAfter(simulation, late, 549), codeAfter(simulation, late, 1)], [undefined, "unavailable"]);
+  });
+
   /** Callers with a wait of 1 s hold the lock for 50 ms. Returns how many it has served in 4 s. */
   function overload(perSecond, roundTripMs) {
     const simulation = new Simulation();
@@ -124,6 +142,15 @@ describe("evidence for busy", () => {
       const id = simulation.acquire("a", { ...waiter, waitMs: 500 });
       assert.equal(codeAfter(simulation, id, 500), code, JSON.stringify([holder, waiter]));
     }
+  });
+
+  test("other callers' seats are, only while they take all", () => {
+    const simulation = new Simulation();
+    const options = { seats: 2, waitMs: 500 };
+    const [holder] = range(2).map(() => simulation.hold("a", options));
+    assert.equal(codeAfter(simulation, simulation.acquire("a", options), 500), "busy");
+    simulation.command("release", holder);
+    assert.equal(codeAfter(simulation, simulation.acquire("a", { ...options, owner: "other" }), 500), "unavailable");
   });
 
   test("a queue is, only if it has lasted into the caller's wait", () => {

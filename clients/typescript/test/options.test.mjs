@@ -43,6 +43,13 @@ test("any other key that has a value gets one warning", async (t) => {
   assert.deepEqual(keysIn(emitWarning.mock.calls.map((call) => call.arguments[0])), ["timeout"]);
 });
 
+test("the getter of an unknown key is not called", async (t) => {
+  const client = connect(t, { urls });
+  const options = Object.defineProperty({ signal }, "secret", { enumerable: true, get: assert.fail });
+  await assert.rejects(client.lock("a", options), isAccepted);
+  assert.deepEqual(keysIn(client.warnings), ["secret"]);
+});
+
 test("the keys that are remembered have a bound", (t) => {
   const options = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [`key${index}`, 1]));
   const { length } = connect(t, { urls, ...options }).warnings;

@@ -20,6 +20,19 @@ test("a holder renews while its loop is blocked, and can exit", async (t) => {
   assert.deepEqual([await program.line(), await program.status, member.released], ["true", 0, []]);
 });
 
+test("the first wait of a process begins and ends while its loop is blocked", async (t) => {
+  const member = await mockMember(t, "WAITING");
+  const source = `import fs from "node:fs";
+    import { lock } from "lockd";
+    const wait = lock("a", { waitMs: 2000 }).catch((error) => error.code);
+    fs.readFileSync(0);
+    console.log(await wait);`;
+  const program = runProgram(t, source, { LOCKD_URLS: member.urls });
+  await once(member, "released", { signal: AbortSignal.timeout(30_000) });
+  program.stdin.end();
+  assert.equal(await program.line(), "busy");
+});
+
 test("a blocked loop gives back a grant and the waits of all its clients, and asks again", async (t) => {
   const [granting, queueing] = [await mockMember(t, "WAITING"), await mockMember(t, "WAITING")];
   const source = `import fs from "node:fs";

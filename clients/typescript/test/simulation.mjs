@@ -35,11 +35,11 @@ export class Simulation {
   }
 
   /** Requests a lock, and returns the operation's ID. Like all commands, it takes effect with the next `step`. */
-  acquire(name, options) {
+  acquire(name, options, calledAt = this.now.steady) {
     const id = this.#leases.size + 1;
     const request = { name, ttlMs: 10_000, waitMs: Infinity, atLeastMs: 0, owner: "me", value: "", ...options };
     this.#leases.set(id, new Lease());
-    this.scheduler.command({ type: "acquire", id, request, lease: this.#leases.get(id).memory }, this.now);
+    this.command("acquire", id, { request, lease: this.#leases.get(id).memory, calledAt });
     return id;
   }
 

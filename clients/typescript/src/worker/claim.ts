@@ -51,9 +51,11 @@ export class Claim implements Claimant, Job {
     private readonly id: number,
     readonly request: Request,
     private readonly lease: Lease,
+    calledAt: number,
   ) {
     this.#context = services.context;
-    this.limitAt = request.waitMs === 0 ? Infinity : this.#context.now.steady + Math.max(request.waitMs, MIN_WAIT_MS);
+    const earliestLimit = this.#context.now.steady + MIN_WAIT_MS;
+    this.limitAt = request.waitMs === 0 ? Infinity : Math.max(calledAt + request.waitMs, earliestLimit);
     this.#waiter = new Waiter(services, this);
   }
 
@@ -120,7 +122,7 @@ export class Claim implements Claimant, Job {
     this.#state = "holding";
     this.ticket = ticket;
     this.#token = token;
-    this.services.held.add(this.request);
+    this.services.holders.add(this.request);
     this.lease.offer(++this.#offers);
     this.#context.report({ type: "granted", id: this.id, offer: this.#offers, token, seat, tokens });
     agenda.set(this.#handover, now.steady + patienceMs(this.request.ttlMs));
@@ -240,7 +242,7 @@ export class Claim implements Claimant, Job {
     agenda.clear(this.#renewal);
     agenda.clear(this.#handover);
     agenda.clear(this.#deadline);
-    this.services.held.delete(this.request);
+    this.services.holders.delete(this.request);
     this.services.dispatcher.withdraw(this);
   }
 

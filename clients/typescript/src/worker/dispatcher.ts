@@ -88,7 +88,7 @@ export class Dispatcher {
 
   /** Tells whether items may have `waitMs` and `yields`. */
   get takesHints(): boolean {
-    return this.#version >= HINTS_VERSION;
+    return this.#version >= HINTS_VERSION && this.batches;
   }
 
   /** Tells whether a request for a new ticket is due or in flight. */

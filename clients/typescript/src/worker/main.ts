@@ -2,7 +2,7 @@
 // blocked, and nothing that the program does to its own `fetch`, HTTP agents or timers affects them.
 
 import { parentPort } from "node:worker_threads";
-import { Now, steady } from "../clock.js";
+import { isNode, Now, steady } from "../clock.js";
 import type { Command, FromWorker, Report, ToWorker } from "../messages.js";
 import { Directory } from "../names.js";
 import { Runner } from "./runner.js";
@@ -17,7 +17,7 @@ let lingering: NodeJS.Timeout | undefined;
  * Deadlines are on the steady clock of the caller's thread, and in Deno and Bun each thread's clock starts at zero.
  * Each message shows a time that the caller's clock has passed. So this offset errs only towards shorter leases.
  */
-let offset = -Infinity;
+let offset = isNode ? 0 : -Infinity;
 
 function now(): Now {
   return new Now(offset);

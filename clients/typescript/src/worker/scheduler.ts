@@ -1,10 +1,11 @@
 import type { Instant } from "../clock.js";
 import { Lease } from "../lease.js";
-import type { Command, Report, Request } from "../messages.js";
+import type { Command, Report } from "../messages.js";
 import { Agenda, Timer } from "./agenda.js";
 import { Claim } from "./claim.js";
 import type { Context } from "./context.js";
 import { type Call, Dispatcher } from "./dispatcher.js";
+import { Holders } from "./holders.js";
 import { Lines } from "./line.js";
 import { Members } from "./members.js";
 import type { Reply } from "./protocol.js";
@@ -64,7 +65,7 @@ export class Scheduler {
       releases,
       spares,
       lines: new Lines<Waiter>(context.members),
-      held: new Set(),
+      holders: new Holders(),
       forget: (id) => this.#claims.delete(id),
       onBlocked: () => {
         report({ type: "blocked" });
@@ -83,7 +84,7 @@ export class Scheduler {
   command(command: Command, now: Instant): void {
     this.#context.now = now;
     this.#context.agenda.clear(this.#idleTimer);
-    if (command.type === "acquire") this.#acquire(command.id, command.request, new Lease(command.lease));
+    if (command.type === "acquire") this.#acquire(command);
     else if (command.type === "query") this.#queries.start(command.id, command.name);
     else if (command.type === "close") this.#close(command.id);
     else if (command.type === "withdraw") this.#withdraw();
@@ -114,9 +115,9 @@ export class Scheduler {
     return { calls, reports, wakeAt: agenda.next };
   }
 
-  #acquire(id: number, request: Request, lease: Lease): void {
+  #acquire({ id, request, lease, calledAt }: Extract<Command, { type: "acquire" }>): void {
     this.#resume();
-    this.#claims.set(id, new Claim(this.#services, id, request, lease));
+    this.#claims.set(id, new Claim(this.#services, id, request, new Lease(lease), calledAt));
   }
 
   #withdraw(): void {

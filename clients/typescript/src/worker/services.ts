@@ -1,6 +1,6 @@
-import type { Request } from "../messages.js";
 import type { Context } from "./context.js";
 import type { Dispatcher } from "./dispatcher.js";
+import type { Holders } from "./holders.js";
 import type { Lines } from "./line.js";
 import type { Releases } from "./releases.js";
 import type { Spares } from "./spares.js";
@@ -13,8 +13,7 @@ export interface Services {
   releases: Releases;
   spares: Spares;
   lines: Lines<Waiter>;
-  /** The requests whose locks are held. */
-  held: Set<Request>;
+  holders: Holders;
   /** Is called when a claim has reported its end. */
   forget(id: number): void;
   /** Is called when a caller has failed to take its grant. */

@@ -393,11 +393,8 @@ export class Waiter implements Job {
 
   /** Tells whether the lock is known to be taken. Silence counts only with `/v1/hold`, which has no prompt answer. */
   #hasEvidence(first: Waiter): boolean {
-    const { dispatcher, held } = this.services;
-    if (this.wasBusy || (!dispatcher.batches && dispatcher.isInWaitingCall(first))) return true;
-    const { name, names = [name], shared, seats = 1 } = this.request;
-    const rivals = [...held].filter((each) => !(shared && each.shared) && names.some((one) => asksFor(each, one)));
-    return rivals.length >= seats || rivals.some((each) => !each.seats);
+    const { dispatcher, holders } = this.services;
+    return this.wasBusy || holders.exclude(this.request) || (!dispatcher.batches && dispatcher.isInWaitingCall(first));
   }
 }
 
@@ -407,8 +404,4 @@ export function timedOut({ waitMs }: Request): Problem {
 
 function isNews({ state }: Answer): boolean {
   return state === "HELD" || state === "BUSY" || state === "LOST";
-}
-
-function asksFor({ name, names }: Request, wanted: string): boolean {
-  return names ? names.includes(wanted) : name === wanted;
 }
