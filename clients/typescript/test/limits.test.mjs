@@ -87,11 +87,13 @@ describe("limited waits", () => {
   });
 
   test("the limit counts from the call, and leaves time to ask the servers", () => {
-    const simulation = new Simulation();
-    simulation.pass(400);
-    const [early, late] = [300, 1000].map((waitMs) => simulation.acquire("a", { waitMs }, 0));
-    assert.deepEqual([codeAfter(simulation, early, 49), codeAfter(simulation, early, 1)], [undefined, "unavailable"]);
-    assert.deepEqual([codeAfter(simulation, late, 549), codeAfter(simulation, late, 1)], [undefined, "unavailable"]);
+    for (const [waitMs, leftMs] of new Map().set(1000, 600).set(300, 250).set(100, 100)) {
+      const simulation = new Simulation();
+      simulation.pass(400);
+      const id = simulation.acquire("a", { waitMs }, 0);
+      assert.equal(codeAfter(simulation, id, leftMs - 1), undefined);
+      assert.equal(codeAfter(simulation, id, 1), "unavailable");
+    }
   });
 
   /** Callers with a wait of 1 s hold the lock for 50 ms. Returns how many it has served in 4 s. */

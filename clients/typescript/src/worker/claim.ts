@@ -12,6 +12,8 @@ import { type Claimant, timedOut, Waiter } from "./waiter.js";
 
 /** A shorter wait would end before the servers could be asked. */
 const MIN_WAIT_MS = 50;
+/** The start of the worker does not shorten a wait below this, or a short first wait would fail on a free lock. */
+const MIN_SHORTENED_WAIT_MS = 250;
 /** How long a caller that gives up waits for the confirmation that it has left the queue. */
 const MAX_LEAVE_MS = 1000;
 
@@ -54,8 +56,7 @@ export class Claim implements Claimant, Job {
     calledAt: number,
   ) {
     this.#context = services.context;
-    const earliestLimit = this.#context.now.steady + MIN_WAIT_MS;
-    this.limitAt = request.waitMs === 0 ? Infinity : Math.max(calledAt + request.waitMs, earliestLimit);
+    this.limitAt = limitOf(request, calledAt, this.#context.now.steady);
     this.#waiter = new Waiter(services, this);
   }
 
@@ -264,6 +265,11 @@ export class Claim implements Claimant, Job {
     this.#context.report({ type: "ended", id: this.id, problem: this.#problem });
     this.services.forget(this.id);
   }
+}
+
+function limitOf({ waitMs }: Request, calledAt: number, now: number): number {
+  if (waitMs === 0) return Infinity;
+  return Math.max(calledAt + waitMs, now + Math.min(waitMs, MIN_SHORTENED_WAIT_MS), now + MIN_WAIT_MS);
 }
 
 function explain({ by, reason, atMostMs }: Revocation, subject = "it"): string {
