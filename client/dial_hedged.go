@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"time"
@@ -69,10 +70,11 @@ func dialHedged(ctx context.Context, connect connector) (net.Conn, error) {
 			limit, again = min(2*limit, maxHedgeTime), time.After(limit)
 		case o := <-first.outcome:
 			second.abandon()
-			if o.err != nil {
-				first.cancel()
+			if o.err == nil {
+				return o.connection, nil
 			}
-			return o.connection, o.err
+			first.cancel()
+			return nil, cmp.Or(context.Cause(ctx), o.err) // a dialer that ctx has stopped knows only ctx.Err()
 		case o := <-second.outcome:
 			if o.err == nil {
 				first.abandon()

@@ -69,3 +69,18 @@ func TestADialerThatIgnoresItsContextIsNotCalledAgainAfterThatHasEnded(t *testin
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
+
+// The dialer's return and the end of the context come at the same moment, so either may be seen first.
+func TestADialThatRunsOutOfTimeFailsWithTheCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		cancel(errNoAnswer)
+		_, err := dialHedged(doneOnlyForTheDialer{ctx}, func(context.Context) (net.Conn, error) { return nil, ctx.Err() })
+		require.Equal(t, errNoAnswer, err)
+	})
+}
+
+// doneOnlyForTheDialer is a context that has ended, although nobody who waits for it has been told.
+type doneOnlyForTheDialer struct{ context.Context }
+
+func (doneOnlyForTheDialer) Done() <-chan struct{} { return nil }

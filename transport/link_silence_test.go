@@ -206,7 +206,7 @@ func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 		}
 		undo()
 
-		pingFor(int(longLived/time.Second)+5, a, b)
+		pingFor(2*int(longLived/time.Second), a, b) // the last slow answers are still on their way
 		a.silentOnly.Store(dials)
 		began = time.Now()
 		require.Error(t, call())

@@ -118,11 +118,10 @@ def _find_credential_file(given: str | os.PathLike[str] | None) -> CredentialFil
 
 
 def _tls_from_environment() -> TLSFiles | None:
-    read = os.environ.get
-    files = TLSFiles(read("LOCKD_TLS_CA", ""), read("LOCKD_TLS_CERT", ""), read("LOCKD_TLS_KEY", ""))
+    files = TLSFiles(os.getenv("LOCKD_TLS_CA", ""), os.getenv("LOCKD_TLS_CERT", ""), os.getenv("LOCKD_TLS_KEY", ""))
     if bool(files.cert) != bool(files.key):
         raise ValueError("LOCKD_TLS_CERT and LOCKD_TLS_KEY must be set together")
-    switch = read("LOCKD_TLS", "").lower()
+    switch = os.getenv("LOCKD_TLS", "").lower()
     if switch not in ("", "0", "f", "false", "1", "t", "true"):
         raise ValueError(f"LOCKD_TLS must be true or false, not {switch!r}")
     return files if any(files) or switch in ("1", "t", "true") else None
