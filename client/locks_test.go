@@ -333,15 +333,17 @@ func TestALockMayBeTakenAgainAfterDo(t *testing.T) {
 
 // A TryLock waits for nobody but the servers, so they are to blame if it takes too long.
 func TestATryLockSaysWhichServersDoNotAnswer(t *testing.T) {
-	c := newCluster(t, 1)
-	locks := c.client(WithServerTimeout(50 * time.Millisecond)).Locks(TTL(time.Hour))
-	require.NoError(t, locks.TryDo(within(t), "film", func(context.Context) error { return nil }))
-	c.losing(func(server.Request) bool { return true })
-	_, err := locks.TryLock(within(t), "film")
-	var late *OutOfTimeError
-	require.ErrorAs(t, err, &late)
-	require.Len(t, late.Endpoints, 1)
-	c.losing(func(server.Request) bool { return false })
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		locks := c.client(WithServerTimeout(50 * time.Millisecond)).Locks(TTL(time.Hour))
+		require.NoError(t, locks.TryDo(within(t), "film", func(context.Context) error { return nil }))
+		c.losing(func(server.Request) bool { return true })
+		_, err := locks.TryLock(within(t), "film")
+		var late *OutOfTimeError
+		require.ErrorAs(t, err, &late)
+		require.Len(t, late.Endpoints, 1)
+		c.losing(func(server.Request) bool { return false })
+	})
 }
 
 // What becomes of a lock after the work is done is no loss to the work.

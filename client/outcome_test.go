@@ -26,7 +26,7 @@ func errorOf(answer server.Answer) error {
 }
 
 // failingInTurn returns a client of servers that fail the first call with first, and all further ones with later.
-func failingInTurn(t *testing.T, first, later error) *Client {
+func failingInTurn(t *testing.T, first, later error, options ...Option) *Client {
 	host := new(bubble.Network).Host("127.0.0.1")
 	var failed atomic.Bool
 	failing := grpc.NewServer(grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error {
@@ -42,7 +42,7 @@ func failingInTurn(t *testing.T, first, later error) *Client {
 		require.NoError(t, err)
 		go failing.Serve(listener)
 	}
-	made, err := New(endpoints, WithDialer(host.Dial))
+	made, err := New(endpoints, append(options, WithDialer(host.Dial))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { made.Close() })
 	return made
@@ -93,11 +93,22 @@ func TestARefusalAfterALostAnswerIsAnUnknownOutcome(t *testing.T) {
 func TestATimeoutAfterALostAnswerDoesNotBlameALimit(t *testing.T) {
 	for first, unknown := range map[error]bool{errConnectionLost: true, errNotLeader: false} {
 		synctest.Test(t, func(t *testing.T) {
-			c := failingInTurn(t, first, errorOf(server.Refusal{Reason: server.Overloaded}))
+			// The context ends between two attempts. During one, the outcome would be unknown in either case.
+			ctx, cancel := context.WithCancel(within(t))
+			defer cancel()
+			attempts := 0
+			c := failingInTurn(t, first, errorOf(server.Refusal{Reason: server.Overloaded}), WithDialOptions(grpc.WithChainUnaryInterceptor(
+				func(ctx context.Context, method string, in, out any, c *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+					err := invoke(ctx, method, in, out, c, o...)
+					if attempts++; attempts == 3 {
+						cancel()
+					}
+					return err
+				})))
 			var late *OutOfTimeError
-			require.ErrorAs(t, changingCalls["change members"](within(t), c), &late)
+			require.ErrorAs(t, changingCalls["change members"](ctx, c), &late)
 			_, refused := errors.AsType[*RefusedError](late.Trouble)
-			require.Equal(t, unknown, errors.Is(late.Trouble, ErrUnknownOutcome))
+			require.Equal(t, unknown, errors.Is(late.Trouble, ErrUnknownOutcome), "%v", late)
 			require.Equal(t, !unknown, refused)
 		})
 	}

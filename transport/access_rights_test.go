@@ -55,7 +55,7 @@ var allowedCallers = []struct {
 	{server.History{Name: "team/1"}, []string{"see", "reader"}},
 	{server.History{Name: "team/1", Local: true}, []string{"see", "reader"}},
 	{server.List{Prefix: "team/"}, []string{"see", "reader"}},
-	{server.Sessions{}, []string{"reader"}},
+	{server.Sessions{}, []string{"lock", "neighbour", "see", "reader"}},
 	{lockfsm.Revoke{Name: "team/1", Token: 1}, []string{"revoke"}},
 	{server.DisableRules{}, []string{"manage"}},
 	{server.Init{}, []string{"manage"}},

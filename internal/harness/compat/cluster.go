@@ -107,7 +107,7 @@ func (b build) restore(snapshot, into string) (string, error) {
 	return output(b.command(append(words, "--confirm", report.Identity)...))
 }
 
-// awaitNewestVersion waits until all members use the newest cluster version that they support, and returns it.
+// awaitNewestVersion waits until all members use the newest cluster version that they all support, and returns it.
 func (c *cluster) awaitNewestVersion() (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -121,7 +121,8 @@ func (c *cluster) awaitNewestVersion() (int, error) {
 		if err := json.Unmarshal([]byte(text), &status); err != nil {
 			return 0, err
 		}
-		if !slices.ContainsFunc(status.Nodes, func(n node) bool { return n.Version == 0 || n.Version < n.Supports }) {
+		common := slices.MinFunc(status.Nodes, func(a, b node) int { return a.Supports - b.Supports }).Supports
+		if !slices.ContainsFunc(status.Nodes, func(n node) bool { return n.Version == 0 || n.Version < common }) {
 			return status.Nodes[0].Version, nil
 		}
 	}
