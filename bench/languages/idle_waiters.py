@@ -1,6 +1,7 @@
-"""What 1,000 idle waiters cost, each with a client and connections of its own: python3 idle_waiters.py LOCKD TTL
+"""What 1,000 idle waiting processes cost the servers: python3 idle_waiters.py LOCKD TTL
 
-It needs Linux, and the Python client on PYTHONPATH. The three members run in one process of `lockd dev`.
+A client with its own connections stands for each process. The three members run in one process of `lockd dev`.
+It needs Linux, and the Python client on PYTHONPATH.
 """
 
 import asyncio
@@ -9,7 +10,6 @@ import os
 import resource
 import subprocess
 import sys
-import time
 
 import lockd
 
@@ -29,12 +29,12 @@ async def measure(servers: int, urls: list[str], ttl: float) -> None:
         waiters.append(asyncio.create_task(lockd.Client(urls).lock("idle", ttl=ttl).acquire_async()))
         await asyncio.sleep(0.005)
     await asyncio.sleep(5)
-    before = cpu_seconds(servers), time.process_time()
+    before = cpu_seconds(servers)
     await asyncio.sleep(SECONDS)
-    used = cpu_seconds(servers) - before[0], time.process_time() - before[1]
+    used = cpu_seconds(servers) - before
     assert holder.held and not any(waiter.done() for waiter in waiters)
     holder.release()
-    print(f"of one processor, the members use {used[0] / SECONDS:.1%}, and all clients {used[1] / SECONDS:.1%}")
+    print(f"the members use {used / SECONDS:.1%} of one processor")
 
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
