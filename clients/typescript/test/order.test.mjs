@@ -86,7 +86,7 @@ describe("order", () => {
     for (const _ of range(2)) simulation.acquire("a");
     simulation.decide(simulation.one());
     simulation.answer(simulation.one(), { state: "DEFERRED" }, waiting("2", 3333));
-    assert.deepEqual(itemsOf(simulation.one()), ["CANCEL 2", "0"]);
+    assert.deepEqual(itemsOf(simulation.one()), ["CANCEL 2"]);
   });
 
   test("a caller that loses its place makes the later ones give back theirs, and no earlier one", () => {
@@ -100,7 +100,17 @@ describe("order", () => {
     const simulation = new Simulation();
     queue(simulation, ["a", "a"]);
     simulation.answer(simulation.next(), held("2"));
-    assert.deepEqual([itemsOf(simulation.one()), simulation.taken], [["CANCEL 2", "0"], []]);
+    assert.deepEqual([itemsOf(simulation.one()), simulation.taken], [["CANCEL 2"], []]);
+  });
+
+  test("a later caller does not take and return the lock in a loop while an earlier one pauses", () => {
+    const simulation = new Simulation();
+    const ids = [simulation.acquire("a"), simulation.acquire("a", { shared: true })];
+    for (const _ of range(2)) simulation.decide(simulation.one(), taken);
+    simulation.answer(simulation.one(), { state: "DEFERRED", nextMs: 1000 }, { ...held("2"), place: "2" });
+    assert.deepEqual(simulation.calls.map(itemsOf), [["CANCEL 2"]]);
+    simulation.pass(1100, () => simulation.serve());
+    assert.deepEqual(simulation.taken, ids);
   });
 
   /** Returns the callers of each name in the order of their calls and of their grants, and the places left. */

@@ -206,7 +206,8 @@ export class Waiter implements Job {
     this.#triesSpare = false;
     this.#outage.end();
     this.#line.outage.end();
-    if (trip.isBatch && this.#hasOvertaken(answer)) this.#startOver(this.#context.now.steady);
+    // The earlier waiter may be in a pause, during which this one would overtake it again and again.
+    if (trip.isBatch && this.#hasOvertaken(answer)) this.#startOver(trip.sent.steady + RETRY_MS);
     else if (answer.state === "HELD") this.#takeGrant(answer, trip.sent);
     // A spare that is denied may belong to an earlier identity. A call without it tells whether a right is missing.
     else if (answer.denied && triedSpare) this.#startOver(this.#context.now.steady);
