@@ -331,6 +331,19 @@ def test_failures_of_the_only_address_do_not_repeat_each_others_calls():
     assert bench.calls() == [] and not released
 
 
+def test_the_failure_of_a_call_that_was_moved_does_not_move_its_repeat():
+    bench = Bench("m0,m1")
+    bench.hold("held")
+    moved = bench.next_call()
+    for name in "a", "b":
+        bench.acquire(name)
+        bench.respond(bench.call(), 503)
+        repeat = bench.call()
+    assert (host(repeat), names(repeat)) == (host(moved), ["held"])
+    bench.respond(moved, 503)
+    assert bench.calls() == []
+
+
 def test_a_waiting_call_at_the_only_address_is_repeated_after_a_failure():
     bench = Bench("m0")
     ticket, _ = bench.enqueue(ttl=60)

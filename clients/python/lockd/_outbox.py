@@ -143,6 +143,8 @@ class Outbox:
                     if ticket.id != NO_ID:
                         ticket.call = None
                         yield ticket
+                if not any(call.tickets()):
+                    call.replaced = True  # or its failure would move the repeats again, without any pause
 
     def calls(self, now: float) -> list[Call]:
         calls: list[Call] = []
