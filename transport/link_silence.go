@@ -97,13 +97,18 @@ func (s *silence) check(hasInbound bool) bool {
 
 // noteEnd records why a connection has ended, and after how long. One that has worked for long was not too slow.
 func (s *silence) noteEnd(err error, lifetime time.Duration) {
-	stalled := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT)
+	stalled := isStall(err)
 	switch {
 	case lifetime > longLived || !stalled && err != errSilent:
 		s.stalls.Store(0)
 	case stalled:
 		s.stalls.Store(min(s.stalls.Load()+1, maxDoublings))
 	}
+}
+
+// isStall reports whether a connection has timed out, by its deadline or in the kernel (see setAckTimeout).
+func isStall(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT)
 }
 
 // writeTimeout returns how long the next connection may leave written data unacknowledged.

@@ -8,13 +8,13 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"lockd/internal/harness/bubble"
@@ -35,6 +35,7 @@ type pinger struct {
 	dials       atomic.Int32
 	silentUpTo  atomic.Int32 // connections up to this dial deliver nothing
 	silentOnly  atomic.Int32 // and so does this one
+	timedOut    atomic.Int32 // the kernel has closed this one, because nothing was acknowledged
 	rate        atomic.Int64 // bytes in a second; zero: no limit
 	pongs, data atomic.Int64
 }
@@ -66,6 +67,9 @@ func (c *proxied) SetWriteDeadline(at time.Time) error {
 func (c *proxied) Write(data []byte) (int, error) {
 	if c.dial <= c.by.silentUpTo.Load() || c.dial == c.by.silentOnly.Load() {
 		return len(data), nil
+	}
+	if c.dial == c.by.timedOut.Load() {
+		return 0, syscall.ETIMEDOUT
 	}
 	if rate := c.by.rate.Load(); rate > 0 {
 		<-time.After(time.Duration(len(data)) * time.Second / time.Duration(rate))
@@ -168,20 +172,9 @@ func TestMembersDoNotWaitForEachOtherToDial(t *testing.T) {
 func TestASilentConnectionForRelayedCallsIsDialledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := startPingers(t, lockfsm.Newest, 0)
-		pingFor(1, a, b)
-		leader := grpc.NewServer()
-		grpc_health_v1.RegisterHealthServer(leader, health.NewServer())
-		go leader.Serve(b.peers.Load().relayed) //nolint:errcheck // it ends with Stop
-		defer leader.Stop()
-		relay := newRelayConnection(a.peers.Load(), b.id)
-		defer relay.Close()
-		calls := grpc_health_v1.NewHealthClient(relay)
-		call := func() error {
-			_, err := calls.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
-			return err
-		}
+		relay, call := relayBetween(t, a, b)
 
-		waiting, err := calls.Watch(t.Context(), &grpc_health_v1.HealthCheckRequest{})
+		waiting, err := grpc_health_v1.NewHealthClient(relay).Watch(t.Context(), &grpc_health_v1.HealthCheckRequest{})
 		require.NoError(t, err)
 		_, err = waiting.Recv()
 		require.NoError(t, err)

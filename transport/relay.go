@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -257,8 +256,8 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 	own := p.config.Hello(member)
 	own.Relay = true
 	if _, err := l.handshake(connection, own); err != nil {
-		_ = connection.Close()                      // it is of no use
-		if errors.Is(err, os.ErrDeadlineExceeded) { // silence is no refusal, and the next dial may get through
+		_ = connection.Close() // it is of no use
+		if isStall(err) {      // silence is no refusal, and the next dial may get through
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)

@@ -1,0 +1,60 @@
+package transport
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"lockd/lockfsm"
+)
+
+// relayBetween returns a connection for relayed calls that has not dialled yet, and a function that makes a call on it.
+func relayBetween(t *testing.T, from, to *pinger) (relay *relayConnection, call func() error) {
+	pingFor(1, from, to)
+	leader := grpc.NewServer()
+	grpc_health_v1.RegisterHealthServer(leader, health.NewServer())
+	go leader.Serve(to.peers.Load().relayed) //nolint:errcheck // it ends with Stop
+	t.Cleanup(leader.Stop)
+	relay = newRelayConnection(from.peers.Load(), to.id)
+	t.Cleanup(func() { require.NoError(t, relay.Close()) })
+	return relay, func() error {
+		_, err := grpc_health_v1.NewHealthClient(relay).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
+		return err
+	}
+}
+
+func TestTheRelaysLimitGrowsPastItsKeepalive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		relay, call := relayBetween(t, a, b)
+		require.NoError(t, call())
+		relay.doublings.Store(maxDoublings)
+		defer b.Delay(a.Host, time.Minute)()
+		require.NoError(t, call())
+	})
+}
+
+func TestASilentHandshakeIsNoRefusalOfRelayedCalls(t *testing.T) {
+	for name, timesOut := range map[string]bool{"a proxy accepts the hello": false, "the kernel gives up": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := startPingers(t, lockfsm.Newest, 0)
+				relay, call := relayBetween(t, a, b)
+				if timesOut {
+					a.timedOut.Store(a.dials.Load() + 1)
+				} else {
+					a.silentOnly.Store(a.dials.Load() + 1)
+				}
+				require.Error(t, call())
+				require.NoError(t, relay.refused())
+				pingFor(1, a, b)
+				require.NoError(t, call())
+			})
+		})
+	}
+}
