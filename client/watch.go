@@ -89,7 +89,8 @@ func (w *watch) attempt(ctx context.Context, endpoint *link) error {
 	case err == errLoopEnded:
 		return err
 	case hasEnded(ctx) || c.isClosing():
-		return nil // the pause reports that
+		w.call.misses++ // a context may outlive its deadline, and each attempt then fails at once
+		return nil      // the pause reports the end
 	default:
 		return w.failed(ctx, at.link, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"lockd/internal/harness/bubble"
 	"lockd/wire/lockdv1"
 )
 
@@ -140,4 +141,24 @@ func TestAPrefixThatNoNameHasIsRefused(t *testing.T) {
 	for _, last = range newCluster(t, 1).client().Watch(within(t), "\xff") {
 	}
 	require.ErrorContains(t, last, "a name is 1 to 255 bytes")
+}
+
+func TestAWatchBacksOffIfItsContextOutlivesItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		attempts := 0
+		c, err := New([]string{"127.0.0.1:1"}, WithDialer(new(bubble.Network).Host("127.0.0.1").Dial), WithDialOptions(grpc.WithChainStreamInterceptor(
+			func(ctx context.Context, d *grpc.StreamDesc, c *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+				if attempts++; attempts == 100 {
+					cancel()
+				}
+				return open(ctx, d, c, method, o...)
+			})))
+		require.NoError(t, err)
+		defer c.Close()
+		for _, err := range c.Watch(stoppedClockContext{ctx, time.Now()}, "") {
+			require.ErrorIs(t, err, context.DeadlineExceeded, "after %d attempts", attempts)
+		}
+	})
 }
