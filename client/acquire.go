@@ -144,7 +144,12 @@ func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
 		return denial.about(operation, m.name)
 	}
 	asked := m.serverWait(ctx, wait)
-	a := m.session.attempt(m, asked)
+	var a *attempt
+	if wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits() {
+		a = m.session.attempt(m, wait, asked)
+	} else {
+		a = m.session.attempt(m, asked, 0)
+	}
 	event, err := a.granted(ctx)
 	if err != nil {
 		err = m.waitError(ctx, a, wait, err)

@@ -37,7 +37,7 @@ func (s *Session) newAttempt() *attempt {
 	return &attempt{session: s, handle: session.Handle(s.handles.Add(1)), events: make(chan session.Event, 2)}
 }
 
-func (s *Session) attempt(m *Mutex, wait time.Duration) *attempt {
+func (s *Session) attempt(m *Mutex, wait, limit time.Duration) *attempt {
 	a := s.newAttempt()
 	a.asker, a.caller, a.provisional = m, m.caller, m.inSet
 	if observe := s.client.settings.observe; observe != nil {
@@ -45,6 +45,7 @@ func (s *Session) attempt(m *Mutex, wait time.Duration) *attempt {
 	}
 	s.begin(a, session.Acquire{
 		Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape,
+		WaitLimit: limit,
 	})
 	return a
 }

@@ -147,7 +147,10 @@ func (c *cluster) lead(leader int) {
 
 // inspect is a member's description of itself.
 func (c *cluster) inspect(at int) server.Inspected {
-	seen := server.Inspected{Node: raft.Status{ID: raft.ID(at + 1)}, Supports: lockfsm.Newest}
+	seen := server.Inspected{Node: raft.Status{ID: raft.ID(at + 1)}, Supports: lockfsm.Newest, Version: lockfsm.Newest}
+	if len(c.released) > 0 {
+		seen.Version = lockfsm.Oldest
+	}
 	if c.released[at] {
 		seen.Supports = lockfsm.Oldest
 	}

@@ -152,6 +152,25 @@ func TestASetThatGivesUpAtAQuotaNamesIt(t *testing.T) {
 	})
 }
 
+func TestABacklogWithDeadlinesLeavesHalfOfTheQuota(t *testing.T) {
+	overBothChannels(t, 3, func(t *testing.T, g *guarded) {
+		g.limitApp("waiters: 10")
+		<-time.After(time.Second) // the newest version comes into force
+		other, _ := g.connect(oldSecret)
+		unblock := block(t, other)
+		worker, _ := g.connect(oldSecret)
+		require.NoError(t, worker.Do(within(t), "app/b", noWork))
+		backlog := startBurst(t, 30, func(i int, work func(context.Context) error) error {
+			<-time.After(time.Duration(i) * 10 * time.Millisecond)
+			return worker.Do(within(t), "app/a", work)
+		})
+		<-time.After(time.Second)
+		require.Len(t, waitersAt(t, other), 5)
+		unblock()
+		backlog.requireOrder(t)
+	})
+}
+
 func TestMoreCallersShareAClientThanItsQuotasHaveRoomFor(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		g.limitApp("waiters: 3, sessions: 1")

@@ -40,7 +40,7 @@ type stream struct {
 	calls            uint64
 	callsAtLastCheck uint64 // value of calls at the latest check for use
 	queue            []wire.Call
-	urgent           []wire.Call            // renewals and probes, which overtake the queue
+	urgent           []wire.Call            // renewals, probes and greetings, which overtake the queue
 	pending          map[uint64]pendingCall // by the number of the call
 	waits            int                    // pending calls that may wait for a lock
 	delivering       bool                   // answers are being delivered; calls queued meanwhile are sent afterwards

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"lockd/lockfsm"
 )
 
 func TestOneSlowAnswerDoesNotChangeTheRoundTrip(t *testing.T) {
@@ -29,6 +31,27 @@ func TestAWaitGoesOnIfTheServersClockRunsAhead(t *testing.T) {
 		c.advance(time.Minute)
 		require.NoError(t, held.Unlock(t.Context()))
 		require.NoError(t, <-done)
+	})
+}
+
+func TestADeadlineBecomesAWaitLimitWhenTheUpgradeIsComplete(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.released = map[int]bool{1: true}
+		mutex := open(t, c.client()).Mutex("a")
+		ask := func() lockfsm.Acquire {
+			require.NoError(t, mutex.Lock(within(t)))
+			defer func() { require.NoError(t, mutex.Unlock(t.Context())) }()
+			synctest.Wait()
+			return c.commands[len(c.commands)-1].(lockfsm.Acquire)
+		}
+		require.Positive(t, ask().Wait)
+
+		synctest.Wait()
+		c.released = nil
+		<-time.After(probeAfter)
+		ask() // it finds that out, on the same stream
+		require.Positive(t, ask().WaitLimit)
 	})
 }
 

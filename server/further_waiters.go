@@ -35,8 +35,8 @@ func (s *Server) ticketYields(t *ticket, from Origin) string {
 }
 
 // acquireYields is ticketYields for a new Acquire whose session waits for the name already. It leaves out those without
-// a sequence number, whose callers don't retry. It also leaves out bounded waits, which released clients would retry
-// beyond their bound.
+// a sequence number, whose callers don't retry. It also leaves out a bounded Wait, which clients would retry beyond its
+// bound. A client that sends a WaitLimit instead has a deadline of its own.
 func (s *Server) acquireYields(command lockfsm.Command, from Origin) string {
 	a, acquires := command.(lockfsm.Acquire)
 	if !acquires || a.Sequence == 0 || a.Wait != lockfsm.Forever || !s.gate.enforces() || s.machine.Lock(a.Name).Waiters == 0 {

@@ -66,7 +66,10 @@ func TestTheFurtherWaitersOfASessionGetHalfOfTheQuota(t *testing.T) {
 	require.True(t, waits(acquire(worker, 5, "team/b")), "the first for another name")
 	require.True(t, waits(acquire(other, 1, "team/a")), "the first of another session")
 	require.True(t, waits(acquire(worker, 0, "team/a")), "one without a number")
-	bounded := acquire(worker, 6, "team/a")
+	limited := acquire(worker, 6, "team/a")
+	limited.WaitLimit = time.Minute
+	require.Contains(t, c.askAs(team, limited).(Refusal).Detail, "half of its quota")
+	bounded := acquire(worker, 7, "team/a")
 	bounded.Wait = time.Minute
 	require.True(t, waits(bounded))
 }

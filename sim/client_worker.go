@@ -208,7 +208,11 @@ func (w *worker) ask(wanted oracle.Claim, wait time.Duration) {
 	w.Stage, w.Claim = oracle.Waiting, wanted
 	c.world.judge.Asks(&w.Turn)
 	w.operation = c.world.recordCall(w.asOperation(linearizability.Acquire))
-	c.step(session.Acquire{Handle: w.Handle, Name: w.Name, Value: w.Value, Wait: wait, AtLeast: w.AtLeast, AtMost: w.AtMost, Shape: w.Shape})
+	input := session.Acquire{Handle: w.Handle, Name: w.Name, Value: w.Value, Wait: wait, AtLeast: w.AtLeast, AtMost: w.AtMost, Shape: w.Shape}
+	if wait > 0 && c.place%2 == 1 && c.world.judge.Model().Version >= lockfsm.WaitLimitVersion { // as for a deadline in Go
+		input.Wait, input.WaitLimit = lockfsm.Forever, wait
+	}
+	c.step(input)
 }
 
 // drawMinimum draws the minimum time for which the worker wants its next lock; mostly none.

@@ -4,19 +4,20 @@ import (
 	"context"
 	"regexp"
 	"strings"
+	"time"
 
 	"lockd/internal/harness/driver"
 )
 
 // backlog has more callers than the quota has sessions or waiters, and fewer names than half of it. They come one by
 // one, so that a client which only reacts to refusals fills the quota.
-func (r *ruleRun) backlog() {
+func (r *ruleRun) backlog(deadline time.Duration) {
 	const names, depth, free, taken = 20, 6, 15, 10
 	for i := range names + taken {
 		r.holdOther(i)
 	}
 	for i := range names * depth {
-		r.start(1, driver.Call{Name: r.otherName(i % names), TTL: r.ttl})
+		r.start(1, driver.Call{Name: r.otherName(i % names), TTL: r.ttl, Deadline: deadline})
 		sleep(r.ctx, r.ttl/200)
 	}
 	sleep(r.ctx, r.ttl) // it may have to give places back

@@ -58,21 +58,18 @@ func closeFromProto(m *lockdv1.CloseSessionRequest) lockfsm.Close {
 
 // acquireToProto takes the newer message only for what the older one can't say, so that older servers understand the
 // rest.
-func acquireToProto(a lockfsm.Acquire) (proto.Message, error) {
-	if a.WaitLimit != 0 {
-		return nil, invalid("Only a ticket has a wait limit. An Acquire has its Wait.")
-	}
-	if a.AtMost != 0 || a.Shape != lockfsm.Exclusive || a.Place != 0 {
+func acquireToProto(a lockfsm.Acquire) proto.Message {
+	if a.AtMost != 0 || a.Shape != lockfsm.Exclusive || a.Place != 0 || a.WaitLimit != 0 {
 		return &lockdv1.AcquireStrictRequest{
 			Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast), AtMost: duration(a.AtMost),
-			Seats: seatsToProto(a.Shape), Shared: a.Shape == lockfsm.Shared, Place: uint64(a.Place),
+			Seats: seatsToProto(a.Shape), Shared: a.Shape == lockfsm.Shared, Place: uint64(a.Place), WaitLimit: duration(a.WaitLimit),
 			Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
-		}, nil
+		}
 	}
 	return &lockdv1.AcquireRequest{
 		Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast),
 		Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
-	}, nil
+	}
 }
 
 // acquireMessage has the fields that both messages for an Acquire share.
@@ -97,6 +94,9 @@ func strictAcquireFromProto(m *lockdv1.AcquireStrictRequest) (lockfsm.Acquire, e
 		return a, err
 	}
 	a.Shape, a.Place = shapeFromProto(m), lockfsm.Place(m.GetPlace())
+	if a.WaitLimit, err = span("wait limit", m.GetWaitLimit()); err != nil {
+		return a, err
+	}
 	a.AtMost, err = span("maximum time", m.GetAtMost())
 	return a, err
 }

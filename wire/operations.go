@@ -12,7 +12,7 @@ func init() {
 	defineCheckedRequest(alwaysValid(openToProto), openFromProto)
 	defineCheckedRequest(renewToProto, alwaysValid(renewFromProto))
 	defineRequest(closeToProto, closeFromProto)
-	defineRequestEncoder(acquireToProto)
+	defineRequestEncoder(alwaysValid(acquireToProto))
 	defineRequestDecoder(acquireFromProto[*lockdv1.AcquireRequest])
 	defineRequestDecoder(strictAcquireFromProto)
 	defineRequest(releaseToProto, releaseFromProto)

@@ -34,11 +34,11 @@ const (
 func appendPlain(dst []byte, call Call) ([]byte, bool) {
 	switch r := call.Request.(type) {
 	case lockfsm.Acquire:
-		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 || r.AtMost != 0 || r.Place != 0 || r.WaitLimit != 0 {
+		if !utf8.ValidString(r.Name) || !utf8.Valid(r.Value) || r.AtLeast != 0 || r.AtMost != 0 || r.Place != 0 {
 			return dst, false
 		}
 		field := protowire.Number(acquireField)
-		if r.Shape != lockfsm.Exclusive {
+		if r.Shape != lockfsm.Exclusive || r.WaitLimit != 0 {
 			field = strictField
 		}
 		dst, at := beginField(appendNumber(dst, idField, call.ID), field)
@@ -65,7 +65,8 @@ func appendAcquire(dst []byte, a lockfsm.Acquire) []byte {
 	dst = appendNumber(dst, 3, uint64(a.Sequence))
 	dst = appendNumber(dst, 4, uint64(a.Acknowledged))
 	dst = appendDuration(dst, 5, waitToProto(a.Wait))
-	return appendShape(appendText(dst, 6, a.Value), 9, a.Shape)
+	dst = appendShape(appendText(dst, 6, a.Value), 9, a.Shape)
+	return appendDuration(dst, 12, duration(a.WaitLimit))
 }
 
 // appendShape writes the field seats, and the field shared that follows it.
@@ -169,10 +170,8 @@ func readCall(b []byte) (Call, bool) {
 		return call, release.end() && f.end()
 	}
 	if strict, is := f.strictMessage(); is {
-		acquire := strict.acquire()
-		acquire.Shape = shapeOf(uint32(strict.number(9)), strict.number(10) != 0)
-		call.Request = acquire
-		return call, acquire.Sequence != 0 && strict.end()
+		call.Request = strict.strictAcquire()
+		return call, strict.end()
 	}
 	return Call{}, false
 }
@@ -278,6 +277,17 @@ func (f *fields) acquire() lockfsm.Acquire {
 	if value := f.text(6); len(value) > 0 {
 		a.Value = append(a.Value, value...)
 	}
+	return a
+}
+
+func (f *fields) strictAcquire() lockfsm.Acquire {
+	a := f.acquire()
+	a.Shape = shapeOf(uint32(f.number(9)), f.number(10) != 0)
+	var limit durationpb.Duration
+	f.duration(12, &limit)
+	var err error
+	a.WaitLimit, err = span("wait limit", &limit)
+	f.odd = f.odd || err != nil || a.Sequence == 0
 	return a
 }
 

@@ -48,6 +48,7 @@ func drawPlainCall(t *rapid.T) Call {
 	}
 	if request.Sequence != 0 {
 		acquire.Shape = rapid.SampledFrom([]lockfsm.Shape{lockfsm.Exclusive, lockfsm.Shared, 1, lockfsm.MaxSeats}).Draw(t, "shape")
+		acquire.WaitLimit = drawTime(t, "wait limit")
 	}
 	call.Request = acquire
 	return call

@@ -58,6 +58,8 @@ type Acquire struct {
 	AtMost time.Duration
 	// Shape says who may hold the lock at the same time.
 	Shape lockfsm.Shape
+	// WaitLimit bounds a Wait of lockfsm.Forever: see lockfsm.Acquire.
+	WaitLimit time.Duration
 }
 
 // Release releases a granted lock. Before the grant it acts like Cancel. From this step on the lock is not held. A

@@ -590,7 +590,11 @@ type AcquireStrictRequest struct {
 	Shared bool `protobuf:"varint,10,opt,name=shared,proto3" json:"shared,omitempty"`
 	// To learn whether a seat or a shared grant is still held, repeat its request with the place from its Result.
 	// `current_token` is the grant's token if it is.
-	Place         uint64 `protobuf:"varint,11,opt,name=place,proto3" json:"place,omitempty"`
+	Place uint64 `protobuf:"varint,11,opt,name=place,proto3" json:"place,omitempty"`
+	// Ends a negative `wait` after this time in the queue, for a client that also has a deadline of its own. Unlike a
+	// positive `wait`, such a request may be refused at half of a quota, if its session already waits for the name.
+	// It is refused as UNSUPPORTED until all members of the cluster know it.
+	WaitLimit     *durationpb.Duration `protobuf:"bytes,12,opt,name=wait_limit,json=waitLimit,proto3" json:"wait_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -700,6 +704,13 @@ func (x *AcquireStrictRequest) GetPlace() uint64 {
 		return x.Place
 	}
 	return 0
+}
+
+func (x *AcquireStrictRequest) GetWaitLimit() *durationpb.Duration {
+	if x != nil {
+		return x.WaitLimit
+	}
+	return nil
 }
 
 type RevokeRequest struct {
@@ -6585,7 +6596,7 @@ var File_lockd_v1_lockd_proto protoreflect.FileDescriptor
 
 const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
-	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf7\x02\n" +
+	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
 	"\x14AcquireStrictRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x1a\n" +
@@ -6598,7 +6609,9 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x05seats\x18\t \x01(\rR\x05seats\x12\x16\n" +
 	"\x06shared\x18\n" +
 	" \x01(\bR\x06shared\x12\x14\n" +
-	"\x05place\x18\v \x01(\x04R\x05place\"\x89\x01\n" +
+	"\x05place\x18\v \x01(\x04R\x05place\x128\n" +
+	"\n" +
+	"wait_limit\x18\f \x01(\v2\x19.google.protobuf.DurationR\twaitLimit\"\x89\x01\n" +
 	"\rRevokeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x0e\n" +
@@ -7306,178 +7319,179 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	71,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
 	71,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
 	71,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
-	71,  // 3: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
-	71,  // 4: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
-	16,  // 5: lockd.v1.OverviewResponse.members:type_name -> lockd.v1.MemberOverview
-	17,  // 6: lockd.v1.OverviewResponse.identities:type_name -> lockd.v1.IdentityUsage
-	59,  // 7: lockd.v1.MemberOverview.status:type_name -> lockd.v1.StatusResponse
-	72,  // 8: lockd.v1.IdentityUsage.expires_at:type_name -> google.protobuf.Timestamp
-	20,  // 9: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
-	72,  // 10: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
-	72,  // 11: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 12: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
-	10,  // 13: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
-	72,  // 14: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	23,  // 15: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	72,  // 16: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	72,  // 17: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 18: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	71,  // 19: lockd.v1.Event.left:type_name -> google.protobuf.Duration
-	10,  // 20: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	71,  // 21: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
-	0,   // 22: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	10,  // 23: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
-	30,  // 24: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
-	1,   // 25: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	32,  // 26: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
-	2,   // 27: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
-	10,  // 28: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
-	34,  // 29: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	37,  // 30: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	38,  // 31: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	39,  // 32: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	40,  // 33: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	41,  // 34: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	42,  // 35: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	47,  // 36: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	49,  // 37: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	51,  // 38: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	53,  // 39: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	58,  // 40: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	65,  // 41: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	67,  // 42: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	40,  // 43: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	26,  // 44: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	27,  // 45: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	24,  // 46: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	29,  // 47: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
-	7,   // 48: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
-	8,   // 49: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
-	18,  // 50: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
-	12,  // 51: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
-	11,  // 52: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
-	36,  // 53: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	43,  // 54: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	48,  // 55: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	50,  // 56: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	52,  // 57: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	54,  // 58: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	59,  // 59: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	66,  // 60: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	68,  // 61: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	28,  // 62: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	25,  // 63: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	31,  // 64: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	9,   // 65: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
-	19,  // 66: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
-	13,  // 67: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
-	45,  // 68: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	71,  // 69: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	71,  // 70: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	71,  // 71: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	3,   // 72: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	71,  // 73: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	44,  // 74: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
-	10,  // 75: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
-	4,   // 76: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	43,  // 77: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	5,   // 78: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
-	45,  // 79: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	55,  // 80: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	56,  // 81: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	71,  // 82: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
-	55,  // 83: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
-	55,  // 84: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	71,  // 85: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
-	57,  // 86: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	71,  // 87: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	71,  // 88: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	72,  // 89: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 90: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
-	10,  // 91: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	71,  // 92: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	71,  // 93: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	71,  // 94: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	71,  // 95: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	6,   // 96: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	62,  // 97: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	71,  // 98: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	63,  // 99: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	64,  // 100: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	62,  // 101: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	62,  // 102: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	61,  // 103: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	71,  // 104: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	71,  // 105: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	60,  // 106: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	71,  // 107: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	71,  // 108: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
-	71,  // 109: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	71,  // 110: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	62,  // 111: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	62,  // 112: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	62,  // 113: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	71,  // 114: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	62,  // 115: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	62,  // 116: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	62,  // 117: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	37,  // 118: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	38,  // 119: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	39,  // 120: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	40,  // 121: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	41,  // 122: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	42,  // 123: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	47,  // 124: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	49,  // 125: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	51,  // 126: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	53,  // 127: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	58,  // 128: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	65,  // 129: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	67,  // 130: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	69,  // 131: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	33,  // 132: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	26,  // 133: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	27,  // 134: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	24,  // 135: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	29,  // 136: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 137: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 138: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	18,  // 139: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	21,  // 140: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	12,  // 141: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	14,  // 142: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
-	11,  // 143: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
-	43,  // 144: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	43,  // 145: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	43,  // 146: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	43,  // 147: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	43,  // 148: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	43,  // 149: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	48,  // 150: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	50,  // 151: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	52,  // 152: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	54,  // 153: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	59,  // 154: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	66,  // 155: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	68,  // 156: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	70,  // 157: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	35,  // 158: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	28,  // 159: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	28,  // 160: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	25,  // 161: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	31,  // 162: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	43,  // 163: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 164: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	19,  // 165: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	22,  // 166: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	13,  // 167: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	15,  // 168: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
-	43,  // 169: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
-	144, // [144:170] is the sub-list for method output_type
-	118, // [118:144] is the sub-list for method input_type
-	118, // [118:118] is the sub-list for extension type_name
-	118, // [118:118] is the sub-list for extension extendee
-	0,   // [0:118] is the sub-list for field type_name
+	71,  // 3: lockd.v1.AcquireStrictRequest.wait_limit:type_name -> google.protobuf.Duration
+	71,  // 4: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	71,  // 5: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	16,  // 6: lockd.v1.OverviewResponse.members:type_name -> lockd.v1.MemberOverview
+	17,  // 7: lockd.v1.OverviewResponse.identities:type_name -> lockd.v1.IdentityUsage
+	59,  // 8: lockd.v1.MemberOverview.status:type_name -> lockd.v1.StatusResponse
+	72,  // 9: lockd.v1.IdentityUsage.expires_at:type_name -> google.protobuf.Timestamp
+	20,  // 10: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
+	72,  // 11: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	72,  // 12: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 13: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	10,  // 14: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
+	72,  // 15: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	23,  // 16: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	72,  // 17: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	72,  // 18: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 19: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	71,  // 20: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	10,  // 21: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
+	71,  // 22: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	0,   // 23: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
+	10,  // 24: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
+	30,  // 25: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	1,   // 26: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
+	32,  // 27: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	2,   // 28: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
+	10,  // 29: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
+	34,  // 30: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	37,  // 31: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	38,  // 32: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	39,  // 33: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	40,  // 34: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	41,  // 35: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	42,  // 36: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	47,  // 37: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	49,  // 38: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	51,  // 39: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	53,  // 40: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	58,  // 41: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	65,  // 42: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	67,  // 43: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	40,  // 44: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	26,  // 45: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	27,  // 46: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	24,  // 47: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	29,  // 48: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	7,   // 49: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
+	8,   // 50: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
+	18,  // 51: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	12,  // 52: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
+	11,  // 53: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
+	36,  // 54: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	43,  // 55: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	48,  // 56: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	50,  // 57: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	52,  // 58: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	54,  // 59: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	59,  // 60: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	66,  // 61: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	68,  // 62: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	28,  // 63: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	25,  // 64: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	31,  // 65: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	9,   // 66: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	19,  // 67: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	13,  // 68: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
+	45,  // 69: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	71,  // 70: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	71,  // 71: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	71,  // 72: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,   // 73: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	71,  // 74: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	44,  // 75: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	10,  // 76: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	4,   // 77: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	43,  // 78: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	5,   // 79: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
+	45,  // 80: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	55,  // 81: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	56,  // 82: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	71,  // 83: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	55,  // 84: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
+	55,  // 85: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	71,  // 86: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	57,  // 87: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	71,  // 88: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	71,  // 89: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	72,  // 90: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 91: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	10,  // 92: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	71,  // 93: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	71,  // 94: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	71,  // 95: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	71,  // 96: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	6,   // 97: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	62,  // 98: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	71,  // 99: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	63,  // 100: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	64,  // 101: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	62,  // 102: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	62,  // 103: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	61,  // 104: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	71,  // 105: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	71,  // 106: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	60,  // 107: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	71,  // 108: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	71,  // 109: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
+	71,  // 110: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	71,  // 111: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	62,  // 112: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	62,  // 113: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	62,  // 114: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	71,  // 115: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	62,  // 116: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	62,  // 117: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	62,  // 118: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	37,  // 119: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	38,  // 120: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	39,  // 121: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	40,  // 122: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	41,  // 123: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	42,  // 124: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	47,  // 125: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	49,  // 126: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	51,  // 127: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	53,  // 128: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	58,  // 129: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	65,  // 130: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	67,  // 131: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	69,  // 132: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	33,  // 133: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	26,  // 134: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	27,  // 135: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	24,  // 136: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	29,  // 137: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 138: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 139: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	18,  // 140: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	21,  // 141: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 142: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	14,  // 143: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
+	11,  // 144: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	43,  // 145: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	43,  // 146: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	43,  // 147: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	43,  // 148: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	43,  // 149: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	43,  // 150: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	48,  // 151: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	50,  // 152: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	52,  // 153: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	54,  // 154: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	59,  // 155: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	66,  // 156: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	68,  // 157: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	70,  // 158: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	35,  // 159: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	28,  // 160: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	28,  // 161: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	25,  // 162: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	31,  // 163: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	43,  // 164: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 165: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	19,  // 166: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	22,  // 167: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 168: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	15,  // 169: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
+	43,  // 170: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	145, // [145:171] is the sub-list for method output_type
+	119, // [119:145] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }

@@ -54,10 +54,6 @@ func Exchanges() []Exchange {
 	}
 	for i, e := range exchanges {
 		exchanges[i] = Exchange{fieldtest.Fill(f, e.Request), fieldtest.Fill(f, e.Answer)}
-		if acquire, is := exchanges[i].Request.(lockfsm.Acquire); is {
-			acquire.WaitLimit = 0 // only tickets have one
-			exchanges[i].Request = acquire
-		}
 	}
 	return append(exchanges, renewal(f), acquireAtLeast(f), plainAcquire(f), refusedRelease(f), confirmedHistory(f),
 		Exchange{server.Init{Above: 1 << 60}, fieldtest.Fill(f, server.Initialized{})}) // not every number is a token
