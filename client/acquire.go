@@ -36,9 +36,13 @@ func (q *acquisition) run(ctx context.Context) error {
 		if err := q.awaitTurn(ctx); err != nil {
 			return err
 		}
-		failure := q.mutex.ask(ctx, q.wait)
+		asked := q.mutex.serverWait(ctx, q.wait)
+		failure := q.mutex.ask(ctx, q.wait, asked)
 		if failure == nil {
 			return nil
+		}
+		if failure == errAskAgain && asked < q.wait { // the servers have counted that much of a bounded wait
+			q.wait -= asked
 		}
 		q.leaveSession()
 		if err := q.prepareRetry(ctx, failure); err != nil {
@@ -134,8 +138,8 @@ func busy(name string) *RefusedError {
 	return &RefusedError{Operation: "lock", Subject: name, Status: lockfsm.Busy}
 }
 
-// ask makes one attempt.
-func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
+// ask makes one attempt, for a caller whose wait serverWait may have shortened to asked.
+func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 	const operation = "lock"
 	if ctx.Err() != nil {
 		return about(operation, m.name, contextError(ctx))
@@ -143,7 +147,6 @@ func (m *Mutex) ask(ctx context.Context, wait time.Duration) error {
 	if denial := m.session.disownedBy.Load(); denial != nil && m.session.Err() == nil {
 		return denial.about(operation, m.name)
 	}
-	asked := m.serverWait(ctx, wait)
 	var a *attempt
 	if wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits() {
 		a = m.session.attempt(m, wait, asked)
@@ -193,7 +196,7 @@ func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, e
 		return &OutOfTimeError{Operation: title(operation, m.name), Cause: denied}
 	}
 	if refusal := a.refusal(); refusal != nil {
-		return &OutOfTimeError{Operation: title(operation, m.name), Cause: err, Trouble: refusal}
+		return newOutOfTimeError(ctx, title(operation, m.name), refusal)
 	}
 	if wait == lockfsm.NoWait || m.session.State() == StateJeopardy {
 		return m.session.client.outOfTimeError(ctx, title(operation, m.name))

@@ -240,7 +240,7 @@ func (c *Client) removeSession(s *Session) {
 
 // outOfTimeError is the error for a caller whose context ended before any server answered.
 func (c *Client) outOfTimeError(ctx context.Context, what string) error {
-	late, links := &OutOfTimeError{Operation: what, Cause: contextError(ctx)}, c.allLinks()
+	late, links := newOutOfTimeError(ctx, what, nil), c.allLinks()
 	c.recentErrors.mutex.Lock()
 	defer c.recentErrors.mutex.Unlock()
 	late.Trouble = c.recentErrors.latest

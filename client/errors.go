@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -138,13 +139,19 @@ type OutOfTimeError struct {
 	Cause     error            // why the context ended
 	Trouble   error            // the latest error since a server last answered, perhaps a *RefusedError; may be nil
 	Endpoints []*EndpointError // the latest error of each server since then
+
+	wrapped error // instead of Cause, if it is set: see contextError
+}
+
+func newOutOfTimeError(ctx context.Context, operation string, trouble error) *OutOfTimeError {
+	return &OutOfTimeError{Operation: operation, Cause: context.Cause(ctx), Trouble: trouble, wrapped: contextError(ctx)}
 }
 
 func (e *OutOfTimeError) Error() string {
-	text := e.Operation + ": " + e.Cause.Error()
+	text := e.Operation + ": " + e.Unwrap().Error()
 	switch limit := limitIn(e.Trouble); {
 	case limit != nil: // the servers were reached, and more time would not have helped
-		text = e.Operation + ": " + cmp.Or(limit.detail(), limit.Why()) + " (" + e.Cause.Error() + ")"
+		text = e.Operation + ": " + cmp.Or(limit.detail(), limit.Why()) + " (" + e.Unwrap().Error() + ")"
 	case len(e.Endpoints) > 0:
 		said := make([]string, len(e.Endpoints))
 		for i, endpoint := range e.Endpoints {
@@ -157,7 +164,7 @@ func (e *OutOfTimeError) Error() string {
 	return text
 }
 
-func (e *OutOfTimeError) Unwrap() error { return e.Cause }
+func (e *OutOfTimeError) Unwrap() error { return cmp.Or(e.wrapped, e.Cause) }
 
 // fromSession converts an error of package session to one of this package.
 func fromSession(operation, subject string, err error) error {

@@ -67,7 +67,7 @@ func (c *Client) backOff(ctx context.Context, limit *RefusedError, retry int) er
 }
 
 func outOfTimeAt(ctx context.Context, limit *RefusedError) error {
-	return &OutOfTimeError{Operation: title(limit.Operation, limit.Subject), Cause: contextError(ctx), Trouble: limit}
+	return newOutOfTimeError(ctx, title(limit.Operation, limit.Subject), limit)
 }
 
 // awaitRoomForSet returns nil when a set of size locks, which has failed with err and has given its locks back, is to

@@ -35,6 +35,6 @@ func (c *Client) notOpenedError(ctx context.Context) error {
 	case refusal.denial != 0:
 		return refusal.about(opening, "")
 	default:
-		return &OutOfTimeError{Operation: opening, Cause: contextError(ctx), Trouble: refusal}
+		return newOutOfTimeError(ctx, opening, refusal)
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,5 +97,37 @@ func TestAWaitGoesOnIfItsContextOutlivesItsDeadline(t *testing.T) {
 		require.NoError(t, holder.Unlock(t.Context()))
 		synctest.Wait()
 		require.Len(t, granted, 1)
+	})
+}
+
+func TestLockWithinKeepsItsBoundIfItsContextOutlivesItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		require.NoError(t, open(t, c.client()).Mutex("a").Lock(t.Context()))
+		mutex, ended := open(t, c.client()).Mutex("a"), make(chan error, 1)
+		go func() {
+			ended <- mutex.LockWithin(stoppedClockContext{t.Context(), time.Now().Add(2 * time.Second)}, 3*time.Second)
+		}()
+		for range 33 {
+			<-time.After(100 * time.Millisecond)
+			c.advance(100 * time.Millisecond)
+			synctest.Wait()
+		}
+		require.Len(t, ended, 1)
+		require.ErrorIs(t, <-ended, ErrTimedOut)
+	})
+}
+
+func TestTheCauseOfAnOutOfTimeErrorIsThatOfTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, cause := newCluster(t, 1), errors.New("the job is overdue")
+		c.lead(nobody)
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, cause)
+		defer cancel()
+		_, err := c.client().NewSession(ctx, time.Hour)
+		var late *OutOfTimeError
+		require.ErrorAs(t, err, &late)
+		require.Same(t, cause, late.Cause)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
