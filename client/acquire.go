@@ -148,7 +148,8 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 		return denial.about(operation, m.name)
 	}
 	var a *attempt
-	if wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits() {
+	limited := wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits()
+	if limited {
 		a = m.session.attempt(m, wait, asked)
 	} else {
 		a = m.session.attempt(m, asked, 0)
@@ -170,6 +171,9 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 		return a.yielded
 	case timedOut(event) && asked != wait:
 		return m.awaitDeadline(ctx)
+	case !granted && limited && mayBeUnknownRequest(m.outcome(operation, event)): // an older cluster has taken over
+		m.session.client.waitLimits.inForce.Store(false)
+		return errAskAgain
 	case !granted:
 		return m.explainOptions(ctx, m.outcome(operation, event))
 	}

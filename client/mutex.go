@@ -66,7 +66,8 @@ func (m *Mutex) Name() string { return m.name }
 // and ErrClosed.
 //
 // If ctx has a deadline, the request leaves the queue a few round trips before it, so that an overloaded lock is not
-// granted to callers that are about to give up. Lock still returns only at the deadline.
+// granted to callers that are about to give up. Lock still returns only at the deadline. A request that a quota has
+// delayed may stay in the queue until then.
 func (m *Mutex) Lock(ctx context.Context) error { return m.acquire(ctx, lockfsm.Forever) }
 
 // TryLock is like Lock, but does not wait. If the lock has another holder, the error matches ErrBusy.

@@ -55,6 +55,12 @@ func (m *Mutex) explainOptions(ctx context.Context, err error) error {
 	return unsupported(refusal, clusterversion.Explain(m.newestFeature(), needed, statuses.Binaries()))
 }
 
+// mayBeUnknownRequest reports whether err is one of the refusals with which servers answer a request that is too new.
+func mayBeUnknownRequest(err error) bool {
+	refusal, is := errors.AsType[*RefusedError](err)
+	return is && refusal.denial == 0 && (refusal.Reason == server.Invalid || refusal.Status == lockfsm.Unsupported)
+}
+
 // versionFor returns the first version that supports a command.
 func versionFor(command lockfsm.Command) lockfsm.Version {
 	version := lockfsm.Oldest

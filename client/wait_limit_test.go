@@ -35,7 +35,7 @@ func TestAWaitGoesOnIfTheServersClockRunsAhead(t *testing.T) {
 	})
 }
 
-func TestADeadlineBecomesAWaitLimitWhenTheUpgradeIsComplete(t *testing.T) {
+func TestADeadlineIsAWaitLimitWhileTheClusterSupportsThat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		c.released = map[int]bool{1: true}
@@ -53,6 +53,13 @@ func TestADeadlineBecomesAWaitLimitWhenTheUpgradeIsComplete(t *testing.T) {
 		<-time.After(probeAfter)
 		ask() // it finds that out, on the same stream
 		require.Positive(t, ask().WaitLimit)
+
+		for member := range 2 { // an older leader calls the request invalid, and a newer one unsupported
+			synctest.Wait()
+			mutex.session.client.waitLimits.inForce.Store(true)
+			c.released = map[int]bool{member: true}
+			require.Positive(t, ask().Wait)
+		}
 	})
 }
 

@@ -29,7 +29,7 @@ func (s *Server) obstacle(command lockfsm.Command, by asker) limitRefusal {
 	if why := s.overQuota(command, by); why != "" {
 		return limitRefusal{codeQuota, why}
 	}
-	if why := s.acquireYields(command, by.Origin); why != "" {
+	if why := s.acquireYields(command, by); why != "" {
 		return limitRefusal{codeQuota, why}
 	}
 	if s.crowdsOut(command) {

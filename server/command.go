@@ -85,6 +85,7 @@ func (s *Server) handleCommand(c *call, command lockfsm.Command) {
 		s.refuse(c, Overloaded, fmt.Sprintf("%d calls wait for locks at this member, which is the most", s.calls.blocking))
 		return
 	}
+	s.markFurtherWaiter(&p)
 	if err := s.propose(command, p); err != nil {
 		s.refuse(c, reasonOf(err), err.Error())
 	}

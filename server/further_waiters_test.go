@@ -73,3 +73,20 @@ func TestTheFurtherWaitersOfASessionGetHalfOfTheQuota(t *testing.T) {
 	bounded.Wait = time.Minute
 	require.True(t, waits(bounded))
 }
+
+func TestABurstOfAcquiresGetsHalfOfTheQuota(t *testing.T) {
+	c := newCluster(t, 3)
+	c.grantEach("team/a", "team/b", "team/c")
+	c.setRules(sharing(access.Quota{Waiters: 10}))
+	worker := c.openAs(team)
+	c.sendAs(team, c.leader(), acquire(worker, 1, "team/c"))
+	for i, name := range "aaaaaaaabbcc" {
+		c.queueAs(team, c.leader(), acquire(worker, lockfsm.Sequence(2+i), "team/"+string(name)))
+	}
+	c.settle()
+	require.Contains(t, c.answers[c.next].(Refusal).Detail, "half of its quota (waiters: 10)")
+	for name, waiters := range map[string]int{"team/a": 4, "team/b": 1, "team/c": 1} {
+		require.Equal(t, waiters, c.leader().server.machine.Lock(name).Waiters, name)
+	}
+	require.Empty(t, c.leader().server.proposals.asking)
+}

@@ -30,6 +30,7 @@ type asker struct {
 	rights     *access.Rights
 	reportOnly bool
 	owns       bool // the session of the command is applied, and belongs to it
+	yields     bool // the command is a further waiter, which gets half of the quota
 }
 
 func (g *gate) askerOf(from Origin) asker {
@@ -80,6 +81,9 @@ func (a asker) caller(command lockfsm.Command) lockfsm.Caller {
 	by := lockfsm.Caller{Identity: a.Identity, Quota: lockfsm.Quota(a.rights.Quota()), Waived: foreign | quotas}
 	if a.owns {
 		by.Identity, by.OfSession = "", true
+	}
+	if a.yields {
+		by.Quota.Waiters /= 2
 	}
 	if !a.reportOnly {
 		by.Waived = a.overrides(command)
@@ -133,6 +137,9 @@ func (s *Server) settleObjections(a asker, command lockfsm.Command, objections l
 			s.gate.overrides = append(s.gate.overrides, Override{a.Origin, describeUse(command)})
 		}
 		return nil
+	}
+	if a.yields && standing == lockfsm.WaiterQuota { // no quota is reached, so there is nothing to report
+		return limitRefusal{codeQuota, a.atHalfOfWaiters()}
 	}
 	switch detail := s.gate.report(a, command, standing); {
 	case a.reportOnly:

@@ -10,6 +10,13 @@ type proposals struct {
 	pending fifo[proposal] // in the order of their entries
 	growth  int64          // bounds what they add to the lock machine's bytes
 	bytes   int            // their size in the log, without renewals and the node's own commands
+	asking  map[wanted]int // counts those with mayYield
+}
+
+// wanted is a name that a session asks for.
+type wanted struct {
+	session lockfsm.SessionID
+	name    string
 }
 
 // proposal is one entry. Its calls have ended if their callers have hung up.
@@ -22,12 +29,32 @@ type proposal struct {
 	by       asker
 	growth   int64
 	bytes    int
+	mayYield bool // the command is an Acquire to which further_waiters.go applies
+}
+
+func (p *proposal) wanted() wanted {
+	acquire := p.command.(lockfsm.Acquire)
+	return wanted{acquire.Session, acquire.Name}
 }
 
 func (all *proposals) add(p *proposal) {
 	all.pending.push(*p)
 	all.growth += p.growth
 	all.bytes += p.bytes
+	all.countAsking(p, 1)
+}
+
+func (all *proposals) countAsking(p *proposal, change int) {
+	if !p.mayYield {
+		return
+	}
+	if all.asking == nil {
+		all.asking = map[wanted]int{}
+	}
+	w := p.wanted()
+	if all.asking[w] += change; all.asking[w] == 0 {
+		delete(all.asking, w)
+	}
 }
 
 // lastIndex returns the index of the newest proposal.
@@ -45,5 +72,6 @@ func (all *proposals) take(index raft.Index, p *proposal) (found bool) {
 	all.pending.pop()
 	all.growth -= p.growth
 	all.bytes -= p.bytes
+	all.countAsking(p, -1)
 	return true
 }

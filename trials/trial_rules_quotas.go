@@ -9,15 +9,16 @@ import (
 	"lockd/internal/harness/driver"
 )
 
-// backlog has more callers than the quota has sessions or waiters, and fewer names than half of it. They come one by
-// one, so that a client which only reacts to refusals fills the quota.
-func (r *ruleRun) backlog(deadline time.Duration) {
+// backlog has more callers than the quota has sessions or waiters, and fewer names than half of it. If they come one
+// by one, a client that only reacts to refusals fills the quota. If they come at once, a leader that only counts the
+// waiters in its queues lets them do so.
+func (r *ruleRun) backlog(deadline time.Duration, atOnce int) {
 	const names, depth, free, taken = 20, 6, 15, 10
 	for i := range names + taken {
 		r.holdOther(i)
 	}
-	for i := range names * depth {
-		r.start(1, driver.Call{Name: r.otherName(i % names), TTL: r.ttl, Deadline: deadline})
+	for i := range names * depth / atOnce {
+		r.start(atOnce, driver.Call{Name: r.otherName(i % names), TTL: r.ttl, Deadline: deadline})
 		sleep(r.ctx, r.ttl/200)
 	}
 	sleep(r.ctx, r.ttl) // it may have to give places back

@@ -82,10 +82,10 @@ var scenarios = []scenario{
 
 	{"quota: a process has a backlog",
 		"another process of its team still gets free locks, and places in queues",
-		func(r *ruleRun) { r.backlog(0) }, callers.under("sessions: 80, waiters: 80").since(10)},
-	{"quota: the callers of such a backlog have deadlines",
+		func(r *ruleRun) { r.backlog(0, 1) }, callers.under("sessions: 80, waiters: 80").since(10)},
+	{"quota: the callers of such a backlog come at once, with deadlines",
 		"another process of its team still gets free locks, and places in queues",
-		func(r *ruleRun) { r.backlog(time.Hour) }, cancellable.under("sessions: 80, waiters: 80").since(10)},
+		func(r *ruleRun) { r.backlog(time.Hour, 120) }, cancellable.under("sessions: 80, waiters: 80").since(10)},
 	{"quota: it has room for 3 of 12 waiters",
 		"all are served, in order",
 		(*ruleRun).moreCallersThanRoom, callers.under("waiters: 3").since(10)},

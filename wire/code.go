@@ -63,7 +63,7 @@ var advice = map[lockfsm.Status]string{
 	lockfsm.InvalidValue:      fmt.Sprintf(" A value is at most %d bytes.", lockfsm.MaxValue),
 	lockfsm.InvalidOwner:      fmt.Sprintf(" An owner is at most %d bytes of UTF-8 without control characters.", lockfsm.MaxOwner),
 	lockfsm.InvalidTTL:        fmt.Sprintf(" A TTL is from %v to %v.", lockfsm.MinTTL, lockfsm.MaxTTL),
-	lockfsm.InvalidWait:       fmt.Sprintf(" A wait is at most %v. A negative one has no limit.", lockfsm.MaxWait),
+	lockfsm.InvalidWait:       fmt.Sprintf(" A wait is at most %v. A negative one has no limit. A waitLimit is positive, and needs a negative wait.", lockfsm.MaxWait),
 	lockfsm.TooManySessions:   fmt.Sprintf(" The limit of %d sessions is reached: try again later.", lockfsm.MaxSessions),
 	lockfsm.TooManyLocks:      fmt.Sprintf(" The limit of %d held locks is reached: try again later.", lockfsm.MaxLocks),
 	lockfsm.TooManyWaiters:    fmt.Sprintf(" The limit of %d waiters for this lock is reached: try again later.", lockfsm.MaxWaiters),

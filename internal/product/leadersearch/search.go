@@ -4,6 +4,7 @@
 package leadersearch
 
 import (
+	"cmp"
 	"time"
 
 	"lockd/internal/product/operation"
@@ -36,7 +37,7 @@ func New(request server.Request) Search {
 	traits := operation.Of(request)
 	s := Search{retry: traits.Retry, pause: minPause, changes: changesState(traits)}
 	if acquire, is := request.(lockfsm.Acquire); is && acquire.Wait == lockfsm.Forever {
-		s.patience = maxWait
+		s.patience = min(cmp.Or(acquire.WaitLimit, maxWait), maxWait)
 	} else if is {
 		s.patience = min(acquire.Wait, maxWait)
 	}

@@ -18,6 +18,7 @@ func TestAnAcquireThatWaitsForALockWaitsLongerForALeader(t *testing.T) {
 	}{
 		{lockfsm.Release{}, time.Second}, {lockfsm.Acquire{}, time.Second}, {acquire(time.Millisecond), time.Second},
 		{acquire(5 * time.Second), 5 * time.Second}, {acquire(time.Hour), maxWait}, {acquire(lockfsm.Forever), maxWait},
+		{lockfsm.Acquire{Wait: lockfsm.Forever, WaitLimit: 5 * time.Second}, 5 * time.Second},
 	} {
 		s := New(c.request)
 		goesOn := func(after time.Duration) bool {

@@ -64,14 +64,18 @@ type proposalTime struct {
 
 // sessionLog is what the log has done with a session.
 type sessionLog struct {
-	identity      string        // that has opened it, if any
-	renewed       proposalTime  // of its last renewal, or of its Open
-	latestRenewal time.Duration // the latest true time at which a renewal may have been proposed
-	endedBy       uint64        // the entry; zero: it lives
-	dismissed     bool          // an operator has closed it
-	revoked       bool          // one of its grants was revoked
-	awaited       []string      // the names for which it has been in a queue, in a run with access rules
+	identity      string                    // that has opened it, if any
+	renewed       proposalTime              // of its last renewal, or of its Open
+	latestRenewal time.Duration             // the latest true time at which a renewal may have been proposed
+	endedBy       uint64                    // the entry; zero: it lives
+	dismissed     bool                      // an operator has closed it
+	revoked       bool                      // one of its grants was revoked
+	awaited       []string                  // the names for which it has been in a queue, in a run with access rules
+	asked         map[string]acquireEntries // by name, in such a run
 }
+
+// acquireEntries are the indexes of the latest two Acquires, or zero.
+type acquireEntries struct{ previous, last uint64 }
 
 // grant is a lock that was granted, to which session, for how long at least and at most, and when.
 type grant struct {
@@ -164,7 +168,7 @@ func (j *Judge) applyCommand(e *raft.Entry) lockfsm.Applied {
 	j.checkApplied(expected, command)
 	j.checkWork(step)
 	j.checkMemory(command, bytesBefore)
-	j.checkQuota()
+	j.checkQuota(command)
 	switch c := command.(type) {
 	case lockfsm.Withdraw:
 		j.checkWithdrawal(c, e.Term)

@@ -73,11 +73,12 @@ func (j *Judge) granteeOf(token lockfsm.Token, place lockfsm.Place) lockfsm.Sess
 }
 
 // checkQuota checks that no entry has taken the erratic client beyond its quota, or further beyond it.
-func (j *Judge) checkQuota() {
+func (j *Judge) checkQuota(command lockfsm.Command) {
 	if !j.settings.Rules {
 		return
 	}
 	j.noteWaits()
+	j.noteAcquire(command)
 	before, has, quota := j.erraticHas, j.model.Usage(ErraticIdentity), j.settings.Quota
 	j.erraticHas = has
 	beyond := func(before, now, limit int) bool { return limit != 0 && now > max(before, limit) }
@@ -113,7 +114,7 @@ func (j *Judge) CheckIntrusion(request server.Request, answer server.Answer) {
 func (j *Judge) isRefusedByRules(c *call, text string) bool {
 	if c.Identity == ErraticIdentity && strings.Contains(text, "quota") {
 		j.hit(probe.QuotaReached)
-		return j.env.Now() >= j.settings.EnforcedFrom && (!isBelowQuota(text) || j.mayBeFurtherWaiter(c.Request))
+		return j.env.Now() >= j.settings.EnforcedFrom && (!isBelowQuota(text) || j.mayBeFurtherWaiter(c))
 	}
 	return j.model.RulesRequired && c.version < lockfsm.AccessVersion
 }
@@ -123,18 +124,32 @@ func isBelowQuota(text string) bool { return strings.Contains(text, "half of its
 
 // mayBeFurtherWaiter is false for a request that is certainly its client's first waiter for the name. The items of a
 // batch are checked one by one.
-func (j *Judge) mayBeFurtherWaiter(request server.Request) bool {
-	switch r := request.(type) {
+func (j *Judge) mayBeFurtherWaiter(c *call) bool {
+	switch r := c.Request.(type) {
 	case lockfsm.Acquire:
-		return j.hasWaited(r.Session, r.Name)
+		overlapped := j.sessions[r.Session].asked[r.Name].previous > c.applied // with another Acquire of the session
+		return overlapped || j.hasWaited(r.Session, r.Name)
 	case server.Hold:
 		return j.hasWaited(r.Ticket, r.Name)
 	}
-	return is[server.HoldBatch](request)
+	return is[server.HoldBatch](c.Request)
 }
 
 func (j *Judge) hasWaited(session lockfsm.SessionID, name string) bool {
 	return slices.Contains(j.sessions[session].awaited, name)
+}
+
+func (j *Judge) noteAcquire(command lockfsm.Command) {
+	a, _ := command.(lockfsm.Acquire)
+	s, known := j.sessions[a.Session]
+	if !known {
+		return
+	}
+	if s.asked == nil {
+		s.asked = map[string]acquireEntries{}
+		j.sessions[a.Session] = s
+	}
+	s.asked[a.Name] = acquireEntries{s.asked[a.Name].last, j.model.Revision}
 }
 
 // noteWaits records the names for which sessions have joined a queue in the last entry.
