@@ -76,7 +76,7 @@ func TestTheReleasedChartIsUpgradedAtAPace(t *testing.T) {
 	}
 	r := newRelease(t)
 	r.node.AddImage("lockd:0.3.0", released+"/lockd")
-	values := "--set=bootstrap=true,upgradeCheckSeconds=2," + strings.Join(r.values, ",")
+	values := "--set=bootstrap=true,image.tag=0.3.0,upgradeCheckSeconds=2," + strings.Join(r.values, ",")
 	require.NoError(t, r.helmWithoutChart("install", released+"/charts/lockd", values, "--wait-for-jobs"))
 	w := startWorkload(t, r.connect)
 	r.take(w, []step{
