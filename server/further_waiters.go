@@ -56,6 +56,7 @@ func (s *Server) acquireYields(command lockfsm.Command, by asker) string {
 }
 
 // markFurtherWaiter halves the quota in the entry of an Acquire whose session waits for the name, or is asking for it.
+// If the earlier request is granted at once, this one may be refused although it would wait alone. Its retry passes.
 func (s *Server) markFurtherWaiter(p *proposal) {
 	if a, may := p.by.mayYield(p.command); may {
 		p.mayYield = true

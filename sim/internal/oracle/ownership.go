@@ -122,7 +122,7 @@ func (j *Judge) isRefusedByRules(c *call, text string) bool {
 // isBelowQuota reports whether a refusal says that only further waiters are refused.
 func isBelowQuota(text string) bool { return strings.Contains(text, "half of its quota") }
 
-// mayBeFurtherWaiter is false for a request that is certainly its client's first waiter for the name. The items of a
+// mayBeFurtherWaiter is false for a request that is certainly its client's only one for the name. The items of a
 // batch are checked one by one.
 func (j *Judge) mayBeFurtherWaiter(c *call) bool {
 	switch r := c.Request.(type) {
