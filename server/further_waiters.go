@@ -64,8 +64,8 @@ func (s *Server) markFurtherWaiter(p *proposal) {
 	}
 }
 
-// waitsBeyondHalf reports whether the session of an Acquire waits for its name, and the Acquire would exceed half of the
-// quota if the identity had gained extra waiters before it.
+// waitsBeyondHalf reports whether the session of an Acquire waits for its name, and the Acquire would exceed half of
+// the quota if the identity had gained extra waiters before it.
 func (s *Server) waitsBeyondHalf(a lockfsm.Acquire, by asker, extra int) bool {
 	if s.machine.Lock(a.Name).Waiters == 0 {
 		return false
