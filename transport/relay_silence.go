@@ -62,9 +62,11 @@ func (c *relayConnection) checkUntilClosed(w *watchedConnection, interval time.D
 			return
 		case <-ticker.C:
 		}
-		switch checks := w.unanswered.Load(); {
-		case checks == 0 && time.Since(promptSince) > longLived:
+		checks := w.unanswered.Load()
+		if checks <= 1 && time.Since(promptSince) > longLived { // a busy connection always has a recent write unanswered
 			c.doublings.Store(0)
+		}
+		switch {
 		case checks == 0 || !w.unanswered.CompareAndSwap(checks, checks+1):
 		case checks == probeAfter:
 			go c.probe(w.closed)

@@ -39,6 +39,18 @@ func TestTheRelaysLimitGrowsPastItsKeepalive(t *testing.T) {
 	})
 }
 
+func TestABusyRelayGetsItsFirstLimitBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 100*time.Millisecond)
+		relay, call := relayBetween(t, a, b)
+		relay.doublings.Store(1)
+		for began := time.Now(); time.Since(began) < longLived+5*time.Second; {
+			require.NoError(t, call())
+		}
+		require.Zero(t, relay.doublings.Load())
+	})
+}
+
 func TestASilentHandshakeIsNoRefusalOfRelayedCalls(t *testing.T) {
 	for name, timesOut := range map[string]bool{"a proxy accepts the hello": false, "the kernel gives up": true} {
 		t.Run(name, func(t *testing.T) {
