@@ -57,7 +57,8 @@ func (j *Judge) hasReason(m *process, c *call, r server.Refusal) bool {
 		return j.mayLackLeader(m, c, r)
 	case server.Unknown:
 		if status := m.Status(); is[server.Transfer](c.Request) { // it has led to no other leader
-			ended := status.Transfer == 0 || m.stopping // a leader that stops begins its own transfer in the same step
+			// A leader that stops begins its own transfer in the step in which this one runs out of time.
+			ended := status.Transfer == 0 || m.stopping && m.Now() >= c.at.own+j.settings.Server.Raft.ElectionTimeout
 			return ended && (status.Leader == m.id || status.Leader == 0)
 		}
 		return c.id <= m.acceptsAfter || c.mayWaitForLock() // a later call may take the place of one that waits
