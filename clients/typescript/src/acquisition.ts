@@ -28,7 +28,7 @@ const dropped = new FinalizationRegistry<() => void>((warn) => warn());
 
 /** The caller's side of one lock or set, from the request to the release. */
 export class Acquisition<Proof> implements Operation {
-  /** Both may refer to the holder's `release`, so they are dropped at the first renewal. */
+  /** Both may refer to the holder's `release`, so they are dropped at the first renewal or at the release. */
   #grant: Deferred<Holding<Proof>> | undefined = deferred();
   #origin: Error | undefined = new Error();
   readonly #end = deferred<void>();
@@ -168,6 +168,9 @@ export class Acquisition<Proof> implements Operation {
   async #release(): Promise<void> {
     const isFirst = !this.#releaseCalled;
     this.#releaseCalled = true;
+    // The lock's getters keep this object alive until V8's next full collection, which is costly with these attached.
+    this.#grant = undefined;
+    this.#origin = undefined;
     if (this.#isHeld()) {
       this.#state = "released";
       this.#controller?.abort(); // before the command, so that listeners stop their work while the lock is still taken

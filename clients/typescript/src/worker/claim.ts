@@ -38,6 +38,7 @@ export class Claim implements Claimant, Job {
   #token = NONE;
   /** The number of grants that were offered to the caller, which identifies the last one. */
   #offers = 0;
+  #countsAsHolder = false;
   #wasRenewed = false;
   /** Why the last renewal failed, if the servers deferred it. */
   #deferral: string | undefined;
@@ -124,6 +125,7 @@ export class Claim implements Claimant, Job {
     this.ticket = ticket;
     this.#token = token;
     this.services.holders.add(this.request);
+    this.#countsAsHolder = true;
     this.lease.offer(++this.#offers);
     this.#context.report({ type: "granted", id: this.id, offer: this.#offers, token, seat, tokens });
     agenda.set(this.#handover, now.steady + patienceMs(this.request.ttlMs));
@@ -243,7 +245,8 @@ export class Claim implements Claimant, Job {
     agenda.clear(this.#renewal);
     agenda.clear(this.#handover);
     agenda.clear(this.#deadline);
-    this.services.holders.delete(this.request);
+    if (this.#countsAsHolder) this.services.holders.delete(this.request);
+    this.#countsAsHolder = false;
     this.services.dispatcher.withdraw(this);
   }
 

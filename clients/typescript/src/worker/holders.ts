@@ -5,15 +5,13 @@ export class Holders {
   readonly #exclusive = new Map<string, number>();
   readonly #shared = new Map<string, number>();
   readonly #seated = new Map<string, number>();
-  readonly #requests = new Set<Request>();
 
   add(request: Request): void {
-    this.#requests.add(request);
     this.#count(request, 1);
   }
 
   delete(request: Request): void {
-    if (this.#requests.delete(request)) this.#count(request, -1);
+    this.#count(request, -1);
   }
 
   /** Tells whether the request can't be granted while they hold their locks. */
