@@ -49,7 +49,8 @@ code is 4 if one fails.
 
 With --generate the bugs are small mechanical changes to raft, wal, lockfsm, server, client/session, lockset and the
 member encoding in wire. Each faces the same seeds of all profiles, and the package tests. The command prints the share
-that was killed, what killed each mutant, and the survivors. Survivors change the exit code only with --min.`,
+that was killed, what killed each mutant, and the survivors. Survivors change the exit code only with --min.
+If --only names daemon, transport or client, as in 'daemon/*', their mutants are drawn too, and face only tests.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			mode, err := mutantsMode(command.Flags())

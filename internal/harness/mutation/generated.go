@@ -97,7 +97,7 @@ func (x *experiment) markedVariant() int { return len(x.mutants) + 1 }
 
 func (x *experiment) searchAll(ctx context.Context) error {
 	x.tests = map[string]func() ([]packageTest, error){}
-	for _, folder := range source.Folders {
+	for _, folder := range slices.Concat(source.Folders, source.Unsimulated, []string{workloadFolder}) {
 		x.tests[folder] = sync.OnceValues(func() ([]packageTest, error) { return x.prepareTests(ctx, folder) })
 	}
 	return inParallel(ctx, x.Jobs, len(x.mutants), func(ctx context.Context, index int) error {

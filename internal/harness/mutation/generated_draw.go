@@ -21,7 +21,7 @@ func (x *experiment) draw() error {
 	if x.Earlier != nil {
 		return x.drawSurvivors()
 	}
-	if err := x.sample(x.selected(source.All(x.tree)), x.Count); err != nil {
+	if err := x.sample(x.selected(x.candidates(x.Only)), x.Count); err != nil {
 		return err
 	}
 	if len(x.mutants) == 0 {
@@ -32,13 +32,25 @@ func (x *experiment) draw() error {
 
 func (x *experiment) drawSurvivors() error {
 	ids := x.Earlier.Survivors()
-	candidates := slices.DeleteFunc(source.All(x.tree), func(m source.Mutant) bool { return !slices.Contains(ids, m.ID) })
+	candidates := slices.DeleteFunc(x.candidates(ids), func(m source.Mutant) bool { return !slices.Contains(ids, m.ID) })
 	if err := x.sample(candidates, len(ids)); err != nil {
 		return err
 	}
 	x.findings.Missing = slices.DeleteFunc(ids, func(id string) bool { return x.findings.index(id) >= 0 })
 	return nil
 }
+
+// candidates returns the mutants of the simulated packages, and of the others that an ID or a pattern names.
+func (x *experiment) candidates(names []string) []source.Mutant {
+	for _, folder := range source.Unsimulated {
+		if slices.ContainsFunc(names, func(name string) bool { return path.Dir(name) == folder }) {
+			x.tree.Measure(folder)
+		}
+	}
+	return source.All(x.tree)
+}
+
+func isSimulated(m source.Mutant) bool { return !slices.Contains(source.Unsimulated, path.Dir(m.File)) }
 
 func (x *experiment) sample(candidates []source.Mutant, count int) (err error) {
 	if x.mutants, err = source.Sample(x.tree, candidates, x.Seed, count); err != nil {

@@ -54,6 +54,9 @@ type Finding struct {
 	EarlierTest   string  `json:"earlier_test,omitempty"`     // in files of 0.3.0: a test has killed it in an earlier run
 	BlocksReached int     `json:"blocks_reached"`
 	BlocksChanged int     `json:"blocks_changed"` // they passed, with another hash than without the mutant
+
+	TestsReached int      `json:"tests_reached,omitempty"` // up to the one that has killed it
+	Unconfirmed  []string `json:"unconfirmed,omitempty"`   // tests that failed only once, or also without the mutant
 }
 
 func (f Finding) killed() bool { return f.Result == killedBySimulator || f.Result == killedByTests }
@@ -68,6 +71,9 @@ func (f Finding) outcome() string {
 		return "killed by the test " + f.Oracle
 	case survivedSimulator:
 		return "survived the simulator"
+	}
+	if !isSimulated(f.Mutant) {
+		return fmt.Sprintf("survived the %d tests that reach it", f.TestsReached)
 	}
 	return "survived the simulator and the tests"
 }

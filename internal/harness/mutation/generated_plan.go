@@ -59,6 +59,9 @@ func (a *allotment) nextBlock(from uint64) seedBlock {
 
 // makePlan builds chaos, and runs blocks without a mutant until the budget is spent.
 func (x *experiment) makePlan(ctx context.Context) (err error) {
+	if !slices.ContainsFunc(x.mutants, isSimulated) {
+		return nil
+	}
 	x.say("building chaos with all mutants in it")
 	if x.chaos, err = x.builder.build(ctx, chaosTarget); err != nil {
 		return err

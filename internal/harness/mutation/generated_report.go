@@ -139,7 +139,7 @@ func inSourceOrder(a, b Finding) int {
 
 func (f *Findings) printSurvivor(out io.Writer, m Finding) {
 	fmt.Fprintf(out, "%s:%d: %s: %s: %s\n    - %s\n    + %s\n", m.File, m.Line, m.Function, m.Operator, m.outcome(), m.Before, m.After)
-	if m.Result == notSearched {
+	if m.Result == notSearched || !isSimulated(m.Mutant) {
 		fmt.Fprintf(out, "    %s\n", m.ID)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -20,11 +21,9 @@ type packageTest struct {
 	reached   map[int]bool // by the index of a mutant
 }
 
-// test runs the tests that reach a mutant until one fails: those of its own package, and then those of the packages
-// that import it.
+// test runs the tests that reach a mutant until one fails.
 func (x *experiment) test(ctx context.Context, index int, found *Finding) error {
-	own := path.Dir(found.File)
-	for _, folder := range append([]string{own}, x.tree.Importers(own)...) {
+	for _, folder := range x.testFolders(found.Mutant) {
 		tests, err := x.tests[folder]()
 		if err != nil {
 			return fmt.Errorf("the tests of %s: %w", folder, err)
@@ -33,17 +32,53 @@ func (x *experiment) test(ctx context.Context, index int, found *Finding) error 
 			if !t.reached[index] {
 				continue
 			}
-			e, complaint, err := t.binary.with(index+1).test(ctx, t.unmutated.patience(), t.flags...)
-			if err != nil {
+			found.TestsReached++
+			if err := x.face(ctx, t, index+1, found); err != nil || found.killed() {
 				return err
-			}
-			if found.TestCPU += e.cpu.Seconds(); e.failed {
-				found.Result, found.Oracle, found.Message = killedByTests, t.name, complaint
-				return nil
 			}
 		}
 	}
 	return nil
+}
+
+// testFolders returns a mutant's own package, and then those that import it.
+func (x *experiment) testFolders(m source.Mutant) []string {
+	own := path.Dir(m.File)
+	if isSimulated(m) {
+		return append([]string{own}, x.tree.Importers(own, source.Folders)...)
+	}
+	return slices.Concat([]string{own}, x.tree.Importers(own, source.Unsimulated), []string{workloadFolder})
+}
+
+// face records whether a test kills a variant. A test with goroutines and clocks may fail because the machine is busy,
+// so it must then pass without the mutant, and fail again with it.
+func (x *experiment) face(ctx context.Context, t packageTest, variant int, found *Finding) (err error) {
+	variants, complaint := []int{variant}, ""
+	if !isSimulated(found.Mutant) {
+		variants = append(variants, 0, variant)
+	}
+	for i, v := range variants {
+		var e execution
+		e, complaint, err = x.runTest(ctx, t, v, t.unmutated.patience())
+		if found.TestCPU += e.cpu.Seconds(); err != nil || e.failed != (v != 0) {
+			if i > 0 {
+				found.Unconfirmed = append(found.Unconfirmed, t.name)
+			}
+			return err
+		}
+	}
+	found.Result, found.Oracle, found.Message = killedByTests, t.name, complaint
+	return nil
+}
+
+// runTest runs the workload in an empty folder: in older checkouts it saves a failure, and replays it the next time.
+func (x *experiment) runTest(ctx context.Context, t packageTest, variant int, l limit) (_ execution, _ string, err error) {
+	if strings.HasSuffix(t.name, workloadTest) {
+		if t.binary.folder, err = os.MkdirTemp(x.builder.scratch, ""); err != nil {
+			return execution{}, "", err
+		}
+	}
+	return t.binary.with(variant).test(ctx, l, t.flags...)
 }
 
 // prepareTests builds the tests of a package, runs each in a process of its own without a mutant, and returns those
@@ -58,7 +93,7 @@ func (x *experiment) prepareTests(ctx context.Context, folder string) ([]package
 	err = inParallel(ctx, x.Jobs, len(tests), func(ctx context.Context, i int) (err error) {
 		t := &tests[i]
 		var complaint string
-		t.unmutated, complaint, err = t.binary.with(x.markedVariant()).test(ctx, unmutatedLimit, t.flags...)
+		t.unmutated, complaint, err = x.runTest(ctx, *t, x.markedVariant(), unmutatedLimit)
 		if t.reached = source.Reached(t.unmutated.messages); t.unmutated.failed {
 			x.skipTest(t.name, complaint)
 		}
@@ -73,6 +108,10 @@ func (x *experiment) listTests(ctx context.Context, folder string) (tests []pack
 	binary, err := x.builder.build(ctx, testsOf(folder))
 	if err != nil {
 		return nil, err
+	}
+	if folder == workloadFolder {
+		binary, flags := binary.withSeeds(x.From, generatedSeeds), []string{"-test.run", "^" + workloadTest + "$"}
+		return []packageTest{{name: folder + "." + workloadTest, binary: binary, flags: flags}}, nil
 	}
 	list, complaint, err := binary.test(ctx, unmutatedLimit, "-test.list", "^(Test|Fuzz|Example)")
 	if list.failed {

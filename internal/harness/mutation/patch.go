@@ -27,7 +27,7 @@ import (
 //
 // Line numbers are ignored. Apply says how a hunk finds its place.
 //
-// A correct change has the same form, but names nothing that finds it.
+// A correct change has the same form, but names nothing that finds it. It may name the workload as its test.
 type Mutant struct {
 	Name    string
 	Why     []string
@@ -144,8 +144,9 @@ func (m Mutant) check() error {
 	switch {
 	case len(m.Why) == 0 || len(m.Files) == 0:
 		return errors.New("a patch begins with # lines that say what it does, and then changes a file")
-	case m.correct && (len(m.oracles) > 0 || m.command != "run"):
-		return errors.New("a correct change must pass all oracles, so its header names no oracle, test or flags of the explorer")
+	case m.correct && !m.namesWorkload() && (len(m.oracles) > 0 || m.command != "run"):
+		return errors.New("a correct change must pass all oracles, so its header names no oracle, " +
+			"no flags of the explorer, and no test but " + workloadTest)
 	case !m.correct && len(m.oracles) == 0:
 		return errors.New("a bug needs a line oracle: or test: that says what finds it")
 	}

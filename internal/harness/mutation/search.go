@@ -38,7 +38,8 @@ type Run struct {
 	Report   func(Result) // is called when the search for a mutant is over, from several goroutines
 	Progress io.Writer    // is told how the mutants are built
 
-	controls sync.Map // by package and test: a func() error that runs the test without a mutant, once
+	controls  sync.Map                  // by package and test: a func() error that runs the test without a mutant, once
+	workloads func() map[string]program // builds the workload for all patches, once
 }
 
 // Search runs the mutants in the checkout that contains folder, a few at a time. It returns their results in order, and
@@ -54,6 +55,9 @@ func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (resu
 	}
 	defer os.RemoveAll(scratch)
 	shared := buildShared(ctx, root, scratch, mutants, r.Progress)
+	r.workloads = sync.OnceValue(func() map[string]program {
+		return buildShared(ctx, root, scratch, inWorkload(mutants...), io.Discard)
+	})
 	began := time.Now() // a build with empty caches must not use up the time
 	searched := make([]*Result, len(mutants))
 	err = inParallel(ctx, r.Jobs, len(mutants), func(ctx context.Context, i int) error {
@@ -130,7 +134,10 @@ func (s search) prepare(ctx context.Context, shared map[string]program) (program
 
 // target is what has to be built to run the mutant.
 func (m Mutant) target() target {
-	if m.command == "test" {
+	switch {
+	case m.namesWorkload():
+		return testsOf(workloadFolder)
+	case m.command == "test":
 		return testsOf(m.Package())
 	}
 	return chaosTarget
@@ -155,8 +162,15 @@ func (s search) hunt(ctx context.Context, mutated program, from uint64) (Detecti
 
 // try runs all seeds of a correct change under all oracles. It needs no limit: the watchdog ends a run that hangs.
 func (s search) try(ctx context.Context, changed program, from uint64) (Detection, error) {
+	if s.mutant.namesWorkload() {
+		return s.runWorkload(ctx, changed, from, s.Seeds)
+	}
 	run, err := changed.simulate(ctx, limit{}, append(runSeeds(s.Profiles, from, s.Seeds), s.mutant.flags...)...)
-	return s.mutant.judge(run.summary), err
+	d := s.mutant.judge(run.summary)
+	if err != nil || d.Caught || s.Seeds < shortRun {
+		return d, err
+	}
+	return s.addWorkload(ctx, d, from)
 }
 
 // runSeeds are the arguments with which chaos runs seeds on one processor until one fails.
@@ -188,13 +202,16 @@ func (m Mutant) judge(found campaign.Summary) Detection {
 
 // test runs the Go test that the patch names, which has its own seeds. The mutant is caught if the test fails, provided
 // that it passes without the mutant. Many mutants name the same test, which has to pass only once.
-func (s search) test(ctx context.Context, tests program, _ uint64) (Detection, error) {
-	key := s.mutant.Package() + "." + s.mutant.oracles[0]
+func (s search) test(ctx context.Context, tests program, from uint64) (Detection, error) {
+	key := s.mutant.target().folder + "." + s.mutant.oracles[0]
 	control, _ := s.controls.LoadOrStore(key, sync.OnceValue(func() error { return s.testUnmutated(ctx, tests) }))
 	if err := control.(func() error)(); err != nil {
 		return Detection{}, err
 	}
-	return s.runTest(ctx, tests)
+	if s.mutant.namesWorkload() {
+		return s.runWorkload(ctx, tests, from, writtenSeeds)
+	}
+	return s.runTest(ctx, tests, s.CPULimit)
 }
 
 func (s search) testUnmutated(ctx context.Context, tests program) (err error) {
@@ -203,7 +220,7 @@ func (s search) testUnmutated(ctx context.Context, tests program) (err error) {
 			return err
 		}
 	}
-	d, err := s.runTest(ctx, tests.with(0))
+	d, err := s.runTest(ctx, tests.with(0), s.CPULimit)
 	if d.Caught {
 		return fmt.Errorf("%s fails without the mutant, too: %s", d.failure.Oracle, d.failure.Message)
 	}
@@ -211,15 +228,15 @@ func (s search) testUnmutated(ctx context.Context, tests program) (err error) {
 }
 
 // runTest does not count a test that never ends as a catch: a test bounds its own waits, and the machine may be slow.
-func (s search) runTest(ctx context.Context, tests program) (Detection, error) {
+func (s search) runTest(ctx context.Context, tests program, timeout time.Duration) (Detection, error) {
 	name := s.mutant.oracles[0]
-	e, complaint, err := tests.test(ctx, limit{wall: s.CPULimit}, "-test.run", "^"+regexp.QuoteMeta(name)+"$")
+	e, complaint, err := tests.test(ctx, limit{wall: timeout}, "-test.run", "^"+regexp.QuoteMeta(name)+"$")
 	d := Detection{CPU: e.cpu.Seconds()}
 	switch {
 	case strings.Contains(e.messages, "no tests to run"):
 		return d, fmt.Errorf("there is no test %s", name)
 	case e.timedOut:
-		return d, fmt.Errorf("%s took longer than --cpu %v, which says nothing about the bug", name, s.CPULimit)
+		return d, fmt.Errorf("%s took longer than %v, which says nothing about the patch; raise --cpu", name, timeout)
 	case e.failed:
 		d.Caught, d.failure = true, campaign.Failure{Oracle: name, Message: complaint}
 	}

@@ -28,6 +28,9 @@ const module = "lockd"
 // Folders are the packages that are measured.
 var Folders = []string{"raft", "wal", "lockfsm", "server", "client/session", "internal/product/lockset", "wire"}
 
+// Unsimulated are the packages that the simulator does not run. They are measured only on request.
+var Unsimulated = []string{"daemon", "transport", "client"}
+
 // memberEncoding are the files of package wire that encode envelopes and hellos. The rest is the protocol of clients.
 var memberEncoding = []string{"cursor.go", "envelope.go", "fields.go", "hello.go", "kind.go", "packed.go"}
 
@@ -87,7 +90,7 @@ func Load(ctx context.Context, folder string) (*Tree, error) {
 			return nil, err
 		}
 	}
-	t.selectFiles()
+	t.Measure(Folders...)
 	t.classify()
 	return t, nil
 }
@@ -211,8 +214,9 @@ func (t *Tree) addFunctions(file *File) {
 	}
 }
 
-func (t *Tree) selectFiles() {
-	for _, folder := range Folders {
+// Measure adds the files of packages to Files.
+func (t *Tree) Measure(folders ...string) {
+	for _, folder := range folders {
 		p := t.packages[module+"/"+folder]
 		if p == nil {
 			continue
@@ -225,9 +229,9 @@ func (t *Tree) selectFiles() {
 	}
 }
 
-// Importers returns the measured packages that import the one in folder.
-func (t *Tree) Importers(folder string) []string {
-	return slices.DeleteFunc(slices.Clone(Folders), func(other string) bool {
+// Importers returns those of the candidates that import the one in folder.
+func (t *Tree) Importers(folder string, candidates []string) []string {
+	return slices.DeleteFunc(slices.Clone(candidates), func(other string) bool {
 		p := t.packages[module+"/"+other]
 		return p == nil || !slices.Contains(p.types.Imports(), t.packages[module+"/"+folder].types)
 	})

@@ -29,7 +29,7 @@ func Sample(tree *Tree, mutants []Mutant, seed string, count int) ([]Mutant, err
 
 func thoseThatCompile(tree *Tree, mutants []Mutant) ([]Mutant, error) {
 	broken := map[string]bool{}
-	for _, folder := range Folders {
+	for _, folder := range slices.Concat(Folders, Unsimulated) {
 		texts := withCopies(folder, mutants)
 		if len(texts) == 0 {
 			continue

@@ -1,0 +1,61 @@
+package mutation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The workload is the test that runs real members and clients under seeded faults, in virtual time.
+const (
+	workloadFolder = "client/clienttest"
+	workloadTest   = "TestTheProductUnderFaults"
+
+	writtenSeeds   = 300              // after which a written mutant has escaped
+	generatedSeeds = 8                // for a generated mutant
+	shortRun       = 20               // with fewer seeds of the simulator, a correct change is not worth a second build
+	seedTimeout    = 10 * time.Second // of real time, on average
+)
+
+func (m Mutant) namesWorkload() bool { return m.command == "test" && m.oracles[0] == workloadTest }
+
+// inWorkload returns the patches as if each named the workload.
+func inWorkload(mutants ...Mutant) []Mutant {
+	mutants = slices.Clone(mutants)
+	for i := range mutants {
+		mutants[i].command, mutants[i].oracles = "test", []string{workloadTest}
+	}
+	return mutants
+}
+
+func (p program) withSeeds(from, seeds uint64) program {
+	p.environment = []string{fmt.Sprint("CLIENTTEST_SEED=", from), fmt.Sprint("CLIENTTEST_SEEDS=", seeds)}
+	return p
+}
+
+// runWorkload runs seeds until one fails.
+func (s search) runWorkload(ctx context.Context, tests program, from, seeds uint64) (Detection, error) {
+	tests = tests.withSeeds(from, seeds)
+	d, err := s.runTest(ctx, tests, s.CPULimit+time.Duration(seeds)*seedTimeout)
+	d.failure.Command = fmt.Sprintf("%s go test ./%s -run %s", strings.Join(tests.environment, " "), workloadFolder, workloadTest)
+	if s.mutant.correct {
+		last := from + seeds - 1
+		_, _ = fmt.Sscanf(d.failure.Message, "seed %d breaks", &last) // a crash names no seed
+		d.Seeds = last - from + 1
+	}
+	return d, err
+}
+
+// addWorkload runs a tenth as many seeds for a correct change that has passed the simulator.
+func (s search) addWorkload(ctx context.Context, passed Detection, from uint64) (Detection, error) {
+	s.mutant = inWorkload(s.mutant)[0]
+	tests, err := s.prepare(ctx, s.workloads())
+	if err != nil {
+		return passed, err
+	}
+	d, err := s.runWorkload(ctx, tests, from, s.Seeds/10)
+	d.Seeds, d.CPU = d.Seeds+passed.Seeds, d.CPU+passed.CPU
+	return d, err
+}
