@@ -22,12 +22,15 @@ say() { printf -- '-- %s\n' "$*"; }
 skip() { echo "SKIPPED in ${0##*/}: $*" | tee -a "${SKIPPED_FILE:-/dev/null}"; }
 
 # chaos ARGUMENT... prints the command, so that a failure can be reproduced, and runs this tree's chaos. A trial that
-# this machine can't run exits with 0, so what it has skipped goes into the summary.
+# this machine can't run exits with 0, so what it has skipped goes into the summary. So does what a starved trial could
+# not judge.
 chaos() {
+  local code=0
   [ -x "$scratch/chaos" ] || go build -C "$tree" -o "$scratch/chaos" ./cmd/chaos
   say "chaos $*"
-  "$scratch/chaos" "$@" | tee -i "$scratch/chaos.out" || return
-  sed -n '/^SKIPPED/p' "$scratch/chaos.out" >>"${SKIPPED_FILE:-/dev/null}"
+  "$scratch/chaos" "$@" | tee -i "$scratch/chaos.out" || code=$?
+  sed -En '/^(SKIPPED|STARVED)/p' "$scratch/chaos.out" >>"${SKIPPED_FILE:-/dev/null}"
+  return "$code"
 }
 
 # build_releases puts the sources and the lockd of each release into $scratch/VERSION, and the versions into $releases.

@@ -51,7 +51,7 @@ func TestLanesAndPartsHaveDistinctNames(t *testing.T) {
 	}
 }
 
-var pathsLine = regexp.MustCompile(`(?m)^# paths: (.*)$`)
+var pathsLine = regexp.MustCompile(`(?m)^# (?:paths|also): (.*)$`)
 
 // TestThePathsOfTheLanesCoverTheTree keeps ".ci/run changed" right when files are added and moved.
 func TestThePathsOfTheLanesCoverTheTree(t *testing.T) {
@@ -114,6 +114,41 @@ func TestTheRunnerChoosesPartsByWhatHasChanged(t *testing.T) {
 	c.shell("git commit -qam later && git branch ahead && git checkout -q HEAD^")
 	c.requireRuns("changed ahead", "", 0)
 	c.requireRuns("changed nowhere", "", 64)
+}
+
+func TestAChangeSelectsThePartsThatDependOnIt(t *testing.T) {
+	c, tree := newClone(t), readTree(t)
+	for _, part := range tree.parts() {
+		c.write(part, tree.text(t, part))
+	}
+	c.shell("git add . && git commit -qm parts")
+	selected := func(files string) []string {
+		c.shell("git clean -qfd")
+		for file := range strings.FieldsSeq(files) {
+			c.write(file, tree.text(t, file))
+		}
+		listed, _ := c.run("--list changed HEAD | cut -d : -f 2")
+		return strings.Fields(listed)
+	}
+	const fieldOfTheStatus = `raft/status.go server/call.go server/query.go daemon/view.go wire/view.go wire/draw_test.go
+		wire/lockd/v1/lockd.proto wire/lockdv1/lockd.pb.go examples/nodejs/lockd.proto docs/reference/lockd.md
+		internal/product/overview/warnings.go cmd/lockd/command_status.go cmd/lockd/command_status_test.go`
+	require.Equal(t, strings.Fields("site webpage generated modules kubernetes pages released profiles"),
+		selected(fieldOfTheStatus))
+	c.shell("rm -r .ci/slow && git checkout -q .ci/slow/storage") // fewer parts are listed sooner
+	for _, storage := range []string{"wal/os_direct_linux.go", "daemon/disk.go", "daemon/saver.go"} {
+		require.Contains(t, selected(storage), "power", storage)
+	}
+}
+
+func TestAStarvedTrialNeitherPassesNorFails(t *testing.T) {
+	c := newClone(t)
+	const trial = `. .ci/lib.sh; ln -s /bin/sh "$scratch/chaos"; chaos -c `
+	c.write(".ci/gate/starved", trial+"'echo STARVED; exit 4'")
+	c.write(".ci/gate/idle", trial+"'exit 4'")
+	c.requireRuns("starved good", "good", 4)
+	c.requireRuns("starved bad", "bad", 1)
+	c.requireRuns("idle", "", 1)
 }
 
 func TestTheRunnerListsWhatItWouldRun(t *testing.T) {
