@@ -47,7 +47,7 @@ func CatchUp(ctx context.Context, c *Cluster, runs int, entries uint64, clients 
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, load.end()) }()
+	defer func() { err = cmp.Or(load.end(), err) }() // without its clients the trial only runs out of time
 	watcher, err := client.New(c.Endpoints())
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
@@ -85,7 +86,7 @@ func (t *trialFlags) run(trial func(context.Context, trials.Setup) error) error 
 		ctx, cancel := context.WithTimeout(ctx, t.limit)
 		defer cancel()
 		err := trial(ctx, s)
-		if errors.Is(err, exit(campaign.ExitUnsafe)) {
+		if errors.Is(err, exit(campaign.ExitUnsafe)) || errors.Is(err, exit(campaign.ExitUnknown)) {
 			printf("with %v\ndata and logs are in %s\n", campaign.ThisBuild(), s.Folder)
 		}
 		return err
@@ -124,4 +125,31 @@ func conclude(violations, brokenBounds []string) error {
 		return exit(campaign.ExitUnsafe)
 	}
 	return nil
+}
+
+// concludeTimed is conclude for a trial that needs the processors for itself, and has ended with err. On a starved
+// machine a broken bound or a missed deadline proves nothing. A violation always does.
+func concludeTimed(machine testbed.Starvation, violations, brokenBounds []string, err error) error {
+	printf("%v\n", machine)
+	if machine.Starved() && errors.Is(err, context.DeadlineExceeded) {
+		brokenBounds, err = append(brokenBounds, err.Error()), nil
+	}
+	if !machine.Starved() || len(violations) > 0 || len(brokenBounds) == 0 {
+		return cmp.Or(conclude(violations, brokenBounds), err)
+	}
+	for _, bound := range brokenBounds {
+		printf("STARVED, so not judged: %s\n", bound)
+	}
+	verdict.explain("other programs starved the trial; run it on a quiet machine")
+	return exit(campaign.ExitUnknown)
+}
+
+// deaths describes the exits of members that the trial has not caused.
+func deaths(c *trials.Cluster) (all []string) {
+	for _, n := range c.Nodes {
+		for _, death := range n.Deaths() {
+			all = append(all, fmt.Sprintf("member %d has exited: %s", n.ID, death))
+		}
+	}
+	return all
 }

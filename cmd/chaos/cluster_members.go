@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockd/internal/harness/testbed"
 	"lockd/trials"
 )
 
@@ -100,6 +101,7 @@ func (t *trialFlags) join() *cobra.Command {
 	var delay time.Duration
 	const short = "Add a distant member to a cluster with a large state under load, and measure how soon it votes"
 	command := t.clusterTrial("join", short, func(ctx context.Context, c *trials.Cluster) error {
+		starvation := testbed.WatchStarvation()
 		report, err := trials.Join(ctx, c, megabytes<<20, delay, clients, progressWriter())
 		if err != nil {
 			return err
@@ -108,7 +110,7 @@ func (t *trialFlags) join() *cobra.Command {
 			delay, megabytes, report.Received.Round(time.Millisecond), report.Voted.Round(time.Millisecond))
 		printf("%d clients were granted %.0f locks a second before and %.0f meanwhile; the longest time without a grant was %v\n",
 			clients, report.Before, report.During, report.Longest.Round(time.Millisecond))
-		return conclude(report.Verdict.Violations, report.BrokenBounds())
+		return concludeTimed(starvation(), append(deaths(c), report.Verdict.Violations...), report.BrokenBounds(), nil)
 	})
 	command.Flags().IntVar(&megabytes, "state", 40, "size of the cluster's state in MB")
 	command.Flags().DurationVar(&delay, "delay", 100*time.Millisecond, "one-way network delay of the new member")
@@ -121,9 +123,10 @@ func (t *trialFlags) catchUp() *cobra.Command {
 	var runs, clients int
 	const short = "Measure how much a busy cluster slows down while a member catches up"
 	command := t.clusterTrial("catchup", short, func(ctx context.Context, c *trials.Cluster) error {
+		starvation := testbed.WatchStarvation()
 		reports, err := trials.CatchUp(ctx, c, runs, entries, clients, progressWriter())
 		if err != nil {
-			return err
+			return concludeTimed(starvation(), deaths(c), nil, err)
 		}
 		for _, r := range reports {
 			printf("a member %d entries behind caught up in %v: %.0f pairs a second before, %.0f while it did, %.0f after: %.1f %%\n",
@@ -132,7 +135,7 @@ func (t *trialFlags) catchUp() *cobra.Command {
 				r.LeaderCPU, r.LeaderCPUDuring, r.Longest.Round(time.Millisecond))
 		}
 		printf("median: %.1f %% of the throughput\n", 100*trials.MedianShare(reports))
-		return conclude(nil, trials.BrokenCatchUpBounds(reports))
+		return concludeTimed(starvation(), deaths(c), trials.BrokenCatchUpBounds(reports), nil)
 	})
 	command.Flags().IntVar(&runs, "runs", 5, "number of runs")
 	command.Flags().Uint64Var(&entries, "entries", 1_000_000, "number of entries that the member lacks when it restarts")

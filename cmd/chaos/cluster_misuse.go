@@ -20,12 +20,9 @@ func (t *trialFlags) misuse() *cobra.Command {
 			printf("%-40s %12d %8d %10d %10d %10.1fs\n",
 				turn.Habit, turn.Resident>>20, turn.Evicted, turn.Snapshots, turn.Elections, turn.LeaseLeft.Seconds())
 		}
-		if err != nil {
-			return err
-		}
-		if len(report.Violations) == 0 {
+		if err == nil && len(report.Violations)+len(report.Late) == 0 {
 			printf("in %v no member exited, and no bystander lost its lock\n", report.Took.Round(time.Second))
 		}
-		return conclude(report.Violations, nil)
+		return concludeTimed(report.Starvation, report.Violations, report.Late, err)
 	})
 }

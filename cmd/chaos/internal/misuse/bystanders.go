@@ -1,10 +1,12 @@
 package misuse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,8 +21,12 @@ const bystanderTTL = 3 * time.Second
 type bystander struct {
 	protocol string
 	token    uint64
-	session  *client.Session // nil: only the servers judge whether it holds the lock
+	session  *client.Session           // nil: only the servers judge whether it holds the lock
+	renewed  atomic.Pointer[time.Time] // over HTTP: when the last successful renewal was sent
+	refused  atomic.Bool               // over HTTP: the servers did not know the session during its lease
 }
+
+var errEarly = errors.New("its token is no longer current, although its lease had not run out")
 
 // startBystanders starts one for each protocol. They end with ctx.
 func startBystanders(ctx context.Context, cluster *trials.Cluster) ([]*bystander, error) {
@@ -30,7 +36,7 @@ func startBystanders(ctx context.Context, cluster *trials.Cluster) ([]*bystander
 	if err := errors.Join(framedErr, streamErr, curlErr); err != nil {
 		return nil, err
 	}
-	go renewOverHTTP(ctx, cluster, curl.session.ID())
+	go curl.renewOverHTTP(ctx, cluster, curl.session.ID())
 	err := curl.session.Orphan(ctx)
 	curl.session = nil
 	return []*bystander{framed, stream, curl}, err
@@ -48,12 +54,12 @@ func startBystander(ctx context.Context, cluster *trials.Cluster, protocol strin
 	}
 	mutex := session.Mutex(protocol)
 	err = mutex.Lock(ctx)
-	return &bystander{protocol, mutex.Token(), session}, err
+	return &bystander{protocol: protocol, token: mutex.Token(), session: session}, err
 }
 
 // renewOverHTTP renews a session after each third of its TTL, at one member after the other. After a failure it tries
 // the next member soon.
-func renewOverHTTP(ctx context.Context, cluster *trials.Cluster, session uint64) {
+func (b *bystander) renewOverHTTP(ctx context.Context, cluster *trials.Cluster, session uint64) {
 	for i, wait := 0, time.Duration(0); pause(ctx, wait); i++ {
 		member, sent := cluster.Nodes[i%len(cluster.Nodes)], time.Now()
 		response, err := send(ctx, http.MethodPost, fmt.Sprintf("http://%s/v1/sessions/%d/renew", member.HTTP, session), "{}")
@@ -62,9 +68,18 @@ func renewOverHTTP(ctx context.Context, cluster *trials.Cluster, session uint64)
 			_ = response.Body.Close() // the status says it all
 			if response.StatusCode == http.StatusOK {
 				wait = bystanderTTL/3 - time.Since(sent)
+				b.renewed.Store(&sent)
+			} else if response.StatusCode == http.StatusNotFound && b.hasLease() {
+				b.refused.Store(true)
 			}
 		}
 	}
+}
+
+// hasLease reports whether the lease of the last renewal over HTTP still runs.
+func (b *bystander) hasLease() bool {
+	sent := b.renewed.Load()
+	return sent != nil && time.Since(*sent) < bystanderTTL
 }
 
 // verify returns an error if the bystander has lost its lock, by its own account or by that of the servers.
@@ -75,8 +90,15 @@ func (b *bystander) verify(ctx context.Context, watcher *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
 	checked, err := watcher.Check(ctx, b.protocol, b.token)
-	if err == nil && !checked.Valid {
-		err = errors.New("its token is no longer current")
+	switch {
+	case b.refused.Load():
+		return errEarly
+	case err != nil || checked.Valid:
+		return err
+	case b.session != nil:
+		return cmp.Or(b.session.Err(), errEarly)
+	case b.hasLease():
+		return errEarly
 	}
-	return err
+	return errors.New("its token is no longer current")
 }

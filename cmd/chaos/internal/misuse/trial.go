@@ -14,12 +14,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"lockd/client"
+	"lockd/internal/harness/testbed"
 	"lockd/lockfsm"
 	"lockd/trials"
 )
@@ -41,6 +41,8 @@ type Report struct {
 	Took       time.Duration
 	Turns      []Turn
 	Violations []string
+	Late       []string           // losses that the starvation can explain
+	Starvation testbed.Starvation // during the last turn
 }
 
 // Turn is what a habit did to the members.
@@ -63,7 +65,8 @@ func Run(ctx context.Context, setup trials.Setup, progress io.Writer) (report Re
 		t := &trial{cluster: cluster, watcher: watcher, progress: progress}
 		start := time.Now()
 		err = t.run(ctx)
-		report = Report{Took: time.Since(start), Turns: t.turns, Violations: t.violations}
+		report = t.Report
+		report.Took = time.Since(start)
 		if len(report.Violations) == 0 {
 			report.Violations = strayLogLines(setup.Folder)
 		}
@@ -97,16 +100,15 @@ func strayLogLines(folder string) (stray []string) {
 }
 
 type trial struct {
+	Report
 	cluster    *trials.Cluster
 	watcher    *client.Client
 	progress   io.Writer
 	bystanders []*bystander
 	kept       []lockfsm.SessionID // the sessions that keep the state full
-	turns      []Turn
-	violations []string
 }
 
-// errViolated ends the trial early: there are violations.
+// errViolated ends the trial early: a member has exited, or a bystander has lost its lock.
 var errViolated = errors.New("a promise was broken")
 
 func (t *trial) run(ctx context.Context) (err error) {
@@ -140,13 +142,21 @@ func (t *trial) fillState(ctx context.Context) error {
 			if f.keeps {
 				t.kept = append(t.kept, progress.sessions...)
 			}
-			return err
+			return withDeadline(ctx, err)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withDeadline adds to an error that time ran out, which a call sees only as a closed connection.
+func withDeadline(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", err, ctx.Err())
 }
 
 func (t *trial) abuseConnections(ctx context.Context) error {
@@ -173,7 +183,7 @@ func (t *trial) snapshotWhileLeaking(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.New("the members wrote no snapshots while they evicted connections")
+	return fmt.Errorf("the members wrote no snapshots while they evicted connections: %w", context.DeadlineExceeded)
 }
 
 // practice runs habits against every member. Several habits share the pace of one, for as many turns: members limit
@@ -199,7 +209,7 @@ func (t *trial) serveNewClient(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 		defer cancel()
 		if err := (&filling{ctx: ctx, leader: t.leader}).close(t.kept); err != nil {
-			return err
+			return withDeadline(ctx, err)
 		}
 		session, err := t.watcher.NewSession(ctx, bystanderTTL)
 		if err != nil {
@@ -212,16 +222,21 @@ func (t *trial) serveNewClient(ctx context.Context) error {
 // observe runs one turn, and checks the members and the bystanders after it.
 func (t *trial) observe(ctx context.Context, name string, act func() error) error {
 	fmt.Fprintln(t.progress, name)
-	usage := watchUsage(ctx, t.cluster, t.bystanders)
+	starvation, usage := testbed.WatchStarvation(), watchUsage(ctx, t.cluster, t.bystanders)
 	err := act()
-	t.turns = append(t.turns, Turn{name, usage()})
+	t.Turns, t.Starvation = append(t.Turns, Turn{name, usage()}), starvation()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	for _, violation := range slices.Concat(t.exits(), t.losses(ctx)) {
-		t.violations = append(t.violations, name+": "+violation)
+	for _, exit := range t.exits() {
+		t.Violations = append(t.Violations, name+": "+exit)
 	}
-	if len(t.violations) > 0 {
+	for _, b := range t.bystanders {
+		if err := b.verify(ctx, t.watcher); err != nil {
+			t.noteLoss(fmt.Errorf("%s: the bystander on %s has lost its lock: %w", name, b.protocol, err))
+		}
+	}
+	if len(t.Violations)+len(t.Late) > 0 {
 		return errViolated
 	}
 	if err != nil {
@@ -239,11 +254,11 @@ func (t *trial) exits() (exits []string) {
 	return exits
 }
 
-func (t *trial) losses(ctx context.Context) (losses []string) {
-	for _, b := range t.bystanders {
-		if err := b.verify(ctx, t.watcher); err != nil {
-			losses = append(losses, fmt.Sprintf("the bystander on %s has lost its lock: %v", b.protocol, err))
-		}
+// noteLoss records why a bystander has lost its lock. No slow machine makes the servers end a lease early.
+func (r *Report) noteLoss(err error) {
+	if r.Starvation.Starved() && !errors.Is(err, errEarly) && !errors.Is(err, client.ErrClosedByOthers) {
+		r.Late = append(r.Late, err.Error())
+	} else {
+		r.Violations = append(r.Violations, err.Error())
 	}
-	return losses
 }

@@ -1,0 +1,102 @@
+package testbed
+
+import (
+	"fmt"
+	"io/fs"
+	"math/big"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Starvation is the CPU time that this process and its children lost to the rest of the machine during a period.
+type Starvation struct{ Period, Used, Lost time.Duration }
+
+// Starved reports whether they lost over a quarter of the CPU time that they wanted, and of one processor.
+func (s Starvation) Starved() bool { return s.Lost > max(s.Used+s.Lost, s.Period)/4 }
+
+func (s Starvation) String() string {
+	return fmt.Sprintf("in %.1fs the trial got %.1fs of CPU time, and lost %.1fs to other programs",
+		s.Period.Seconds(), s.Used.Seconds(), s.Lost.Seconds())
+}
+
+// WatchStarvation measures until the function that it returns is called, which must be while the children still run.
+// Without Linux's /proc nothing counts as lost.
+func WatchStarvation() func() Starvation {
+	proc := os.DirFS("/proc")
+	start, before := time.Now(), readCPUTimes(proc)
+	return func() Starvation { return readCPUTimes(proc).since(before, time.Since(start)) }
+}
+
+// cpuTimes is a reading of the kernel's counters.
+type cpuTimes struct {
+	allUser, stolen    time.Duration            // of the processors that this process may use
+	ownUser, ownSystem time.Duration            // of this process and its descendants
+	waited             map[string]time.Duration // for a processor, by each of their threads
+}
+
+// since counts time as lost only as far as both the own threads waited and other programs ran. Waiting alone may come
+// from the own load, and other programs take nothing from a member that hangs. The kernel's time is never that of
+// others, because it may be spent on the trial's packets and files.
+func (c cpuTimes) since(before cpuTimes, period time.Duration) Starvation {
+	var waited time.Duration
+	for thread, total := range c.waited {
+		waited += total - before.waited[thread]
+	}
+	own := c.ownUser - before.ownUser
+	others := c.allUser - before.allUser - own
+	lost := max(0, min(waited, others)) + c.stolen - before.stolen
+	return Starvation{period, own + c.ownSystem - before.ownSystem, lost}
+}
+
+const clockTick = 10 * time.Millisecond // the unit of the files called stat: see proc(5)
+
+func readCPUTimes(proc fs.FS) cpuTimes {
+	c := cpuTimes{waited: map[string]time.Duration{}}
+	c.addProcess(proc, "self")
+	_, mask, _ := strings.Cut(readText(proc, "self/status"), "Cpus_allowed:")
+	var allowed big.Int
+	_, _ = fmt.Sscanf(strings.ReplaceAll(mask, ",", ""), "%x", &allowed) // without a mask no processor counts
+	for line := range strings.Lines(readText(proc, "stat")) {
+		name, _, _ := strings.Cut(line, " ")
+		if cpu, err := strconv.Atoi(strings.TrimPrefix(name, "cpu")); err == nil && allowed.Bit(cpu) == 1 {
+			c.allUser += sumFields(line, clockTick, 1, 2) // user and nice
+			c.stolen += sumFields(line, clockTick, 8)     // by the hypervisor
+		}
+	}
+	return c
+}
+
+func (c *cpuTimes) addProcess(proc fs.FS, pid string) {
+	stat := readText(proc, pid+"/stat")
+	stat = stat[strings.LastIndexByte(stat, ')')+1:]
+	c.ownUser += sumFields(stat, clockTick, 11, 13) // the second is that of children that have exited
+	c.ownSystem += sumFields(stat, clockTick, 12, 14)
+	// If the kernel lists no children, their time looks like that of others. No waiting counts then.
+	lists, _ := fs.Glob(proc, pid+"/task/*/children") // the pattern is valid
+	for _, list := range lists {
+		thread := strings.TrimSuffix(list, "children")
+		c.waited[thread] = sumFields(readText(proc, thread+"schedstat"), time.Nanosecond, 1)
+		for child := range strings.FieldsSeq(readText(proc, list)) {
+			c.addProcess(proc, child)
+		}
+	}
+}
+
+func readText(proc fs.FS, name string) string {
+	text, _ := fs.ReadFile(proc, name) // the process may have exited
+	return string(text)
+}
+
+// sumFields adds up the numbers at these indexes of a line. A missing one counts as zero.
+func sumFields(line string, unit time.Duration, indexes ...int) (sum time.Duration) {
+	fields := strings.Fields(line)
+	for _, i := range indexes {
+		if i < len(fields) {
+			count, _ := strconv.ParseInt(fields[i], 10, 64)
+			sum += time.Duration(count) * unit
+		}
+	}
+	return sum
+}
