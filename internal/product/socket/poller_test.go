@@ -2,6 +2,7 @@ package socket
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -21,7 +22,6 @@ type echoes struct {
 	poller  *Poller
 	address string
 	wrap    func(net.Conn) net.Conn // below; identity for the system's own
-	rounds  atomic.Int64
 	ended   atomic.Int64
 	echoed  atomic.Int64 // bytes
 
@@ -106,7 +106,6 @@ func (e *echoes) join(connection net.Conn) {
 }
 
 func (e *echoes) round() {
-	e.rounds.Add(1)
 	e.mutex.Lock()
 	heard := e.heard
 	e.heard = nil
@@ -195,51 +194,67 @@ func TestEndedIsCalledOnce(t *testing.T) {
 	})
 }
 
+// connect returns both ends of a new connection, after a round trip.
+func (e *echoes) connect() (net.Conn, *Conn) {
+	connection := e.dial()
+	_, err := connection.Write([]byte("a"))
+	require.NoError(e.t, err)
+	_, err = connection.Read(make([]byte, 1))
+	require.NoError(e.t, err)
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	return connection, e.conns[len(e.conns)-1]
+}
+
 func TestAPausedConnectionIsNotRead(t *testing.T) {
 	each(t, func(t *testing.T, e *echoes) {
-		connection := e.dial()
-		speak := func() {
-			_, err := connection.Write([]byte("a"))
-			require.NoError(t, err)
-		}
-		speak()
-		_, err := connection.Read(make([]byte, 1))
-		require.NoError(t, err)
-		e.mutex.Lock()
-		served := e.conns[0]
-		e.mutex.Unlock()
+		connection, served := e.connect()
 		served.Pause(true)
-		speak() // a goroutine that reads already may take this
-		other := e.dial()
-		_, err = other.Write([]byte("b"))
-		require.NoError(t, err)
-		_, err = other.Read(make([]byte, 1))
-		require.NoError(t, err, "the others are read")
-		rounds := e.rounds.Load()
-		speak()
-		require.LessOrEqual(t, e.rounds.Load(), rounds+1)
+		for range 3 {
+			_, err := connection.Write(make([]byte, readSize))
+			require.NoError(t, err)
+			e.connect() // the others are read
+		}
+		require.Less(t, e.echoed.Load(), int64(2*readSize), "only a read that had begun may take anything")
 		served.Pause(false)
-		_, err = io.ReadFull(connection, make([]byte, 2))
+		_, err := io.ReadFull(connection, make([]byte, 3*readSize))
 		require.NoError(t, err)
 	})
 }
 
-func TestNothingIsWrittenAfterCloseWrite(t *testing.T) {
+// One Flush has more connections than a batch. Some take only a part of their data, and some end before or meanwhile.
+func TestAFlushSendsEverythingBeforeTheEnd(t *testing.T) {
+	data := make([]byte, 8<<20) // more than sockets hold
+	_, _ = rand.Read(data)
 	each(t, func(t *testing.T, e *echoes) {
-		connection := e.dial()
-		_, err := connection.Write([]byte("a"))
-		require.NoError(t, err)
-		_, err = connection.Read(make([]byte, 1))
-		require.NoError(t, err)
-		e.mutex.Lock()
-		served := e.conns[0]
-		_, _ = served.Write([]byte("the end"))
-		served.CloseWrite()
-		e.mutex.Unlock()
-		e.flush(served)
-		last, err := io.ReadAll(connection)
-		require.NoError(t, err)
-		require.Equal(t, "the end", string(last))
-		require.Zero(t, e.ended.Load(), "the other side may still speak")
+		const closed, reset, slow, gone = 0, 1, 2, 70
+		peers, served, sent := make([]net.Conn, gone+1), make([]*Conn, gone+1), make([][]byte, gone+1)
+		for i := range served {
+			peers[i], served[i] = e.connect()
+			if sent[i] = data; i > slow {
+				sent[i] = data[i : 2*i-slow-1] // the first of them is empty
+			}
+		}
+		for i, c := range served {
+			_, _ = c.Write(sent[i])
+			c.CloseWrite()
+		}
+		served[gone].Close()
+		require.Eventually(t, func() bool { return e.ended.Load() == 1 }, testTimeout, time.Millisecond)
+		e.flush(served...)
+		served[closed].Pause(true)
+		served[closed].Close()
+		require.NoError(t, peers[reset].Close())
+		require.Eventually(t, func() bool { return e.ended.Load() == 3 }, testTimeout, time.Millisecond)
+		_, err := served[closed].Write(data)
+		require.ErrorIs(t, err, net.ErrClosed)
+		require.Zero(t, served[closed].Unsent())
+		require.Negative(t, served[closed].file, "the next connection gets the same descriptor")
+		for i := slow; i < gone; i++ {
+			received, err := io.ReadAll(peers[i])
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(sent[i], received), "connection %d got %d of %d bytes", i, len(received), len(sent[i]))
+		}
+		require.Equal(t, int64(3), e.ended.Load(), "the others may still speak")
 	})
 }

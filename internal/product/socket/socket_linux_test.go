@@ -74,11 +74,13 @@ func TestAReaderWaitsUntilItsDeadline(t *testing.T) {
 // Nobody reads: a writer fills what the system holds for it, waits, and tells how far it came.
 func TestAWriterTellsHowFarItCame(t *testing.T) {
 	one, _ := pair(t)
+	require.NoError(t, one.(*rawConn).SetWriteBuffer(4<<10)) // the system takes only a part of each write
 	require.NoError(t, one.SetWriteDeadline(time.Now().Add(50*time.Millisecond)))
 	var err error
 	n := 0
 	for err == nil {
 		n, err = one.Write(make([]byte, maxRawBytes))
+		require.True(t, n == maxRawBytes || err != nil, "a short write without an error")
 	}
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Less(t, n, maxRawBytes)
