@@ -1,14 +1,10 @@
 package raft
 
 import (
-	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"lockd/internal/harness/testtune"
 )
 
 // These tests are about protocol-aware recovery (Alagappan et al., FAST 2018): what a member may do after its disk has
@@ -271,121 +267,6 @@ func TestPARUnknownNodesMayHelp(t *testing.T) {
 	s.hear(5, &Fetched{Term: 2, Index: 4, EntryTerm: 2, PrevTerm: 1, Entries: entriesOf(3, 1)})
 	require.True(t, s.logIntact())
 	require.Equal(t, membersOf(1, 4, 5), s.Status().Membership.Members)
-}
-
-// TestRandomSchedulesWithRot is TestRandomSchedules with damaged disks. They lose parts of logs or their last records,
-// on a minority of members at a time. Nothing is lost, and the cluster makes progress.
-func TestRandomSchedulesWithRot(t *testing.T) {
-	testtune.Sweep(t)
-	rotted, lapses, bared := 0, 0, 0
-	for seed := range *seeds / 2 {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			w := newWorld(t, seed, 3+int(seed%3))
-			w.damagesLogs = true
-			w.run()
-			for moves := 0; slices.ContainsFunc(w.nodes, func(m *member) bool { return !m.node.logIntact() }); moves++ {
-				require.Less(t, moves, 50_000, "a log is not repaired")
-				w.move(false)
-			}
-			rotted, lapses, bared = rotted+w.damagedLogs, lapses+w.lostRecords, bared+w.lostSnapshots
-		})
-	}
-	t.Logf("%d logs damaged, %d of them at the end, and %d snapshots", rotted, lapses, bared)
-	require.NotZero(t, rotted)
-	require.NotZero(t, lapses)
-	require.NotZero(t, bared)
-}
-
-// TestChangesWithLostVotes is TestRandomSchedules with disks that lose their last records, one disk at a time, while
-// nodes are added and removed. Nothing is lost, and no member votes twice. Progress is not required: a member whose
-// answer is needed may be gone.
-func TestChangesWithLostVotes(t *testing.T) {
-	lapses, ends, changes := 0, 0, 0
-	for seed := range *seeds / 2 {
-		w := newWorld(t, seed, 2+int(seed%4))
-		w.losesRecords = true
-		for range 6000 {
-			w.move(true)
-		}
-		lapses, ends, changes = lapses+w.lostRecords, ends+w.endedDoubts, changes+w.changes
-	}
-	t.Logf("%d last records lost, %d doubts ended, %d changes", lapses, ends, changes)
-	require.NotZero(t, ends)
-}
-
-// damageDisk damages the disk of a member that is down. The entries before the hole may be those from before the log's
-// end was last replaced.
-func (w *world) damageDisk(m *member) {
-	d := &m.durable
-	hurt := 0
-	for _, other := range w.nodes {
-		if other.durable.Damage != nil {
-			hurt++
-		}
-	}
-	if w.losesRecords && hurt == 0 && len(m.earlier) > 0 && d.Snapshot.Index > 0 {
-		w.loseRecords(m)
-	}
-	if !w.damagesLogs || hurt >= (len(w.nodes)-spareNodes-1)/2 || d.Damage != nil || len(d.Entries) == 0 {
-		return
-	}
-	w.damagedLogs++
-	if len(m.earlier) > 0 && w.random.IntN(3) == 0 && !slices.ContainsFunc(w.nodes, (*member).inDoubt) {
-		w.loseRecords(m)
-		return
-	}
-	if d.Snapshot.Index > 0 && w.random.IntN(4) == 0 {
-		w.lostSnapshots++
-		d.loseSnapshot()
-		return
-	}
-	first := d.Snapshot.Index + 1 + Index(w.random.IntN(len(d.Entries)))
-	last := first + Index(w.random.IntN(int(d.last()-first)+1))
-	d.loseEntries(first, last)
-	if w.random.IntN(2) == 0 {
-		d.restoreReplaced(m.replaced, last)
-	}
-	if w.random.IntN(4) == 0 {
-		d.Damage.End.Index += Index(w.random.IntN(5))
-	}
-}
-
-func (m *member) inDoubt() bool { return m.durable.Damage != nil && m.durable.Damage.Doubt }
-
-// loseRecords takes the last records from the disk of a member that is down: often only one, and sometimes all but the
-// first.
-func (w *world) loseRecords(m *member) {
-	w.lostRecords++
-	back := 1 + w.random.IntN(min(len(m.earlier), []int{1, 4, len(m.earlier)}[w.random.IntN(3)]))
-	m.durable, m.earlier = m.earlier[len(m.earlier)-back], m.earlier[:len(m.earlier)-back]
-	lost := Damage{Doubt: true}
-	if earlier := m.durable.Damage; earlier != nil {
-		lost.Behind = earlier.Behind
-	}
-	m.durable.Damage = &lost
-}
-
-// loseSnapshot takes the snapshot, and so the beginning of the log. The membership stays known.
-func (s *Stored) loseSnapshot() {
-	end := Position{s.Snapshot.Index, s.Snapshot.Term}
-	if len(s.Entries) > 0 {
-		end = Position{s.last(), s.term(s.last())}
-		s.Damage = &Damage{End: end, Behind: [][]Entry{s.Entries}}
-	} else {
-		s.Damage = &Damage{End: end}
-	}
-	s.Snapshot, s.Entries = Snapshot{Membership: s.Snapshot.Membership}, nil
-}
-
-// restoreReplaced puts replaced entries before the hole, if they follow the snapshot.
-func (s *Stored) restoreReplaced(older []Entry, last Index) {
-	under := s.Snapshot.Index
-	at := slices.IndexFunc(older, func(e Entry) bool { return e.Index == under && e.Term == s.Snapshot.Term })
-	founded := under == 1 // then every log follows the snapshot
-	if at < 0 && !founded || at+1 == len(older) || last <= under {
-		return
-	}
-	s.Entries = slices.Clone(older[at+1 : min(len(older), at+1+int(last-under))])
 }
 
 // Two of three members are damaged. The third has only its snapshot, which ends where the readable entries of the

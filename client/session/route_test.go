@@ -1,6 +1,7 @@
 package session
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -156,7 +157,7 @@ func TestPausesGrowWithoutALeader(t *testing.T) {
 // Clients with different random sources return at different times.
 func TestPausesAreRandom(t *testing.T) {
 	s := opened(t, 1)
-	s.session.config.Random = dice(7)
+	s.session.config.Random = rand.NewPCG(7, 7)
 	for range 100 {
 		pause := s.session.pause(1)
 		require.GreaterOrEqual(t, pause, 20*ms)
