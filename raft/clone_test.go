@@ -278,7 +278,7 @@ func TestCloneSharesNothingThatChanges(t *testing.T) {
 func TestACloneIsIndependent(t *testing.T) {
 	s := newScenario(t, 3)
 	for _, a := range s.hosts {
-		a.draws.queue(testTimeout + 20*time.Duration(a.id)*time.Millisecond)
+		a.timeout = testTimeout + 20*time.Duration(a.id)*time.Millisecond
 		s.start(a)
 	}
 	s.run(250 * time.Millisecond)

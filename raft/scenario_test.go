@@ -36,7 +36,10 @@ type host struct {
 	id          ID
 	incarnation uint64
 	node        *Node // nil if the host is down
-	draws       draws
+	random      rand.Source
+	timeout     time.Duration // its election timeout; if zero, what the node draws
+	shortWait   time.Duration // replaces timeout after the leader has closed its connection
+	asks        []uint64      // the numbers of the ReadIndex requests that it has sent
 	durable     Stored
 	copied      Stored // an earlier state of its disk
 	writing     []Record
@@ -47,25 +50,22 @@ type host struct {
 	output      Output
 }
 
-// draws returns the queued election timeouts first, and then random ones in whole milliseconds.
-type draws struct {
-	queued []uint64
-	random rand.PCG
-}
+// draws is a source of whole milliseconds below 100, so that election timeouts are often close to each other.
+type draws struct{ *rand.PCG }
 
-func (d *draws) Uint64() uint64 {
-	if len(d.queued) > 0 {
-		first := d.queued[0]
-		d.queued = d.queued[1:]
-		return first
+func (d draws) Uint64() uint64 { return d.PCG.Uint64() % 100 * uint64(time.Millisecond) }
+
+// imposeTimeout replaces the election timeout that the node has drawn by the host's, if it has one. So a script tells
+// the same story however, and however often, a node draws. The node still decides when a wait begins, and whether it
+// is the short one after a closed connection.
+func (a *host) imposeTimeout() {
+	switch {
+	case a.timeout == 0 || a.node == nil:
+	case a.node.randomizedTimeout < a.node.ElectionTimeout():
+		a.node.randomizedTimeout = a.shortWait
+	default:
+		a.node.randomizedTimeout = a.timeout
 	}
-	return d.random.Uint64() % 100 * uint64(time.Millisecond)
-}
-
-// queue sets the next election timeout that is drawn. One is drawn at each start, pre-vote, campaign, vote and step
-// down.
-func (d *draws) queue(timeout time.Duration) {
-	d.queued = append(d.queued, uint64(timeout-testTimeout))
 }
 
 func newScenario(t testing.TB, size int) *scenario {
@@ -75,7 +75,7 @@ func newScenario(t testing.TB, size int) *scenario {
 	}
 	for id := ID(1); id <= ID(size); id++ {
 		a := &host{id: id, incarnation: uint64(id), durable: foundation(size), delay: 2 * time.Millisecond}
-		a.draws.random = *rand.NewPCG(uint64(id), 0)
+		a.random = draws{rand.NewPCG(uint64(id), 0)}
 		s.hosts = append(s.hosts, a)
 	}
 	return s
@@ -101,11 +101,12 @@ func (s *scenario) host(id ID) *host { return s.hosts[id-1] }
 // start starts a member from its disk.
 func (s *scenario) start(a *host) {
 	config := s.config
-	config.ID, config.Incarnation, config.Random = a.id, a.incarnation, &a.draws
+	config.ID, config.Incarnation, config.Random = a.id, a.incarnation, a.random
 	a.node = New(config, a.durable, s.now)
 	if a.node.restartGraceUntil == s.now+unrecordedLease { // that is the default election timeout, and scripts have a shorter one
 		a.node.restartGraceUntil, a.node.timerStart = s.now+config.ElectionTimeout, s.now
 	}
+	a.imposeTimeout()
 	a.busy, a.writing = s.now, nil
 	a.known = a.node.Status()
 	if a.known.Hole != (Hole{}) {
@@ -166,6 +167,7 @@ func (s *scenario) step(a *host, input Input) {
 func (s *scenario) drain(a *host) {
 	a.node.Drain(&a.output)
 	a.node.Check()
+	a.imposeTimeout()
 	out := &a.output
 	s.logStatus(a)
 	if out.Install != nil {
@@ -195,13 +197,13 @@ func (s *scenario) logStatus(a *host) {
 	case is.Role != was.Role && is.Role == Leader:
 		s.log("%d becomes leader of term %d", a.id, is.Term)
 	case is.Role != was.Role && is.Role == PreCandidate:
-		s.log("%d becomes pre-candidate in term %d, election timeout %v", a.id, is.Term, a.node.randomizedTimeout)
+		s.log("%d becomes pre-candidate in term %d", a.id, is.Term)
 	case is.Role != was.Role && is.Role == Candidate:
-		s.log("%d becomes candidate of term %d, election timeout %v", a.id, is.Term, a.node.randomizedTimeout)
+		s.log("%d becomes candidate of term %d", a.id, is.Term)
 	case is.Role != was.Role || is.Term != was.Term || is.Leader != was.Leader:
 		s.log("%d becomes follower of %s in term %d", a.id, nameOf(is.Leader), is.Term)
 	case is.Role == PreCandidate && a.node.timerStart == s.now:
-		s.log("%d starts another pre-vote, election timeout %v", a.id, a.node.randomizedTimeout)
+		s.log("%d starts another pre-vote", a.id)
 	}
 	if now := describeMembership(is.Membership); now != describeMembership(was.Membership) {
 		s.log("%d uses the membership %s", a.id, now)
@@ -286,9 +288,32 @@ func (s *scenario) lose(over link, kind string) bool {
 
 func (s *scenario) logMessage(e Envelope, fate string) {
 	key := fmt.Sprintf("<%d> <%d> %s", e.From, e.To, typeName(e.Message))
-	words := Describe(e.Message) + fate
+	words := Describe(s.renumbered(e)) + fate
 	if s.lastMessages[key] != words {
 		s.lastMessages[key] = words
 		s.log("%d -> %d  %s", e.From, e.To, words)
 	}
+}
+
+// renumbered returns a message for the log. A node draws the number of its first ReadIndex from the same source as its
+// timeouts, so the log counts each host's requests from 1 instead.
+func (s *scenario) renumbered(e Envelope) Message {
+	switch m := e.Message.(type) {
+	case *ReadIndex:
+		request := *m
+		request.Ask = s.host(e.From).ordinal(m.Ask)
+		return &request
+	case *ReadIndexReply:
+		reply := *m
+		reply.Ask = s.host(e.To).ordinal(m.Ask)
+		return &reply
+	}
+	return e.Message
+}
+
+func (a *host) ordinal(ask uint64) uint64 {
+	if !slices.Contains(a.asks, ask) {
+		a.asks = append(a.asks, ask)
+	}
+	return uint64(1 + slices.Index(a.asks, ask))
 }

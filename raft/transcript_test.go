@@ -21,12 +21,12 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew;
 // ">" are commands. All others are written by the scenario. Times are virtual milliseconds, and i/t is the entry at
 // index i of term t. Entry 1 is the snapshot that formed the cluster.
 //
-//	> cluster 3 110 150 190  three members, and their first election timeouts
+//	> cluster 3 110 150 190  three members, and their election timeouts, which replace all that they draw
 //	> member 2 term=3 vote=1 log=1,1,2:x member 2 starts again with this disk: the term of each entry, and its data
 //	> node 4 150 9           a node outside of the cluster, with an empty disk; its incarnation, if that is not its ID
 //	> change 1 +4 ^5 -3      asks member 1 to add, promote and remove nodes; +4'9 is node 4 of incarnation 9
 //	> appends 1              the bytes of entry data that fit into an Append, for members that start from now on
-//	> timeouts 2 130 170     the next election timeouts of member 2
+//	> timeout 2 130          the election timeout of member 2 from now on, also for the wait that has begun
 //	> disk 1 80              the time that the disk of member 1 needs for a record
 //	> latency 2 1 60         the latency of messages from 2 to 1
 //	> cut 1 2                messages from 1 to 2 are lost from now on
@@ -38,7 +38,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew;
 //	> propose 1 x            the client's requests to member 1 are: propose, read, lease (a read by lease),
 //	> read 1 7               transfer and snapshot
 //	> unreachable 1 3        member 1 learns that a message to 3 was lost on its side
-//	> closed 2 1             member 2 learns that 1 closed its connection
+//	> closed 2 1 15          member 2 learns that 1 closed its connection; if it shortens its wait, then to this time
 //	> crash 1                member 1 loses power; restart starts it again
 //	> damage 1 5 6           the disk of 1, which is down, loses entries 5 to 6 and keeps those after them
 //	> lapse 1 2              the disk of 1, which is down, loses its last records; what is left has term 2 and no vote
@@ -105,7 +105,7 @@ func (s *scenario) execute(t *testing.T, words []string) *scenario {
 	case "cluster":
 		s = newScenario(t, number(0))
 		for i, a := range s.hosts {
-			a.draws.queue(span(1 + i))
+			a.timeout, a.random = span(1+i), rand.NewPCG(uint64(a.id), 0)
 			s.start(a)
 		}
 	case "appends":
@@ -114,10 +114,12 @@ func (s *scenario) execute(t *testing.T, words []string) *scenario {
 		s.addNode(id(0), span(1), append(args[2:], args[0])[0])
 	case "member":
 		s.setState(s.host(id(0)), args[1:])
-	case "timeouts":
-		for i := range args[1:] {
-			s.host(id(0)).draws.queue(span(1 + i))
-		}
+	case "timeout":
+		s.host(id(0)).timeout = span(1)
+		s.host(id(0)).imposeTimeout()
+	case "closed":
+		s.host(id(0)).shortWait = span(2)
+		s.step(s.host(id(0)), Closed{id(1)})
 	case "disk":
 		s.host(id(0)).delay = span(1)
 	case "latency":
@@ -146,6 +148,8 @@ func (s *scenario) execute(t *testing.T, words []string) *scenario {
 		s.host(id(0)).durable.loseEntries(Index(number(1)), Index(number(2)))
 	case "lapse":
 		d := &s.host(id(0)).durable
+		newer := func(e Entry) bool { return e.Term > Term(number(1)) }
+		require.False(t, slices.ContainsFunc(d.Entries, newer), "%v: the log has entries of a later term", words)
 		d.Term, d.Vote, d.Damage = Term(number(1)), 0, &Damage{Doubt: true}
 	case "blank":
 		s.host(id(0)).durable.loseSnapshot()
@@ -172,8 +176,6 @@ func (s *scenario) request(t *testing.T, a *host, verb, object string) {
 		err = a.node.Read(s.now, uint64(number), ByRound)
 	case "lease":
 		err = a.node.Read(s.now, uint64(number), ByLease)
-	case "closed":
-		a.node.Step(s.now, Closed{ID(number)})
 	case "change":
 		_, err = a.node.Reconfigure(s.now, parseChange(object))
 	case "transfer":
@@ -199,8 +201,7 @@ func (s *scenario) request(t *testing.T, a *host, verb, object string) {
 func (s *scenario) addNode(id ID, timeout time.Duration, incarnation string) {
 	a := &host{id: id, delay: 2 * time.Millisecond}
 	a.incarnation, _ = strconv.ParseUint(incarnation, 10, 64)
-	a.draws.random = *rand.NewPCG(uint64(id), a.incarnation)
-	a.draws.queue(timeout)
+	a.timeout, a.random = timeout, rand.NewPCG(uint64(id), a.incarnation)
 	if int(id) > len(s.hosts) {
 		s.hosts = append(s.hosts, a)
 	} else {
@@ -245,7 +246,6 @@ func (s *scenario) setState(a *host, facts []string) {
 			a.durable.Entries = parseLog(value)
 		}
 	}
-	a.draws.queue(a.node.randomizedTimeout)
 	s.start(a)
 }
 
