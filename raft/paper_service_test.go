@@ -364,6 +364,23 @@ func chunk(index Index, offset uint64, data, whole string) *Chunk {
 	}
 }
 
+// A snapshot arrives with its cluster time, from which the follower would continue as a leader.
+func TestASnapshotKeepsItsTime(t *testing.T) {
+	leader := established(t, 3, func(c *Config) { c.KeepBytes = 0 })
+	leader.wait(time.Millisecond)
+	leader.propose("x")
+	leader.saved()
+	leader.appended(3, 3)
+	snapshot := leader.SnapshotAt(3)
+	snapshot.Data = []byte("state")
+	require.Positive(t, snapshot.Time)
+	leader.step(Snapshotted{snapshot})
+
+	follower := newSolo(t, foundation(3))
+	follower.hear(2, one[*Chunk](t, leader.hear(2, &Mismatch{Term: 2, PrevIndex: 3, Last: 2}), 2))
+	require.Equal(t, &snapshot, follower.output.Install)
+}
+
 // §7: a follower assembles the chunks in order. It replies to each message with the number of bytes that it has.
 func TestPaper7FollowerAssemblesChunks(t *testing.T) {
 	s := newSolo(t, withLog(3, 1, 1))

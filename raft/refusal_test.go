@@ -53,6 +53,14 @@ func TestRefusalsNameTheMistakeBehindThem(t *testing.T) {
 	}
 }
 
+// A follower that has a leader refuses a proposal, and names no mistake.
+func TestAFollowerWithALeaderRefusesProposals(t *testing.T) {
+	s := newSolo(t, foundation(3))
+	s.hear(2, &Append{Term: 2, PrevIndex: 1, PrevTerm: 1})
+	_, err := s.Propose(s.clock, []byte("x"))
+	require.Equal(t, ErrNotLeader, err)
+}
+
 // A caller may reuse its buffer for the next command. This must not change the last one, which is still being sent.
 func TestProposeKeepsNothingOfTheCallers(t *testing.T) {
 	s := newSolo(t, withLog(3))
