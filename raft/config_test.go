@@ -41,6 +41,15 @@ func (c *group) elect(most time.Duration) (took time.Duration, elected bool) {
 	return took, false
 }
 
+func TestMembersWithOneSeedWaitDifferentlyAfterFailedElections(t *testing.T) {
+	timeoutOf := func(id ID) time.Duration {
+		config, stored := testConfig(id, 0), foundation(3)
+		config.Random, stored.Term = rand.NewPCG(1, 2), 10
+		return New(config, stored, 0).randomizedTimeout
+	}
+	require.NotEqual(t, timeoutOf(1), timeoutOf(2))
+}
+
 // Members with one seed draw the same election timeouts. Without a remedy, each would vote for itself for ever.
 func TestMembersWithOneSeedElectALeader(t *testing.T) {
 	for _, size := range []int{2, 3, 4, 5, 7} {
