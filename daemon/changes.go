@@ -191,6 +191,9 @@ func (l *loop) noteRemoval() {
 // noteLockEvents measures and logs what the entries of this turn have done to locks.
 func (l *loop) noteLockEvents(now time.Duration) {
 	l.lockLog.advance(now)
+	for i := range l.output.Inherited {
+		l.lockLog.add(&l.output.Inherited[i])
+	}
 	for i := range l.output.Events {
 		l.lockMeters.add(&l.output.Events[i])
 		l.lockLog.add(&l.output.Events[i])

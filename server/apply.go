@@ -69,6 +69,7 @@ func (s *Server) applySome() {
 			s.events = append(s.events, s.applied.Events...)
 		} else {
 			before = s.machine.Counts()
+			s.inherit(s.unapplied.first())
 		}
 	}
 	s.count(before, s.machine.Counts())

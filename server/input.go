@@ -49,6 +49,9 @@ type Output struct {
 	// Events are those of the entries that this Drain has applied. Like the totals of Statistics, they leave out what
 	// the node had to catch up with at its start, and what a snapshot from another member stands for.
 	Events []lockfsm.Event
+	// Inherited are events before those, from the end of the log with which a leader had started. If all members have
+	// restarted, none knows which of these entries were applied before, so their events may or may not be new.
+	Inherited []lockfsm.Event
 
 	// Denied are the calls of this Drain that the access rules do not allow.
 	Denied []Denied

@@ -81,6 +81,7 @@ type Server struct {
 	pendingSnapshot    *Snapshotting // taken, and not handed out by Drain yet
 	leaderCommit       raft.Index    // the last commit index heard from a leader; this node may lack the entry
 	baseline           baseline
+	inherited          inheritance
 	leaderTerm         raft.Term // the term in which this node leads; zero: it does not lead
 	lastTerm           raft.Term
 	appliedTerm        raft.Term // of the last entry that the machine has applied
@@ -125,6 +126,7 @@ func New(config Config, stored raft.Stored, now time.Duration) (*Server, error) 
 	if err != nil {
 		return nil, err
 	}
+	s.inherited.from = firstInherited(stored.Entries)
 	s.requirement.stored = lastRequirement(stored.Entries)
 	s.node, s.machine = raft.New(config.Raft, stored, now), machine
 	s.lastTerm = s.node.Term()
@@ -243,6 +245,7 @@ func (s *Server) Drain(out *Output) {
 	out.Replies = append(out.Replies[:0], s.replies...)
 	out.Queued = append(out.Queued[:0], s.queued...)
 	out.Events = s.takeEvents()
+	out.Inherited, s.inherited.events = s.inherited.events, nil
 	out.Denied, s.gate.denied = s.gate.denied, nil
 	out.Administrative, s.gate.administrative = s.gate.administrative, nil
 	out.Overrides, s.gate.overrides = s.gate.overrides, nil
