@@ -176,6 +176,9 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 		return errAskAgain
 	case !granted:
 		return m.explainOptions(ctx, m.outcome(operation, event))
+	case !m.inSet && !a.claim(): // a set claims its locks when it has all
+		a.cancel()
+		return about(operation, m.name, ErrClosed)
 	}
 	if earlier := m.grant.Swap(a.grant); earlier != nil {
 		earlier.disowned.Store(true)

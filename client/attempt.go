@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"lockd/client/session"
@@ -20,11 +21,10 @@ type attempt struct {
 	events chan session.Event
 	grant  *grant // set by the step that reports the grant
 	// revoked is set by the step that reports the revocation of the grant.
-	revoked *RevokedError
-	// provisional means that the lock belongs to a set that is not complete yet. The session's mutex guards it.
-	provisional bool
-	asker       *Mutex
-	observer    clienthook.Observer // or nil
+	revoked  *RevokedError
+	claimed  atomic.Bool // see claim
+	asker    *Mutex
+	observer clienthook.Observer // or nil
 	// caller is the asker's, until its local queue knows the outcome. The session's mutex guards it.
 	caller *localCaller
 	// yielded is set by the step in which the caller has to make way for others, and replaces the event that follows.
@@ -39,7 +39,7 @@ func (s *Session) newAttempt() *attempt {
 
 func (s *Session) attempt(m *Mutex, wait, limit time.Duration) *attempt {
 	a := s.newAttempt()
-	a.asker, a.caller, a.provisional = m, m.caller, m.inSet
+	a.asker, a.caller = m, m.caller
 	if observe := s.client.settings.observe; observe != nil {
 		a.observer = observe(m.name)
 	}
@@ -132,15 +132,9 @@ func (a *attempt) endGrant(why error) {
 	}
 }
 
-// unclaimed reports whether the caller has not begun to use the grant yet, and prevents it from now on.
-func (a *attempt) unclaimed() bool {
-	select {
-	case <-a.events:
-		return true
-	default:
-		return a.provisional
-	}
-}
+// claim decides between a caller that is about to use the grant and a Close that would give it back. It returns true
+// only to the first of them.
+func (a *attempt) claim() bool { return !a.claimed.Swap(true) }
 
 // granted waits for the answer to the Acquire. The error is that of ctx, or says that the session was abandoned or
 // disowned, or that the client is being closed.

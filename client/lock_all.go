@@ -79,6 +79,8 @@ func (l *Locks) lockAll(ctx context.Context, names []string, wait time.Duration,
 		switch {
 		case ctx.Err() != nil && limitIn(err) == nil && limitIn(before) != nil:
 			return nil, outOfTimeAt(ctx, limitIn(before))
+		case ctx.Err() != nil && errors.Is(err, ErrLost): // with more time, it would have begun again
+			return nil, alsoMatching{err, contextError(ctx)}
 		case set.session == nil && limitIn(err) == nil:
 			return nil, err
 		case !needsOtherSession(err, before) || ctx.Err() != nil:
@@ -134,7 +136,7 @@ func (l *Locks) fill(ctx context.Context, set *LockSet, names []string, wait tim
 	if err := l.confirm(ctx, set); err != nil {
 		return err
 	}
-	if set.claim(); !set.Held() {
+	if !set.Held() || !set.claim() {
 		return about("lock", "", set.ended())
 	}
 	return nil
@@ -179,11 +181,15 @@ func (l *Locks) takePart(ctx context.Context, set *LockSet, mutex *Mutex, wait t
 	return newLock(ctx, l, mutex, func() {}), nil
 }
 
-// claim says that work may run under the locks from now on, so that closing the client no longer gives them back.
-func (s *LockSet) claim() {
+// claim says that work may run under the locks from now on, so that closing the client no longer gives them back. It
+// returns false if that has happened already.
+func (s *LockSet) claim() bool {
 	s.session.mutex.Lock()
 	defer s.session.mutex.Unlock()
 	for _, part := range s.parts {
-		part.grant.attempt.provisional = false
+		if !part.grant.attempt.claim() {
+			return false
+		}
 	}
+	return true
 }

@@ -257,6 +257,12 @@ func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.checkNotRevoked(); err != nil { // the servers don't repeat what the session has acknowledged
 		return err
 	}
-	s.abandon()
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if err := s.reason(); err != nil { // if it was lost during the renewal, this client is closing it at the servers
+		return err
+	}
+	s.closeLocally()
+	s.end()
 	return nil
 }

@@ -166,7 +166,7 @@ func (s *Session) settle() <-chan struct{} {
 	defer s.mutex.Unlock()
 	s.closeLocally()
 	for handle, a := range maps.Clone(s.attempts) {
-		if a.grant == nil || a.unclaimed() {
+		if a.grant == nil || a.claim() {
 			s.advance(s.client.settings.clock(), session.Cancel{Handle: handle})
 		}
 	}
