@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 
 	"lockd/wire/lockdv1"
 )
@@ -39,7 +40,9 @@ func probe(check func(context.Context) error, remarks func(context.Context) []st
 }
 
 // openAPI serves the description of the service, which is generated from lockd.proto, with the probes added.
-func openAPI() http.Handler {
+var openAPI = sync.OnceValue(newOpenAPI)
+
+func newOpenAPI() http.Handler {
 	var document map[string]any
 	if err := json.Unmarshal([]byte(lockdv1.OpenAPI), &document); err != nil {
 		panic(fmt.Sprintf("transport: the OpenAPI document is no JSON: %v", err))
