@@ -96,6 +96,9 @@ func NewPeers(config PeersConfig) *Peers {
 	}
 	p.dialling, p.hangUp = context.WithCancel(context.Background())
 	p.names = hostnames.NewDialer(p.dialling, socket.NetworkOf(config.Listener).Dial)
+	if simulated, _ := config.Listener.(socket.Simulated); simulated.Lookup != nil {
+		p.names.Lookup = simulated.Lookup
+	}
 	p.links.Store(new([]*link))
 	p.Meet(config.Addresses)
 	handshakes := budget().Handshakes

@@ -1,14 +1,11 @@
 package clienttest
 
 import (
-	"context"
 	"maps"
-	"net"
 	"slices"
 	"testing"
 	"time"
 
-	"lockd/raft"
 	"lockd/schedule"
 )
 
@@ -20,11 +17,6 @@ func Search(t *testing.T, body func(*Run), options ...Option) string {
 		return failed.describe()
 	}
 	return ""
-}
-
-// DialHTTP connects a copy's machine to the HTTP port of a member.
-func DialHTTP(ctx context.Context, c *Copy, member int) (net.Conn, error) {
-	return c.host.Dial(ctx, c.run.cluster.members.Host(raft.ID(member)).IP+":3")
 }
 
 // Faults returns the kinds of faults that a run can have.

@@ -121,7 +121,7 @@ func (s *simulation) replaySaved() {
 	}
 	paths, _ := fs.Glob(os.DirFS(packageDirectory), s.directory()+"/[^.]*.json") // the pattern is valid
 	for _, path := range paths {
-		plan, err := readSchedule(path)
+		plan, err := s.readSchedule(path)
 		if err != nil {
 			s.t.Fatalf("clienttest: %s: %v", path, err)
 		}
@@ -135,7 +135,7 @@ func (s *simulation) replaySaved() {
 	}
 }
 
-func readSchedule(path string) (schedule.Schedule, error) {
+func (s *simulation) readSchedule(path string) (schedule.Schedule, error) {
 	text, err := os.ReadFile(filepath.Join(packageDirectory, path))
 	if err != nil {
 		return schedule.Schedule{}, err
@@ -144,7 +144,7 @@ func readSchedule(path string) (schedule.Schedule, error) {
 	if err != nil {
 		return schedule.Schedule{}, err
 	}
-	return file.Schedule, file.Locate(checkSchedule(file.Schedule))
+	return file.Schedule, file.Locate(s.checkSchedule(file.Schedule))
 }
 
 // command says how to repeat the test with these environment variables.

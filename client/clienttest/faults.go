@@ -37,7 +37,7 @@ type fault struct {
 }
 
 // injectFaults returns when the schedule's time is over and everything has healed.
-func (r *Run) injectFaults() {
+func (r *Run) injectFaults(carryOut func(fault)) {
 	ctx, cancel := context.WithTimeout(r.ctx, time.Duration(r.plan.Duration))
 	defer cancel()
 	var running []<-chan struct{}
@@ -47,7 +47,7 @@ func (r *Run) injectFaults() {
 		f.Lasts = cmp.Or(f.Lasts, drawLength(f.draws, r.plan.Duration))
 		running = append(running, r.spawn(func() {
 			if bubble.Sleep(ctx, time.Duration(f.At)) {
-				effects[f.Fault](f)
+				carryOut(f)
 			}
 		}))
 	}

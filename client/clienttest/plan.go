@@ -58,13 +58,13 @@ func drawBetween(d draw.Draws, low, high schedule.Duration) schedule.Duration {
 }
 
 // checkSchedule refuses what a run would otherwise ignore.
-func checkSchedule(plan schedule.Schedule) error {
+func (s *simulation) checkSchedule(plan schedule.Schedule) error {
 	if plan.Profile != profile || plan.Nodes != clusterSize || len(plan.Operations) > 0 {
 		return &schedule.Error{Field: "profile", Err: fmt.Errorf("it needs the profile %q, %d nodes, and no operations", profile, clusterSize)}
 	}
 	for i, strike := range plan.Faults {
 		switch {
-		case effects[strike.Fault] == nil:
+		case !slices.Contains(s.faults, strike.Fault):
 			return &schedule.Error{Fault: i + 1, Err: fmt.Errorf("clienttest has no fault %v", strike.Fault)}
 		case len(strike.Cut) > 0 || strike.Amount < 0 || strike.Amount > int64(lockfsm.MaxTTL):
 			return &schedule.Error{Fault: i + 1, Err: errors.New("clienttest takes no cut, and no amount below zero or above a day")}

@@ -61,16 +61,13 @@ func (s *simulation) run(plan schedule.Schedule) *Run {
 	return r
 }
 
-func (r *Run) execute(t *testing.T, body func(*Run)) {
+func (r *Run) execute(t *testing.T, body func(*Run, *lockdtest.Server)) {
 	r.begin(t)
 	r.resource, r.changed, r.deadline = make(turn, 1), make(chan struct{}, 1), time.NewTimer(r.patience)
 	members := lockdtest.New(r, clusterSize)
 	members.Network.Seed = r.Seed()
 	select {
-	case <-r.spawn(func() {
-		r.cluster = start(r, members)
-		body(r)
-	}):
+	case <-r.spawn(func() { body(r, members) }):
 		if r.copies == nil {
 			r.fail("usage", "the body must call Copies")
 		}
@@ -137,7 +134,7 @@ func (r *Run) Copies(count int, program func(ctx context.Context, c *Copy), opti
 	for _, c := range r.copies {
 		c.start(program)
 	}
-	r.injectFaults()
+	r.injectFaults(func(f fault) { effects[f.Fault](f) })
 	r.demandProgress()
 	if r.ctx.Err() != nil {
 		r.FailNow()

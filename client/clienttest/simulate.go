@@ -2,13 +2,16 @@ package clienttest
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"lockd/internal/harness/bubble"
+	"lockd/internal/harness/lockdtest"
 	"lockd/internal/product/boottime"
 	"lockd/schedule"
 )
@@ -26,7 +29,8 @@ func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.du
 
 type simulation struct {
 	t            *testing.T
-	body         func(*Run)
+	body         func(*Run, *lockdtest.Server) // starts the members, too
+	faults       []schedule.Fault              // that a saved schedule may have
 	first, seeds uint64
 	duration     time.Duration
 }
@@ -59,7 +63,11 @@ var simulating sync.Map
 
 func newSimulation(t *testing.T, body func(*Run), options []Option) *simulation {
 	t.Helper()
-	s := &simulation{t: t, body: body, seeds: 20, duration: 30 * time.Second}
+	s := &simulation{t: t, faults: slices.Collect(maps.Keys(effects)), seeds: 20, duration: 30 * time.Second}
+	s.body = func(r *Run, members *lockdtest.Server) {
+		r.cluster = start(r, members)
+		body(r)
+	}
 	for _, option := range options {
 		option(s)
 	}

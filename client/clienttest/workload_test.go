@@ -1,11 +1,13 @@
-package clienttest_test
+package clienttest
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/sha256"
+	"flag"
 	"fmt"
-	"net"
-	"net/http"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -13,208 +15,284 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"lockd/client"
-	"lockd/client/clienttest"
-	"lockd/fence"
+	"lockd/daemon"
 	"lockd/internal/harness/bubble"
+	"lockd/internal/harness/lockdtest"
+	"lockd/raft"
+	"lockd/server"
 	"lockd/sim/draw"
 )
 
-// TestTheProductUnderFaults turns the simulation on the code that package sim does not run. Impatient callers take
-// locks of all shapes over framed connections, gRPC and HTTP, revoke them, and watch them.
+// TestTheProductUnderFaults turns the simulation on the code that package sim does not run: the goroutines, timers and
+// connections of members and of the Go client. With -failfast, a failure is neither shrunk nor saved.
 func TestTheProductUnderFaults(t *testing.T) {
 	t.Parallel()
-	var succeeded sync.Map
-	runs := 0
-	clienttest.Simulate(t, func(t *clienttest.Run) {
-		runs++
-		var options []client.Option
-		if t.Seed()%2 == 0 {
-			options = append(options, client.WithDialOptions(grpc.WithUserAgent("test"))) // any option selects gRPC
+	skipOnWindows(t)
+	secrets, reached := writeAccessFiles(t), new(sync.Map)
+	s := newSimulation(t, nil, []Option{Seeds(4), Duration(15 * time.Second)})
+	s.faults = faultsOf[harsh]
+	s.body = func(r *Run, members *lockdtest.Server) {
+		w := &workload{Run: r, settings: drawSettings(r.Seed()), members: members, secrets: secrets, reached: reached}
+		w.run()
+	}
+	s.replaySaved()
+	if failed := s.search(); failed != nil {
+		t.Errorf("seed %d breaks %q: %s", failed.Seed(), failed.failure.check, describeFailure(s, failed))
+	} else if s.seeds >= 100 {
+		for _, what := range mustReach {
+			_, found := reached.Load(what)
+			require.True(t, found, "no run has reached %q", what)
 		}
-		w := &workload{t: t, succeeded: &succeeded, newest: map[string]uint64{}}
-		t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
-			var callers sync.WaitGroup
-			defer callers.Wait()
-			ttl := draw.Pick(draw.New(t.Seed(), "ttl", c.Number), 2*time.Second, 5*time.Second, client.DefaultTTL)
-			locks := c.Locks(client.TTL(ttl))
-			lock := func(d draw.Draws) { w.lock(ctx, d, c, locks) }
-			for i, step := range []func(draw.Draws){
-				lock, lock, lock, func(d draw.Draws) { w.holdByHTTP(ctx, d, c) }, func(draw.Draws) { w.watch(ctx, c) },
-			} {
-				callers.Go(func() {
-					for d := draw.New(t.Seed(), "caller", c.Number, i); bubble.Sleep(ctx, upTo(d, time.Millisecond, 2*time.Second)); {
-						step(d)
-					}
-				})
-			}
-			for bubble.Sleep(ctx, 3*time.Second) { // a grant that was left behind would block this for ever
-				if locks.DoAll(ctx, slices.Concat(names, []string{"seats"}), w.enterSet) == nil {
-					c.Progress()
-				}
-			}
-		}, options...)
-	}, clienttest.Seeds(4))
-	for _, kind := range []string{"try", "shared", "seat", "timed", "revoke", "plain", "http", "watch"} {
-		_, found := succeeded.Load(kind)
-		require.True(t, found || runs < 20, "no call of kind %q has succeeded", kind) // in a few runs, faults may fail all
 	}
 }
 
-var names = []string{"a", "b", "c"}
+var mustReach = []string{
+	"lock", "lock again", "set", "session", "revoke", "release", "query", "history", "watch", "resumed watch", "close",
+	"acquire", "refused acquire", "/v1/hold", "/v2/hold", "backlog", "transfer", "removal",
+}
+
+func describeFailure(s *simulation, failed *Run) string {
+	if flag.Lookup("test.failfast").Value.String() == "true" {
+		return failed.failure.text + "\n" + failed.story.tell()
+	}
+	return s.explain(failed)
+}
+
+const (
+	ms = time.Millisecond
+	// recoveryTime is how long anything may take when the faults are over. It exceeds the longest TTL of a client.
+	recoveryTime = 100 * time.Second
+	waiterQuota  = 8
+)
+
+type severity int
+
+const (
+	calm  severity = iota // no faults
+	mild                  // one fault at a time, which a lock with the default TTL must survive
+	harsh                 // any faults at once
+)
+
+// settings hold for a whole run. They come from the seed, so shrinking does not change what the oracles demand.
+type settings struct {
+	severity         severity
+	quotas, fewCalls bool
+	named            bool // members dial each other by name; without TLS, none may then join by itself
+	slowLookups      bool // the first name server is dead
+	splitWrites      bool
+	snapshotBytes    int
+}
+
+func drawSettings(seed uint64) settings {
+	d := draw.New(seed, "settings")
+	return settings{
+		severity: []severity{harsh, calm, mild, harsh, mild}[seed%5],
+		quotas:   d.Below(4) == 0, fewCalls: d.Below(8) == 0, slowLookups: d.Below(4) == 0, splitWrites: d.Below(2) == 0,
+		named: d.Below(3) == 0, snapshotBytes: draw.Pick(d, 2<<10, 16<<10, 1<<20),
+	}
+}
+
+func (s settings) hasLimits() bool { return s.quotas || s.fewCalls }
+
+// workload is one run. Its copies are only machines, on which it starts clients of its own.
+type workload struct {
+	*Run
+	settings
+	members *lockdtest.Server // the cluster's turn guards its maps
+	secrets string            // a directory
+	reached *sync.Map         // of mustReach, in all runs
+
+	operator    *client.Client
+	maintenance turn     // is taken by faults that must begin and end in a healthy cluster
+	running     sync.Map // the present *application by its machine
+	log         eventLog
+	holders     holders
+}
+
+func secretOf(identity string) string { return strings.Repeat(identity, 64)[:64] }
+
+func writeAccessFiles(t *testing.T) (directory string) {
+	directory = t.TempDir()
+	rules := fmt.Sprintf(`rules: [{identities: ["secret:*"], rights: [lock, see, revoke, manage], prefixes: [""]}]
+quotas: [{identities: ["secret:c*"], sessions: 4, locks: 5, waiters: %d}]
+secrets:
+`, waiterQuota)
+	for _, name := range []string{"operator", "c1", "c2", "c3"} {
+		require.NoError(t, os.WriteFile(filepath.Join(directory, name), []byte(secretOf(name)), 0o600))
+		rules += fmt.Sprintf("  - {name: %s, sha256: %x}\n", name, sha256.Sum256([]byte(secretOf(name))))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(directory, "rules"), []byte(rules), 0o600))
+	return directory
+}
+
+func (w *workload) identity(name string) []client.Option {
+	if !w.quotas {
+		return nil
+	}
+	return []client.Option{client.WithCredentialFile(filepath.Join(w.secrets, name))}
+}
+
+func byName(address string) string { return strings.Replace(address, ":", bubble.Domain+":", 1) }
+
+func (w *workload) configure(id raft.ID) {
+	layout := w.members.NewLayout(id)
+	c := w.members.Place(daemon.Config{LogAllEvents: true, AutoJoin: !w.named, Members: map[raft.ID]string{}}, layout)
+	for _, member := range []raft.ID{1, 2, 3, id} {
+		if c.Members[member] = w.members.NewLayout(member).Peer; w.named {
+			c.Members[member] = byName(c.Members[member])
+		}
+	}
+	c.PeerAddress, c.AwaitInit, c.Logger = layout.Peer, w.cluster != nil, slog.New(memberLog{w, id})
+	c.Limits = daemon.Limits{SnapshotBytes: w.snapshotBytes, SegmentBytes: 32 << 10}
+	if w.fewCalls {
+		c.Limits.Calls, c.Limits.StreamCalls = 24, 6
+	}
+	if w.quotas {
+		c.AccessRules = filepath.Join(w.secrets, "rules")
+	}
+	w.members.Configs[id] = c
+}
+
+func (w *workload) setUp() {
+	w.deadline.Reset(10 * recoveryTime)
+	w.members.Network.SplitsWrites = w.splitWrites
+	if w.slowLookups {
+		w.members.Network.LookupTime.Store(int64(5 * time.Second))
+	}
+	for id := range w.members.Members {
+		w.configure(id)
+	}
+	w.cluster, w.maintenance = start(w, w.members), make(turn, 1)
+	w.operator = w.Client(w.identity("operator")...)
+	w.eventually(availability, func(ctx context.Context) error { // a new cluster takes a moment to raise its version
+		return w.operator.Do(ctx, "first", func(context.Context) error { return nil }, client.Shared())
+	})
+	if w.plan.Clients == 0 {
+		w.plan.Clients = 4
+		w.plan.Faults = w.drawFaults()
+	}
+	for number := range 4 {
+		w.copies = append(w.copies, w.newCopy(number+1, nil))
+	}
+	w.story.restart()
+	w.story.highlight("%+v", w.settings)
+}
+
+func (w *workload) run() {
+	w.setUp()
+	busy, lone := w.newApplication(w.copies[0], 0, 0), w.newApplication(w.copies[1], 0, time.Minute)
+	web := w.web()
+	load, stop := context.WithCancel(w.ctx)
+	done := w.spawn(func() {
+		w.repeat(load, "callers",
+			busy.keepAnchor, busy.anyCall, busy.anyCall, busy.anyCall, busy.takeTurn, busy.takeTurn, busy.crowd, busy.grab,
+			busy.query, busy.watch, lone.keepAnchor, lone.takeTurn, w.comeAndGo, web.acquire, web.acquire, web.hold)
+	})
+	w.injectFaults(w.carryOut)
+	stop()
+	select {
+	case <-done:
+	case <-time.After(recoveryTime):
+		w.breaks(availability, "callers still wait after the faults, and the log has %+v:\n%s", w.log.places(), w.states(w.copies...))
+	}
+	w.awaitReady()
+	w.eventually(noLeftovers, w.checkOnlyAnchorsRemain)
+	for _, a := range []*application{busy, lone} {
+		w.eventually(availability, a.lockEverything)
+		a.dropAnchor()
+	}
+	lone.close()
+	w.eventually(noLeftovers, w.checkNoSessionRemains)
+	busy.close()
+	w.checkLog()
+	w.Cleanup(w.shutDown)
+}
+
+// step is one piece of a caller's work. It gets a context that ends with the faults.
+type step func(load context.Context, d draw.Draws)
+
+// repeat runs each step in a loop of its own, and returns when load has ended and all have returned.
+func (w *workload) repeat(load context.Context, purpose string, steps ...step) {
+	var loops []<-chan struct{}
+	for i, step := range steps {
+		loops = append(loops, w.spawn(func() {
+			for d := draw.New(w.Seed(), purpose, i); bubble.Sleep(load, upTo(d, ms, 300*ms, time.Second)); {
+				step(load, d)
+			}
+		}))
+	}
+	for _, ended := range loops {
+		<-ended
+	}
+}
 
 func upTo(d draw.Draws, limits ...time.Duration) time.Duration {
 	return d.Between(1, draw.Pick(d, limits...))
 }
 
-type workload struct {
-	t         *clienttest.Run
-	succeeded *sync.Map // the kinds of calls, in all runs
-	mutex     sync.Mutex
-	working   []*holder
-	newest    map[string]uint64
-}
-
-type holder struct {
-	key    string
-	token  uint64
-	shared bool
-	told   <-chan struct{}  // closed when it must stop
-	caller *clienttest.Copy // nil unless its client promises that it works alone, even after a loss
-}
-
-func (h *holder) believes() bool {
-	select {
-	case <-h.told:
-		return false
-	default:
-		return true
-	}
-}
-
-// enter checks that nobody else may be working, and that tokens rise.
-func (w *workload) enter(h *holder) (leave func()) {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	for _, other := range w.working {
-		if other.key == h.key && !(other.shared && h.shared) {
-			require.False(w.t, other.believes() && h.believes(), "%q is held with tokens %d and %d", h.key, other.token, h.token)
-			require.False(w.t, h.caller != nil && h.caller == other.caller, "two callers of one client work under %q", h.key)
-		}
-	}
-	if newest := w.newest[h.key]; h.believes() {
-		require.True(w.t, h.token > newest || h.shared && h.token == newest, "%q has token %d after %d", h.key, h.token, newest)
-		w.newest[h.key] = h.token
-	}
-	w.working = append(w.working, h)
-	return func() {
-		w.mutex.Lock()
-		defer w.mutex.Unlock()
-		w.working = slices.DeleteFunc(w.working, func(other *holder) bool { return other == h })
-	}
-}
-
-// lock makes one call. Faults and impatience may make any of them fail.
-func (w *workload) lock(ctx context.Context, d draw.Draws, c *clienttest.Copy, locks *client.Locks) {
-	ctx, cancel := context.WithTimeout(ctx, upTo(d, 50*time.Millisecond, time.Second, time.Minute))
+// eventually demands that check succeeds within the recovery time.
+func (w *workload) eventually(p promise, check func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(w.ctx, 2*recoveryTime)
 	defer cancel()
-	name, shared, caller := draw.Pick(d, names...), false, c
-	work := func(ctx context.Context) error {
-		require.LessOrEqual(w.t, client.Seat(ctx), 2)
-		if ctx.Err() == nil {
-			defer w.enter(&holder{fence.SeatKey(name, client.Seat(ctx)), client.Token(ctx), shared, ctx.Done(), caller})()
+	for began := time.Now(); w.ctx.Err() == nil; bubble.Sleep(ctx, 20*ms+time.Since(began)/4) {
+		if err := check(ctx); err == nil {
+			return
+		} else if time.Since(began) > recoveryTime {
+			w.breaks(p, "%v", err)
 		}
-		bubble.Sleep(w.t.Context(), upTo(d, time.Millisecond, 100*time.Millisecond, 2*time.Second))
-		return busy(ctx, c)
-	}
-	var err error
-	kind := draw.Pick(d, "try", "shared", "seat", "timed", "revoke", "plain", "plain")
-	switch kind {
-	case "try":
-		err = locks.TryDo(ctx, name, work)
-	case "shared":
-		shared = true
-		err = locks.Do(ctx, name, work, client.Shared())
-	case "seat":
-		name, caller = "seats", nil
-		err = locks.Do(ctx, name, work, client.Seats(2))
-	case "timed":
-		err = locks.Do(ctx, name, work, draw.Pick(d, client.AtMost, client.AtLeast)(time.Second))
-	case "revoke":
-		_, err = c.Revoke(ctx, name, client.RevokeOptions{Reason: "a test"})
-	case "plain":
-		err = locks.Do(ctx, name, work)
-	}
-	if err == nil {
-		w.succeeded.Store(kind, true)
 	}
 }
 
-// enterSet is the work under a set of locks that begins with names.
-func (w *workload) enterSet(ctx context.Context) error {
-	for i, name := range names {
-		defer w.enter(&holder{key: name, token: client.Tokens(ctx)[i], told: ctx.Done()})()
+func (w *workload) checkOnlyAnchorsRemain(ctx context.Context) error {
+	listed, err := w.operator.List(ctx, server.List{})
+	for _, l := range listed.Locks {
+		if !strings.HasPrefix(l.Name, anchor) {
+			return fmt.Errorf("all callers have returned, and the servers have %+v", l)
+		}
 	}
-	return nil
+	return err
 }
 
-type holdAnswer struct {
-	State, Ticket string
-	Token         uint64 `json:",string"`
-	LeaseMs       int
+func (w *workload) checkNoSessionRemains(ctx context.Context) error {
+	listed, err := w.operator.Sessions(ctx, server.Sessions{})
+	for _, s := range listed.Sessions {
+		if s.Owner != httpOwner && s.Owner != "test" {
+			return fmt.Errorf("no client has a lock, and the servers have the session %+v", s)
+		}
+	}
+	return err
 }
 
-func (w *workload) holdByHTTP(ctx context.Context, d draw.Draws, c *clienttest.Copy) {
-	name := draw.Pick(d, names...)
-	ticket := post(d, c, "hold", `{"name": %q, "ttl": 3}`, name).Ticket
-	if ticket == "" {
+// shutDown is a cleanup, and so no part of the run's hash, because the metrics describe the real process too.
+func (w *workload) shutDown() {
+	if w.story.end(); w.Failed() {
 		return
 	}
-	sent := time.Now()
-	if answer := post(d, c, "hold", `{"name": %q, "ttl": 3, "ticket": %q}`, name, ticket); answer.State == "HELD" {
-		w.succeeded.Store("http", true)
-		lease, cancel := context.WithDeadline(ctx, sent.Add(time.Duration(answer.LeaseMs)*time.Millisecond))
-		leave := w.enter(&holder{key: name, token: answer.Token, told: lease.Done()})
-		bubble.Sleep(lease, upTo(d, time.Millisecond, time.Second))
-		leave()
-		cancel()
+	_ = w.operator.Close()
+	for id := raft.ID(1); id <= clusterSize; id++ {
+		for pause := 100 * ms; ; pause *= 2 {
+			time.Sleep(pause)
+			_, metrics := w.web().send(context.Background(), id, false, "GET /metrics", "")
+			lines := strings.Split(metrics, "\n")
+			if slices.Contains(lines, "lockd_calls_open 0") && slices.Contains(lines, "lockd_client_streams 0") {
+				break
+			} else if pause > recoveryTime {
+				w.breaks(cleanClose, "all clients are closed, and member %d has calls or streams", id)
+				return
+			}
+		}
 	}
-	post(d, c, "unhold", `{"ticket": %q}`, ticket)
-	bubble.Sleep(ctx, 2*time.Second)
+	w.members.Stop()
+	w.checkDisconnected(w.memberHosts()...)
 }
 
-// post returns the zero answer if the call fails.
-func post(d draw.Draws, c *clienttest.Copy, route, format string, arguments ...any) (answer holdAnswer) {
-	member := draw.Pick(d, 1, 2, 3)
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return clienttest.DialHTTP(ctx, c, member)
-	}
-	caller := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}, Timeout: upTo(d, 2*time.Second)}
-	if response, err := caller.Post("http://member/v1/"+route, "application/json", strings.NewReader(fmt.Sprintf(format, arguments...))); err == nil {
-		defer response.Body.Close()
-		_ = json.NewDecoder(response.Body).Decode(&answer)
-	}
-	return answer
-}
-
-// watch checks that no grant is told twice, and that none ends which was not told.
-func (w *workload) watch(ctx context.Context, c *clienttest.Copy) {
-	held := map[string]bool{}
-	for e, err := range c.Watch(ctx, "") {
-		switch key := fmt.Sprint(e.Name, "@", e.Place); {
-		case err != nil:
-			require.Error(w.t, ctx.Err(), "the watch has ended: %v", err)
-		case e.Kind == client.EventReset:
-			clear(held)
-		case e.Kind == client.EventEnded:
-			require.True(w.t, held[key], "a grant ends that was not told: %+v", e)
-			delete(held, key)
-			w.succeeded.Store("watch", true)
-		case e.Kind == client.EventGranted, e.Kind == client.EventPresent && e.Token != 0:
-			require.False(w.t, held[key], "a grant is told twice: %+v", e)
-			held[key] = true
+func (w *workload) checkDisconnected(hosts ...*bubble.Host) {
+	time.Sleep(100 * ms)
+	for _, host := range hosts {
+		if left := host.Connections(); len(left) > 0 {
+			w.breaks(cleanClose, "%s still has connections to %v", host.IP, left)
 		}
 	}
 }

@@ -22,6 +22,7 @@ type conn struct {
 	deadline      time.Time // of reads
 	writeDeadline time.Time
 	closed        bool
+	broken        bool // nothing more arrives
 }
 
 // segment is the bytes of one write, or the end of a stream.
@@ -95,12 +96,32 @@ func (c *conn) Write(data []byte) (int, error) {
 	}
 	n := c.host.network
 	n.digest = n.digest.Word(uint64(time.Now().UnixNano())).Bytes(data)
-	c.peer.receive(segment{data: slices.Clone(data)})
+	rest := slices.Clone(data)
+	if n.SplitsWrites && len(rest) > 1 && c.inbound.draws.Below(8) == 0 {
+		at := 1 + c.inbound.draws.Below(len(rest)-1)
+		c.peer.receive(segment{data: rest[:at]})
+		rest = rest[at:]
+	}
+	c.peer.receive(segment{data: rest})
 	return len(data), nil
 }
 
+// CloseWrite closes only the sending side.
+func (c *conn) CloseWrite() error { return c.ifOpen(func() { c.peer.receive(segment{end: io.EOF}) }) }
+
+// sever loses what is on its way to this end, and everything that is sent later.
+func (c *conn) sever(silently bool) {
+	if c.broken {
+		return
+	}
+	if c.arriving = nil; !silently {
+		c.receive(segment{end: errReset})
+	}
+	c.broken = true
+}
+
 func (c *conn) receive(s segment) {
-	if c.closed {
+	if c.closed || c.broken {
 		return
 	}
 	s.at = time.Now().Add(c.inbound.delay())

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/sim/disk"
@@ -19,6 +20,7 @@ type Disk struct {
 	mutex  sync.Mutex
 	inner  *disk.Disk
 	halted bool
+	extra  atomic.Int64 // see Slow
 }
 
 // NewDisk returns an empty disk. The source draws what a power loss takes.
@@ -37,6 +39,20 @@ func (d *Disk) Halt(powerLoss bool) (resume func()) {
 		d.mutex.Lock()
 		defer d.mutex.Unlock()
 		d.halted = false
+	}
+}
+
+// Slow makes each fsync of the log take longer, until heal is called.
+func (d *Disk) Slow(extra time.Duration) (heal func()) {
+	d.extra.Add(int64(extra))
+	return func() { d.extra.Add(-int64(extra)) }
+}
+
+// awaitSync waits in steps, so that a slow fsync does not outlive its process.
+func (d *Disk) awaitSync() {
+	const step = 10 * time.Millisecond
+	for left := syncTime + time.Duration(d.extra.Load()); left > 0 && d.do(func() error { return nil }) == nil; left -= step {
+		time.Sleep(min(left, step))
 	}
 }
 
@@ -115,7 +131,7 @@ func (f *file) Uncache(offset, length int64) error {
 
 func (f *file) Sync() error {
 	if f.isLog {
-		time.Sleep(syncTime)
+		f.disk.awaitSync()
 	}
 	return f.disk.do(f.inner.Sync)
 }

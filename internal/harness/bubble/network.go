@@ -6,7 +6,9 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/sim/draw"
@@ -15,7 +17,11 @@ import (
 // Network is TCP in memory. Bytes arrive in order after a drawn delay, and wait while their link is cut. The zero value
 // is ready for use.
 type Network struct {
-	Seed uint64 // must be set before the first connection
+	// These must be set before the first connection.
+	Seed         uint64
+	SplitsWrites bool // a write may arrive in two parts
+
+	LookupTime atomic.Int64 // how long the name servers take, in nanoseconds
 
 	mutex  sync.Mutex // guards all parts of the network
 	hosts  map[string]*Host
@@ -119,8 +125,52 @@ func (h *Host) Halt() (resume func()) {
 	}
 }
 
-// Dial connects to an IP address and a port, which takes a round trip.
+// Sever breaks each connection of the host for which chosen returns true. Both ends get a reset, or if it happens
+// silently, as behind a stuck proxy, neither is ever told. New connections work.
+func (h *Host) Sever(silently bool, chosen func() bool) {
+	h.network.mutex.Lock()
+	defer h.network.mutex.Unlock()
+	for _, c := range h.connections {
+		if chosen() {
+			c.sever(silently)
+			c.peer.sever(silently)
+		}
+	}
+}
+
+// Connections returns the remote addresses of the connections that the host has not closed.
+func (h *Host) Connections() (remote []net.Addr) {
+	h.network.mutex.Lock()
+	defer h.network.mutex.Unlock()
+	for _, c := range h.connections {
+		remote = append(remote, c.RemoteAddr())
+	}
+	return remote
+}
+
+// Domain turns an IP address into the name of its host.
+const Domain = ".test"
+
+// Lookup returns the address of a name in Domain.
+func (h *Host) Lookup(ctx context.Context, name string) ([]string, error) {
+	if !Sleep(ctx, time.Duration(h.network.LookupTime.Load())) {
+		return nil, ctx.Err()
+	}
+	if ip, known := strings.CutSuffix(name, Domain); known {
+		return []string{ip}, nil
+	}
+	return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
+}
+
+// Dial connects to a host and a port, which takes a round trip, and for a name also a lookup.
 func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if name, port, _ := net.SplitHostPort(address); strings.HasSuffix(name, Domain) {
+		ips, err := h.Lookup(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		address = net.JoinHostPort(ips[0], port)
+	}
 	at, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return nil, err

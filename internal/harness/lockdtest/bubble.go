@@ -39,6 +39,9 @@ func (s *Server) NewLayout(id raft.ID) testbed.Layout {
 // Host returns the machine of a member in a bubble.
 func (s *Server) Host(id raft.ID) *bubble.Host { return s.Network.Host(fmt.Sprintf("127.0.1.%d", id)) }
 
+// Disk returns the disk of a member in a bubble that has been started.
+func (s *Server) Disk(id raft.ID) *bubble.Disk { return s.disks[id] }
+
 // Dial connects the test to an address of a member.
 func (s *Server) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if s.Network == nil {
@@ -54,9 +57,9 @@ func (s *Server) boot(config *daemon.Config) {
 		s.disks[id] = bubble.NewDisk(draw.New(s.Network.Seed, "disk", int(id)))
 		config.Files = s.disks[id]
 	}
-	listener, err := s.Host(id).Listen(config.Members[id])
+	listener, err := s.Host(id).Listen(s.NewLayout(id).Peer)
 	require.NoError(s.t, err)
-	config.PeerListener = socket.Simulated{Listener: listener, Network: s.Host(id)}
+	config.PeerListener = socket.Simulated{Listener: listener, Network: s.Host(id), Lookup: s.Host(id).Lookup}
 }
 
 // Crash ends the process of a member in a bubble at once. A power loss also takes any part of what it had not fsynced.

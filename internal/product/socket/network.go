@@ -15,6 +15,7 @@ type Network interface {
 type Simulated struct {
 	net.Listener
 	Network Network
+	Lookup  func(ctx context.Context, name string) ([]string, error) // the network's resolver, if it has names
 }
 
 // NetworkOf returns the network of a Simulated listener, and the system's TCP for any other one, or for nil.
