@@ -68,6 +68,7 @@ type watcher struct {
 	Watch
 	call  *call         // nil: it is answered, or has hung up
 	due   time.Duration // of its progress mark
+	heard uint64        // how far the member knew the log to be committed when the call came
 	reset ResetCause
 	room  int // for events in its answer
 
@@ -111,6 +112,7 @@ func (s *Server) handleWatch(c *call, request Watch) {
 		s.refuse(c, Overloaded, "too many watchers wait at this member")
 	default:
 		w := &watcher{Watch: request, call: c, due: (s.now + ProgressInterval).Truncate(watchTick), room: page(request.Limit)}
+		w.heard = s.machine.Revision() + s.Behind()
 		s.calls.move(c, forEvents)
 		c.watcher, s.watchers.byDue = w, append(s.watchers.byDue, w)
 		s.restrict(w)
@@ -237,10 +239,11 @@ func (s *Server) answerOverdue(w *watcher) {
 	}
 }
 
-// markProgress answers a watcher that has waited in vain.
+// markProgress answers a watcher that has waited in vain. A member whose disk hangs hears its leader and gets no
+// entries. However few it lacks, they may have the watcher's events, so the watcher must turn to another member.
 func (s *Server) markProgress(w *watcher) {
 	switch {
-	case !s.isCurrent():
+	case !s.isCurrent(), s.machine.Revision() < w.heard && s.Behind() > 0:
 		s.refuseWatcher(w, NotLeader, notCurrent)
 	case w.From.Revision > s.machine.Revision()+1: // a member that keeps up would have come to the cursor by now
 		w.reset = ResetUnknownCursor

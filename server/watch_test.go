@@ -111,6 +111,24 @@ func TestAMemberThatIsCutOffSendsNeitherProgressNorState(t *testing.T) {
 	}
 }
 
+// A follower whose disk hangs answers heartbeats, and gets no more entries once its window is full.
+func TestAMemberThatGetsNoEntriesSendsNeitherProgressNorAReset(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Raft.MaxInflight = 2 })
+	stuck := c.followers()[0]
+	before := c.watch(stuck, Watch{Prefix: "b"}).Next
+	stuck.slow = true
+	for range 5 {
+		c.cycle("a")
+	}
+	c.cycle("b")
+	c.pass(2 * heartbeat)
+	for _, next := range []Watch{before, c.watch(c.leader(), before).Next} {
+		answer := c.await(stuck, next)
+		require.IsType(t, Refusal{}, answer)
+		require.Equal(t, NotLeader, answer.(Refusal).Reason)
+	}
+}
+
 func TestASnapshotFromTheLeaderResetsWatchersAndHistories(t *testing.T) {
 	c := newCluster(t, 3, func(config *Config) { config.SnapshotBytes = 1 << 10 })
 	leader, follower := c.leader(), c.followers()[0]

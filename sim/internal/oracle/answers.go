@@ -44,8 +44,11 @@ func (j *Judge) wrongIn(m *process, c *call, answer server.Answer) string {
 		return j.wrongBatch(m, c, a)
 	case server.Revoked:
 		return j.wrongRevoked(c.Request.(lockfsm.Revoke), a)
-	case server.Watched, server.HistoryListed:
-		return "" // the watcher that has asked has them checked
+	case server.Watched: // the watcher that has asked has the rest checked
+		progress := a.Reset == 0 && !a.Synced && len(a.Events) == 0
+		return unless(!progress || m.server.Machine().Revision() >= c.applied+c.behind, "it has lacked committed entries all the while")
+	case server.HistoryListed:
+		return "" // the watcher that has asked has it checked
 	case server.Transferred:
 		return unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader")
 	case server.MembersChanged:

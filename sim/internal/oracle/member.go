@@ -83,6 +83,7 @@ type call struct {
 	at        moment
 	committed raft.Index      // by any member
 	ownCommit raft.Index      // as this member knew
+	behind    uint64          // how many entries it knew to be committed, and had not applied
 	applied   uint64          // by this member
 	version   lockfsm.Version // in force, as this member knew
 	lag       int             // entries and calls that were ahead of it
@@ -197,7 +198,7 @@ func (j *Judge) Arrives(member Member, id server.CallID, arrived Call) {
 	c := &call{
 		Call: arrived, id: id, traits: operation.Of(arrived.Request), at: moment{j.env.Now(), m.Now()},
 		committed: j.Consensus.LastCommitted(), ownCommit: m.Status().Commit, version: m.server.Machine().Version(),
-		mustWait: m.holdsUntil, stopping: m.stopping, applied: m.server.Machine().Revision(),
+		mustWait: m.holdsUntil, stopping: m.stopping, applied: m.server.Machine().Revision(), behind: m.server.Behind(),
 	}
 	m.calls[id] = c
 	m.weight += c.weight()

@@ -3,6 +3,7 @@ package oracle
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
@@ -95,8 +96,8 @@ func (j *Judge) mayLackLeader(m *process, c *call, r server.Refusal) bool {
 	leaderless := c.id <= m.sameLeaderAfter || m.leader == 0
 	switch c.traits.Path {
 	case operation.Local:
-		if is[server.Watch](c.Request) { // the member must also have applied an entry of that leader
-			return leaderless || j.stateAt(raft.Index(m.revision)).term != m.term
+		if is[server.Watch](c.Request) { // the member must also have applied an entry of that leader, and keep up
+			return leaderless || j.stateAt(raft.Index(m.revision)).term != m.term || m.revision < uint64(c.committed) && m.Now() > c.at.own+time.Second
 		}
 	case operation.Read: // a follower may give up on its leader, but not before it could have heard of it
 		return leaderless || m.leader != m.id && m.Now() >= c.at.own+j.settings.Server.Raft.Heartbeat
