@@ -1,7 +1,9 @@
 package campaign
 
 import (
+	"cmp"
 	"math/bits"
+	"time"
 
 	"lockd/sim"
 	"lockd/sim/objectstore"
@@ -10,69 +12,77 @@ import (
 // AllProfiles stands in place of a profile's name for the mix of every profile that must pass.
 const AllProfiles = "all"
 
-// mix has the share of the seeds that each profile gets. A weight is about the number of runs in a minute of CPU time,
-// as `chaos run --profile NAME` has shown it on one machine, so each profile gets about the same time. Only
-// the ratios matter. Any change of this table gives seeds other profiles.
+// round is the sum of the weights: any so many consecutive seeds have the whole mix. It is a prime, so that the same
+// holds for every k-th seed, which is what a shard runs. From one seed to the next, the position in the mix moves by
+// roundStep, so that fewer seeds are spread over it too.
+const round, roundStep = 61, 22
+
+// mix has the number of seeds that each profile gets in a round. Cheap profiles get more. Any change of this table
+// gives seeds other profiles.
 var mix = []struct {
 	profile string
 	weight  uint64
 }{
-	{sim.Default, 160},
-	{sim.Swarm, 80},
-	{sim.Calm, 60},
-	{sim.Thousand, 8},
-	{sim.Leases, 340},
-	{sim.BeyondClocks, 100},
-	{sim.BeyondDisks, 180},
-	{sim.Recovered, 90},
-	{sim.CatchUp, 140},
-	{sim.Slow, 100},
-	{sim.Disks, 75},
-	{sim.Far, 35},
-	{sim.Versions, 65},
-	{sim.MembersChange, 70},
-	{sim.Hold, 100},
-	{sim.Reinstalled, 70},
-	{sim.Limits, 110},
-	{sim.Rollbacks, 630},
-	{sim.Delayed, 90},
-	{sim.Bulk, 100},
-	{sim.Retuned, 570},
-	{sim.Orchestrated, 280},
-	{sim.Quiet, 100},
-	{sim.Crowded, 240},
-	{sim.Long, 180},
-	{sim.Repair, 430},
-	{sim.Revocations, 290},
-	{sim.Access, 450},
-	{sim.Shapes, 350},
-	{sim.Raft, 4700},
-	{objectstore.Profile.Name, 6100},
+	{sim.Default, 2},
+	{sim.Swarm, 2},
+	{sim.Calm, 1},
+	{sim.Thousand, 1},
+	{sim.Leases, 2},
+	{sim.BeyondClocks, 1},
+	{sim.BeyondDisks, 1},
+	{sim.Recovered, 1},
+	{sim.CatchUp, 1},
+	{sim.Slow, 1},
+	{sim.Disks, 1},
+	{sim.Far, 1},
+	{sim.Versions, 1},
+	{sim.MembersChange, 1},
+	{sim.Hold, 1},
+	{sim.Reinstalled, 1},
+	{sim.Limits, 1},
+	{sim.Rollbacks, 2},
+	{sim.Delayed, 1},
+	{sim.Bulk, 1},
+	{sim.Retuned, 2},
+	{sim.Orchestrated, 2},
+	{sim.Quiet, 1},
+	{sim.Crowded, 2},
+	{sim.Long, 1},
+	{sim.Repair, 2},
+	{sim.Revocations, 2},
+	{sim.Access, 2},
+	{sim.Shapes, 2},
+	{sim.Raft, 15},
+	{objectstore.Profile.Name, 6},
 }
-
-// The steps for spread are the fractional parts of the square roots of 106 and 101, in units of 2^-64. Of the roots of
-// small numbers, these leave the smallest gaps when up to 32 shards run 400 seeds each.
-const profileStep, nodesStep = 0x4bae6abb4043dd19, 0x0cc4a61194f81760
 
 // spread returns a number below n for a seed: the fractional part of seed times an irrational step, scaled to n. Such
 // numbers cover their range evenly in any stretch of seeds, and also in every k-th seed, which is what a shard runs.
-// With seed%n a shard could miss some numbers altogether. Two different steps give independent numbers.
-func spread(seed, step, n uint64) uint64 {
+// With seed%n a shard could miss some numbers altogether.
+func spread(seed, n uint64) uint64 {
+	const step = 0x0cc4a61194f81760 // the fractional part of the square root of 101, in units of 2^-64
 	scaled, _ := bits.Mul64(seed*step, n)
 	return scaled
 }
 
 // mixedProfile returns the profile that a seed has under AllProfiles.
 func mixedProfile(seed uint64) string {
-	var total uint64
-	for _, share := range mix {
-		total += share.weight
-	}
-	position, i := spread(seed, profileStep, total), 0
+	position, i := seed%round*roundStep%round, 0
 	for ; position >= mix[i].weight; i++ {
 		position -= mix[i].weight
 	}
 	return mix[i].profile
+}
+
+// forSeed returns the options for a seed of the mix. A thousand clients cost half as much as the rest of a round, so
+// most rounds have fewer.
+func (o WorldOptions) forSeed(seed uint64) WorldOptions {
+	const fullSizeEvery = 37
+	o = o.inMix(mixedProfile(seed))
+	if o.Profile == sim.Thousand && (seed/round+1)%fullSizeEvery != 0 {
+		o.Clients, o.Duration = cmp.Or(o.Clients, 100), cmp.Or(o.Duration, 20*time.Second)
+	}
+	return o
 }
 
 // inMix returns the options for one profile of the mix. The simulator of objects has a single node, and all its oracles

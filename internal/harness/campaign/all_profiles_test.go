@@ -23,31 +23,24 @@ func TestTheMixHasEveryProfileThatMustPass(t *testing.T) {
 	require.NotContains(t, names, AllProfiles)
 }
 
-// Each profile is within three seeds and 5 % of its share. Profiles that were drawn by lot would not be.
-func TestEachShardOfAFewHundredSeedsHasTheMix(t *testing.T) {
-	const seeds = 400
-	var total float64
-	for _, share := range mix {
-		total += float64(share.weight)
-	}
-	for _, from := range []uint64{1, 0x5c95f1fc0000, 1<<64 - 100} {
+func TestOneRoundOfEachShardHasTheWholeMix(t *testing.T) {
+	for _, from := range []uint64{1, 0x5c95f1fc0000, 1<<64 - 10_000} {
 		for shards := uint64(1); shards <= 32; shards++ {
 			shard := fmt.Sprintf("%d/%d", shards, shards)
-			p := planned(t, SeedPlan{Profiles: AllProfiles, From: from, Seeds: seeds * shards, Shard: shard})
+			p := planned(t, SeedPlan{Profiles: AllProfiles, From: from, Seeds: round * shards, Shard: shard})
 			runs := map[string]int{}
 			for n := range p.Count() {
 				runs[p.WorldOf(p.seed(n)).Profile]++
 			}
 			for _, share := range mix {
-				expected := seeds * float64(share.weight) / total
-				require.InDelta(t, expected, runs[share.profile], 3+expected/20, "%s in shard %s from %d", share.profile, shard, from)
+				require.EqualValues(t, share.weight, runs[share.profile], "%s in shard %s from %d", share.profile, shard, from)
 			}
 		}
 	}
 }
 
 func TestEachShardRunsEachProfileWithEachNumberOfNodes(t *testing.T) {
-	p := planned(t, SeedPlan{Profiles: AllProfiles, NodeCounts: "5,3", Seeds: 100_000, Shard: "1/2"})
+	p := planned(t, SeedPlan{Profiles: AllProfiles, NodeCounts: "5,3", Seeds: 4_000, Shard: "1/2"})
 	nodes := map[string]map[int]bool{}
 	for _, share := range mix {
 		nodes[share.profile] = map[int]bool{}

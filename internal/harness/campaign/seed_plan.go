@@ -73,7 +73,7 @@ func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 	count := uint64(len(p.options))
 	turn := seed % count
 	if p.MixesAll() {
-		turn = spread(seed, nodesStep, count) // so that each shard has each number of nodes
+		turn = spread(seed, count) // so that each shard has each number of nodes
 	}
 	world, err := p.options[turn].World(seed)
 	if err != nil {

@@ -20,7 +20,7 @@ type WorldOptions struct {
 // World is the configuration of a seed's world. The error names the flag that is wrong.
 func (o WorldOptions) World(seed uint64) (sim.Config, error) {
 	if o.Profile == AllProfiles {
-		o = o.inMix(mixedProfile(seed))
+		o = o.forSeed(seed)
 	}
 	profile, err := ProfileNamed(o.Profile)
 	if err != nil {
